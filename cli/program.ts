@@ -15,8 +15,9 @@ import { imageCommand } from './commands/image.ts';
 import { auditCommand, eventsCommand } from './commands/journal.ts';
 import { keyCommand } from './commands/key.ts';
 import { addressCommand } from './commands/members/address.ts';
+import { inviteCommand, joinCommand } from './commands/members/join.ts';
 import { networkCommand } from './commands/network.ts';
-import { joinCommand, nodeCommand } from './commands/node.ts';
+import { nodeCommand } from './commands/node.ts';
 import { operationCommand } from './commands/operation.ts';
 import { regionCommand } from './commands/regions/region.ts';
 import { ringCommand } from './commands/ring/ring.ts';
@@ -52,6 +53,7 @@ export function program(): Command {
     ringCommand(),
     clusterCommand(),
     nodeCommand(),
+    inviteCommand(),
     joinCommand(),
     addressCommand(),
     regionCommand(),

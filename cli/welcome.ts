@@ -3,6 +3,7 @@
 import { distribution } from '#common/system/distribution';
 import type { CloudInfo, CloudStatus, MissingRequirement } from '#server/cloud-types';
 import { self } from '#server/command-name';
+import type { MemberInvitation } from '#server/control/answers';
 import { catalogAt } from '#server/roles/endpoints';
 import { downServices, outageText } from '#server/services/outages';
 
@@ -71,6 +72,20 @@ export function renderWelcome(
         ]
       : []),
     `Configuration for clients: ${data}/openrc (shell), ${data}/clouds.yaml (openstack). Stop: ${self} down --data ${data}`,
+  ].join('\n');
+}
+
+export function renderInvitation({ token, host, machines }: MemberInvitation): string {
+  const isLoopback = /^(127\.|::1$|localhost$)/.test(host);
+  return [
+    `To add ${machines === 1 ? 'a machine' : `up to ${machines} machines`} within the next hour, run there:`,
+    '',
+    `  ${self} join ${token}`,
+    '',
+    'Add --device FOLDER for each disk. Keep the token secret: a member gets every key of the cloud.',
+    ...(isLoopback
+      ? [`Other machines cannot reach ${host}. For them, restart with: ${self} up --host ADDRESS`]
+      : []),
   ].join('\n');
 }
 

@@ -31,11 +31,44 @@ export const systemNet: Net = {
         'path' in address ? { path: address.path } : { host: address.host, port: address.port },
         () => {
           server.off('error', refuse);
+          noteListener(server, address);
           resolve();
         },
       );
     }),
 };
+
+/** This process's listeners, by address. */
+const listeners = new Map<string, nodeNet.Server>();
+
+/** For `acceptAlsoAt`, of a server that does not listen through `systemNet`. */
+export function noteListener(server: nodeNet.Server, address: Address): void {
+  const key = renderAddress(address);
+  listeners.set(key, server);
+  server.once('close', () => listeners.get(key) === server && listeners.delete(key));
+}
+
+/** Gives the listener at `address` the connections to the same port of `host` too. Returns how to end that, and those connections. */
+export async function acceptAlsoAt(
+  address: { readonly host: string; readonly port: number },
+  host: string,
+): Promise<() => void> {
+  const sockets = new Set<nodeNet.Socket>();
+  const extra = nodeNet.createServer({ noDelay: true, pauseOnConnect: true }, (socket) => {
+    const server = listeners.get(renderAddress(address));
+    if (server === undefined || sockets.size >= server.maxConnections) return void socket.destroy();
+    sockets.add(socket);
+    socket.once('close', () => sockets.delete(socket));
+    socket.allowHalfOpen = Reflect.get(server, 'allowHalfOpen') === true;
+    server.emit('connection', socket);
+    if (Reflect.get(server, 'pauseOnConnect') !== true) socket.resume();
+  });
+  await systemNet.listen(extra, { host, port: address.port });
+  return () => {
+    extra.close();
+    for (const socket of sockets) socket.destroy();
+  };
+}
 
 const ownerOnly = 0o600;
 

@@ -18,7 +18,7 @@ export async function nbdCertificates(
   fs.mkdirSync(folder.path('secrets'), { recursive: true, mode: 0o700 });
   const authority = await ensureClusterCa(folder, random, cluster);
   const hosts = ['localhost', '127.0.0.1', '::1'];
-  const server = await kept(folder, 'nbd', () =>
+  const server = await ensureCertificate(folder, 'nbd', () =>
     issueCertificate({ authority, name: 'nbd', hosts, ...shared }),
   );
   return { ...server, authority: authority.certificate };
@@ -30,13 +30,16 @@ export function ensureClusterCa(
   random: Random,
   cluster: string,
 ): Promise<CertificateAndKey> {
-  return kept(folder, 'authority', () => createAuthority({ cluster, clock: systemClock, random }));
+  return ensureCertificate(folder, 'authority', () =>
+    createAuthority({ cluster, clock: systemClock, random }),
+  );
 }
 
-async function kept(
+export async function ensureCertificate(
   folder: DataFolder,
   name: string,
   make: () => Promise<CertificateAndKey>,
+  isSuitable: (certificate: string) => boolean = () => true,
 ): Promise<CertificateAndKey> {
   const paths = [folder.path('secrets', `${name}.pem`), folder.path('secrets', `${name}.key`)];
   const [certificatePath = '', keyPath = ''] = paths;
@@ -44,7 +47,8 @@ async function kept(
     const certificate = fs.readFileSync(certificatePath, 'utf8');
     const endsMs = Date.parse(new X509Certificate(certificate).validTo);
     const isFresh = endsMs - systemClock.nowUs() / 1000 > renewBeforeMs;
-    if (isFresh) return { certificate, key: fs.readFileSync(keyPath, 'utf8') };
+    if (isFresh && isSuitable(certificate))
+      return { certificate, key: fs.readFileSync(keyPath, 'utf8') };
   }
   const made = await make();
   // The key first: a certificate without one would be believed to be whole.

@@ -22,6 +22,8 @@ const ChangeFile = Type.Object({
   endedAt: Type.Optional(Type.String()),
   waves: Type.Integer({ minimum: 0 }),
   wavesDone: Type.Integer({ minimum: 0 }),
+  /** Per wave, in place of the setting `cloud.waveMovesMax`. */
+  partitionsMax: Type.Optional(Type.Integer({ minimum: 1 })),
   plannedBytes: Type.Number({ minimum: 0 }),
   movedBytes: Type.Number({ minimum: 0 }),
 });

@@ -28,16 +28,22 @@ export const MapFile = Type.Object({
   ring: Type.String(),
   next: Type.Optional(Type.String()),
   nodes: Type.Array(Node),
+  /** On a cluster of members: the controller that issued the map, and every member's cluster port. */
+  term: Type.Optional(Type.Integer({ minimum: 1 })),
+  controller: Type.Optional(Name),
+  members: Type.Optional(Type.Array(Type.Pick(Node, ['name', 'host', 'port']))),
 });
 export type MapFile = Static<typeof MapFile>;
 
-export interface ClusterMap {
+type Issuer = Pick<MapFile, 'term' | 'controller' | 'members'>;
+
+export interface ClusterMap extends Readonly<Issuer> {
   readonly clusterId: string;
   readonly epoch: number;
   readonly ring: Ring;
   /** While replicas move: the ring after that. */
   readonly next?: Ring;
-  /** Storage processes other than the controller's own. */
+  /** Storage nodes and members. A cloud without members does not list its own machine. */
   readonly nodes: readonly ClusterNode[];
 }
 
@@ -53,6 +59,7 @@ export function encodeMap(map: ClusterMap): MapFile {
     clusterId,
     epoch,
     nodes: [...nodes],
+    ...issuerOf(map),
     ring: encodeRingFile(map.ring).toString('base64'),
     ...(map.next === undefined ? {} : { next: encodeRingFile(map.next).toString('base64') }),
   };
@@ -69,10 +76,14 @@ export function decodeMap(document: unknown, where: string): ClusterMap {
     clusterId,
     epoch,
     nodes,
+    ...issuerOf(document),
     ring: ringIn(document.ring),
     ...(next === undefined ? {} : { next: ringIn(next) }),
   };
 }
+
+const issuerOf = ({ term, controller = '', members = [] }: Issuer): Issuer =>
+  term === undefined ? {} : { term, controller, members };
 
 const pathIn = (folder: DataFolder) => folder.path('ring', 'map.json');
 

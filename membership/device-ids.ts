@@ -1,23 +1,26 @@
 /** Device IDs are never reused. Otherwise a removed disk that returns would pass for a current device, and resurrect deleted data. */
 import * as fs from 'node:fs';
+import { ifThere } from '#common/if-there';
 import { decodeRingFile } from '#ring';
 import { changeIn } from './change-file.ts';
 import type { ClusterMap } from './cluster-map.ts';
-import type { DataFolder } from './data-folder.ts';
+import { type DataFolder, writePrivate } from './data-folder.ts';
 import { readDevicesInUse } from './devices-in-use.ts';
 
 /** For machines and disks that come at once: what one of them was given is in no map yet when the next one asks. */
 export class DeviceIds {
   private readonly folder: DataFolder;
-  private next = 0;
 
   constructor(folder: DataFolder) {
     this.folder = folder;
   }
 
   give(map: ClusterMap, count: number): readonly number[] {
-    const first = Math.max(this.next, nextDeviceId(this.folder, map));
-    this.next = first + count;
+    const path = this.folder.path('ring', 'next-device');
+    const given = Number(ifThere(() => fs.readFileSync(path, 'utf8'))) || 0;
+    const first = Math.max(given, nextDeviceId(this.folder, map));
+    fs.mkdirSync(this.folder.path('ring'), { recursive: true });
+    writePrivate(path, `${first + count}\n`);
     return Array.from({ length: count }, (_, at) => first + at);
   }
 }

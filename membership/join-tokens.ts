@@ -9,6 +9,7 @@ import { type DataFolder, writePrivate } from './data-folder.ts';
 const Token = Type.Object({
   name: Type.String(),
   zone: Type.Integer(),
+  region: Type.Optional(Type.Integer()),
   /** SHA-256 of the secret. */
   secretHash: Type.String(),
   untilUs: Type.Number(),
@@ -16,8 +17,10 @@ const Token = Type.Object({
 type Token = Static<typeof Token>;
 const Tokens = Type.Object({ version: Type.Literal(1), tokens: Type.Array(Token) });
 
-const lifeUs = 3_600_000_000;
-const prefix = 'pileus-join-1.';
+export const tokenLifeUs = 3_600_000_000;
+const prefixes = { node: 'pileus-join-1.', member: 'pileus-member-1.' } as const;
+type TokenKind = keyof typeof prefixes;
+type Invited = Pick<Token, 'name' | 'zone' | 'region'>;
 
 /** What a token says to the machine that joins. */
 const Invitation = Type.Object({
@@ -40,19 +43,16 @@ export class JoinTokens {
     this.random = parts.random;
   }
 
-  make(
-    what: { readonly name: string; readonly zone: number },
-    at: Omit<Invitation, 'secret'>,
-  ): string {
+  make(what: Invited, at: Omit<Invitation, 'secret'>): string {
     const secret = randomHex(this.random, 24);
-    const untilUs = this.clock.nowUs() + lifeUs;
+    const untilUs = this.clock.nowUs() + tokenLifeUs;
     const others = this.all().filter(({ name }) => name !== what.name);
     this.save([...others, { ...what, secretHash: hashOf(secret), untilUs }]);
-    return `${prefix}${Buffer.from(JSON.stringify({ ...at, secret })).toString('base64url')}`;
+    return renderToken('node', { ...at, secret });
   }
 
   /** Whom the secret was made for; it is worth nothing from here on. */
-  use(secret: string): { readonly name: string; readonly zone: number } | undefined {
+  use(secret: string): Invited | undefined {
     const tokens = this.all();
     const found = tokens.find(({ secretHash }) => secretHash === hashOf(secret));
     if (found === undefined) return undefined;
@@ -77,9 +77,14 @@ export class JoinTokens {
 }
 
 // Secrets are random and long: a plain hash says nothing about them.
-const hashOf = (secret: string): string => createHash('sha256').update(secret).digest('hex');
+export const hashOf = (secret: string): string => createHash('sha256').update(secret).digest('hex');
 
-export function parseToken(token: string): Invitation {
+export const renderToken = (kind: TokenKind, invitation: Invitation): string =>
+  `${prefixes[kind]}${Buffer.from(JSON.stringify(invitation)).toString('base64url')}`;
+
+export function parseToken(token: string): Invitation & { readonly kind: TokenKind } {
+  const kind = token.startsWith(prefixes.member) ? 'member' : 'node';
+  const prefix = prefixes[kind];
   const bad = () =>
     new Failure('invalid', 'bad-token', 'Invalid join token. Copy the complete token');
   if (!token.startsWith(prefix)) throw bad();
@@ -90,5 +95,5 @@ export function parseToken(token: string): Invitation {
     throw bad();
   }
   if (!Value.Check(Invitation, document)) throw bad();
-  return document;
+  return { ...document, kind };
 }

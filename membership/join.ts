@@ -15,7 +15,7 @@ import { serveCalls } from '#wire';
 import { fingerprintOf } from './certificates.ts';
 import { dataFolder, writePrivate } from './data-folder.ts';
 import { deviceName } from './device-ids.ts';
-import { parseToken } from './join-tokens.ts';
+import { type Invitation, parseToken } from './join-tokens.ts';
 import { linkDevice } from './link-device.ts';
 import { nodeAlpn } from './links.ts';
 import { tlsTo } from './node-link.ts';
@@ -23,7 +23,8 @@ import { version } from './version.ts';
 
 export interface JoinOptions {
   readonly data: string;
-  readonly host: string;
+  /** By default the address from which it reaches the controller. */
+  readonly host: string | undefined;
   readonly port: number;
   /** Where disks are mounted; one device in the data folder when there are none. */
   readonly devices: readonly string[];
@@ -48,13 +49,14 @@ export async function joinCluster(token: string, options: JoinOptions): Promise<
     throw new Failure('conflict', 'joined-already', message);
   }
   const controller = { host, port };
-  const socket = await trusted(controller, authority);
+  const socket = await connectTrusted({ ...controller, authority }, nodeAlpn.join);
+  const ownHost = options.host ?? socket.localAddress;
   let refused: string | undefined;
   const calls = {
     joining: async () => ({
       secret,
       version,
-      host: options.host,
+      host: ownHost,
       port: options.port,
       devices: Math.max(1, options.devices.length),
     }),
@@ -77,7 +79,7 @@ export async function joinCluster(token: string, options: JoinOptions): Promise<
       writePrivate(folder.path('secrets', `${name}.key`), args.key);
       writePrivate(folder.path('secrets', `${name}.pem`), args.certificate);
       const own = { clusterId, name, data: '.', secrets: './secrets', devices, controller };
-      writePrivate(file, stringify({ ...own, host: options.host, port: options.port }));
+      writePrivate(file, stringify({ ...own, host: ownHost, port: options.port }));
       return {};
     },
   };
@@ -90,11 +92,12 @@ export async function joinCluster(token: string, options: JoinOptions): Promise<
   return file;
 }
 
-async function trusted(
-  controller: { readonly host: string; readonly port: number },
-  fingerprint: string,
+export async function connectTrusted(
+  { host, port, authority: fingerprint }: Omit<Invitation, 'secret'>,
+  protocol: string,
 ): Promise<TLSSocket> {
-  const shown = await connected({ ...controller, rejectUnauthorized: false });
+  const controller = { host, port };
+  const shown = await connected({ ...controller, rejectUnauthorized: false }, protocol);
   const chain = shown.getPeerCertificate(true);
   shown.destroy();
   const issuer = chain.issuerCertificate?.raw;
@@ -104,17 +107,25 @@ async function trusted(
     throw new Failure('denied', 'wrong-controller', message);
   }
   const pem = `-----BEGIN CERTIFICATE-----\n${issuer.toString('base64')}\n-----END CERTIFICATE-----\n`;
-  return connected(tlsTo(controller, pem));
+  return connected(tlsTo(controller, pem), protocol);
 }
 
-function connected(options: ConnectionOptions): Promise<TLSSocket> {
+const connectMsMax = 15_000;
+
+function connected(options: ConnectionOptions, protocol: string): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
     const socket = connectTls({
       ...options,
       minVersion: 'TLSv1.3',
-      ALPNProtocols: [nodeAlpn.join],
+      ALPNProtocols: [protocol],
     });
-    socket.once('secureConnect', () => resolve(socket));
+    const limit = systemClock.after(connectMsMax, () =>
+      socket.destroy(new Error(`no answer from ${options.host}:${options.port}`)),
+    );
+    socket.once('secureConnect', () => {
+      limit.cancel();
+      resolve(socket);
+    });
     socket.once('error', (error) =>
       reject(
         new Failure(

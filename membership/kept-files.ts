@@ -62,7 +62,13 @@ export function startKeeping(folder: DataFolder, clock: Clock, log: Logger): Run
 function namesIn(folder: DataFolder): string[] {
   const below = (part: string) => list(folder.path(part)).map((name) => `${part}/${name}`);
   const devices = below('devices').map((name) => `${name}/device.json`);
-  const files = ['pileus.json', ...below('ring'), ...below('secrets'), ...below('replicator')];
+  const files = [
+    'pileus.json',
+    'member-id',
+    ...below('ring'),
+    ...below('secrets'),
+    ...below('replicator'),
+  ];
   return [...files, ...devices].filter((name) => !name.endsWith('.new'));
 }
 

@@ -1,11 +1,13 @@
 /** `devices/dN` leads to where the disk is mounted, which must hold nothing yet. */
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
-import { Failure } from '#common';
-import type { DataFolder } from './data-folder.ts';
+import { Failure, ifThere } from '#common';
+import { type DataFolder, syncFolder } from './data-folder.ts';
+import { deviceName } from './device-ids.ts';
 import { isMounted } from './mounts.ts';
 
 export interface NewPlace {
+  /** Empty while it is not known. */
   readonly clusterId: string;
   readonly path: string;
   /** Whether a folder without a disk of its own is refused. */
@@ -25,6 +27,38 @@ export function linkDevice(
     throw new Failure('conflict', 'folder-not-empty', message);
   }
   fs.symlinkSync(resolve(place.path), link);
+  syncFolder(folder.path('devices'));
+}
+
+/** The first devices of a folder. Links of an attempt that was interrupted are replaced. */
+export function linkDevices(
+  folder: DataFolder,
+  paths: readonly string[],
+  ids: readonly number[],
+): void {
+  for (const link of linkedDevices(folder).values()) fs.unlinkSync(link);
+  for (const [at, path] of paths.entries())
+    linkDevice(folder, { clusterId: '', device: deviceName(ids[at] ?? at), path });
+}
+
+/** The links in `devices/`, by their target. */
+export function linkedDevices(folder: DataFolder): Map<string, string> {
+  const entries =
+    ifThere(() => fs.readdirSync(folder.path('devices'), { withFileTypes: true })) ?? [];
+  const links = entries.flatMap((one) =>
+    one.isSymbolicLink() ? folder.path('devices', one.name) : [],
+  );
+  return new Map(links.map((link) => [fs.readlinkSync(link), link]));
+}
+
+export function checkPlaces(paths: readonly string[]): void {
+  for (const path of paths) checkPlace({ clusterId: '', path });
+  if (new Set(paths.map((path) => fs.realpathSync(path))).size === paths.length) return;
+  throw new Failure(
+    'invalid',
+    'bad-arguments',
+    'Two devices name the same folder. Give each disk once',
+  );
 }
 
 /** Refuses a place that is not for a new device. */
@@ -44,7 +78,7 @@ export function checkPlace({ clusterId, path, mounted = false }: NewPlace): void
 function notEmpty(target: string, clusterId: string): Failure {
   const cluster = clusterIn(join(target, 'device.json'));
   const why =
-    cluster === undefined
+    cluster === undefined || clusterId === ''
       ? `${target} is not empty. A new device needs an empty folder`
       : cluster === clusterId
         ? `${target} was a device of this cluster and its data is stale. Once \`pileus status\` is healthy without it, empty the folder and add it again`

@@ -58,6 +58,8 @@ export class Links implements Told {
 
   /** One of ours has connected. */
   async welcome(socket: TLSSocket): Promise<void> {
+    // The node tries the next member.
+    if (this.membership.isMember && this.membership.isFollower) return void socket.destroy();
     const asking = new Asking(socket, { clock: systemClock });
     const hello = await asking.call('hello', { abilities });
     if (!Value.Check(Hello, hello)) {
@@ -152,7 +154,8 @@ export class Links implements Told {
     const certificate = socket.getPeerCertificate();
     const isNamed = certificate.subject?.CN === name;
     const node = this.membership.map.nodes.find((one) => one.name === name);
-    const isKnown = role === 'front' || node !== undefined;
+    const isMember = this.membership.map.members?.some((one) => one.name === name) === true;
+    const isKnown = !isMember && (role === 'front' || node !== undefined);
     const isLast =
       node?.fingerprint === undefined || node.fingerprint === fingerprintOf(certificate.raw);
     if (!isNamed || !isKnown || !isLast) {

@@ -1,7 +1,7 @@
 /**
  * The controller's view of the cluster: the current map, a client for each device, and the rollout of a new map.
  *
- *  1. The map is persisted, so that a restarted controller continues with it.
+ *  1. The map is persisted, on a majority of the members if there are any, so that the next controller continues with it.
  *  2. This process switches to it and drains operations on the old map; then the other API nodes do.
  *  3. Storage nodes receive it, and reject clients with an older one.
  *
@@ -34,6 +34,15 @@ export interface MembershipParts {
   readonly log: Logger;
   /** Another process changes the map, and tells this one. */
   readonly isFollower?: boolean;
+  /** This machine's name, if it is a member. */
+  readonly member?: string | undefined;
+}
+
+/** Where a cluster of members keeps its map. */
+export interface SharedMap {
+  isLeading(): boolean;
+  /** Resolves when a majority has stored it. */
+  commit(map: ClusterMap): Promise<void>;
 }
 
 interface Way {
@@ -58,9 +67,13 @@ export class Membership {
 
   /** A controller has told this process of a map. */
   private isLed = false;
+  private shared: SharedMap | undefined;
+  /** This machine's name, if it is a member. */
+  member: string | undefined;
 
   constructor(parts: MembershipParts) {
     this.parts = parts;
+    this.member = parts.member;
     this.now = parts.map;
     this.seen = viewOf(parts.map);
     this.takeWays(this.now, this.seen);
@@ -78,7 +91,16 @@ export class Membership {
     return this.parts.clock;
   }
 
+  get local(): ReadonlyMap<number, DeviceService> {
+    return this.parts.local;
+  }
+
+  get isMember(): boolean {
+    return this.member !== undefined;
+  }
+
   get isFollower(): boolean {
+    if (this.isMember) return this.shared?.isLeading() !== true;
     return this.parts.isFollower === true || this.isLed;
   }
 
@@ -89,6 +111,16 @@ export class Membership {
     throw new Failure('conflict', 'not-the-controller', message);
   }
 
+  shareWith(member: string, shared: SharedMap): void {
+    this.member = member;
+    this.shared = shared;
+  }
+
+  /** Whether a node of the map cannot be reached, or refuses this process. */
+  isDisconnected(node: string): boolean {
+    return this.ways.get(node)?.client.connected === false;
+  }
+
   followedBy(followers: readonly Follower[]): void {
     this.followers = followers;
   }
@@ -97,7 +129,7 @@ export class Membership {
     this.told = told;
   }
 
-  /** The node that a device is on; undefined for this process's own. */
+  /** The node that a device is on; undefined for this process's own, unless it is a member. */
   nodeOf(device: number): ClusterNode | undefined {
     return this.now.nodes.find(({ devices }) => devices.includes(device));
   }
@@ -112,24 +144,34 @@ export class Membership {
     signal: AbortSignal,
   ): Promise<void> {
     this.mustLead();
-    const changed = this.publishing.then(async () => {
+    await this.whileUnchanged(async () => {
       await this.spread(signal);
-      await this.takeUp({ ...by(this.now), epoch: this.now.epoch + 1 });
+      const map = { ...by(this.now), epoch: this.now.epoch + 1 };
+      if (this.shared !== undefined) await this.shared.commit(map);
+      await this.takeUp(map);
       await this.spread(signal);
     });
-    // Its failure is its caller's.
-    this.publishing = changed.catch(() => undefined);
-    await changed;
+  }
+
+  /** Resolves when no process can complete a write by an earlier map. */
+  confirm(signal: AbortSignal): Promise<void> {
+    return this.whileUnchanged(() => this.spread(signal));
   }
 
   /** Another process is the controller, and has changed the map. */
   adopt(map: ClusterMap): Promise<void> {
     this.isLed = true;
-    const adopted = this.publishing.then(async () => {
+    return this.whileUnchanged(async () => {
       if (map.epoch > this.now.epoch) await this.takeUp(map);
     });
-    this.publishing = adopted.catch(() => undefined);
-    return adopted;
+  }
+
+  /** Runs `work` between two changes of the map. */
+  whileUnchanged<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.publishing.then(work);
+    // Its failure is its caller's.
+    this.publishing = done.catch(() => undefined);
+    return done;
   }
 
   async close(): Promise<void> {
@@ -152,6 +194,7 @@ export class Membership {
   private async spread(signal: AbortSignal): Promise<void> {
     for (;;) {
       signal.throwIfAborted();
+      this.mustLead();
       const names = new Set<string>();
       for (const told of this.told) for (const name of await told.tell(this.now)) names.add(name);
       const missing = this.now.nodes.filter(({ name }) => !names.has(name));
@@ -171,6 +214,7 @@ export class Membership {
     }
     this.devices.clear();
     for (const node of nodes) {
+      if (node.name === this.member) continue;
       const way = this.wayTo(node, epoch);
       for (const id of node.devices) {
         if (view.devices[id] === undefined) continue;

@@ -10,7 +10,15 @@
  * Pausing lets the wave that runs end, and begins no other. Undoing leads back to where it began, by waves as well. Everything is on disk before it is
  * done: a controller that dies goes on where it was.
  */
-import { Failure, type Logger, messageOf, reportFailure, reportSuccess, type Undo } from '#common';
+import {
+  Failure,
+  KeyedLocks,
+  type Logger,
+  messageOf,
+  reportFailure,
+  reportSuccess,
+  type Undo,
+} from '#common';
 import type { Replicator } from '#replicator';
 import { countWaves, decodeRingFile, encodeRingFile, nextWave, Ring } from '#ring';
 import type { ChangeFile, KeptChange } from './change-file.ts';
@@ -42,6 +50,12 @@ export interface RingProgress {
   readonly last_error: string | null;
 }
 
+interface PlannedChange {
+  readonly target: Ring;
+  readonly plannedBytes: number;
+  readonly partitionsMax?: number;
+}
+
 const stepMs = 200;
 /** Devices that are to hold nothing are asked that often whether they do. */
 const clearedEveryMs = 1000;
@@ -50,7 +64,11 @@ const ringIn = (text: string) => decodeRingFile(Buffer.from(text, 'base64'));
 
 export class RingChange {
   private readonly parts: RingChangeParts;
-  private readonly closing = new AbortController();
+  private closing = new AbortController();
+  private running: Promise<void> = Promise.resolve();
+  private readonly turns = new KeyedLocks();
+  /** The epoch of the last wave that all API nodes were seen to have adopted. */
+  private confirmedEpoch = 0;
   private change: ChangeFile | undefined;
   /** The replicator's count when `change.movedBytes` was last brought up to it. */
   private countedBytes: number;
@@ -67,11 +85,34 @@ export class RingChange {
   /** Nothing where another process leads. */
   start(opened: Undo): void {
     if (this.parts.membership.isFollower) return;
-    const running = this.run();
-    opened.add(async () => {
-      this.closing.abort();
-      await running;
-    });
+    // Another controller may have continued it.
+    this.change = this.parts.kept.load();
+    this.countedBytes = this.parts.replicator.status().movedBytes;
+    this.closing = new AbortController();
+    this.running = this.run();
+    opened.add(() => this.stop());
+  }
+
+  async stop(): Promise<void> {
+    this.closing.abort();
+    await this.running;
+  }
+
+  /** Of the change that is running or paused, unless it is being undone. */
+  target(): Ring | undefined {
+    return this.change?.state === 'running' ? ringIn(this.change.target) : undefined;
+  }
+
+  /** Begins a change, in place of one that is running. No wave begins or ends during `plan`. */
+  redirect(plan: () => Promise<PlannedChange>): Promise<void> {
+    return this.turns.within('step', async () => this.record(await plan()));
+  }
+
+  /** Returns to the ring before the wave. Its owners have taken part in every write. */
+  async abandonWave(signal: AbortSignal): Promise<void> {
+    await this.parts.membership.change((map) => {
+      return withRing(map, withIdleDevices(map.ring, map.next ?? map.ring));
+    }, signal);
   }
 
   get isRunning(): boolean {
@@ -82,24 +123,30 @@ export class RingChange {
   }
 
   begin(target: Ring, plannedBytes: number): void {
-    const { membership, partitionsMax } = this.parts;
-    membership.mustLead();
+    this.parts.membership.mustLead();
     if (this.isRunning) {
       const message = 'Another ring change is in progress. Wait for it, or run `pileus ring undo`';
       throw new Failure('conflict', 'ring-change-running', message);
     }
-    const { ring } = membership.map;
+    this.record({ target, plannedBytes });
+  }
+
+  private record({ target, ...planned }: PlannedChange): void {
+    const { membership } = this.parts;
+    membership.mustLead();
+    const { ring, next } = membership.map;
+    const { partitionsMax = this.parts.partitionsMax } = planned;
     this.save({
       version: 1,
       state: 'running',
       paused: false,
       wavesDone: 0,
       movedBytes: 0,
-      plannedBytes,
-      from: base64(ring),
+      ...planned,
+      from: base64(withIdleDevices(next ?? ring, target)),
       target: base64(target),
       startedAt: this.now(),
-      waves: countWaves(ring, target, { partitionsMax }),
+      waves: countWaves(next ?? ring, target, { partitionsMax }) + (next === undefined ? 0 : 1),
     });
     this.countedBytes = this.parts.replicator.status().movedBytes;
   }
@@ -119,8 +166,8 @@ export class RingChange {
 
   undo(): void {
     const change = this.under();
-    const { membership, partitionsMax } = this.parts;
-    const { ring, next } = membership.map;
+    const { ring, next } = this.parts.membership.map;
+    const { partitionsMax = this.parts.partitionsMax } = change;
     // The wave that runs comes to its end first.
     const waves =
       countWaves(next ?? ring, ringIn(change.from), { partitionsMax }) +
@@ -130,7 +177,8 @@ export class RingChange {
 
   progress(): RingProgress {
     const { membership, replicator } = this.parts;
-    const { change } = this;
+    const change =
+      membership.isMember && membership.isFollower ? this.parts.kept.load() : this.change;
     const { moves, movesWaitFor } = replicator.status();
     const state = change?.paused === true ? 'paused' : (change?.state ?? 'none');
     return {
@@ -163,7 +211,7 @@ export class RingChange {
     const { clock } = this.parts.membership;
     while (!signal.aborted && !this.parts.membership.isFollower) {
       try {
-        await this.step(signal);
+        await this.turns.within('step', () => this.step(signal));
         this.lastError = undefined;
         reportSuccess(this.parts.log, { name: 'ring change' });
       } catch (error) {
@@ -177,7 +225,9 @@ export class RingChange {
   }
 
   private async step(signal: AbortSignal): Promise<void> {
-    const { membership, partitionsMax } = this.parts;
+    const { membership } = this.parts;
+    // A new controller first adopts the last one's map.
+    if (membership.isMember) await membership.whileUnchanged(async () => undefined);
     const { ring, next } = membership.map;
     if (next !== undefined) {
       await this.endWave(next, signal);
@@ -187,6 +237,7 @@ export class RingChange {
     if (change === undefined || change.paused) return;
     if (change.state !== 'running' && change.state !== 'undoing') return;
     const goal = ringIn(change.state === 'running' ? change.target : change.from);
+    const { partitionsMax = this.parts.partitionsMax } = change;
     const wave = nextWave(ring, goal, { partitionsMax });
     if (wave === undefined) {
       if (await this.isCleared(ring)) await this.end(change, goal, signal);
@@ -196,6 +247,13 @@ export class RingChange {
 
   private async endWave(next: Ring, signal: AbortSignal): Promise<void> {
     const { membership, replicator } = this.parts;
+    const { epoch, nodes } = membership.map;
+    if (nodes.length > 0 && this.confirmedEpoch !== epoch) {
+      // Comparisons count only from here: another API node may have written by the old ring after an earlier one.
+      await membership.confirm(signal);
+      await membership.whileUnchanged(() => replicator.follow(membership.view, membership.devices));
+      this.confirmedEpoch = epoch;
+    }
     const { moves, fragments } = replicator.status();
     if (moves.settled < moves.partitions || !fragments.settled) return;
     await replicator.bringFences();
@@ -245,6 +303,16 @@ export class RingChange {
   }
 }
 
-function withRing({ clusterId, nodes }: ClusterMap, ring: Ring): Omit<ClusterMap, 'epoch'> {
-  return { clusterId, nodes, ring };
+function withRing({ next: _next, ...map }: ClusterMap, ring: Ring): ClusterMap {
+  return { ...map, ring };
+}
+
+/** Adds the devices that only `other` has, with no weight. */
+function withIdleDevices(ring: Ring, other: Ring): Ring {
+  const length = Math.max(ring.devices.length, other.devices.length);
+  const devices = Array.from({ length }, (_, id) => {
+    const added = other.devices[id];
+    return ring.devices[id] ?? (added && { ...added, weight: 0 });
+  });
+  return new Ring({ ...ring, devices });
 }

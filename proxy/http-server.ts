@@ -12,6 +12,7 @@ import {
   forwardedClients,
   listenFailure,
   messageOf,
+  noteListener,
   prepareConnections,
   type Random,
   randomHex,
@@ -128,6 +129,7 @@ export async function listenHttp(
     server?.once('error', (error) => reject(listenFailure(error, address)));
     server?.listen(placeOf(address), () => resolve());
   });
+  if (server !== undefined) noteListener(server, address);
   const bound = server?.address();
   return {
     port: typeof bound === 'object' && bound !== null ? bound.port : 0,

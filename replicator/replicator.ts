@@ -47,6 +47,8 @@ export interface ReplicatorParts {
   readonly stillNeeded?: (blobId: string) => Promise<boolean>;
   /** Takes part in the passes of reclaim. */
   readonly orphanRows?: RowSweep;
+  /** While true, another process does the background work. */
+  readonly isPaused?: (() => boolean) | undefined;
 }
 
 export interface ReplicatorStatus extends RepairProgress {
@@ -165,7 +167,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
         return duty.lastError;
       },
     };
-    return startWorker(work, { clock, log, restRatio, idleMs });
+    return startWorker(work, { clock, log, restRatio, idleMs, isPaused: parts.isPaused });
   };
   const workers: RunningWorker[] = settings.enabled
     ? [

@@ -2,11 +2,10 @@
  * The administrator's credentials as `up`, `openrc` and `clouds.yaml` tell them. Others may replace them by any API:
  * what is no longer in force is left out, and the files follow each change.
  */
-import * as fs from 'node:fs';
 import { type AdminCredentials, type Identity, writeAdminCredentials } from '#cloud/identity';
 import { type Logger, messageOf, systemDisk } from '#common';
-import { type DataFolder, writePrivate } from '#membership/data-folder';
-import { renderCloudsYaml, renderOpenrc } from './client-files.ts';
+import type { DataFolder } from '#membership/data-folder';
+import { writeClientFiles } from './client-files.ts';
 import type { CloudInfo } from './cloud-types.ts';
 
 export interface AdminAccessParts {
@@ -46,10 +45,7 @@ export class AdminAccess {
   /** Writes the files for clients. */
   write(): Promise<void> {
     const written = this.writing.then(async () => {
-      const info = await this.info();
-      const { folder } = this.parts;
-      writeChanged(folder.path('openrc'), renderOpenrc(info));
-      writeChanged(folder.path('clouds.yaml'), renderCloudsYaml(info));
+      writeClientFiles(this.parts.folder, await this.info());
     });
     this.writing = written.catch(() => undefined);
     return written;
@@ -81,8 +77,4 @@ export class AdminAccess {
     await writeAdminCredentials(systemDisk, path, this.admin);
     await this.write();
   }
-}
-
-function writeChanged(path: string, text: string): void {
-  if (!fs.existsSync(path) || fs.readFileSync(path, 'utf8') !== text) writePrivate(path, text);
 }

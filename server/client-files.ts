@@ -1,9 +1,20 @@
 /** The configuration files for clients that `pileus up` leaves in the data folder. */
+import * as fs from 'node:fs';
 import { stringify } from 'yaml';
+import { type DataFolder, writePrivate } from '#membership/data-folder';
 import type { CloudInfo } from './cloud-types.ts';
 
 /** The one region of a cloud, as its catalog calls it. */
 const region = 'RegionOne';
+
+export function writeClientFiles(folder: DataFolder, info: CloudInfo): void {
+  writeChanged(folder.path('openrc'), renderOpenrc(info));
+  writeChanged(folder.path('clouds.yaml'), renderCloudsYaml(info));
+}
+
+function writeChanged(path: string, text: string): void {
+  if (!fs.existsSync(path) || fs.readFileSync(path, 'utf8') !== text) writePrivate(path, text);
+}
 
 export function renderOpenrc(info: CloudInfo): string {
   const { endpoints, admin, s3 } = info;

@@ -1,4 +1,4 @@
-/** The whole cloud in one process: every role, on embedded defaults and what the operator's settings change. */
+/** One machine's cloud, alone or as a member: every role, on embedded defaults and what the operator's settings change. */
 import * as fs from 'node:fs';
 import {
   createLogger,
@@ -9,19 +9,20 @@ import {
   Undo,
   WorkHealth,
 } from '#common';
-import { saveMap } from '#membership/cluster-map';
+import { loadMap, saveMap } from '#membership/cluster-map';
 import { type DataFolder, ensureSecret, randomSecret, writePrivate } from '#membership/data-folder';
 import { deviceName } from '#membership/device-ids';
 import { keepFiles, startKeeping } from '#membership/kept-files';
+import { linkDevices } from '#membership/link-device';
 import { copyMap, takeNewerMap } from '#membership/map-copies';
 import { Membership, noSuchDevice } from '#membership/membership';
+import { findMemberId } from '#membership/record/member-id';
 import type { CloudInfo, CloudStatus, Only } from './cloud-types.ts';
 import { type ClusterFile, dataFormatVersion, findCluster, newCluster } from './cluster-file.ts';
 import { readFirstStart } from './first-start.ts';
+import { Planes } from './planes/planes.ts';
 import type { Supervisor } from './planes/supervisor.ts';
-import { startTwoProcesses } from './planes/two-processes.ts';
-import type { ApiNode, ApiNodeParts } from './roles/api-node.ts';
-import type { RoleContext } from './roles/context.ts';
+import { firstProcessName, type RoleContext } from './roles/context.ts';
 import { closeDevices, ensureMap, openDevices, ownDevices } from './roles/devices.ts';
 import { nodeConnections } from './roles/node-connections.ts';
 import { readSettings } from './settings.ts';
@@ -61,27 +62,31 @@ export async function openCloud(
     const cluster = found ?? firstCluster(components.random, place);
     // Before anything else is made: a first start that dies half-way is continued by the next one.
     remember(folder, cluster, found ?? place, only);
+    const isMember = findMemberId(folder) !== undefined;
+    const self = isMember
+      ? (await import('./members/member-core.ts')).loadOwnEntry(folder)
+      : undefined;
     const context: RoleContext = {
       clusterId: cluster.clusterId,
-      name: 'pileus',
+      name: self?.processName ?? firstProcessName,
       settings,
       random: components.random,
       log,
       metrics: createMetrics({ process: true }),
       work: new WorkHealth(log, systemClock),
     };
-    const { processes } = settings.cloud;
-    const openPlanes =
-      processes === 'two' || (processes === 'auto' && only === 'all')
-        ? startTwoProcesses({ folder, supervisor }, context, opened)
-        : inOneProcess(context, opened);
+    const planes = new Planes({ folder, supervisor, only, isMember }, context, opened);
     const salt = Buffer.from(
       ensureSecret(folder, 'salt', () => randomSecret(components.random)),
       'hex',
     );
     await takeNewerMap(folder, cluster.clusterId, log);
-    const map = await ensureMap(folder, cluster.clusterId, settings, choice.replicas);
-    const own = ownDevices(map);
+    const { devices: paths = [] } = choice;
+    if (loadMap(folder) === undefined && paths.length > 0)
+      linkDevices(folder, paths, [...paths.keys()]);
+    const cloud = { ...settings.cloud, devices: paths.length || settings.cloud.devices };
+    const map = await ensureMap(folder, cluster.clusterId, { ...settings, cloud }, choice.replicas);
+    const own = self?.devices.map(({ id }) => id) ?? ownDevices(map);
     onStep(`opening ${own.length} storage devices`);
     const devices = await openDevices(folder, own, context);
     opened.add(() => closeDevices(devices));
@@ -90,6 +95,7 @@ export async function openCloud(
       log,
       clock: systemClock,
       local: new Map(devices),
+      member: self?.name,
       keep: (next) => {
         saveMap(folder, next);
         void copyMap(folder, next, log);
@@ -104,8 +110,8 @@ export async function openCloud(
       return device;
     };
     onStep('opening the services');
-    const parts = { folder, place, only, membership, openDevice, salt, soleCoordinator: true };
-    const front = await openPlanes({
+    const parts = { folder, place, only, membership, openDevice, salt, soleCoordinator: !isMember };
+    const front = await planes.open({
       ...parts,
       supervisor,
       pid: supervisor.pid,
@@ -135,14 +141,6 @@ const firstCluster = (random: Random, place: Place): ClusterFile => ({
   ...newCluster(random, place),
   firstBuckets: [...readFirstStart().buckets],
 });
-
-/** Loaded on demand: a data plane that is a process of its own keeps no service in memory. */
-function inOneProcess(
-  context: RoleContext,
-  opened: Undo,
-): (parts: ApiNodeParts) => Promise<ApiNode> {
-  return async (parts) => (await import('./roles/api-node.ts')).openApiNode(parts, context, opened);
-}
 
 function remember(folder: DataFolder, cluster: ClusterFile, place: Place, only: Only): void {
   const formatVersion = dataFormatVersion;

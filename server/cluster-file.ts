@@ -1,10 +1,12 @@
 /** `pileus.json` in the data folder: which cloud this is, and which version of the format its data has. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Random, randomUuid, systemCodeOf } from '#common';
 import type { DataFolder } from '#membership/data-folder';
+import { findMemberId } from '#membership/record/member-id';
 
 /**
  * Raised whenever an older program could not read what this one writes: it then refuses the folder before it touches anything. Others would find out late, when the
@@ -88,7 +90,11 @@ function parseCluster(text: string, path: string): ClusterFile {
 }
 
 function refuseStrangers(folder: DataFolder): undefined {
-  const own = ['run', 'log', 'settings.yaml', 'policy.yaml', 'lost+found'];
+  if (findMemberId(folder) !== undefined) {
+    const message = `The join of ${folder.root} did not finish. Repeat \`pileus join\`, or empty the folder`;
+    throw new Failure('invalid', 'not-a-data-folder', message);
+  }
+  const own = ['run', 'log', 'settings.yaml', 'policy.yaml', 'lost+found', 'member-id.new'];
   const foreign = entriesOf(folder.root).find((name) =>
     name === 'devices' ? !areNew(folder.path(name)) : !own.includes(name),
   );

@@ -77,6 +77,14 @@ const cloudSettings = declareSettings({
     max: 86_400_000,
     about: 'A control plane process that does not respond for this long is killed and restarted.',
   },
+  memberTimeoutMs: {
+    type: 'integer',
+    default: 3_500,
+    min: 2_000,
+    max: 60_000,
+    about:
+      'A member that answers no heartbeat for this long counts as unreachable, and calls to it fail.',
+  },
   dashboardIdleMs: {
     type: 'integer',
     default: 1_800_000,

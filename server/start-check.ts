@@ -2,11 +2,14 @@
  * What can be known to be wrong before another process is started. The settings are read there, first of all: knowing their
  * declarations means loading every module, which costs seconds of processor time and should be done once.
  */
+
 import * as fs from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { ensureFree, Failure, isFailure, systemCodeOf, systemDisk, systemNet } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import { keepFiles } from '#membership/kept-files';
+import { checkPlaces, linkedDevices } from '#membership/link-device';
+import { findMemberId } from '#membership/record/member-id';
 import type { Only } from './cloud-types.ts';
 import { type ClusterFile, findCluster } from './cluster-file.ts';
 import { waitForKilledPlanes } from './planes/pid-files.ts';
@@ -20,6 +23,8 @@ export interface StartChoice {
   readonly only?: Only;
   /** Of a new folder, in place of the setting `cloud.replicas`. */
   readonly replicas?: number;
+  /** Of a new folder: where its disks are mounted. */
+  readonly devices?: readonly string[];
 }
 
 export interface Place {
@@ -35,6 +40,8 @@ const againFreeBytesMin = 32 * 1024 * 1024;
 const essential: readonly Service[] = ['swift', 's3', 'identity', 'nbd', 'admin'];
 /** Without one of these a cloud starts and reports the failed service. They are checked only when the ports are being chosen. */
 const optional: readonly Service[] = ['dashboard', 'hosts'];
+
+export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';
 
 export function placeOf(cluster: ClusterFile | undefined, choice: StartChoice): Place {
   return {
@@ -61,6 +68,38 @@ export async function checkStart(folder: DataFolder, choice: StartChoice): Promi
   keepFiles(folder);
   const cluster = findCluster(folder);
   const only = onlyOf(cluster, choice);
+  const place = placeOf(cluster, choice);
+  const hasMoved = place.host !== cluster?.host || place.portBase !== cluster.portBase;
+  if (hasMoved && findMemberId(folder) !== undefined) {
+    const message = `The other members know this one at ${cluster?.host}, port base ${cluster?.portBase}. To move it, remove it with \`pileus node remove\` and join it again`;
+    throw new Failure('conflict', 'member-address', message);
+  }
+  checkDevices(folder, choice);
+  await checkMachine(folder, place, cluster);
+  return only;
+}
+
+/** The same command may be repeated, as a service unit does. */
+function checkDevices(folder: DataFolder, { devices = [], replicas = 1 }: StartChoice): void {
+  if (devices.length === 0) return;
+  if (fs.existsSync(folder.path('ring', 'map.json'))) {
+    const unknown = devices.find((path) => !linkedDevices(folder).has(resolve(path)));
+    if (unknown === undefined) return;
+    const message = `--device applies only to the first start, and ${unknown} is not a device of this cloud. Add it with \`pileus ring add-device\``;
+    throw new Failure('invalid', 'bad-arguments', message);
+  }
+  checkPlaces(devices);
+  if (replicas <= devices.length) return;
+  const message = 'Each replica needs its own device. Add a --device, or lower --replicas';
+  throw new Failure('invalid', 'too-few-devices', message);
+}
+
+/** The folder, its free space and the ports. */
+export async function checkMachine(
+  folder: DataFolder,
+  place: Place,
+  cluster?: ClusterFile,
+): Promise<void> {
   makeFolder(folder);
   const space = await systemDisk.space(folder.root);
   const freeBytesMin = cluster === undefined ? newFreeBytesMin : againFreeBytesMin;
@@ -69,11 +108,9 @@ export async function checkStart(folder: DataFolder, choice: StartChoice): Promi
     const message = `The disk is full: ${renderBytes(space.freeBytes)} are free and at least ${renderBytes(freeBytesMin)} are needed. Free some space, or choose another folder with --data`;
     throw new Failure('busy', 'disk-full', message, { facts });
   }
-  const place = placeOf(cluster, choice);
   const isChosen = place.portBase !== cluster?.portBase;
   for (const service of isChosen ? [...essential, ...optional] : essential)
     await refuseTaken({ host: place.host, port: portOf(place.portBase, service) });
-  return only;
 }
 
 async function refuseTaken(address: { readonly host: string; readonly port: number }) {

@@ -1,8 +1,12 @@
-/** `pileus node …` and `pileus join`: storage nodes on machines of their own. */
+/** `pileus node …`: members and storage nodes. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
+import { isFailure } from '#common/failure';
+import type { DataFolder } from '#membership/data-folder';
 import { self } from '#server/command-name';
 import type { NodeLine } from '#server/control/answers';
 import { call } from '#server/control/client';
+import { progressLine } from '#server/progress';
 import {
   type DataOptions,
   dataOption,
@@ -11,6 +15,7 @@ import {
   integerArgument,
   jsonOption,
   print,
+  regionOption,
 } from './options.ts';
 
 export function nodeCommand(): Command {
@@ -22,16 +27,18 @@ export function nodeCommand(): Command {
       'zone number; use the same zone for machines that can fail together',
       integerArgument(0, 65_535),
     )
+    .addOption(regionOption('1'))
     .addOption(dataOption())
-    .action(async (name: string, options: DataOptions & { zone: number }) => {
+    .action(async (name: string, options: DataOptions & { zone: number; region?: number }) => {
       const { token } = await call(folderOf(options), 'node-add', {
         name,
         zone: options.zone,
+        region: options.region,
       });
       print(`On the other machine:\n\n${self} join ${token} --host ITS_ADDRESS --data /srv/pileus`);
     });
   const list = new Command('list')
-    .description('list storage nodes, and whether they are connected')
+    .description('list members and storage nodes, and whether they are connected')
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (options: DataOptions & { json?: boolean }) => {
@@ -40,11 +47,14 @@ export function nodeCommand(): Command {
       for (const node of nodes) print(lineOf(node));
     });
   const remove = new Command('remove')
-    .description('remove a node that has no devices in the ring')
+    .description(
+      'remove a member, dead or alive, or a storage node that has no devices in the ring',
+    )
     .argument('<name>')
     .addOption(dataOption())
     .action(async (name: string, options: DataOptions) => {
-      await call(folderOf(options), 'node-remove', { name });
+      const { draining } = await call(folderOf(options), 'node-remove', { name });
+      if (draining === true) await waitUntilRemoved(folderOf(options), name);
       print(`Removed ${name}.`);
     });
   const mayStop = new Command('may-stop')
@@ -57,42 +67,44 @@ export function nodeCommand(): Command {
       await call(folderOf(options), 'node-may-stop', { name });
       print(`${name} may be stopped.`);
     });
-  return groupCommand('node', 'manage storage nodes on other machines', [
-    add,
-    list,
-    remove,
-    mayStop,
-  ]);
+  return groupCommand('node', 'manage members and storage nodes', [add, list, remove, mayStop]);
 }
 
-function lineOf({ name, host, port, devices, since, version, epoch, refused }: NodeLine): string {
+/** The controller continues if this is interrupted. */
+async function waitUntilRemoved(folder: DataFolder, name: string): Promise<void> {
+  const line = progressLine();
+  try {
+    while ((await call(folder, 'node-list')).some((node) => node.name === name)) {
+      const { moved_bytes: done, planned_bytes } = await call(folder, 'ring-status');
+      line.show({
+        what: `Draining ${name}:`,
+        done,
+        total: Math.max(done, planned_bytes),
+        unit: 'bytes',
+      });
+      await sleep(500);
+    }
+  } catch (error) {
+    // It was this machine.
+    if (!isFailure(error) || error.code !== 'member-removed') throw error;
+  } finally {
+    line.end();
+  }
+}
+
+function lineOf({
+  member,
+  name,
+  host,
+  port,
+  devices,
+  since,
+  version,
+  epoch,
+  refused,
+}: NodeLine): string {
   const here =
     since === null ? 'unreachable' : `here since ${since}, version ${version}, epoch ${epoch}`;
-  return `${name}  ${host}:${port}  ${devices.join(',')}  ${refused ?? here}`;
-}
-
-export function joinCommand(): Command {
-  return new Command('join')
-    .description('join this machine to a cluster as a storage node')
-    .argument('<token>', 'the token from `pileus node add`')
-    .requiredOption('--host <address>', 'the address at which other machines reach this one')
-    .option('--port <n>', 'the port to listen on', integerArgument(1, 65_535), 8090)
-    .option(
-      '--device <folder>',
-      'mount point of a disk (repeatable; default: one device in the data folder)',
-      (path: string, before: readonly string[]) => [...before, path],
-      [],
-    )
-    .addOption(dataOption())
-    .action(
-      async (
-        token: string,
-        options: DataOptions & { host: string; port: number; device: readonly string[] },
-      ) => {
-        const { joinCluster } = await import('#membership/join');
-        const { data, host, port, device } = options;
-        const file = await joinCluster(token, { data, host, port, devices: device });
-        print(`${self} run storage --config ${file}`);
-      },
-    );
+  const role = member === undefined ? '' : `  (${member === 'active' ? 'member' : member})`;
+  return `${name}  ${host}:${port}  ${devices.join(',')}  ${refused ?? here}${role}`;
 }

@@ -1,5 +1,6 @@
 /** Options that several commands share. */
 
+import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { parseBytes } from '#common/amounts';
 import { type DataFolder, dataFolder } from '#membership/data-folder';
@@ -16,6 +17,18 @@ export function dataOption(): Option {
 
 export function jsonOption(): Option {
   return new Option('--json', 'print JSON');
+}
+
+export function deviceOption(byDefault: string): Option {
+  const about = `mount point of an empty disk (repeatable; default: ${byDefault})`;
+  return new Option('--device <folder>', about).argParser(
+    (path: string, before: readonly string[] = []) => [...before, resolve(path)],
+  );
+}
+
+export function regionOption(byDefault: string): Option {
+  const about = `region number in the ring; replicas are spread over regions first (default: ${byDefault})`;
+  return new Option('--region <n>', about).argParser(integerArgument(0, 65_535));
 }
 
 export function folderOf(options: DataOptions): DataFolder {

@@ -5,6 +5,7 @@
  *  2. Start this program again with `--foreground`, under its supervisor and detached, its output going to the log.
  *  3. Ask its control socket until it is healthy, or it has ended: then its last words are the failure.
  */
+
 import type { ChildProcess } from 'node:child_process';
 import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,8 +13,10 @@ import { Command, Option } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { ifThere } from '#common/if-there';
 import { type DataFolder, findRunning, otherRunning } from '#membership/data-folder';
+import { findMemberId } from '#membership/record/member-id';
 import type { CloudInfo, CloudStatus, Only } from '#server/cloud-types';
 import { self } from '#server/command-name';
+import type { MemberInvitation } from '#server/control/answers';
 import { call } from '#server/control/client';
 import { readFirstStart } from '#server/first-start';
 import { becomeSupervisor, supervised, takeSupervisor } from '#server/planes/supervisor';
@@ -23,10 +26,11 @@ import { lastStep, tellReady } from '#server/start-steps';
 import { runDetached } from '../detached.ts';
 import { failureOf } from '../exit-codes.ts';
 import { copiesNote, type FirstStartOptions, ignoredOptions } from '../start-notes.ts';
-import { renderOutages, renderWelcome } from '../welcome.ts';
+import { renderInvitation, renderOutages, renderWelcome } from '../welcome.ts';
 import {
   type DataOptions,
   dataOption,
+  deviceOption,
   folderOf,
   integerArgument,
   jsonOption,
@@ -40,6 +44,7 @@ interface UpOptions extends DataOptions {
   readonly host?: string;
   readonly only?: Only;
   readonly replicas?: number;
+  readonly device?: readonly string[];
   readonly foreground?: boolean;
   readonly json?: boolean;
 }
@@ -63,7 +68,7 @@ export function upCommand(): Command {
       )
       .option(
         '--host <address>',
-        'address to listen on (default 127.0.0.1, or what the data folder remembers)',
+        'address to listen on; also prints how other machines join (default 127.0.0.1, or what the data folder remembers)',
       )
       .addOption(
         new Option(
@@ -76,6 +81,7 @@ export function upCommand(): Command {
         'number of replicas, at the first start (default: the setting cloud.replicas, 3)',
         integerArgument(1, 16),
       )
+      .addOption(deviceOption('four devices in the data folder; first start only'))
       // What other tools call it, and the beginning of the long name.
       .addOption(new Option('--port <n>').argParser(portArgument).hideHelp())
       .option('--foreground', 'run in the foreground, and log to standard output')
@@ -89,6 +95,7 @@ export function upCommand(): Command {
           ...(options.host === undefined ? {} : { host: options.host }),
           ...(options.only === undefined ? {} : { only: options.only }),
           ...(options.replicas === undefined ? {} : { replicas: options.replicas }),
+          devices: options.device ?? [],
         };
         // First of all: a bad variable is refused before anything is created.
         const show = showing(options, { ...readFirstStart(), replicas: options.replicas });
@@ -110,9 +117,22 @@ export function upCommand(): Command {
         }
         const info = await call(folder, 'info');
         refuseOtherServices(info, options.only);
-        await show(info, await call(folder, 'status'));
+        await show(info, await call(folder, 'status'), await invitationFor(folder, options));
       })
   );
+}
+
+/** Only where an address was typed, and not in the foreground, whose output is a log. */
+async function invitationFor(folder: DataFolder, { host, foreground }: UpOptions) {
+  const isAddress = host !== undefined && !['0.0.0.0', '::'].includes(host);
+  if (!isAddress || foreground === true || findMemberId(folder) !== undefined) return undefined;
+  try {
+    return await call(folder, 'member-invite');
+  } catch (error) {
+    // An earlier release is still running.
+    if (isFailure(error, 'missing')) return undefined;
+    throw error;
+  }
 }
 
 /** A cloud that was running already keeps its services. A release without the option has all of them. */
@@ -127,22 +147,31 @@ function refuseOtherServices({ only = 'all', data }: CloudInfo, wanted: Only | u
 
 function showing(options: UpOptions, wishes: FirstStartOptions) {
   const folder = folderOf(options);
-  return async (info: CloudInfo, status: CloudStatus): Promise<void> => {
+  return async (
+    info: CloudInfo,
+    status: CloudStatus,
+    invitation?: MemberInvitation,
+  ): Promise<void> => {
     const warnings = await ignoredOptions(folder, wishes, { info, status });
     warnings.push(...(status.warnings ?? []));
     if (options.json === true) {
-      print(info);
+      print({ ...info, invitation });
       warnings.unshift(...renderOutages(status));
     } else {
       // A container's terminal is its log, and whoever passed a key knows it.
       const secrets = process.stdout.isTTY === true && wishes.key === undefined;
       print(renderWelcome(info, status, { secrets, notes: copiesNote(folder, status) }));
+      if (invitation !== undefined) print(`\n${renderInvitation(invitation)}`);
     }
     for (const line of warnings) process.stderr.write(`warning: ${line}\n`);
   };
 }
 
-async function startDetached(folder: DataFolder, options: UpOptions, only: Only): Promise<void> {
+export async function startDetached(
+  folder: DataFolder,
+  options: Partial<UpOptions>,
+  only: Only,
+): Promise<void> {
   fs.mkdirSync(folder.path('log'), { recursive: true, mode: 0o700 });
   const words = folder.path('log', 'start.log');
   // Why the last one ended by itself, if it did, stands there and nowhere else.
@@ -153,13 +182,14 @@ async function startDetached(folder: DataFolder, options: UpOptions, only: Only)
   if (options.host !== undefined) args.push('--host', options.host);
   if (options.only !== undefined) args.push('--only', options.only);
   if (options.replicas !== undefined) args.push('--replicas', String(options.replicas));
+  for (const path of options.device ?? []) args.push('--device', path);
   const child = runDetached(supervised(args, only), output);
   fs.closeSync(output);
   await waitUntilHealthy(folder, child);
 }
 
 /** Without a child it was started by another command, which may have given up waiting. */
-async function waitUntilHealthy(folder: DataFolder, child?: ChildProcess): Promise<void> {
+export async function waitUntilHealthy(folder: DataFolder, child?: ChildProcess): Promise<void> {
   const words = folder.path('log', 'start.log');
   // Of two that start at once one goes on, and both commands wait for that one.
   const hasEnded = () =>

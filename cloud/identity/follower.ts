@@ -1,4 +1,5 @@
 /** The part of identity that runs in the data plane. It loads no database, HTTP or schema library. */
+export { type CopyEnd, type CopyPart, CopyTransfer } from './copy/copy-transfer.ts';
 export {
   IdentityFollower,
   type ObjectIdentity,

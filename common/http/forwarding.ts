@@ -1,5 +1,5 @@
 /**
- * Forwards HTTP requests to another process of this program over a unix socket. Each client connection has its own connection there, so
+ * Forwards HTTP requests to another process of this program over a unix socket or another stream. Each client connection has its own connection there, so
  * the receiver's limits, and its notice of a client that left, work as if the client had connected to it.
  */
 import {
@@ -23,11 +23,15 @@ const notForwarded = new Set([originHeader, 'connection', 'keep-alive', 'expect'
 const notReturned = new Set(['connection', 'keep-alive', 'transfer-encoding']);
 
 export class Forwarder {
-  private readonly path: string;
+  private readonly dial: () => Promise<Duplex>;
+  private readonly path: string | undefined;
   private readonly agents = new WeakMap<object, Agent>();
 
-  constructor(path: string) {
-    this.path = path;
+  /** The path of a unix socket, or how to open a stream that leads to one. */
+  constructor(to: string | (() => Promise<Duplex>)) {
+    this.path = typeof to === 'string' ? to : undefined;
+    this.dial =
+      typeof to === 'string' ? async () => connect({ path: to, allowHalfOpen: true }) : to;
   }
 
   /** `onLost` answers a request that got no answer, and that may have taken effect. */
@@ -64,16 +68,29 @@ export class Forwarder {
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     const headers = [...headersOf(request), 'connection', 'upgrade'];
     const lines = headers.map((text, at) => (at % 2 === 0 ? `${text}: ` : `${text}\r\n`));
-    const inner = connect({ path: this.path, allowHalfOpen: true });
-    inner.write(`${request.method} ${request.url} HTTP/1.1\r\n${lines.join('')}\r\n`, 'latin1');
-    inner.write(head);
-    joinStreams(socket, inner);
+    socket.on('error', () => socket.destroy());
+    const join = (inner: Duplex) => {
+      inner.write(`${request.method} ${request.url} HTTP/1.1\r\n${lines.join('')}\r\n`, 'latin1');
+      inner.write(head);
+      joinStreams(socket, inner);
+    };
+    this.dial().then(join, () => socket.destroy());
   }
 
   private agentOf(socket: Socket): Agent {
     let agent = this.agents.get(socket);
     if (agent !== undefined) return agent;
     agent = new Agent({ keepAlive: true });
+    if (this.path === undefined)
+      agent.createConnection = (_options, created) => {
+        const done = created as (error: unknown, stream?: Duplex) => void;
+        // An idle connection must leave the pool when the receiver ends it.
+        this.dial().then(
+          (stream) => done(null, Object.assign(stream, { allowHalfOpen: false })),
+          done,
+        );
+        return undefined;
+      };
     this.agents.set(socket, agent);
     socket.once('close', agent.destroy.bind(agent));
     return agent;
@@ -122,8 +139,13 @@ export function acceptForwarded(server: Server): void {
 
 function headersOf(request: IncomingMessage): string[] {
   const { socket, headers, rawHeaders } = request;
-  const { localAddress, localPort } = socket;
-  const origin = JSON.stringify({ client: clientOf(request), localAddress, localPort });
+  const { localAddress, localPort, remoteAddress } = socket;
+  const origin = JSON.stringify({
+    client: clientOf(request),
+    localAddress,
+    localPort,
+    remoteAddress,
+  });
   const host = headers.host === undefined ? ['host', `${localAddress}:${localPort}`] : [];
   return [originHeader, origin, ...host, ...withoutHeaders(rawHeaders, notForwarded)];
 }

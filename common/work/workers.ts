@@ -22,6 +22,8 @@ export interface WorkerOptions {
   readonly idleMs: number;
   /** Tells workers of one name apart. */
   readonly subject?: string;
+  /** While true, another process does this work. */
+  readonly isPaused?: (() => boolean) | undefined;
 }
 
 export interface RunningWorker {
@@ -56,9 +58,11 @@ async function run(
   const attempts = new Attempts(work, options);
   while (!signal.aborted) {
     const startedMs = clock.monotonicMs();
-    const outcome = await attempts.next(signal);
+    const isPaused = options.isPaused?.() === true;
+    if (isPaused) attempts.end();
+    const outcome = isPaused ? 'idle' : await attempts.next(signal);
     const workedMs = clock.monotonicMs() - startedMs;
-    const pauseMs = outcome === 'failed' ? Math.min(idleMs, retryMsMax) : idleMs;
+    const pauseMs = isPaused || outcome === 'failed' ? Math.min(idleMs, retryMsMax) : idleMs;
     const restMs = outcome === 'busy' ? Math.min(workedMs * restRatio, restMsMax) : pauseMs;
     try {
       await clock.sleep(restMs, signal);

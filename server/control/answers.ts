@@ -138,6 +138,16 @@ export interface NodeLine {
   readonly version: string | null;
   readonly epoch: number | null;
   readonly refused: string | null;
+  /** Absent for a storage node. */
+  readonly member?: 'controller' | 'active' | 'joining' | 'leaving';
+}
+
+export interface MemberInvitation {
+  readonly token: string;
+  /** Where the machines connect. */
+  readonly host: string;
+  readonly machines: number;
+  readonly expires: string;
 }
 
 interface StepLine {

@@ -47,6 +47,7 @@ const [flag, filter, limit] = [
 ];
 const machine = { name: Type.String({ pattern: '^[a-z0-9-]{1,63}$' }) };
 const zone = integer(0, 65_535);
+const ringRegion = optional(integer(0, 65_535));
 const container = { account: text(256), container: text(256) };
 const shards = optional(integer(1, 256));
 const ids = Type.Array(name, { minItems: 1, maxItems: 10_000 });
@@ -104,12 +105,22 @@ export const callTable = {
   'ring-resume': takes({}).returns<RingProgress>(),
   'ring-undo': takes({}).returns<RingProgress>(),
   // `mounted` requires the path to be a mount point.
-  'ring-add-device': takes({ path: optional(path), zone, mounted: flag }).returns<{
+  'ring-add-device': takes({
+    path: optional(path),
+    zone: optional(zone),
+    region: ringRegion,
+    mounted: flag,
+  }).returns<{
     device: string;
   }>(),
-  'node-add': takes({ ...machine, zone }).returns<{ token: string }>(),
+  'node-add': takes({ ...machine, zone, region: ringRegion }).returns<{ token: string }>(),
   'node-list': takes({}).returns<answers.NodeLine[]>(),
-  'node-remove': takes(machine).returns<object>(),
+  'node-remove': takes(machine).returns<{ draining?: boolean }>(),
+  'member-invite': takes({
+    machines: optional(integer(1, 32)),
+    host: optional(name),
+  }).returns<answers.MemberInvitation>(),
+  'join-progress': takes({}).returns<{ name: string; pending: Progress | null }>(),
   'node-may-stop': takes(machine).returns<object>(),
   'host-add': takes(machine).returns<HostAdded>(),
   'host-list': takes({}).returns<HostLine[]>(),

@@ -5,6 +5,7 @@ import { Failure } from '#common';
 import { type CallName, callTable, type Handlers } from './call-table.ts';
 import type { Progress } from './protocol.ts';
 
+const ofMembers = /^(address-|join-|controller-|recover$)/;
 const isCallName = (name: string): name is CallName => Object.hasOwn(callTable, name);
 
 export async function dispatch(
@@ -13,6 +14,11 @@ export async function dispatch(
   args: unknown = {},
   report: (progress: Progress) => void = () => {},
 ): Promise<unknown> {
+  if (isCallName(name) && handlers[name] === undefined && ofMembers.test(name)) {
+    const message =
+      'This command needs a cluster of members. Join a second machine first: see `pileus invite`';
+    throw new Failure('conflict', 'not-a-cluster', message);
+  }
   if (!isCallName(name) || handlers[name] === undefined)
     throw new Failure(
       'missing',

@@ -18,16 +18,18 @@ import { apiBounds } from '#cloud/api/bounds';
 import type { Identity } from '#cloud/identity';
 import {
   type Address,
+  acceptForwarded,
   clientOf,
   createHttpServer,
   decodeText,
   Failure,
   isFailure,
   type Logger,
-  listenFailure,
+  listenPrivately,
   messageOf,
   resolveClient,
   type ServerTls,
+  systemNet,
   type TrustedProxies,
   withoutHeaders,
 } from '#common';
@@ -41,6 +43,8 @@ import type { SingleSignOn } from './single-sign-on.ts';
 
 export interface DashboardParts {
   readonly address: Address & { readonly host: string; readonly port: number };
+  /** On a member it listens here instead, for the requests that the members' data planes forward. */
+  readonly socketPath?: string | undefined;
   readonly tls?: ServerTls;
   readonly proxies?: TrustedProxies | undefined;
   /** The dashboard's origin, as the browser knows it. */
@@ -103,7 +107,8 @@ export interface DashboardListener {
 
 export async function listenDashboard(parts: DashboardParts): Promise<DashboardListener> {
   const dashboard = new DashboardRoutes(parts);
-  const { tls, proxies } = parts;
+  const { socketPath } = parts;
+  const { tls, proxies }: Partial<DashboardParts> = socketPath === undefined ? parts : {};
   const server = createHttpServer(
     {
       tls,
@@ -120,10 +125,11 @@ export async function listenDashboard(parts: DashboardParts): Promise<DashboardL
   server.on('upgrade', (request: Request, socket: Duplex, head: Buffer) =>
     dashboard.upgrade(request, socket, head),
   );
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', (error) => reject(listenFailure(error, parts.address)));
-    server.listen(parts.address, resolve);
-  });
+  if (socketPath === undefined) await systemNet.listen(server, parts.address);
+  else {
+    acceptForwarded(server);
+    await listenPrivately(server, socketPath);
+  }
   const bound = server.address();
   return {
     port: typeof bound === 'object' && bound !== null ? bound.port : parts.address.port,

@@ -8,9 +8,10 @@ import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { type Address, joinStreams, type Logger, messageOf, systemNet } from '#common';
 import { fingerprintOf } from '#membership/certificates';
 import type { CertificateAndKey } from '#wire';
+import type { MemberSlot } from '../members/member-hooks.ts';
 import type { Gateway } from '../roles/gateway.ts';
 import type { ControlPlane } from '../roles/plane-interfaces.ts';
-import { alpn } from './protocols.ts';
+import { alpn, memberServerName } from './protocols.ts';
 
 export interface ListenerParts {
   readonly address: Address;
@@ -18,6 +19,7 @@ export interface ListenerParts {
   certificates(): Promise<CertificateAndKey & { readonly authority: string }>;
   readonly gateway: Pick<Gateway, 'socketOf' | 'admit'>;
   control(): Pick<ControlPlane, 'findHost' | 'takeHost'>;
+  readonly members?: MemberSlot | undefined;
   /** Nodes of the cluster, and machines that want to be. */
   readonly nodes: {
     welcome(socket: TLSSocket): Promise<void>;
@@ -70,6 +72,11 @@ export class HostsListener {
         // Only a machine with a token has no certificate: `lead` sends all others away.
         rejectUnauthorized: false,
         handshakeTimeout: handshakeMs,
+        SNICallback: (name, done) =>
+          done(
+            null,
+            name === memberServerName ? this.parts.members?.hooks()?.secureContext() : undefined,
+          ),
         ALPNProtocols: Object.values(alpn),
       },
       (socket) => this.take(socket),
@@ -100,6 +107,11 @@ export class HostsListener {
   private async lead(socket: TLSSocket): Promise<void> {
     const { nodes, gateway, control } = this.parts;
     if (socket.alpnProtocol === alpn.join) return await nodes.admit(socket);
+    const { members } = this.parts;
+    if (socket.alpnProtocol === alpn.memberJoin && members !== undefined)
+      return await members.admit(socket);
+    const member = socket.alpnProtocol === alpn.member ? members?.hooks() : undefined;
+    if (member !== undefined) return member.take(socket);
     if (!socket.authorized) {
       socket.destroy();
       return;

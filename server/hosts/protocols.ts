@@ -7,6 +7,8 @@
  *   http/1.1        a question of a guest that is there to its metadata address
  *   pileus-node/1   a storage node or another API node, which is told of the cluster's map
  *   pileus-join/1   a machine with a one-time token, and no certificate yet
+ *   pileus-member/1        another member (`members/mesh/`)
+ *   pileus-member-join/1   a machine with a member's token
  */
 import { nodeAlpn } from '#membership/links';
 
@@ -15,8 +17,13 @@ export const alpn = {
   nbd: 'pileus-nbd/1',
   ovn: 'pileus-ovn/1',
   http: 'http/1.1',
+  member: 'pileus-member/1',
+  memberJoin: 'pileus-member-join/1',
   ...nodeAlpn,
 } as const;
+
+/** Under this server name the port shows the member's own certificate. */
+export const memberServerName = 'member.pileus.internal';
 
 export const metadataPath = '/metadata';
 

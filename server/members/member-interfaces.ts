@@ -22,6 +22,8 @@ export interface Member {
   readonly portBase: number;
   readonly zone: number;
   readonly region: number;
+  /** As typed in `join --zone`. */
+  readonly availabilityZone?: string;
 }
 
 /** Calls and streams between members, over mutual TLS on the cluster port. A member can also address itself. */
@@ -132,6 +134,8 @@ export interface MemberContext {
   onRenewal(listener: () => void): void;
   /** Whether this member can serve objects: what `/health/serving` on the admin port answers. */
   isServing(): boolean;
+  /** True on one member, normally: the controller, or another after a minute without one. For idempotent work that one member should do. */
+  runsClusterWork(): boolean;
   /** `status` joins the parts of all reachable members and drops repeated lines, so a line about one machine names it. */
   addStatus(part: () => Promise<Partial<ControlStatus>>): void;
   /** Operator calls that run on the member where the command is typed. */
@@ -148,6 +152,6 @@ export interface MemberContext {
 
 /**
  * Opens in the data plane, before this member's control plane starts, and must not wait for other members or for `Leadership`. On the first machine
- * that happens at the first join, with its control plane stopped, while it is the only member and leads term 1.
+ * that happens at the first join, with its control plane stopped, while it is the only member. It then resumes term 1.
  */
 export type MemberRole = (member: MemberContext, opened: Undo) => Promise<void>;

@@ -1,6 +1,7 @@
 /**
  * The API port, in the data plane: the catalog names it for S3 and Swift too, so it must not go down with the control plane.
  * All other requests are forwarded. While the control plane restarts they wait for it.
+ * On a member the dashboard's port is such a listener too.
  */
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -8,7 +9,7 @@ import { apiBounds, isBelow } from '#cloud/api/bounds';
 import {
   type Address,
   createHttpServer,
-  Forwarder,
+  type Forwarder,
   resolveClient,
   type ServerTls,
   systemClock,
@@ -16,16 +17,24 @@ import {
   type TrustedProxies,
 } from '#common';
 import type { DataPlane } from '../roles/plane-interfaces.ts';
-import type { ControlProcess } from './control-process.ts';
+
+export type HttpTarget = Pick<Forwarder, 'request' | 'upgrade'>;
+
+/** The way to the control plane. */
+export interface HttpRoute {
+  /** If it is known to listen. */
+  find(): HttpTarget | undefined;
+  /** Waits for it; fails when that takes too long. */
+  get(hasLeft: () => boolean): Promise<HttpTarget>;
+}
 
 export interface ApiListenerParts {
   readonly address: Address;
   readonly tls: ServerTls | undefined;
   readonly proxies: TrustedProxies | undefined;
-  readonly data: Pick<DataPlane, 'swift' | 's3'>;
-  readonly control: Pick<ControlProcess, 'find' | 'get'>;
-  /** Where the control plane listens. */
-  readonly socketPath: string;
+  /** Absent at the dashboard's port. */
+  readonly data?: Pick<DataPlane, 'swift' | 's3'>;
+  route(): HttpRoute;
   /** How long requests in flight may take when the listener closes. */
   readonly closeMs: number;
 }
@@ -36,20 +45,22 @@ const unavailable =
   'The control plane is not available. Retry later; `pileus status` shows the cause';
 
 export async function listenForApi(parts: ApiListenerParts): Promise<{ close(): Promise<void> }> {
-  const { tls, proxies, control } = parts;
-  const forwarder = new Forwarder(parts.socketPath);
+  const { tls, proxies, data, route } = parts;
+  const upgraded = new Set<Duplex>();
   const listener: RequestListener = (request, response) => {
-    if (serveObjects(parts.data, request, response)) return;
+    if (data !== undefined && serveObjects(data, request, response)) return;
     const lost =
       'The control plane exited before it answered. The request may have taken effect: check the resource before you retry';
-    const forward = () => forwarder.request(request, response, () => refuse(response, 502, lost));
-    if (control.find('listening') !== undefined) return forward();
+    const forward = (to: HttpTarget) =>
+      to.request(request, response, () => refuse(response, 502, lost));
+    const found = route().find();
+    if (found !== undefined) return forward(found);
     // A close looks like a half-close, and a client that has given up may have repeated the request.
     const hasLeft = () => !request.socket.readable;
     const giveUp = () => refuse(response, 503, unavailable);
-    control
-      .get('listening', controlWaitMs, hasLeft)
-      .then(() => (hasLeft() ? giveUp() : forward()), giveUp);
+    route()
+      .get(hasLeft)
+      .then((to) => (hasLeft() ? giveUp() : forward(to)), giveUp);
   };
   const options = {
     maxHeaderSize: apiBounds.headerBytesMax,
@@ -58,17 +69,28 @@ export async function listenForApi(parts: ApiListenerParts): Promise<{ close(): 
     headersTimeout: apiBounds.requestTimeoutMs,
     // Bodies have deadlines of their own.
     requestTimeout: 0,
-    shouldUpgradeCallback: ({ url = '' }: IncomingMessage) => isBelow(url, '/compute-console'),
+    shouldUpgradeCallback: ({ url = '' }: IncomingMessage) =>
+      data === undefined || isBelow(url, '/compute-console'),
   };
   const server = createHttpServer({ ...options, tls, proxies }, listener);
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     resolveClient(request, proxies);
-    forwarder.upgrade(request, socket, head);
+    const drop = () => socket.destroy();
+    upgraded.add(socket);
+    socket.on('error', drop).once('close', () => upgraded.delete(socket));
+    route()
+      .get(() => !socket.readable)
+      .then((to) => to.upgrade(request, socket, head), drop);
   });
   server.maxConnections = apiBounds.connectionsMax;
   server.on('drop', () => server.closeIdleConnections());
   await systemNet.listen(server, parts.address);
-  return { close: () => closeServer(server, parts.closeMs) };
+  return {
+    close: () => {
+      for (const socket of upgraded) socket.destroy();
+      return closeServer(server, parts.closeMs);
+    },
+  };
 }
 
 /** False when the request is for another service. */

@@ -1,13 +1,22 @@
 /** One life of the control plane's process, as the data plane sees it. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import type { Clock, Logger, Timer } from '#common';
 import type { DataFolder } from '#membership/data-folder';
-import { type ControlRoot, linkDescriptor } from './handover.ts';
+import type { DataPlane } from '../roles/plane-interfaces.ts';
+import type { ControlInput, ControlLife } from './control-process.ts';
+import {
+  type ControlRoot,
+  linkDescriptor,
+  type ServedControlPlane,
+  type ServedDataPlane,
+} from './handover.ts';
 import { Link } from './link/link.ts';
 import { pidFileOf, writePidFile } from './pid-files.ts';
+import { serveRows } from './remote-rows.ts';
 import { controlPlaneFlags, dataPlaneFlags } from './supervisor.ts';
 
 export interface ChildParts {
@@ -23,10 +32,10 @@ const pingMs = 1_000;
 /** Less than the data plane has for its own stop. */
 const stopMsMax = 20_000;
 
-export class ControlChild {
+export class ControlChild implements ControlLife {
   /** Says how it ended, once it is gone. */
   readonly ended: Promise<string>;
-  readonly root: Promise<ControlRoot>;
+  private readonly root: Promise<ControlRoot>;
   /** Counted in timer ticks, so that a machine that was suspended does not look like a stall. */
   silentMs = 0;
   private readonly parts: ChildParts;
@@ -73,8 +82,13 @@ export class ControlChild {
     return this.child.pid;
   }
 
-  /** Lets it close in order, and kills it if that takes too long. */
-  async stop(): Promise<void> {
+  async open(input: ControlInput): Promise<ServedControlPlane> {
+    return (await this.root).open({ ...input, data: served(input.data) });
+  }
+
+  /** An orderly stop that takes too long ends in a kill too. */
+  async stop(how: 'orderly' | 'kill'): Promise<void> {
+    if (how === 'kill') this.kill('this member is no longer the controller');
     this.child.kill('SIGTERM');
     this.child.kill('SIGCONT');
     const limit = this.parts.clock.after(stopMsMax, () => this.kill('it did not stop in time'));
@@ -104,6 +118,18 @@ export class ControlChild {
     this.killedFor = `was killed because ${reason}`;
     this.child.kill('SIGKILL');
   }
+}
+
+function served({ tls, tables, swift: _swift, s3: _s3, ...rest }: DataPlane): ServedDataPlane {
+  return {
+    ...rest,
+    tls: tls && {
+      pair: tls.tls.pair,
+      authority: tls.authority,
+      currentPair: async () => tls.tls.pair,
+    },
+    tables: serveRows(tables),
+  };
 }
 
 function endOf(child: ChildProcess): Promise<string> {

@@ -1,13 +1,30 @@
-/** Keeps the control plane's process running, and knows what it can be asked at each moment. */
+/** Keeps the control plane running between `start` and `stop`, and knows what it can be asked at each moment. */
 import { Failure, isFailure, messageOf } from '#common';
 import type { CloudInfo, ProcessLine } from '../cloud-types.ts';
-import { type ChildParts, ControlChild } from './control-child.ts';
+import type { DataPlane } from '../roles/plane-interfaces.ts';
+import type { HttpTarget } from './api-listener.ts';
+import type { ChildParts } from './control-child.ts';
 import type { Handover, ServedControlPlane } from './handover.ts';
 
 /** `opened`: its services take calls. `listening`: its API takes requests too. */
 export type Stage = 'opened' | 'listening';
 
+export type ControlInput = Omit<Handover, 'data'> & { readonly data: DataPlane };
+
+/** One life of the control plane, in a child process or in this one. */
+export interface ControlLife {
+  readonly pid: number | undefined;
+  /** Says how it ended, once it is gone. */
+  readonly ended: Promise<string>;
+  readonly silentMs: number;
+  /** Its API, where that can be called without a socket. */
+  readonly api?: HttpTarget | undefined;
+  open(input: ControlInput): Promise<ServedControlPlane>;
+  stop(how: 'orderly' | 'kill'): Promise<void>;
+}
+
 export interface ProcessParts extends ChildParts {
+  spawn(): ControlLife;
   /** False at the cloud's first start, where a control plane that fails ends the start with its failure. */
   readonly retriesFirstStart: boolean;
 }
@@ -16,38 +33,67 @@ const unresponsiveMs = 5_000;
 /** One that lived so long, and did not fail to start, is restarted at once. */
 const steadyMs = 5_000;
 const pauseMsMax = 15_000;
+/** For requests that were let in just before a planned stop, and are still on their way. */
+const arrivalMs = 500;
 
 export class ControlProcess {
   /** Settles when the API listens for the first time. */
   readonly started: Promise<CloudInfo>;
+  /** Since it last listened. */
+  failedStarts = 0;
   private readonly parts: ProcessParts;
   private readonly first = Promise.withResolvers<CloudInfo>();
-  private readonly handover = Promise.withResolvers<() => Handover>();
+  private readonly handover = Promise.withResolvers<() => ControlInput>();
   private readonly closing = new AbortController();
   private readonly waiting = new Set<() => void>();
-  private readonly running: Promise<void>;
-  private child: ControlChild | undefined;
+  private running: Promise<void> = Promise.resolve();
+  /** Undefined while it is stopped or stopping. */
+  private wanted: AbortController | undefined;
+  private child: ControlLife | undefined;
   private served: ServedControlPlane | undefined;
   private isListening = false;
   private hasListened = false;
   private restarts = 0;
   private lastEnd: string | undefined;
 
-  /** The process loads its program while the data plane opens. */
   constructor(parts: ProcessParts) {
     this.parts = parts;
     this.started = this.first.promise;
     // A start that fails earlier never asks.
     this.started.catch(() => undefined);
-    this.running = this.run();
   }
 
-  hand(handover: () => Handover): void {
+  get directApi(): HttpTarget | undefined {
+    return this.child?.api;
+  }
+
+  /** May come before `hand`: the process loads its program while the data plane opens. */
+  start(): void {
+    if (this.wanted !== undefined || this.closing.signal.aborted) return;
+    this.wanted = new AbortController();
+    this.failedStarts = 0;
+    const { signal } = this.wanted;
+    this.running = this.running.then(() => this.run(signal));
+  }
+
+  /** Requests wait from now on. */
+  async stop(how: 'orderly' | 'kill'): Promise<void> {
+    const { running, child } = this;
+    this.wanted?.abort();
+    this.wanted = undefined;
+    this.changed();
+    if (how === 'orderly' && this.isListening && !this.closing.signal.aborted)
+      await this.parts.clock.sleep(arrivalMs);
+    await child?.stop(how);
+    await running;
+  }
+
+  hand(handover: () => ControlInput): void {
     this.handover.resolve(handover);
   }
 
   find(stage: Stage): ServedControlPlane | undefined {
-    const isThere = stage === 'opened' || this.isListening;
+    const isThere = stage === 'opened' || (this.isListening && this.wanted !== undefined);
     return isThere && !this.isUnresponsive ? this.served : undefined;
   }
 
@@ -88,6 +134,7 @@ export class ControlProcess {
   problem(): string {
     const { child, lastEnd, parts } = this;
     if (this.closing.signal.aborted) return 'control plane is stopping';
+    if (this.wanted === undefined) return 'control plane is restarting';
     if (this.isListening)
       return `control plane (pid ${child?.pid}) is not responding; it is restarted after ${parts.stallMsMax / 1000} s of that`;
     return lastEnd === undefined
@@ -97,18 +144,15 @@ export class ControlProcess {
 
   async close(): Promise<void> {
     this.closing.abort();
-    this.changed();
-    await this.child?.stop();
-    await this.running;
+    await this.stop('orderly');
   }
 
   private get isUnresponsive(): boolean {
     return (this.child?.silentMs ?? 0) >= unresponsiveMs;
   }
 
-  private async run(): Promise<void> {
+  private async run(signal: AbortSignal): Promise<void> {
     const { log, retriesFirstStart } = this.parts;
-    const { signal } = this.closing;
     for (let pauseMs = 0; !signal.aborted; this.restarts++) {
       const { end, failure, livedMs } = await this.live();
       if (signal.aborted) return;
@@ -126,15 +170,16 @@ export class ControlProcess {
 
   private async live() {
     const startedMs = this.parts.clock.monotonicMs();
-    const child = new ControlChild(this.parts);
+    const child = this.parts.spawn();
     this.child = child;
     let failure: unknown;
-    const starting = this.start(child).catch(async (error: unknown) => {
+    const starting = this.open(child).catch(async (error: unknown) => {
       if (!isFailure(error) || error.code !== 'process-ended') failure = error;
-      await child.stop();
+      await child.stop('orderly');
     });
     const how = await child.ended;
     const livedMs = this.parts.clock.monotonicMs() - startedMs;
+    if (!this.isListening) this.failedStarts += 1;
     this.child = this.served = undefined;
     this.isListening = false;
     await starting;
@@ -142,11 +187,10 @@ export class ControlProcess {
     return { end, failure, livedMs };
   }
 
-  private async start(child: ControlChild): Promise<void> {
-    const root = await child.root;
+  private async open(child: ControlLife): Promise<void> {
     const handover = await Promise.race([this.handover.promise, child.ended]);
-    if (typeof handover === 'string') return;
-    const served = await root.open(handover());
+    if (typeof handover === 'string' || this.wanted === undefined) return;
+    const served = await child.open(handover());
     if (this.child !== child) return;
     this.served = served;
     this.changed();
@@ -155,6 +199,7 @@ export class ControlProcess {
     if (this.child !== child) return;
     this.isListening = true;
     this.hasListened = true;
+    this.failedStarts = 0;
     this.changed();
     this.first.resolve(info);
     await served.startWork();

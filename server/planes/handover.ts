@@ -15,6 +15,8 @@ export const linkDescriptor = 3;
 export const socketsOf = (folder: DataFolder) => ({
   /** The control plane's HTTP APIs. */
   api: folder.path('run', 'api.sock'),
+  /** The dashboard, on a member. */
+  dashboard: folder.path('run', 'web.sock'),
   /** Compute hosts' connections, after the data plane has ended their TLS. */
   hosts: folder.path('run', 'hosts.sock'),
   /** S3 and Swift, for the dashboard and for stacks. */
@@ -46,7 +48,8 @@ export interface Handover {
 export interface ServedControlPlane {
   readonly control: Omit<ControlPlane, 'takeHost' | 'stored'>;
   stored(accounts: readonly string[]): Promise<void>;
-  replaceCertificate(pair: KeyAndCertificate): Promise<void>;
+  /** Absent where the planes share a process, and so the certificate. */
+  replaceCertificate?(pair: KeyAndCertificate): Promise<void>;
   info(): Promise<CloudInfo>;
   listen(): Promise<void>;
   startWork(): Promise<void>;

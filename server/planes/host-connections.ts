@@ -24,7 +24,7 @@ export async function receiveHosts(
 }
 
 /** Leaves the socket as if nothing more had been read. */
-function readLine(socket: Socket, hear: (line: string) => void): void {
+export function readLine(socket: Socket, hear: (line: string) => void): void {
   let held = Buffer.alloc(0);
   const read = () => {
     held = Buffer.concat([held, socket.read() ?? Buffer.alloc(0)]);

@@ -1,15 +1,21 @@
 /** `ControlPlane` over the control plane's process. Each call says how long it may wait for one that is restarting. */
+
 import { isFailure, systemClock } from '#common';
 import { type ControlPlane, type ControlStatus, joinStatus } from '../roles/plane-interfaces.ts';
 import { controlWaitMs } from './api-listener.ts';
 import type { ControlProcess } from './control-process.ts';
 import { passHost } from './host-connections.ts';
+import { unlessLate } from './unless-late.ts';
 
 /** For `status`, `/health` and `/metrics`, which must answer when the control plane does not. */
 const reportMsMax = 5_000;
 const storedEveryMs = 100;
 
-export function remoteControlPlane(child: ControlProcess, hostsSocket: string): ControlPlane {
+export function remoteControlPlane(
+  child: ControlProcess,
+  hostsSocket: string,
+  { isSeparate }: { readonly isSeparate: boolean },
+): ControlPlane {
   const now = async () => (await child.get('opened', 0)).control;
   const soon = async () => (await child.get('opened', controlWaitMs)).control;
   const report = <T>(ask: (control: Awaited<ReturnType<typeof now>>) => Promise<T>) =>
@@ -36,7 +42,7 @@ export function remoteControlPlane(child: ControlProcess, hostsSocket: string): 
       const own = (await report((control) => control.status())) ?? {
         outages: [`the ${child.problem()}; S3, Swift and attached volumes are not affected`],
       };
-      return joinStatus([own, { processes: [child.line()] }]);
+      return joinStatus([own, { processes: isSeparate ? [child.line()] : [] }]);
     },
   };
 }
@@ -47,20 +53,16 @@ async function unlessAway<Control, T>(
   ask: (control: Control) => Promise<T>,
 ): Promise<T | undefined> {
   if (control === undefined) return undefined;
-  const late = Promise.withResolvers<undefined>();
-  const limit = systemClock.after(reportMsMax, () => late.resolve(undefined));
   try {
-    return await Promise.race([ask(control), late.promise]);
+    return await unlessLate(reportMsMax, ask(control));
   } catch (error) {
     if (isFailure(error) && error.code === 'process-ended') return undefined;
     throw error;
-  } finally {
-    limit.cancel();
   }
 }
 
 /** A message for each PUT would cost more than the PUT. */
-function batched(send: (accounts: readonly string[]) => void): (account: string) => void {
+export function batched(send: (accounts: readonly string[]) => void): (account: string) => void {
   const accounts = new Set<string>();
   const flush = () => {
     send([...accounts]);

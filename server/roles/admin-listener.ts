@@ -1,4 +1,5 @@
 /** What machines that watch the cloud ask: metrics as Prometheus text, and whether it is healthy. */
+
 import { timingSafeEqual } from 'node:crypto';
 import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify';
 import {
@@ -7,10 +8,12 @@ import {
   createHttpServer,
   listenFailure,
   type Metrics,
+  noteListener,
   type TrustedProxies,
 } from '#common';
 import type { CloudStatus } from '../cloud-types.ts';
 import { workProblem } from '../failing-work.ts';
+import { unlessLate } from '../planes/unless-late.ts';
 import { downServices, outageText, publicOutageText } from '../services/outages.ts';
 
 export interface AdminListener {
@@ -20,11 +23,16 @@ export interface AdminListener {
 export interface AdminParts {
   readonly metrics: Pick<Metrics, 'contentType' | 'metrics'>;
   readonly status: () => Promise<CloudStatus>;
+  /** Whether this member can serve objects; undefined on a cloud that has no members. */
+  readonly isServing?: () => boolean | undefined;
   /** What whoever asks from elsewhere has to show for metrics. */
   readonly metricsToken: string;
   /** A request that one of them forwards is not local. This port never takes the PROXY protocol. */
   readonly proxies?: TrustedProxies | undefined;
 }
+
+/** Another member's silence must not fail this one's health check. */
+const memberStatusMsMax = 800;
 
 export async function listenAdmin(
   address: Address & { host: string },
@@ -36,12 +44,14 @@ export async function listenAdmin(
   } catch (error) {
     throw listenFailure(error, address);
   }
+  noteListener(app.server, address);
   return { close: () => app.close() };
 }
 
 export function adminRoutes({
   metrics,
   status,
+  isServing = () => undefined,
   metricsToken,
   proxies,
 }: AdminParts): FastifyInstance {
@@ -62,12 +72,25 @@ export function adminRoutes({
     reply.type(metrics.contentType);
     return metrics.metrics();
   });
+  app.get('/health/serving', async (_request, reply) => {
+    const serving = isServing() ?? true;
+    return reply.code(serving ? 200 : 503).send({ serving });
+  });
   app.get('/health', async (request, reply) => {
-    const now = await status();
+    const now = await (isServing() === undefined
+      ? status()
+      : unlessLate(memberStatusMsMax, status()));
+    const serving = isServing();
+    if (now === undefined) {
+      const problems = ['a machine is slow to answer; see `pileus status`'];
+      return reply.code(serving ? 200 : 503).send({ healthy: false, degraded: serving, problems });
+    }
     const { healthy, degraded } = now;
     const problems = isTrusted(request) ? now.problems : withoutDetails(now);
     // A load balancer must keep a node whose requests succeed.
-    return reply.code(healthy || degraded ? 200 : 503).send({ healthy, degraded, problems });
+    return reply
+      .code((serving ?? (healthy || degraded)) ? 200 : 503)
+      .send({ healthy, degraded, problems });
   });
   return app;
 }

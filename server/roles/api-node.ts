@@ -1,5 +1,5 @@
 /**
- * Joins the data plane and the control plane in one process.
+ * Joins the data plane and the control plane in one process, for `pileus run`.
  *
  *  1. The data plane, without listeners; then the database and identity.
  *  2. S3 and Swift listen: they need nothing else.
@@ -42,6 +42,7 @@ export async function openApiNode(
   await controlPlane.openServices();
   await dataPlane.listenForVolumes();
   await controlPlane.listen();
+  await dataPlane.listenForMonitors();
   await dataPlane.listenForOperators();
   await controlPlane.startWork();
   return { info: controlPlane.info, status: dataPlane.data.status };

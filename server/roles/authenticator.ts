@@ -1,4 +1,5 @@
 /** Identity as the S3 and Swift proxy asks for it. */
+
 import {
   type Context,
   IdentityFollower,
@@ -9,6 +10,7 @@ import {
 import { systemClock, systemDisk, type Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import type { Authenticator, Identity } from '#proxy';
+import type { MemberSlot } from '../members/member-hooks.ts';
 import type { RoleContext } from './context.ts';
 
 /** Administrators of the whole cloud: the `admin` role on the system or on the project `admin`, which a joining region renames to `admin@REGION`. */
@@ -22,7 +24,7 @@ export const identityFiles = (folder: DataFolder) => ({
 
 /** The data plane's authenticator, which answers from its copy of identity. */
 export function followIdentity(
-  folder: DataFolder,
+  { folder, members }: { readonly folder: DataFolder; readonly members?: MemberSlot },
   source: () => IdentitySource,
   { settings, random, log }: RoleContext,
   opened: Undo,
@@ -35,6 +37,7 @@ export function followIdentity(
     disk: systemDisk,
     clock: systemClock,
     verifiedMax: settings.identity.verifiedTokensMax,
+    lease: () => members?.hooks()?.lease,
     isShared: settings.state.url !== '',
   });
   opened.add(() => follower.close());

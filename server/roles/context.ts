@@ -2,6 +2,9 @@
 import type { Logger, Metrics, Random, WorkHealth } from '#common';
 import type { Settings } from '../settings.ts';
 
+/** Of a cloud's first machine, and of every control plane under `pileus up`. */
+export const firstProcessName = 'pileus';
+
 export interface RoleContext {
   readonly clusterId: string;
   /** This process's name, the same at every start. */

@@ -18,7 +18,7 @@ import { createBuckets, firstBucketCalls } from './calls/first-buckets.ts';
 import { operationCalls } from './calls/operation-calls.ts';
 import { userCalls } from './calls/user-calls.ts';
 import type { RoleContext } from './context.ts';
-import { openController } from './controller.ts';
+import { type Controller, openController } from './controller.ts';
 import { catalogAt, publishedEndpoints } from './endpoints.ts';
 import { ObjectTraffic } from './metering/traffic.ts';
 import { followStoredBytes } from './metering/usage.ts';
@@ -44,6 +44,7 @@ export interface ControlPlaneParts {
 /** Identity works at once; the three steps follow in this order. */
 export interface OpenedControlPlane {
   readonly control: ControlPlane;
+  readonly api: Controller['api'];
   info(): Promise<CloudInfo>;
   openServices(): Promise<void>;
   /** Operations continue; the hosts' port, the API and the dashboard listen. */
@@ -67,7 +68,12 @@ export async function openControlPlane(
   const controller = await openController(
     folder,
     context,
-    { catalog: catalogAt(published), firstKey, identityChanged: () => data.identityChanged() },
+    {
+      catalog: catalogAt(published),
+      firstKey,
+      identityChanged: () => data.identityChanged(),
+      replicateIdentity: data.replicateIdentity,
+    },
     opened,
   );
   const { identity, state, admin } = controller;
@@ -128,6 +134,7 @@ export async function openControlPlane(
       stored: (account) => services.find('dashboard')?.stored(account),
       status: () => services.status(),
     },
+    api: controller.api,
     info: () => access.info(),
     openServices: async () => {
       await services.open();

@@ -99,12 +99,13 @@ export interface ControllerParts {
   readonly catalog: readonly CatalogEntry[];
   /** Tells the data plane that its copy of identity has changed. */
   readonly identityChanged: () => Promise<void>;
+  readonly replicateIdentity?: (() => Promise<void>) | undefined;
 }
 
 export async function openController(
   folder: DataFolder,
   context: RoleContext,
-  { catalog, firstKey, identityChanged }: ControllerParts,
+  { catalog, firstKey, identityChanged, replicateIdentity }: ControllerParts,
   opened: Undo,
 ): Promise<Controller> {
   const { settings, random, metrics } = context;
@@ -143,7 +144,12 @@ export async function openController(
     state,
     notify: (transaction, event) => events.emit(transaction, event),
     sealingKey,
-    copy: { disk: systemDisk, path: copyPath, changed: identityChanged },
+    copy: {
+      disk: systemDisk,
+      path: copyPath,
+      changed: identityChanged,
+      replicate: replicateIdentity,
+    },
     settings: settings.identity,
     random,
     clock: systemClock,

@@ -17,6 +17,7 @@ import type { Controller } from './controller.ts';
 
 export interface DashboardOptions {
   readonly address: Address & { readonly host: string; readonly port: number };
+  readonly socketPath?: string | undefined;
   readonly tls?: ServerTls;
   readonly only: Only;
   readonly s3Endpoint: string;
@@ -31,7 +32,7 @@ export interface DashboardOptions {
 export function dashboardOf(
   controller: Pick<Controller, 'api' | 'events' | 'authenticate' | 'identity' | 'onAnswered'>,
   { settings, random, log: parent }: RoleContext,
-  { address, tls, only, s3Endpoint, salt, signOnsPath, followStores }: DashboardOptions,
+  { address, socketPath, tls, only, s3Endpoint, salt, signOnsPath, followStores }: DashboardOptions,
 ): Promise<DashboardListener> {
   const log = parent.child({ room: 'dashboard' });
   const key = createHash('sha256').update('pileus dashboard sessions').update(salt).digest();
@@ -64,6 +65,7 @@ export function dashboardOf(
   const downloads = new Downloads(systemClock, random);
   return listenDashboard({
     address,
+    socketPath,
     ...secure,
     proxies: trustedProxiesOf(settings.api),
     originOf: dashboardOrigin,

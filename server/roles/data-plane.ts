@@ -32,6 +32,7 @@ import { dispatch } from '../control/dispatch.ts';
 import { serveControl } from '../control/server.ts';
 import { HostsListener } from '../hosts/listener.ts';
 import { addressWarnings } from '../listeners/address-warnings.ts';
+import type { DataPlaneInternals, MemberSlot } from '../members/member-hooks.ts';
 import { gatewayCalls, objectCalls, rowCalls } from '../planes/storage-calls.ts';
 import { type Supervisor, tellSupervisorReady } from '../planes/supervisor.ts';
 import { addressOf } from '../ports.ts';
@@ -43,6 +44,7 @@ import { meterWork } from '../work-metrics.ts';
 import { listenAdmin } from './admin-listener.ts';
 import { followIdentity } from './authenticator.ts';
 import { containerCalls, startContainerWork } from './calls/container-calls.ts';
+import { inviteCalls } from './calls/invite-calls.ts';
 import { keyCalls } from './calls/key-calls.ts';
 import { admit, nodeCalls } from './calls/node-calls.ts';
 import { ringCalls } from './calls/ring-calls.ts';
@@ -72,16 +74,20 @@ export interface DataPlaneParts {
   /** This process's certificate, where somebody has prepared one. */
   readonly tls?: PublicTls;
   readonly supervisor?: Supervisor;
+  readonly members?: MemberSlot;
 }
 
 /** Its listeners start one by one, each when what it needs of the control plane is there. */
 export interface OpenedDataPlane {
   readonly data: DataPlane;
+  readonly internals: DataPlaneInternals;
   /** S3 and Swift. */
   listenForObjects(): Promise<void>;
   /** NBD, and the port of nodes and compute hosts. */
   listenForVolumes(): Promise<void>;
-  /** The admin listener and the control socket; then a ring change continues. */
+  /** The admin listener. */
+  listenForMonitors(): Promise<void>;
+  /** The control socket; then a ring change continues. */
   listenForOperators(): Promise<void>;
 }
 
@@ -104,7 +110,13 @@ export async function openDataPlane(
     ...common,
   });
   opened.add(() => cluster.close());
-  const replicator = await openReplicator({ folder, membership, cluster }, context, opened);
+  const member = () => parts.members?.hooks();
+  const isPaused = () => !(member()?.runsClusterWork() ?? !membership.isMember);
+  const replicator = await openReplicator(
+    { folder, membership, cluster, isPaused },
+    context,
+    opened,
+  );
   membership.followedBy([cluster, replicator]);
   const change = new RingChange({
     kept: changeIn(folder),
@@ -114,7 +126,11 @@ export async function openDataPlane(
     partitionsMax: settings.cloud.waveMovesMax,
   });
   const tls = settings.api.tls
-    ? await openPublicTls({ folder, place, prepared: parts.tls }, context, opened)
+    ? await openPublicTls(
+        { folder, place, prepared: parts.tls, sharedAddress: () => member()?.sharedAddress() },
+        context,
+        opened,
+      )
     : undefined;
   const endpoints = endpointsAt(place, settings.api);
   const warnings = await addressWarnings(place.host, settings.api);
@@ -185,6 +201,7 @@ export async function openDataPlane(
     clusterId: context.clusterId,
     deviceIds: new DeviceIds(folder),
     address: addressOf(place, 'hosts'),
+    shareFiles: async () => member()?.shareFiles(),
   };
   const calls = {
     status: () => status(),
@@ -192,6 +209,7 @@ export async function openDataPlane(
     ...keyCalls(objects),
     ...regions.calls,
     ...nodeCalls(nodeParts),
+    ...(parts.members && inviteCalls(nodeParts)),
     ...ringCalls({
       folder,
       membership,
@@ -210,13 +228,14 @@ export async function openDataPlane(
     control,
     address: nodeParts.address,
     certificates: () => nbdCertificates(folder, random, context.clusterId),
+    members: parts.members,
     nodes: {
       welcome: (socket) => links.welcome(socket),
       admit: (socket) => admit(socket, nodeParts),
     },
   });
   const traffic = new TrafficCounts();
-  const { authenticator, changed } = followIdentity(folder, control, context, opened);
+  const { authenticator, changed } = followIdentity(parts, control, context, opened);
   let listeners: Pick<DataPlane, 'swift' | 's3'> | undefined;
   const listening = () => {
     assert(listeners !== undefined, 'S3 and Swift listen before the API port does');
@@ -224,6 +243,16 @@ export async function openDataPlane(
   };
   const keep = (listener: { close(): Promise<void> }) => opened.add(() => listener.close());
   const plane: OpenedDataPlane = {
+    internals: {
+      cluster,
+      objects,
+      gateway,
+      replicator,
+      links,
+      change,
+      tls,
+      deviceIds: nodeParts.deviceIds,
+    },
     data: {
       endpoints,
       tls,
@@ -252,7 +281,7 @@ export async function openDataPlane(
         log.error({ err: error }, 'cannot listen on the port for storage nodes and compute hosts');
       });
     },
-    listenForOperators: async () => {
+    listenForMonitors: async () => {
       const metricsToken = ensureSecret(folder, 'metrics-token', () => randomSecret(random));
       const both = {
         contentType: metrics.contentType,
@@ -262,16 +291,21 @@ export async function openDataPlane(
       keep(
         await listenAdmin(addressOf(place, 'admin'), {
           metrics: both,
-          status,
+          status: () => member()?.status() ?? status(),
+          isServing: () => member()?.isServing(),
           metricsToken,
           proxies: trustedProxiesOf(settings.api),
         }),
       );
+    },
+    listenForOperators: async () => {
       const call: ControlPlane['call'] = (name, ...rest) =>
-        Object.hasOwn(calls, name) ? dispatch(calls, name, ...rest) : control().call(name, ...rest);
+        member() === undefined && Object.hasOwn(calls, name)
+          ? dispatch(calls, name, ...rest)
+          : control().call(name, ...rest);
       if (parts.supervisor !== undefined) tellSupervisorReady(parts.supervisor);
       keep(await serveControl(folder.path('run', 'control.sock'), call, log));
-      change.start(opened);
+      if (member() === undefined) change.start(opened);
     },
   };
   await regions.start();
@@ -308,7 +342,9 @@ function openObjects(
     secret: parts.salt,
     withoutShards: () =>
       // The controller alone knows what the others can do.
-      membership.isFollower ? undefined : links.apiNodesWithout('container-shards'),
+      membership.isFollower && !membership.isMember
+        ? undefined
+        : links.apiNodesWithout('container-shards'),
     // The controller is upgraded last.
     withoutVersionHeads: () =>
       parts.controllerLacks?.('version-heads')

@@ -30,7 +30,7 @@ export type ControlCalls = Partial<Handlers>;
 /** What the control plane uses of the data plane. */
 export interface DataPlane {
   readonly endpoints: Endpoints;
-  readonly tls: Omit<ListenersTls, 'report'> | undefined;
+  readonly tls: Pick<ListenersTls, 'tls' | 'authority'> | undefined;
   readonly tables: Rows;
   readonly objects: ObjectStore;
   readonly gateway: GatewayCalls;
@@ -43,6 +43,8 @@ export interface DataPlane {
   readonly calls: ControlCalls;
   /** The copy of identity has changed on disk. Resolves when the change is in force. */
   identityChanged(): Promise<void>;
+  /** On a member: resolves when the change is in force on the others too. */
+  readonly replicateIdentity?: () => Promise<void>;
   doubtfulS3Documents(
     projectIds: () => Promise<readonly string[]>,
     signal: AbortSignal,

@@ -1,4 +1,5 @@
 /** The certificate of the public listeners: from a file, an ACME CA or the cluster's own CA. It is replaced without a restart. */
+
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { isIP } from 'node:net';
@@ -17,8 +18,9 @@ import {
   type Timer,
   type Undo,
 } from '#common';
+import { ensureClusterCa } from '#membership/certificates';
 import { type DataFolder, writePrivate } from '#membership/data-folder';
-import { type CertificateAndKey, createAuthority, issueCertificate } from '#wire';
+import { type CertificateAndKey, issueCertificate } from '#wire';
 import { findPair, writePair } from '../certificate-files.ts';
 import type { Place } from '../start-check.ts';
 import type { RoleContext } from './context.ts';
@@ -41,12 +43,15 @@ export interface PublicTlsParts {
   readonly place: Place;
   /** This process's certificate, if `prepare` wrote one. */
   readonly prepared?: PublicTls | undefined;
+  readonly sharedAddress?: () => string | undefined;
 }
 
 export interface ListenersTls {
   readonly tls: ServerTls;
   readonly authority?: string | undefined;
   report(): CertificateReport;
+  /** Looks for another certificate now. */
+  refresh?(): Promise<void>;
 }
 
 /** For `status`. */
@@ -69,7 +74,16 @@ export async function openPublicTls(
   const tls = new ServerTls({ key, cert: certificate });
   followCertificate({ tls, look, clock: systemClock, log: context.log }, opened);
   const remedy = 'Put a renewed certificate in api.certificateFile';
-  return { tls, authority, report: () => expiryReport(tls.certificate, Date.now(), remedy) };
+  const refresh = async () => {
+    const found = await look();
+    tls.replace({ key: found.key, cert: found.certificate });
+  };
+  return {
+    tls,
+    authority,
+    refresh,
+    report: () => expiryReport(tls.certificate, Date.now(), remedy),
+  };
 }
 
 /** The start does not depend on the CA: the listeners use the stored certificate, or one of the cluster's CA, until there is a better one. */
@@ -170,7 +184,7 @@ export function expiryReport(
 }
 
 async function publicTls(
-  { folder, place, prepared }: PublicTlsParts,
+  { folder, place, prepared, sharedAddress }: PublicTlsParts,
   context: RoleContext,
 ): Promise<PublicTls> {
   const { certificateFile, keyFile } = context.settings.api;
@@ -178,10 +192,12 @@ async function publicTls(
   if (prepared !== undefined) return prepared;
   fs.mkdirSync(folder.path('secrets'), { recursive: true, mode: 0o700 });
   const parts = { clock: systemClock, random: context.random };
-  const authority = await ensurePair(folder, 'authority', () =>
-    createAuthority({ cluster: context.clusterId, ...parts }),
-  );
-  const names = [place.host, ...publicNamesOf(context.settings.api)];
+  const authority = await ensureClusterCa(folder, context.random, context.clusterId);
+  const names = [
+    place.host,
+    sharedAddress?.() ?? place.host,
+    ...publicNamesOf(context.settings.api),
+  ];
   const hosts = [...new Set([...names, '127.0.0.1', '::1', 'localhost', hostname()])];
   const known = findPair(folder, 'public');
   if (known !== undefined && serves(known, authority, names))
@@ -250,16 +266,4 @@ function serves(
     names.every(covers) &&
     certificate.checkIssued(new X509Certificate(authority.certificate))
   );
-}
-
-async function ensurePair(
-  folder: DataFolder,
-  name: string,
-  make: () => Promise<CertificateAndKey>,
-): Promise<CertificateAndKey> {
-  const known = findPair(folder, name);
-  if (known !== undefined) return known;
-  const made = await make();
-  writePair(folder, name, made);
-  return made;
 }

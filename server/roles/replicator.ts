@@ -16,10 +16,11 @@ export interface ReplicatorPlace {
   readonly membership: Membership;
   /** Its rows' tables are asked which blobs they refer to. */
   readonly cluster: Cluster;
+  readonly isPaused?: () => boolean;
 }
 
 export async function openReplicator(
-  { folder, membership, cluster }: ReplicatorPlace,
+  { folder, membership, cluster, isPaused }: ReplicatorPlace,
   context: RoleContext,
   opened: Undo,
 ): Promise<Replicator> {
@@ -33,6 +34,7 @@ export async function openReplicator(
     clock: systemClock,
     settings: settings.replicator,
     cursors: cursorsIn(folder),
+    isPaused,
     hasFragments: true,
     referrers: joinReferrers(
       objectReferrers,

@@ -1,7 +1,8 @@
 /** The dashboard's listener. */
+
+import { socketsOf } from '../planes/handover.ts';
 import { addressOf } from '../ports.ts';
 import { dashboardOf } from '../roles/dashboard.ts';
-import { endpointsAt } from '../roles/endpoints.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'dashboard'> = async (parts) => {
@@ -12,11 +13,14 @@ export const open: OpenService<'dashboard'> = async (parts) => {
     provides: { stored: (account) => hearStored(account) },
     listen: {
       afterApi: async (opened) => {
+        // The port is part of the cookie's name, which must not change in a failover.
+        const [first = place] = (await parts.member?.members()) ?? [];
         const dashboard = await dashboardOf(controller, context, {
-          address: addressOf(place, 'dashboard'),
+          address: addressOf(first, 'dashboard'),
+          socketPath: parts.member && socketsOf(folder).dashboard,
           salt,
           only: parts.only,
-          s3Endpoint: endpointsAt(place, context.settings.api).s3,
+          s3Endpoint: data.endpoints.s3,
           ...(data.tls === undefined ? {} : { tls: data.tls.tls }),
           signOnsPath: folder.path('single-sign-on.yaml'),
           followStores: (hear) => {

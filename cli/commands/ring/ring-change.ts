@@ -1,4 +1,5 @@
 /** `pileus ring plan`, `apply`, `status`, `pause`, `resume`, `undo`, `add-device`: changes of a running cluster's ring. */
+import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError } from 'commander';
 import type { RingPlan } from '#membership/ring-plan';
@@ -11,6 +12,7 @@ import {
   integerArgument,
   jsonOption,
   print,
+  regionOption,
 } from '../options.ts';
 import { renderRingPlan, renderRingProgress } from './ring-text.ts';
 
@@ -44,17 +46,23 @@ export function ringChangeCommands(): Command[] {
       'add a device on this machine with weight 0; `ring apply --weight dN=100` starts using it',
     )
     .argument('[folder]', 'mount point of the disk (default: devices/dN in the data folder)')
-    .requiredOption(
+    .option(
       '--zone <n>',
-      'zone number; use the same zone for machines that can fail together',
+      "zone number (default: the member's zone, or a new one on a single machine)",
       integerArgument(0, 65_535),
     )
+    .addOption(regionOption("this machine's"))
     .addOption(dataOption())
-    .action(async (path: string | undefined, options: DataOptions & { zone: number }) => {
-      const args = { zone: options.zone, ...(path === undefined ? {} : { path }) };
-      const { device } = await call(folderOf(options), 'ring-add-device', args);
-      print(device);
-    });
+    .action(
+      async (
+        path: string | undefined,
+        options: DataOptions & { zone?: number; region?: number },
+      ) => {
+        const args = { zone: options.zone, region: options.region, path: path && resolve(path) };
+        const { device } = await call(folderOf(options), 'ring-add-device', args);
+        print(device);
+      },
+    );
   return [
     plan,
     apply,

@@ -111,7 +111,11 @@ export function contentOf(entries: readonly FactEntry[]): Map<string, string> {
   return content;
 }
 
-async function readExactly(file: DiskFile, position: number, length: number): Promise<Buffer> {
+export async function readExactly(
+  file: DiskFile,
+  position: number,
+  length: number,
+): Promise<Buffer> {
   const bytes = Buffer.alloc(length);
   if ((await file.read(bytes, position)) < length) throw damaged(file, 'it is truncated');
   return bytes;

@@ -25,11 +25,15 @@ export interface FollowerOptions extends CopyReaderOptions {
   readonly source: () => IdentitySource;
   /** Other API nodes change the database too, so a key or token that the copy refuses may just be newer. */
   readonly isShared: boolean;
+  /** On a cluster the file itself may be out of date: it counts only while this lease is current. */
+  readonly lease?: () => { isCurrent(): boolean; confirm(): Promise<void> } | undefined;
   readonly log: Logger;
 }
 
 /** Log-ins queue for password hashes. */
 const answerMs = 20_000;
+/** On a cluster they also wait for a failover. */
+const memberAnswerMs = 50_000;
 const updateMs = 1_000;
 /** While the copy is unusable, it is read and asked for this often. */
 const retryMs = 1_000;
@@ -51,7 +55,7 @@ export class IdentityFollower implements ObjectIdentity {
 
   /** Whether earlier answers still hold. If not, the next question reads the change and calls the listeners. */
   isCurrent(): boolean {
-    return this.reader.current !== undefined;
+    return this.reader.current !== undefined && this.options.lease?.()?.isCurrent() !== false;
   }
 
   /** The control plane has changed something. Resolves when that is in force here. */
@@ -104,6 +108,7 @@ export class IdentityFollower implements ObjectIdentity {
     find: (copy: CopiedIdentity) => Promise<T | undefined>,
     mayBeBehind?: (copy: CopiedIdentity) => boolean,
   ): Promise<T | undefined> {
+    await this.options.lease?.()?.confirm();
     const copy = await this.copy();
     const found = await find(copy);
     if (found !== undefined) return found;
@@ -174,7 +179,8 @@ export class IdentityFollower implements ObjectIdentity {
 
   private async ask<T>(question: (source: IdentitySource) => Promise<T>): Promise<T> {
     const answer = question(this.options.source());
-    if (await endsWithin(this.options.clock, answerMs, answer)) return answer;
+    const limitMs = this.options.lease?.() === undefined ? answerMs : memberAnswerMs;
+    if (await endsWithin(this.options.clock, limitMs, answer)) return answer;
     throw new Failure(
       'unreachable',
       'identity-late',

@@ -40,6 +40,8 @@ export interface CopyTarget {
   readonly path: string;
   /** Tells the data plane; resolves when the file's content is in force there. It may fail or never end. */
   changed(): Promise<void>;
+  /** On a cluster: resolves when no other member answers without the file's content. A failure fails the change. */
+  readonly replicate?: (() => Promise<void>) | undefined;
 }
 
 export interface PublisherOptions {
@@ -97,6 +99,7 @@ export class Publisher {
     await leaseOver.catch((error: unknown) => {
       if (!told.signal.aborted) throw error;
     });
+    await copy.replicate?.();
   }
 
   /** Resolves when the file has every change that was committed before the call. Concurrent callers share one write. */

@@ -30,6 +30,8 @@ export interface NodeCallsParts {
   readonly links: Links;
   readonly change: RingChange;
   readonly replicator: Pick<Replicator, 'status'>;
+  /** On a member: stores the tokens and device numbers on a majority. */
+  shareFiles(): Promise<void>;
   /** Where nodes come in, as they reach it. */
   readonly address: { readonly host: string; readonly port: number };
 }
@@ -56,7 +58,7 @@ export function nodeCalls(parts: NodeCallsParts): Handlers<'node-'> {
     );
   };
   return {
-    'node-add': async ({ name, zone }) => {
+    'node-add': async ({ name, zone, region = 1 }) => {
       membership.mustLead();
       if (membership.map.nodes.some((one) => one.name === name))
         throw new Failure(
@@ -67,7 +69,7 @@ export function nodeCalls(parts: NodeCallsParts): Handlers<'node-'> {
       const authority = fingerprintOf(
         (await ensureClusterCa(folder, random, clusterId)).certificate,
       );
-      return { token: tokens.make({ name, zone }, { ...address, authority }) };
+      return { token: tokens.make({ name, zone, region }, { ...address, authority }) };
     },
     'node-list': async () => membership.map.nodes.map((node) => lineOf(node, parts)),
     'node-remove': async (args) => {
@@ -152,6 +154,8 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
     return refuse(
       `Version ${joining.version} is not compatible with the controller's ${version}. Install the same version`,
     );
+  if (membership.isFollower)
+    return refuse('The controller has moved. Create another token with pileus node add');
   if (change.isRunning) return refuse('A ring change is in progress. Join after it has finished');
   const tokens = new JoinTokens(folder, { clock: systemClock, random });
   const invited = tokens.use(joining.secret);
@@ -159,7 +163,7 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
     return refuse(
       'The join token has expired or was already used. Create another with pileus node add',
     );
-  const { name, zone } = invited;
+  const { name, zone, region = 1 } = invited;
   if (membership.map.nodes.some((one) => one.name === name))
     return refuse(`Another machine has already joined as ${name}. Create a token for another name`);
   const authority = await ensureClusterCa(folder, random, clusterId);
@@ -171,6 +175,7 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
     hosts: [host],
   });
   const devices = parts.deviceIds.give(membership.map, joining.devices);
+  await parts.shareFiles();
   await asking.call('welcome', {
     clusterId,
     name,
@@ -182,7 +187,7 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
   const fingerprint = fingerprintOf(issued.certificate);
   const node: ClusterNode = { name, host, port, devices: [...devices], fingerprint };
   const inRing = devices.map((id) =>
-    newDevice({ id, region: 1, zone, ip: host, port, device: deviceName(id), weight: 0, meta: '' }),
+    newDevice({ id, region, zone, ip: host, port, device: deviceName(id), weight: 0, meta: '' }),
   );
   await membership.change(
     (map) => ({ ...map, nodes: [...map.nodes, node], ring: withDevices(map.ring, inRing) }),

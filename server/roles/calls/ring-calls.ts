@@ -10,7 +10,7 @@ import { planRing, type RingChangeRequest, targetOf } from '#membership/ring-pla
 import { findUnhealthy } from '#membership/unhealthy-devices';
 import type { CodingPolicy } from '#objects';
 import type { Replicator } from '#replicator';
-import { Ring, type RingDevice } from '#ring';
+import { machineOf, Ring, type RingDevice } from '#ring';
 import type { DeviceService } from '#wire';
 import type { CallArguments, Handlers } from '../../control/call-table.ts';
 
@@ -55,16 +55,19 @@ export function ringCalls(parts: RingCallsParts): Handlers<'ring-'> {
   };
 }
 
+export const ringChangeRunning = (): Failure =>
+  new Failure(
+    'conflict',
+    'ring-change-running',
+    'A ring change is in progress. Wait until pileus ring status shows that it has finished',
+  );
+
 async function planned(parts: RingCallsParts, wish: RingChangeRequest) {
   const { membership, change, replicator, partitionsMax } = parts;
-  if (change.isRunning)
-    throw new Failure(
-      'conflict',
-      'ring-change-running',
-      'A ring change is in progress. Wait until pileus ring status shows that it has finished',
-    );
-  const { ring } = membership.map;
-  const target = targetOf(ring, wish);
+  if (change.isRunning) throw ringChangeRunning();
+  const { ring, members, nodes } = membership.map;
+  const first = nodes.find(({ name }) => name === members?.[0]?.name);
+  const target = targetOf(ring, wish, first && machineOf({ ip: first.host, port: first.port }));
   const policiesUnusable = await checkWidth(parts, target);
   const plan = await planRing({
     policiesUnusable,
@@ -92,7 +95,7 @@ async function checkWidth(
 /** A device with no weight yet: it holds nothing until a change gives it something. */
 async function addDevice(
   { folder, membership, deviceIds, openDevice, change }: RingCallsParts,
-  { path, zone, mounted = false }: CallArguments<'ring-add-device'>,
+  { path, mounted = false, ...wish }: CallArguments<'ring-add-device'>,
 ): Promise<{ readonly device: string }> {
   if (openDevice === undefined)
     throw new Failure(
@@ -100,12 +103,7 @@ async function addDevice(
       'no-devices-here',
       'This controller has no local devices. Add a storage node with pileus node add',
     );
-  if (change.isRunning)
-    throw new Failure(
-      'conflict',
-      'ring-change-running',
-      'A ring change is in progress. Wait until pileus ring status shows that it has finished',
-    );
+  if (change.isRunning) throw ringChangeRunning();
   const { clusterId, ring } = membership.map;
   // A refused place uses up no id.
   if (path !== undefined) checkPlace({ clusterId, path, mounted });
@@ -113,9 +111,11 @@ async function addDevice(
   const device = deviceName(id);
   if (path !== undefined) linkDevice(folder, { clusterId, device, path, mounted });
   membership.addLocal(id, await openDevice(id));
-  const like = ring.devices.find((one) => one !== undefined);
+  const like = ring.devices.find((one) => one !== undefined && membership.local.has(one.id));
   const { ip = '127.0.0.1', port = 6200 } = like ?? {};
-  const added = { id, region: 1, zone, ip, port, device, weight: 0, meta: '' };
+  const unusedZone = Math.max(...ring.devices.map((one) => one?.zone ?? 0)) + 1;
+  const { zone = unusedZone, region = like?.region ?? 1 } = wish;
+  const added = { id, region, zone, ip, port, device, weight: 0, meta: '' };
   await membership.change(
     (map) => ({ ...map, ring: withDevices(map.ring, [newDevice(added)]) }),
     new AbortController().signal,

@@ -1,0 +1,174 @@
+/** `pileus invite` and `pileus join`. The token says whether the machine becomes a member or a storage node. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Command, InvalidArgumentError } from 'commander';
+import { Failure, isFailure } from '#common/failure';
+import { type DataFolder, findRunning } from '#membership/data-folder';
+import { self } from '#server/command-name';
+import { call } from '#server/control/client';
+import type { Progress } from '#server/control/protocol';
+import { portBaseMax } from '#server/ports';
+import { type ProgressLine, progressLine } from '#server/progress';
+import { renderInvitation } from '../../welcome.ts';
+import {
+  type DataOptions,
+  dataOption,
+  deviceOption,
+  folderOf,
+  integerArgument,
+  jsonOption,
+  print,
+  regionOption,
+} from '../options.ts';
+import { startDetached, waitUntilHealthy } from '../up.ts';
+
+interface JoinOptions extends DataOptions {
+  readonly name?: string;
+  readonly host?: string;
+  readonly port?: number;
+  readonly portBase?: number;
+  readonly zone?: string;
+  readonly region?: number;
+  readonly device?: readonly string[];
+  readonly wait: boolean;
+  readonly json?: boolean;
+}
+
+/** One step may be the installation of packages. */
+const stalledMsMax = 900_000;
+const healthyMsMax = 30_000;
+
+export function inviteCommand(): Command {
+  return new Command('invite')
+    .description('print the command that joins other machines as members; it is valid for an hour')
+    .option('--machines <n>', 'how many machines may use it', integerArgument(1, 32), 2)
+    .option('--host <address>', "this machine's address, if it listens on all of them")
+    .addOption(dataOption())
+    .addOption(jsonOption())
+    .action(async (options: DataOptions & { machines: number; host?: string; json?: boolean }) => {
+      const { machines, host } = options;
+      const invitation = await call(folderOf(options), 'member-invite', { machines, host });
+      print(options.json === true ? invitation : renderInvitation(invitation));
+    });
+}
+
+const matching = (pattern: RegExp, expected: string) => (text: string) => {
+  if (!pattern.test(text)) throw new InvalidArgumentError(`expected ${expected}.`);
+  return text;
+};
+
+export function joinCommand(): Command {
+  return new Command('join')
+    .description(
+      'join this machine to a cluster, and start it; an interrupted join can be repeated',
+    )
+    .argument(
+      '<token>',
+      'from `up --host` or `invite` for a member; from `node add` for a storage node',
+    )
+    .addOption(deviceOption('one device in the data folder'))
+    .option(
+      '--name <name>',
+      "the member's name (default: the host name)",
+      matching(/^[a-z0-9-]{1,63}$/, 'up to 63 lower-case letters, digits and dashes'),
+    )
+    .option(
+      '--host <address>',
+      'the address at which other machines reach this one (default: the one that reaches the cluster)',
+    )
+    .option(
+      '--zone <zone>',
+      'a name or number shared by machines that can fail together (default: a zone of its own)',
+      matching(/^[\w.-]{1,63}$/, 'up to 63 letters, digits, dots and dashes'),
+    )
+    .addOption(regionOption('1'))
+    .option(
+      '--port-base <n>',
+      "a member's first port (default: the cluster's)",
+      integerArgument(1024, portBaseMax),
+    )
+    .option('--port <n>', "a storage node's port (default: 8090)", integerArgument(1, 65_535))
+    .option('--no-wait', 'return once the member has started, while data is still being copied')
+    .addOption(dataOption())
+    .addOption(jsonOption())
+    .action(async (token: string, options: JoinOptions) => {
+      const { parseToken } = await import('#membership/join-tokens');
+      await (parseToken(token).kind === 'member' ? joinAsMember : joinAsNode)(token, options);
+    });
+}
+
+async function joinAsNode(token: string, options: JoinOptions): Promise<void> {
+  const { data, host, port = 8090, device: devices = [], name, zone, region, portBase } = options;
+  if ([name, zone, region, portBase].some((one) => one !== undefined)) {
+    const message =
+      'This token is for a storage node, whose name, zone and region are set by `node add`. Leave out --name, --zone, --region and --port-base';
+    throw new Failure('invalid', 'bad-arguments', message);
+  }
+  const { joinCluster } = await import('#membership/join');
+  const config = await joinCluster(token, { data, host, port, devices });
+  print(options.json === true ? { config } : `${self} run storage --config ${config}`);
+}
+
+async function joinAsMember(token: string, options: JoinOptions): Promise<void> {
+  if (options.port !== undefined)
+    throw new Failure('invalid', 'bad-arguments', 'A member uses several ports. Use --port-base');
+  const folder = folderOf(options);
+  const { writeMemberFolder } = await import('#server/members/joining/join-cluster');
+  const { checkStart } = await import('#server/start-check');
+  const line = progressLine();
+  const ticks = setInterval(() => line.show(step('Joining: asking the cluster,')), 500);
+  await writeMemberFolder(folder, token, { ...options, devices: options.device ?? [] }).finally(
+    () => {
+      clearInterval(ticks);
+      line.end();
+    },
+  );
+  if (findRunning(folder) !== undefined) await waitUntilHealthy(folder);
+  else await startDetached(folder, {}, await checkStart(folder, {}));
+  if (options.wait) await waitUntilJoined(folder, line).finally(line.end);
+  const { name } = await call(folder, 'join-progress');
+  const [info, status] = [await call(folder, 'info'), await call(folder, 'status')];
+  const summary = [
+    `This machine ${options.wait ? 'is a member of' : 'is joining'} the cluster as ${name}.`,
+    '',
+    `  Dashboard   ${info.endpoints.dashboard}`,
+    `  S3          ${info.endpoints.s3}`,
+    `  Keystone    ${info.endpoints.identity}`,
+    '',
+    ...status.notes,
+    `Configuration for clients: ${folder.path('openrc')}. Status: ${self} status --data ${folder.root}`,
+  ];
+  print(options.json === true ? { name, ...info } : summary.join('\n'));
+  for (const problem of status.problems) process.stderr.write(`warning: ${problem}\n`);
+}
+
+const step = (what: string): Progress => ({ what, done: 0, total: 0, unit: 'steps' });
+
+async function waitUntilJoined(folder: DataFolder, line: ProgressLine): Promise<void> {
+  let last = { text: '', sinceMs: 0 };
+  for (let now = await pendingOf(folder); now !== null; now = await pendingOf(folder)) {
+    const text = `${now.what} ${now.done}`;
+    if (text !== last.text) last = { text, sinceMs: performance.now() };
+    if (performance.now() - last.sinceMs > stalledMsMax) {
+      const message = `The join has made no progress for 15 minutes: ${now.what}. It continues in the background; check the firewall and ${self} status --data ${folder.root}`;
+      throw new Failure('busy', 'start-slow', message);
+    }
+    line.show({ ...now, what: `Joining: ${now.what},` });
+    await sleep(300);
+  }
+  // Another machine's fault is no reason to wait for long.
+  const endMs = performance.now() + healthyMsMax;
+  while (!(await call(folder, 'status')).healthy && performance.now() < endMs) {
+    line.show(step('Joining: waiting until the cluster is healthy,'));
+    await sleep(1_000);
+  }
+}
+
+async function pendingOf(folder: DataFolder): Promise<Progress | null> {
+  try {
+    return (await call(folder, 'join-progress')).pending;
+  } catch (error) {
+    const isRestarting = isFailure(error, 'missing') && findRunning(folder) !== undefined;
+    if (isRestarting || isFailure(error, 'unreachable')) return step('reconnecting');
+    throw error;
+  }
+}

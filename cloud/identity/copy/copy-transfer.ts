@@ -1,0 +1,77 @@
+/** Brings the copy's file from one machine to another, still encrypted: only the new records if the receiver has a prefix of it. */
+import { dirname } from 'node:path';
+import { type Disk, type DiskFile, isFailure, replaceWhole } from '#common';
+import { encodeHeader, headerBytes, readExactly, readHeader } from './copy-file.ts';
+
+/** Where a file ends. Two controllers may have appended different records to the same file, so the last bytes identify it. */
+export interface CopyEnd {
+  readonly end: number;
+  readonly lastBytes: Buffer;
+}
+
+export interface CopyPart {
+  readonly header: Buffer;
+  readonly from: number;
+  readonly records: Buffer;
+}
+
+const comparedBytes = 32;
+
+export class CopyTransfer {
+  private readonly disk: Disk;
+  private readonly path: string;
+
+  constructor(disk: Disk, path: string) {
+    this.disk = disk;
+    this.path = path;
+  }
+
+  /** Undefined if the file is missing or damaged. */
+  async findEnd(): Promise<CopyEnd | undefined> {
+    try {
+      return await this.withFile('read', async (file) => {
+        const { end } = await readHeader(file);
+        return { end, lastBytes: await bytesBefore(file, end) };
+      });
+    } catch (error) {
+      if (isFailure(error, 'missing') || isFailure(error, 'corrupt')) return undefined;
+      throw error;
+    }
+  }
+
+  read(known: CopyEnd | undefined): Promise<CopyPart> {
+    return this.withFile('read', async (file) => {
+      const header = await readHeader(file);
+      const isPrefix =
+        known !== undefined &&
+        known.end <= header.end &&
+        (await bytesBefore(file, known.end)).equals(known.lastBytes);
+      const from = isPrefix ? known.end : headerBytes;
+      const records = await readExactly(file, from, header.end - from);
+      return { header: encodeHeader(header), from, records };
+    });
+  }
+
+  async write({ header, from, records }: CopyPart): Promise<void> {
+    if (from === headerBytes) {
+      await this.disk.makeDirectory(dirname(this.path));
+      await replaceWhole(this.disk, this.path, Buffer.concat([header, records]));
+    } else if (records.length > 0)
+      await this.withFile('write', async (file) => {
+        await file.writeSynced([records], from);
+        await file.writeSynced([header], 0);
+      });
+  }
+
+  private async withFile<T>(mode: 'read' | 'write', work: (file: DiskFile) => Promise<T>) {
+    const file = await this.disk.open(this.path, mode);
+    try {
+      return await work(file);
+    } finally {
+      await file.close();
+    }
+  }
+}
+
+const bytesBefore = (file: DiskFile, end: number) =>
+  readExactly(file, end - comparedBytes, comparedBytes);

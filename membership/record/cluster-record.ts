@@ -1,0 +1,97 @@
+/** The cluster record: the members, the map and the shared files, as every member stores them (docs/formats/cluster-record.md). */
+import * as fs from 'node:fs';
+import { crc32 } from 'node:zlib';
+import { Failure, ifThere } from '#common';
+import type { MapFile } from '../cluster-map.ts';
+import { type DataFolder, writePrivate } from '../data-folder.ts';
+import type { RecordState } from './replicated-record.ts';
+
+export interface MemberDevice {
+  readonly id: number;
+  /** Its share of its file system. */
+  readonly sizeBytes: number;
+}
+
+export interface MemberEntry {
+  readonly name: string;
+  readonly id: string;
+  readonly processName: string;
+  readonly host: string;
+  readonly portBase: number;
+  readonly zone: number;
+  readonly region: number;
+  readonly availabilityZone?: string;
+  /** `joining`: admitted, and not yet seen running. `leaving`: its devices are being drained. */
+  readonly state: 'joining' | 'active' | 'leaving';
+  readonly devices: readonly MemberDevice[];
+  /** Its devices were given their weights. From then on only an operator changes them. */
+  readonly isPlaced: boolean;
+}
+
+export interface ClusterRecord {
+  readonly members: readonly MemberEntry[];
+  /** Former members whose nodes are still in the map. */
+  readonly removed: readonly MemberEntry[];
+  readonly map: MapFile;
+  /** Base64 contents, by path in the data folder. */
+  readonly files: Readonly<Record<string, string>>;
+  readonly values: Readonly<Record<string, unknown>>;
+}
+
+export const activeMembers = ({ members }: Pick<ClusterRecord, 'members'>): MemberEntry[] =>
+  members.filter(({ state }) => state !== 'joining');
+
+/** Two voters would both be needed, so the second member is a spare without a vote. */
+export function votersOf(record: Pick<ClusterRecord, 'members'>): string[] {
+  const names = activeMembers(record).map(({ name }) => name);
+  return names.length < 3 ? names.slice(0, 1) : names;
+}
+
+export function withMember(
+  record: ClusterRecord,
+  id: string,
+  change: Partial<MemberEntry>,
+): ClusterRecord {
+  const members = record.members.map((one) => (one.id === id ? { ...one, ...change } : one));
+  return { ...record, members };
+}
+
+export function withoutMembers(record: ClusterRecord, names: readonly string[]): ClusterRecord {
+  const gone = activeMembers(record).filter(({ name }) => names.includes(name));
+  const members = record.members.filter(({ name }) => !names.includes(name));
+  return { ...record, members, removed: [...record.removed, ...gone] };
+}
+
+const magic = 'pileus-record 1';
+const pathIn = (folder: DataFolder) => folder.path('ring', 'record');
+
+export function encodeRecord({
+  promised,
+  accepted,
+  committed,
+}: RecordState<ClusterRecord>): string {
+  const isPending = accepted.term !== committed.term || accepted.serial !== committed.serial;
+  const body = `${JSON.stringify({ promised, committed, ...(isPending && { accepted }) })}\n`;
+  return `${magic} ${crc32(body).toString(16)}\n${body}`;
+}
+
+export function decodeRecord(text: string, where: string): RecordState<ClusterRecord> {
+  const body = text.slice(text.indexOf('\n') + 1);
+  if (!text.startsWith(`${magic} ${crc32(body).toString(16)}\n`)) {
+    const message = `The cluster record ${where} is missing, corrupt or of a newer release. Copy ring/record from the controller, or upgrade this machine`;
+    throw new Failure('corrupt', 'record-damaged', message);
+  }
+  // The checksum shows that a writer of this version made it.
+  const { promised, committed, accepted = committed } = JSON.parse(body);
+  return { promised, accepted, committed };
+}
+
+export function loadRecord(folder: DataFolder): RecordState<ClusterRecord> {
+  const path = pathIn(folder);
+  return decodeRecord(ifThere(() => fs.readFileSync(path, 'utf8')) ?? '', path);
+}
+
+export function saveRecord(folder: DataFolder, state: RecordState<ClusterRecord>): void {
+  fs.mkdirSync(folder.path('ring'), { recursive: true });
+  writePrivate(pathIn(folder), encodeRecord(state));
+}

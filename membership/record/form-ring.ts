@@ -1,0 +1,65 @@
+/** The ring that a set of members should have. Of two machines the first keeps a majority of every partition, so the second may fail. */
+import { buildClusterRing, machineOf, type Ring, type RingDevice } from '#ring';
+import { deviceName } from '../device-ids.ts';
+import type { MemberEntry } from './cluster-record.ts';
+
+export interface FormOptions {
+  /** Where the replicas are. */
+  readonly ring: Ring;
+  /** The devices, weights and replica count to start from: the target of a running change, otherwise `ring`. */
+  readonly goal: Ring;
+  /** Those that stay, in order of joining. */
+  readonly members: readonly MemberEntry[];
+  readonly leaving: ReadonlySet<number>;
+  portOf(member: MemberEntry): number;
+}
+
+const replicasMin = 3;
+const gib = 2 ** 30;
+/** Spreading over zones comes before balance. */
+const overload = 10;
+
+/** Undefined if these machines have too few devices for all replicas, or for a spare that may fail. */
+export function formRing(options: FormOptions): Ring | undefined {
+  const { ring, goal, members, leaving } = options;
+  const kept = goal.devices.flatMap((one) => (one === undefined || leaving.has(one.id) ? [] : one));
+  const devices = weighted(options, kept);
+  const used = devices.filter(({ weight }) => weight > 0);
+  const machines = new Set(used.map(machineOf)).size;
+  const replicas =
+    machines === 1
+      ? Math.min(goal.replicaCount, used.length)
+      : Math.max(goal.replicaCount, replicasMin);
+  const first = used.filter(({ id }) => owns(members[0], id));
+  if (used.length < replicas || (machines === 2 && 2 * first.length <= replicas)) return undefined;
+  const spec = { partPower: ring.partPower, replicas, overload, minPartHours: 0, seed: 0, devices };
+  return buildClusterRing(spec, ring, { majorityOn: first.map(machineOf)[0] });
+}
+
+const owns = (member: MemberEntry | undefined, id: number) =>
+  member?.devices.some((one) => one.id === id) === true;
+const sumOf = (numbers: readonly number[]) => numbers.reduce((sum, one) => sum + one, 0);
+
+/** A weight is a size in GiB. Where an operator has chosen other weights, new devices get the same weight per byte. */
+function weighted({ members, portOf }: FormOptions, kept: readonly RingDevice[]): RingDevice[] {
+  const devices = new Map(kept.map((device) => [device.id, device]));
+  const weightOf = ({ id }: { readonly id: number }) => devices.get(id)?.weight ?? 0;
+  const hasStorageNodes = kept.some(({ id }) => !members.some((member) => owns(member, id)));
+  const models = members
+    .flatMap((member) => (member.isPlaced || hasStorageNodes ? member.devices : []))
+    .filter((one) => weightOf(one) > 0);
+  const modelBytes = sumOf(models.map(({ sizeBytes }) => sizeBytes));
+  const perByte = modelBytes > 0 ? sumOf(models.map(weightOf)) / modelBytes : 1 / gib;
+  for (const member of members.filter(({ isPlaced }) => !isPlaced)) {
+    const { host: ip, region, zone } = member;
+    const port = portOf(member);
+    const place = { region, zone, ip, port, replicationIp: ip, replicationPort: port };
+    for (const { id, sizeBytes } of member.devices) {
+      const known = devices.get(id);
+      const isKept = known !== undefined && (hasStorageNodes || known.weight === 0);
+      const weight = isKept ? known.weight : Number((sizeBytes * perByte).toPrecision(4));
+      devices.set(id, { id, device: deviceName(id), meta: known?.meta ?? '', weight, ...place });
+    }
+  }
+  return [...devices.values()];
+}

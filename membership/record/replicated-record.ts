@@ -1,0 +1,241 @@
+/**
+ * One value that all members store, changed by one controller at a time. It is Paxos over the whole value; the caller elects the controller and picks its term.
+ *
+ *  1. `lead`: a quorum promises to refuse older terms, and the newest entry among them is stored again under the new term.
+ *  2. `update`: the controller stores the next entry, then a quorum does. That commits it.
+ *  3. Members learn committed entries from the controller or from each other. Only those take effect.
+ *
+ * An entry that changes the voters needs a majority of both the old and the new ones.
+ */
+import { Failure, Gate } from '#common';
+
+export interface Ballot {
+  readonly term: number;
+  readonly controller: string;
+}
+
+export interface Position {
+  readonly term: number;
+  readonly serial: number;
+}
+
+export interface Entry<Value> extends Ballot, Position {
+  readonly voters: readonly string[];
+  readonly formerVoters: readonly string[];
+  readonly value: Value;
+}
+
+export interface RecordState<Value> {
+  readonly promised: Ballot;
+  readonly accepted: Entry<Value>;
+  readonly committed: Entry<Value>;
+}
+
+/** What members ask of each other. The caller tells a refusal by the promise in the answer. */
+export interface RecordCalls<Value> {
+  promise(ballot: Ballot): Promise<RecordState<Value>>;
+  accept(entry: Entry<Value>): Promise<Ballot>;
+  learn(entry: Entry<Value>): Promise<void>;
+}
+
+export interface RecordParts<Value> {
+  readonly self: string;
+  readonly state: RecordState<Value>;
+  /** Durable when it returns. */
+  save(state: RecordState<Value>): void;
+  /** Every call must settle within a bounded time. */
+  peer(name: string): RecordCalls<Value>;
+  membersOf(value: Value): readonly string[];
+  votersOf(value: Value): readonly string[];
+  /** The committed entry or the leadership has changed. */
+  changed(): void;
+}
+
+export const isNewer = (one: Position, other: Position): boolean =>
+  one.term > other.term || (one.term === other.term && one.serial > other.serial);
+
+export function isQuorum(entry: Entry<unknown>, has: (name: string) => boolean): boolean {
+  const isMajority = (voters: readonly string[]) => 2 * voters.filter(has).length > voters.length;
+  return isMajority(entry.voters) && isMajority(entry.formerVoters);
+}
+
+const isSame = (one: Ballot, other: Ballot) =>
+  one.term === other.term && one.controller === other.controller;
+
+export class ReplicatedRecord<Value> {
+  state: RecordState<Value>;
+  private readonly parts: RecordParts<Value>;
+  private readonly turns = new Gate({ name: 'cluster record', inFlightMax: 1, waitingMax: 1_000 });
+  private led: Ballot | undefined;
+
+  constructor(parts: RecordParts<Value>) {
+    this.parts = parts;
+    this.state = parts.state;
+  }
+
+  get value(): Value {
+    return this.state.committed.value;
+  }
+
+  get isLeading(): boolean {
+    return this.led !== undefined && isSame(this.led, this.state.promised);
+  }
+
+  readonly calls: RecordCalls<Value> = {
+    promise: async (ballot) => {
+      this.hear(ballot);
+      return this.state;
+    },
+    accept: async (entry) => {
+      this.hear(entry);
+      const { promised, accepted } = this.state;
+      if (isSame(entry, promised) && isNewer(entry, accepted)) this.store({ accepted: entry });
+      return promised;
+    },
+    learn: async (entry) => {
+      const { promised, accepted, committed } = this.state;
+      if (!isNewer(entry, committed)) return;
+      const { term, controller } = entry;
+      this.store({
+        // A rival in the same term has lost.
+        promised: term >= promised.term ? { term, controller } : promised,
+        accepted: isNewer(entry, accepted) ? entry : accepted,
+        committed: entry,
+      });
+      this.parts.changed();
+    },
+  };
+
+  /** `force` rewrites the newest value that can be found, and only its voters count: for a majority that is lost for good. */
+  lead(term: number, force?: (value: Value) => Value): Promise<void> {
+    return this.turns.within(async () => {
+      const ballot = { term, controller: this.parts.self };
+      this.led = undefined;
+      this.hear(ballot);
+      this.checkPromised(ballot);
+      const states = await this.askOthers(this.state.accepted, (peer) => peer.promise(ballot));
+      for (const { promised, committed } of states.values()) {
+        this.hear(promised);
+        await this.calls.learn(committed);
+      }
+      this.checkPromised(ballot);
+      states.set(ballot.controller, this.state);
+      let newest = this.state.accepted;
+      for (const { accepted } of states.values()) if (isNewer(accepted, newest)) newest = accepted;
+      const base = force === undefined ? newest : this.forced(newest, force);
+      checkQuorum(base, ballot, (name) => states.get(name)?.promised);
+      await this.commit({ ...base, ...ballot, serial: newest.serial + 1 });
+      await this.endTransition(ballot);
+      this.led = ballot;
+      this.parts.changed();
+    });
+  }
+
+  resign(): void {
+    this.led = undefined;
+    this.parts.changed();
+  }
+
+  /** A change that fails for lack of a quorum may still take effect under the next `lead`. */
+  update(change: (value: Value) => Value): Promise<void> {
+    return this.turns.within(async () => {
+      const { led } = this;
+      if (led === undefined || !this.isLeading) throw notTheController();
+      const value = change(this.value);
+      if (value === this.value) return;
+      await this.commit(this.next(led, value));
+      await this.endTransition(led);
+    });
+  }
+
+  private forced(entry: Entry<Value>, force: (value: Value) => Value): Entry<Value> {
+    const value = force(entry.value);
+    const voters = this.parts.votersOf(value);
+    return { ...entry, value, voters, formerVoters: voters };
+  }
+
+  private next(ballot: Ballot, value: Value): Entry<Value> {
+    const { accepted, committed } = this.state;
+    const voters = this.parts.votersOf(value);
+    return {
+      ...ballot,
+      serial: accepted.serial + 1,
+      value,
+      voters,
+      formerVoters: committed.voters,
+    };
+  }
+
+  /** Until then the former voters are needed for an election. */
+  private async endTransition(ballot: Ballot): Promise<void> {
+    const { voters, formerVoters, value } = this.state.committed;
+    if (voters.join() !== formerVoters.join()) await this.commit(this.next(ballot, value));
+  }
+
+  private async commit(entry: Entry<Value>): Promise<void> {
+    // Here first, so that a restarted controller never gives one serial to two entries.
+    const own = await this.calls.accept(entry);
+    this.checkPromised(entry);
+    const promises = await this.askOthers(entry, (peer) => peer.accept(entry));
+    promises.set(this.parts.self, own);
+    for (const promised of promises.values()) this.hear(promised);
+    this.checkPromised(entry);
+    checkQuorum(entry, entry, (name) => promises.get(name));
+    await this.calls.learn(entry);
+    await this.askOthers(entry, (peer) => peer.learn(entry));
+  }
+
+  /** The answers of the members that gave one. */
+  private async askOthers<Answer>(
+    { value, formerVoters }: Entry<Value>,
+    ask: (peer: RecordCalls<Value>) => Promise<Answer>,
+  ): Promise<Map<string, Answer>> {
+    const names = new Set([...this.parts.membersOf(value), ...formerVoters]);
+    names.delete(this.parts.self);
+    const answers = new Map<string, Answer>();
+    await Promise.allSettled(
+      [...names].map(async (name) => answers.set(name, await ask(this.parts.peer(name)))),
+    );
+    return answers;
+  }
+
+  private hear({ term, controller }: Ballot): void {
+    if (term <= this.state.promised.term) return;
+    this.store({ promised: { term, controller } });
+    this.parts.changed();
+  }
+
+  private checkPromised(ballot: Ballot): void {
+    const { promised } = this.state;
+    if (isSame(ballot, promised)) return;
+    const message = `Term ${ballot.term} is stale: member ${promised.controller} has claimed term ${promised.term}. Check the controller with \`pileus status\``;
+    throw new Failure('conflict', 'stale-term', message);
+  }
+
+  private store(change: Partial<RecordState<Value>>): void {
+    const state = { ...this.state, ...change };
+    this.parts.save(state);
+    this.state = state;
+  }
+}
+
+function checkQuorum(
+  entry: Entry<unknown>,
+  ballot: Ballot,
+  promiseOf: (name: string) => Ballot | undefined,
+): void {
+  requireQuorum(entry, (name) => {
+    const promised = promiseOf(name);
+    return promised !== undefined && isSame(promised, ballot);
+  });
+}
+
+export function requireQuorum(entry: Entry<unknown>, has: (name: string) => boolean): void {
+  if (isQuorum(entry, has)) return;
+  const missing = new Set([...entry.voters, ...entry.formerVoters].filter((name) => !has(name)));
+  const message = `The cluster has no quorum without ${[...missing].join(', ')}. Check these members, their disks and the network`;
+  throw new Failure('unreachable', 'no-member-quorum', message);
+}
+
+export const notTheController = (): Failure =>
+  new Failure('busy', 'not-the-controller', 'The controller has changed. Retry the request');

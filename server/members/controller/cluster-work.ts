@@ -1,0 +1,20 @@
+/**
+ * Which member repairs, scrubs, reclaims and applies lifecycle rules: the controller, or after a minute without one, the first member that is alive.
+ * The work is idempotent, so two members that disagree for a moment only waste effort.
+ */
+import { systemClock } from '#common';
+import type { MemberCore } from '../member-core.ts';
+
+const takeOverMs = 60_000;
+
+export function watchClusterWork(core: MemberCore): () => boolean {
+  const { mesh, record } = core;
+  let ledMs = systemClock.monotonicMs();
+  return () => {
+    const nowMs = systemClock.monotonicMs();
+    if (core.controller !== undefined) ledMs = nowMs;
+    if (!core.hasQuorum() || core.entry === undefined) return false;
+    if (nowMs - ledMs < takeOverMs) return record.isLeading;
+    return mesh.list().find(({ name }) => mesh.isReachable(name))?.id === mesh.self.id;
+  };
+}

@@ -1,0 +1,165 @@
+/** The calls behind `node list`, `node remove` and `ring add-device`, extended to members. */
+import { Failure } from '#common';
+import { deviceName } from '#membership/device-ids';
+import { checkPlace, linkDevice } from '#membership/link-device';
+import {
+  type MemberDevice,
+  type MemberEntry,
+  withMember,
+  withoutMembers,
+} from '#membership/record/cluster-record';
+import { version } from '#membership/version';
+import type { DeviceService } from '#wire';
+import type { NodeLine } from '../../control/answers.ts';
+import type { CallArguments, CallResult } from '../../control/call-table.ts';
+import { addressOf } from '../../ports.ts';
+import { newDevice, ringChangeRunning, withDevices } from '../../roles/calls/ring-calls.ts';
+import type { MemberCore } from '../member-core.ts';
+import type { DataPlaneInternals } from '../member-hooks.ts';
+import type { Member } from '../member-interfaces.ts';
+import { measureDevices } from '../member-storage.ts';
+import { memberOf } from '../mesh/mesh.ts';
+import type { CallRouter } from './call-router.ts';
+import type { ControllerClient } from './controller-client.ts';
+import type { Reconciler } from './reconciler.ts';
+
+export interface MemberCallsParts {
+  readonly core: MemberCore;
+  readonly controller: ControllerClient;
+  readonly reconciler: Reconciler;
+  readonly data: DataPlaneInternals;
+  readonly removalChecks: readonly ((member: Member) => Promise<void>)[];
+  openDevice(id: number): Promise<DeviceService>;
+}
+
+type DeviceWish = CallArguments<'ring-add-device'>;
+
+interface DeviceCalls {
+  /** `open` runs on the member, with the new device's ID. */
+  add(
+    name: string,
+    wish: DeviceWish,
+    open: (id: number) => Promise<MemberDevice[]>,
+  ): Promise<number>;
+}
+
+export function addMemberCalls(router: CallRouter, parts: MemberCallsParts): void {
+  const { core, reconciler } = parts;
+  const { 'node-list': listNodes, 'node-remove': removeNode } = router.atController;
+  const find = (name: string) => core.record.value.members.find((one) => one.name === name);
+  core.mesh.offer<DeviceCalls>('devices', {
+    add: (name, ...rest) => reconciler.turns.within(() => addToRing(parts, find(name), ...rest)),
+  });
+  router.add('atController', {
+    'node-remove': async (args, report) => {
+      const member = find(args.name);
+      if (member === undefined) return (await removeNode?.(args, report)) ?? {};
+      return reconciler.turns.within(() => removeMember(parts, member));
+    },
+    'node-list': async (...call) => [
+      ...core.record.value.members.map((member) => lineOf(core, member)),
+      ...((await listNodes?.(...call)) ?? []).filter(({ name }) => find(name) === undefined),
+    ],
+  });
+  router.add('here', { 'ring-add-device': (wish) => addDevice(parts, wish) });
+}
+
+function lineOf({ mesh, membership, record }: MemberCore, member: MemberEntry): NodeLine {
+  const { name, state, devices } = member;
+  const peer = mesh.others.get(name);
+  const last = peer === undefined ? { version, epoch: membership.map.epoch } : peer.last;
+  const sinceMs = peer === undefined ? performance.timeOrigin : peer.sinceUs / 1000;
+  return {
+    name,
+    ...addressOf(member, 'storage'),
+    devices: devices.map(({ id }) => deviceName(id)),
+    joined: last !== undefined,
+    since: last === undefined ? null : new Date(sinceMs).toISOString(),
+    version: last?.version ?? null,
+    epoch: last?.epoch ?? null,
+    refused: null,
+    member: name === record.state.committed.controller ? 'controller' : state,
+  };
+}
+
+/** A living member is drained first. A dead one loses its vote and its name at once, and its replicas are rebuilt where there is room. */
+async function removeMember(
+  { core, reconciler, removalChecks }: MemberCallsParts,
+  member: MemberEntry,
+): Promise<CallResult<'node-remove'>> {
+  const { name, id, state } = member;
+  const refuse = (why: string) => new Failure('conflict', 'node-needed', `Member ${name} ${why}`);
+  if (name === core.mesh.self.name)
+    throw refuse('is the controller. Move the controller to another member first');
+  const isDrained = state !== 'joining' && core.mesh.isReachable(name);
+  const rest = withoutMembers(core.record.value, [name]);
+  if (isDrained && reconciler.plan(rest) === undefined)
+    throw refuse('holds replicas for which the others have no devices. Join its replacement first');
+  if (!isDrained && holdsMajority(core, rest.removed))
+    throw refuse('is down, and some partitions have no majority without it. Start it first');
+  if (state !== 'joining') for (const check of removalChecks) await check(memberOf(member));
+  await core.commit((record) =>
+    isDrained ? withMember(record, id, { state: 'leaving' }) : withoutMembers(record, [name]),
+  );
+  await reconciler.updateMap(core.closing.signal);
+  return { draining: isDrained };
+}
+
+function holdsMajority({ membership }: MemberCore, members: readonly MemberEntry[]): boolean {
+  const { ring } = membership.map;
+  const ids = new Set(members.flatMap(({ devices }) => devices.map(({ id }) => id)));
+  for (let partition = 0; partition < ring.partitionCount; partition++) {
+    const owners = ring.primaries(partition);
+    if (2 * owners.filter(({ id }) => ids.has(id)).length >= owners.length) return true;
+  }
+  return false;
+}
+
+async function addDevice({ core, controller, openDevice }: MemberCallsParts, wish: DeviceWish) {
+  const { folder, membership, context } = core;
+  const { path, mounted = false } = wish;
+  const place = path === undefined ? undefined : { clusterId: context.clusterId, path, mounted };
+  if (place !== undefined) checkPlace(place);
+  const calls = await controller.of<DeviceCalls>('devices');
+  const added = await calls.add(core.mesh.self.name, wish, async (id) => {
+    if (place !== undefined) linkDevice(folder, { ...place, device: deviceName(id) });
+    membership.addLocal(id, await openDevice(id));
+    return measureDevices(folder, [id]);
+  });
+  return { device: deviceName(added) };
+}
+
+async function addToRing(
+  { core, data, reconciler }: MemberCallsParts,
+  member: MemberEntry | undefined,
+  wish: DeviceWish,
+  open: (id: number) => Promise<MemberDevice[]>,
+): Promise<number> {
+  const { membership, closing } = core;
+  if (member?.state !== 'active' || data.change.isRunning) throw ringChangeRunning();
+  const [id = 0] = data.deviceIds.give(membership.map, 1);
+  await core.commit();
+  const devices = [...member.devices, ...(await open(id))];
+  // A ring that waits for this device takes it by itself.
+  const isPlaced = member.isPlaced && !reconciler.isBlocked;
+  await core.commit((record) => withMember(record, member.id, { devices, isPlaced }));
+  await reconciler.updateMap(closing.signal);
+  if (!isPlaced) return id;
+  const { host: ip, port } = addressOf(member, 'storage');
+  const { zone = member.zone, region = member.region } = wish;
+  const added = newDevice({
+    id,
+    region,
+    zone,
+    ip,
+    port,
+    device: deviceName(id),
+    weight: 0,
+    meta: '',
+  });
+  await membership.change(
+    (map) => ({ ...map, ring: withDevices(map.ring, [added]) }),
+    closing.signal,
+  );
+  return id;
+}

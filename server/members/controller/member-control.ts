@@ -1,0 +1,60 @@
+/** `ControlPlane` on a member: its calls go to the controller's. */
+import { Failure, isFailure, joinStreams } from '#common';
+import { batched } from '../../planes/remote-control-plane.ts';
+import type { ControlPlane } from '../../roles/plane-interfaces.ts';
+import type { MemberCore } from '../member-core.ts';
+import type { ControllerClient } from './controller-client.ts';
+
+const service = 'control-plane';
+
+export function memberControl(
+  core: MemberCore,
+  controller: ControllerClient,
+  local: ControlPlane,
+): ControlPlane {
+  const { mesh, record, identity } = core;
+  mesh.offer(service, local);
+  const now = () => controller.of<ControlPlane>(service, 'opened', 0);
+  const soon = () => controller.of<ControlPlane>(service, 'opened');
+  const held = Object.keys(local).map((method) => [
+    method,
+    async (...args: unknown[]) => Reflect.get(await soon(), method)(...args),
+  ]);
+  let serviceProject: string | undefined;
+  return {
+    // Unless listed below, a call waits for a controller.
+    ...(Object.fromEntries(held) as ControlPlane),
+    metrics: local.metrics,
+    serviceProject: async () => (serviceProject ??= await (await soon()).serviceProject()),
+    validateLentToken: async (token) => (await now()).validateLentToken(token),
+    publishIdentity: async (how) => {
+      if (record.isLeading) await local.publishIdentity(how);
+      else if (how === 'repair') await identity.repair();
+    },
+    findVolumeKey: async (keyId) => {
+      try {
+        return await (await now()).findVolumeKey(keyId);
+      } catch (cause) {
+        if (!isFailure(cause, 'unreachable')) throw cause;
+        // As `busy`, the gateway uses the key's copy in the store.
+        throw new Failure('busy', 'services-starting', `The ${controller.problem()}`, { cause });
+      }
+    },
+    stored: batched((accounts) => {
+      if (core.controller === undefined) return;
+      for (const account of accounts)
+        mesh.of<ControlPlane>(core.controller, service).stored(account);
+    }),
+    takeHost: (connection, socket) => {
+      if (record.isLeading) return local.takeHost(connection, socket);
+      controller.connect(record.state.committed.controller, 'hosts').then(
+        (inner) => {
+          inner.write(`${JSON.stringify(connection)}\n`);
+          joinStreams(socket, inner);
+        },
+        // The host reconnects.
+        () => socket.destroy(),
+      );
+    },
+  };
+}

@@ -1,0 +1,193 @@
+/** `Leadership`: starts and stops the control plane and the controller's work as this member gains and loses its term. */
+import { Failure, Gate, systemClock, Undo } from '#common';
+import { type ClusterRecord, withoutMembers } from '#membership/record/cluster-record';
+import { notTheController, requireQuorum } from '#membership/record/replicated-record';
+import type { ControlProcess } from '../../planes/control-process.ts';
+import type { MemberCore } from '../member-core.ts';
+import type { Controller, Leadership } from '../member-interfaces.ts';
+
+export interface LeadershipParts {
+  readonly core: MemberCore;
+  readonly process: ControlProcess;
+  /** Starts the work that only the controller does. */
+  startWork(opened: Undo): void;
+  /** Ends the connections that other members have to the control plane. */
+  cutRelays(): void;
+}
+
+/** A lost majority may have issued maps that no survivor has, and storage nodes may hold those. */
+const lostEpochsMax = 10_000;
+/** How long forwarded requests may delay a stop. */
+const relaysMsMax = 5_000;
+
+export class MemberLeadership implements Leadership {
+  private readonly parts: LeadershipParts;
+  private readonly turns = new Gate({ name: 'leadership', inFlightMax: 1, waitingMax: 100 });
+  private readonly ready = Promise.withResolvers<void>();
+  /** Set while this member acts as the controller. */
+  private work: Undo | undefined;
+  private isManaged: () => boolean = () => false;
+  private hasResigned = false;
+
+  constructor(parts: LeadershipParts) {
+    this.parts = parts;
+    const { changes, record, context } = parts.core;
+    // Nothing starts before the roles have opened.
+    void this.turns.within(() => this.ready.promise);
+    changes.add(() => {
+      if (this.work === undefined || record.isLeading) return;
+      context.log.warn(record.state.promised, 'this member is no longer the controller');
+      const stopped = this.stop('kill');
+      this.turns
+        .within(() => stopped)
+        .catch((err: unknown) => context.log.error({ err }, 'the controller did not stop cleanly'));
+    });
+  }
+
+  get isWorking(): boolean {
+    return this.work !== undefined;
+  }
+
+  current(): Controller {
+    const { controller: name, term } = this.parts.core.record.state.committed;
+    return { name, term };
+  }
+
+  isLeading(): boolean {
+    return this.parts.core.record.isLeading;
+  }
+
+  highestTerm(): number {
+    return this.parts.core.record.state.promised.term;
+  }
+
+  follow(listener: () => void): () => void {
+    const describe = () => JSON.stringify([this.current(), this.isLeading()]);
+    let known = describe();
+    return this.parts.core.changes.add(() => {
+      if (known === describe()) return;
+      known = describe();
+      listener();
+    });
+  }
+
+  lead(
+    term: number,
+    { lost = [], prepare }: Parameters<Leadership['lead']>[1] = {},
+  ): Promise<void> {
+    const { core } = this.parts;
+    const { record, mesh } = core;
+    return this.turns.within(async () => {
+      if (core.closing.signal.aborted || core.entry === undefined) throw notTheController();
+      if (this.work !== undefined && this.current().term === term && lost.length === 0) return;
+      if (term < this.highestTerm()) {
+        const message = `Term ${term} is stale: the cluster is at term ${this.highestTerm()}. Retry with a higher one`;
+        throw new Failure('conflict', 'stale-term', message);
+      }
+      // A promise made in isolation would depose the working controller on this member's return.
+      if (lost.length === 0) requireQuorum(record.state.accepted, (name) => mesh.isReachable(name));
+      await this.stop('orderly');
+      this.hasResigned = false;
+      core.files.scan(record.value.files, { isController: false });
+      await record.lead(term, lost.length === 0 ? undefined : (known) => withLost(known, lost));
+      await this.start(prepare);
+    });
+  }
+
+  async resign(): Promise<void> {
+    const { record } = this.parts.core;
+    this.hasResigned = true;
+    record.resign();
+    // Again, behind a `lead` that is under way.
+    await this.turns.within(async () => {
+      const stopped = this.stop('kill');
+      record.resign();
+      await stopped;
+    });
+  }
+
+  whileStopped(work: () => Promise<void>): Promise<void> {
+    return this.turns.within(async () => {
+      await this.stopProcess('orderly');
+      try {
+        await work();
+      } finally {
+        if (this.work !== undefined) this.parts.process.start();
+      }
+    });
+  }
+
+  manage(isManaged: () => boolean): void {
+    this.isManaged = isManaged;
+  }
+
+  controlPlane(): ReturnType<Leadership['controlPlane']> {
+    const { process } = this.parts;
+    const { failedStarts } = process;
+    return { isListening: process.find('listening') !== undefined, failedStarts };
+  }
+
+  /** The roles have opened. */
+  open(): void {
+    this.ready.resolve();
+  }
+
+  /** Continues this member's own term after a restart, unless a role elects the controller. */
+  async resume(): Promise<void> {
+    const { core } = this.parts;
+    const { promised, committed } = core.record.state;
+    const isOwn = [promised, committed].every((one) => one.controller === core.mesh.self.name);
+    const isIdle = this.work === undefined && this.turns.inUse === 0 && !this.hasResigned;
+    if (isOwn && isIdle && core.entry !== undefined && !this.isManaged() && core.hasQuorum())
+      await this.lead(promised.term);
+  }
+
+  async close(): Promise<void> {
+    this.hasResigned = true;
+    await this.stop('orderly');
+    this.parts.core.record.resign();
+  }
+
+  private async start(prepare: (() => Promise<void>) | undefined): Promise<void> {
+    const { core, process } = this.parts;
+    const { record, identity, mesh } = core;
+    const work = new Undo();
+    try {
+      const completed = identity.replica.lead(record.state.committed);
+      for (const peer of mesh.others.values()) void peer.ask();
+      await completed;
+      await prepare?.();
+      this.parts.startWork(work);
+      if (!record.isLeading || core.closing.signal.aborted) throw notTheController();
+    } catch (error) {
+      // Its database may be incomplete, so it does not resume by itself.
+      this.hasResigned ||= prepare !== undefined;
+      record.resign();
+      identity.replica.follow();
+      await work.run();
+      throw error;
+    }
+    this.work = work;
+    process.start();
+    core.context.log.info({ term: this.current().term }, 'this member is the controller');
+  }
+
+  private async stop(how: 'orderly' | 'kill'): Promise<void> {
+    const { work } = this;
+    this.work = undefined;
+    await this.stopProcess(how);
+    this.parts.core.identity.replica.follow();
+    await work?.run();
+  }
+
+  private async stopProcess(how: 'orderly' | 'kill'): Promise<void> {
+    const limit = systemClock.after(how === 'kill' ? 0 : relaysMsMax, this.parts.cutRelays);
+    await this.parts.process.stop(how);
+    limit.cancel();
+  }
+}
+
+function withLost(record: ClusterRecord, lost: readonly string[]): ClusterRecord {
+  const map = { ...record.map, epoch: record.map.epoch + lostEpochsMax };
+  return { ...withoutMembers(record, lost), map };
+}

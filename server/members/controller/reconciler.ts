@@ -1,0 +1,180 @@
+/**
+ * The controller's loop that makes the map and the ring follow the list of members. Each step follows from the record alone, so the next controller continues it.
+ *
+ *  1. A joining member that answers becomes active.
+ *  2. The map gets the members' nodes and the term.
+ *  3. A ring change fills new members and drains departing ones. A change that is running gets a new target.
+ *  4. Members and devices that have left the ring are forgotten.
+ */
+import { Gate } from '#common';
+import type { ClusterMap, ClusterNode } from '#membership/cluster-map';
+import {
+  activeMembers,
+  type ClusterRecord,
+  type MemberEntry,
+  withMember,
+  withoutMembers,
+} from '#membership/record/cluster-record';
+import { formRing } from '#membership/record/form-ring';
+import { planMoves, type Ring } from '#ring';
+import { addressOf } from '../../ports.ts';
+import type { MemberCore } from '../member-core.ts';
+import type { DataPlaneInternals } from '../member-hooks.ts';
+
+/** A wave costs two maps whatever it moves, so small partitions move in larger waves. */
+const waveBytes = 256 * 1024 * 1024;
+/** The size of a change is estimated from so many partitions. */
+const sampledMax = 64;
+
+const idsOf = (members: readonly MemberEntry[]) =>
+  members.flatMap(({ devices }) => devices.map(({ id }) => id));
+const hasAny = (ring: Ring | undefined, ids: readonly number[]) =>
+  ids.some((id) => ring?.devices[id] !== undefined);
+
+export class Reconciler {
+  /** Held by every change of the members or their devices. */
+  readonly turns = new Gate({ name: 'member changes', inFlightMax: 1, waitingMax: 100 });
+  /** The members have too few devices for the ring that they should have. */
+  isBlocked = false;
+  private readonly core: MemberCore;
+  private readonly data: DataPlaneInternals;
+
+  constructor(core: MemberCore, data: DataPlaneInternals) {
+    this.core = core;
+    this.data = data;
+  }
+
+  step(signal: AbortSignal): Promise<'idle'> {
+    return this.turns.within<'idle'>(async () => {
+      if (!this.core.hasQuorum()) return 'idle';
+      await this.activate();
+      await this.updateMap(signal);
+      await this.updateRing(signal);
+      await this.forget(signal);
+      return 'idle';
+    });
+  }
+
+  async updateMap(signal: AbortSignal): Promise<void> {
+    const { membership } = this.core;
+    const textOf = ({ term, controller, members, nodes }: ClusterMap) =>
+      JSON.stringify([term, controller, members, nodes]);
+    if (textOf(this.mapOf(membership.map)) !== textOf(membership.map))
+      await membership.change((map) => this.mapOf(map), signal);
+  }
+
+  /** The ring for this record; undefined if its members have too few devices. */
+  plan({ members, removed }: ClusterRecord): Ring | undefined {
+    const { ring, next } = this.core.membership.map;
+    return formRing({
+      ring: next ?? ring,
+      goal: this.data.change.target() ?? ring,
+      members: members.filter(({ state }) => state === 'active'),
+      leaving: new Set(idsOf([...removed, ...members.filter(({ state }) => state === 'leaving')])),
+      portOf: (member) => addressOf(member, 'storage').port,
+    });
+  }
+
+  private async activate(): Promise<void> {
+    const { core } = this;
+    for (const member of core.record.value.members) {
+      // It will vote on identity, so it must have a copy.
+      const hasCopy = (core.mesh.others.get(member.name)?.last?.identity.term ?? 0) > 0;
+      if (member.state !== 'joining' || !hasCopy) continue;
+      this.isBlocked = false;
+      // To the end of the list, so that the order of active members never changes.
+      await core.commit((record) => {
+        const others = record.members.filter(({ id }) => id !== member.id);
+        return { ...record, members: [...others, { ...member, state: 'active' }] };
+      });
+    }
+  }
+
+  private mapOf(map: ClusterMap): ClusterMap {
+    const { term, controller, value } = this.core.record.state.committed;
+    const active = activeMembers(value);
+    const draining = value.removed.filter((one) => this.isInRing(one));
+    const ids = new Set(idsOf([...active, ...value.removed]));
+    const isStorageNode = ({ name, devices }: ClusterNode) =>
+      !devices.some((id) => ids.has(id)) && !map.members?.some((one) => one.name === name);
+    const nodeOf = (member: MemberEntry, name: string): ClusterNode => ({
+      name,
+      ...addressOf(member, 'storage'),
+      devices: idsOf([member]),
+    });
+    const nodes = [
+      ...active.map((member) => nodeOf(member, member.name)),
+      // Under another name, since its replacement may take the old one.
+      ...draining.map((one) =>
+        nodeOf(one, `${one.name.slice(0, 50)}-removed-${one.id.slice(0, 4)}`),
+      ),
+      ...map.nodes.filter(isStorageNode),
+    ];
+    const members = active.map((member) => ({ name: member.name, ...addressOf(member, 'hosts') }));
+    return { ...map, term, controller, members, nodes };
+  }
+
+  private async updateRing(signal: AbortSignal): Promise<void> {
+    const { core, data } = this;
+    const { members, removed } = core.record.value;
+    const running = data.change.target();
+    // It is being undone.
+    if (running === undefined && data.change.isRunning) return;
+    const { ring } = core.membership.map;
+    const goal = running ?? ring;
+    const leaving = idsOf([...removed, ...members.filter(({ state }) => state === 'leaving')]);
+    const unplaced = members.filter(({ state, isPlaced }) => state === 'active' && !isPlaced);
+    const isNeeded = hasAny(goal, leaving) || (unplaced.length > 0 && core.mesh.list().length > 1);
+    this.isBlocked = isNeeded && this.plan(core.record.value) === undefined;
+    if (!isNeeded || this.isBlocked) return;
+    await data.change.redirect(async () => {
+      // A wave cannot end while one of its owners is dead.
+      const { next } = core.membership.map;
+      if (idsOf(removed).some((id) => (next?.devices[id]?.weight ?? 0) > 0))
+        await data.change.abandonWave(signal);
+      return this.measured(this.plan(core.record.value) ?? goal, signal);
+    });
+    await core.commit((record) =>
+      unplaced.reduce((all, { id }) => withMember(all, id, { isPlaced: true }), record),
+    );
+  }
+
+  private async measured(target: Ring, signal: AbortSignal) {
+    const { membership, context } = this.core;
+    const moving = [...planMoves(membership.map.ring, target).partitions];
+    const stride = Math.ceil(moving.length / sampledMax);
+    const sample = new Set(moving.filter((_, at) => at % stride === 0));
+    const sizes = await this.data.replicator.measure([...sample], signal);
+    const sampleBytes = [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
+    const plannedBytes = Math.round((sampleBytes / Math.max(1, sizes.size)) * moving.length);
+    const fitting = Math.floor((waveBytes * moving.length) / Math.max(1, plannedBytes));
+    const partitionsMax = Math.max(
+      context.settings.cloud.waveMovesMax,
+      Math.min(fitting, target.partitionCount),
+    );
+    return { target, plannedBytes, partitionsMax };
+  }
+
+  private async forget(signal: AbortSignal): Promise<void> {
+    const { core } = this;
+    if (this.data.change.isRunning) return;
+    const { ring } = core.membership.map;
+    for (const member of activeMembers(core.record.value)) {
+      const devices = member.devices.filter(({ id }) => ring.devices[id] !== undefined);
+      if (member.state === 'leaving') {
+        if (devices.length === 0 && member.id !== core.mesh.self.id)
+          await core.commit((record) => withoutMembers(record, [member.name]));
+      } else if (member.isPlaced && devices.length < member.devices.length)
+        await core.commit((record) => withMember(record, member.id, { devices }));
+    }
+    const removed = core.record.value.removed.filter((one) => this.isInRing(one));
+    if (removed.length === core.record.value.removed.length) return;
+    await this.updateMap(signal);
+    await core.commit((record) => ({ ...record, removed }));
+  }
+
+  private isInRing(member: MemberEntry): boolean {
+    const { ring, next } = this.core.membership.map;
+    return [ring, next, this.data.change.target()].some((one) => hasAny(one, idsOf([member])));
+  }
+}

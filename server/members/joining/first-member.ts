@@ -1,0 +1,42 @@
+/** Turns the data folder of a single machine into that of a cluster's only member. `member-id` is written last, so a crash before it changes nothing. */
+import { hostname } from 'node:os';
+import { randomHex } from '#common';
+import { type ClusterMap, encodeMap } from '#membership/cluster-map';
+import type { DataFolder } from '#membership/data-folder';
+import { type MemberEntry, saveRecord } from '#membership/record/cluster-record';
+import { saveMemberId } from '#membership/record/member-id';
+import type { RoleContext } from '../../roles/context.ts';
+import { ownDevices } from '../../roles/devices.ts';
+import type { Place } from '../../start-check.ts';
+import { saveCopyVersion } from '../identity/open-identity.ts';
+import { measureDevices } from '../member-storage.ts';
+import { SharedFiles, withEdits } from '../shared-files.ts';
+import { nameFromHost, unusedName } from './application.ts';
+
+export async function writeFirstMember(
+  { folder, place, map }: { folder: DataFolder; place: Place; map: ClusterMap },
+  { random, log, name: processName }: RoleContext,
+): Promise<void> {
+  const isTaken = (wanted: string) => map.nodes.some((node) => node.name === wanted);
+  const name = unusedName(nameFromHost(hostname()), isTaken);
+  const own = ownDevices(map);
+  const { zone = 1, region = 1 } = map.ring.devices[own[0] ?? -1] ?? {};
+  const self: MemberEntry = {
+    name,
+    id: randomHex(random, 8),
+    processName,
+    ...place,
+    zone,
+    region,
+    state: 'active',
+    devices: measureDevices(folder, own),
+    isPlaced: false,
+  };
+  const empty = { members: [self], removed: [], map: encodeMap(map), files: {}, values: {} };
+  const value = withEdits(empty, new SharedFiles(folder, log).scan({}, { isController: true }));
+  const promised = { term: 1, controller: name };
+  const entry = { ...promised, serial: 1, voters: [name], formerVoters: [name], value };
+  saveRecord(folder, { promised, accepted: entry, committed: entry });
+  await saveCopyVersion(folder, { term: 1, serial: 1, count: 0 });
+  saveMemberId(folder, self.id);
+}

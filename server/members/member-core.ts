@@ -1,0 +1,176 @@
+/** What a member has before any role opens: its record, the connections to the others, and the heartbeats that keep record and identity current. */
+import * as fs from 'node:fs';
+import { Failure, systemClock } from '#common';
+import { type DataFolder, writePrivate } from '#membership/data-folder';
+import type { Membership } from '#membership/membership';
+import {
+  type ClusterRecord,
+  loadRecord,
+  type MemberEntry,
+  saveRecord,
+  votersOf,
+} from '#membership/record/cluster-record';
+import { findMemberId } from '#membership/record/member-id';
+import {
+  isNewer,
+  isQuorum,
+  type RecordCalls,
+  ReplicatedRecord,
+} from '#membership/record/replicated-record';
+import { abilities, version } from '#membership/version';
+import type { RoleContext } from '../roles/context.ts';
+import { type MemberIdentity, openIdentity } from './identity/open-identity.ts';
+import { Listeners } from './listeners.ts';
+import type { MemberCertificate } from './mesh/member-tls.ts';
+import { Mesh, memberOf } from './mesh/mesh.ts';
+import type { Heartbeat } from './mesh/peer.ts';
+import { SharedFiles, withEdits } from './shared-files.ts';
+
+export interface CoreParts {
+  readonly folder: DataFolder;
+  readonly context: RoleContext;
+  readonly membership: Membership;
+  readonly certificate: MemberCertificate;
+  identityChanged(): Promise<void>;
+}
+
+export const removedText =
+  'This machine was removed from its cluster. To use it again, stop it, empty its data folder and devices, and run `pileus join`';
+
+const removedMark = (folder: DataFolder) => folder.path('ring', 'removed');
+
+/** This machine's entry in the record on its disk. */
+export function loadOwnEntry(folder: DataFolder): MemberEntry {
+  const id = findMemberId(folder);
+  const entry = loadRecord(folder).committed.value.members.find((one) => one.id === id);
+  if (entry !== undefined && !fs.existsSync(removedMark(folder))) return entry;
+  throw new Failure('conflict', 'member-removed', removedText);
+}
+
+export class MemberCore {
+  readonly folder: DataFolder;
+  readonly context: RoleContext;
+  readonly membership: Membership;
+  readonly record: ReplicatedRecord<ClusterRecord>;
+  readonly mesh: Mesh;
+  readonly files: SharedFiles;
+  readonly identity: MemberIdentity;
+  /** Of the record and the leadership. */
+  readonly changes: Listeners;
+  readonly closing = new AbortController();
+  certificate: MemberCertificate;
+  private wasExpelled = false;
+
+  constructor(parts: CoreParts) {
+    const { folder, context } = parts;
+    const { log, settings } = context;
+    const self = memberOf(loadOwnEntry(folder));
+    this.folder = folder;
+    this.context = context;
+    this.membership = parts.membership;
+    this.certificate = parts.certificate;
+    this.files = new SharedFiles(folder, log);
+    this.changes = new Listeners(log);
+    this.mesh = new Mesh({
+      self,
+      log,
+      clock: systemClock,
+      timeoutMs: settings.cloud.memberTimeoutMs,
+      secureContext: () => this.certificate.secureContext,
+      answer: (asker) => this.answer(asker),
+      heard: (member, heartbeat, sentMs) => this.heard(member, heartbeat, sentMs),
+    });
+    this.record = new ReplicatedRecord<ClusterRecord>({
+      self: self.name,
+      state: loadRecord(folder),
+      votersOf,
+      membersOf: ({ members }) => members.map(({ name }) => name),
+      peer: (name) => this.mesh.of(name, 'record'),
+      save: (state) => {
+        // The files first: after a crash in between, the record is learned again.
+        this.files.apply(this.record.value.files, state.committed.value.files);
+        saveRecord(folder, state);
+      },
+      changed: () => {
+        this.mesh.update(this.record.value.members);
+        this.changes.notify();
+      },
+    });
+    const { mesh, record } = this;
+    this.identity = openIdentity({ folder, mesh, record, log, changed: parts.identityChanged });
+    mesh.offer('record', record.calls);
+    mesh.update(record.value.members);
+  }
+
+  /** Undefined once this machine was removed. */
+  get entry(): MemberEntry | undefined {
+    if (this.wasExpelled) return undefined;
+    return this.record.value.members.find(({ id }) => id === this.mesh.self.id);
+  }
+
+  /** The controller, if it leads and is reachable. */
+  get controller(): string | undefined {
+    const { controller } = this.record.state.committed;
+    const leads = this.record.isLeading || this.mesh.others.get(controller)?.last?.isLeading;
+    return leads === true ? controller : undefined;
+  }
+
+  hasQuorum(): boolean {
+    return isQuorum(this.record.state.accepted, (name) => this.mesh.isReachable(name));
+  }
+
+  isServing(): boolean {
+    return (
+      !this.closing.signal.aborted &&
+      this.entry !== undefined &&
+      this.identity.replica.isCurrent() &&
+      isQuorum(this.record.state.accepted, (name) => !this.membership.isDisconnected(name))
+    );
+  }
+
+  /** On the controller: commits a change, together with the shared files as they are now. */
+  commit(change: (record: ClusterRecord) => ClusterRecord = (same) => same): Promise<void> {
+    return this.record.update((record) =>
+      change(withEdits(record, this.files.scan(record.files, { isController: true }))),
+    );
+  }
+
+  /** False if `isDone` does not hold within `limitMs`, or the member closes first. */
+  async waitUntil(isDone: () => boolean | Promise<boolean>, limitMs: number): Promise<boolean> {
+    const endMs = systemClock.monotonicMs() + limitMs;
+    while (!(await isDone())) {
+      if (systemClock.monotonicMs() >= endMs || this.closing.signal.aborted) return false;
+      await systemClock.sleep(100);
+    }
+    return true;
+  }
+
+  private answer(asker: string | undefined): Heartbeat {
+    const { term, serial } = this.record.state.committed;
+    return {
+      isMember: asker !== undefined,
+      record: { term, serial },
+      identity: this.identity.replica.answer(asker ?? ''),
+      epoch: this.membership.map.epoch,
+      isLeading: this.record.isLeading,
+      version,
+      abilities,
+    };
+  }
+
+  private heard(member: string, heartbeat: Heartbeat, sentMs: number): void {
+    const { committed } = this.record.state;
+    if (isNewer(committed, heartbeat.record))
+      void this.mesh.of<RecordCalls<ClusterRecord>>(member, 'record').learn(committed);
+    if (heartbeat.isMember) void this.identity.replica.heard(member, heartbeat.identity, sentMs);
+    else if (isNewer(heartbeat.record, committed) && !this.wasExpelled) this.expel();
+  }
+
+  private expel(): void {
+    this.wasExpelled = true;
+    this.context.log.error(removedText);
+    this.record.resign();
+    this.mesh.close();
+    writePrivate(removedMark(this.folder), '');
+  }
+}

@@ -1,0 +1,47 @@
+/** What the data plane and the member's code know of each other. A cloud of one machine loads none of the latter. */
+import type { SecureContext, TLSSocket } from 'node:tls';
+import type { Cluster } from '#cluster';
+import type { DeviceIds } from '#membership/device-ids';
+import type { Links } from '#membership/links';
+import type { RingChange } from '#membership/ring-change';
+import type { ObjectService } from '#objects';
+import type { Replicator } from '#replicator';
+import type { CloudStatus } from '../cloud-types.ts';
+import type { Gateway } from '../roles/gateway.ts';
+import type { ListenersTls } from '../roles/public-tls.ts';
+
+export interface DataPlaneInternals {
+  readonly cluster: Cluster;
+  readonly objects: ObjectService;
+  readonly gateway: Gateway;
+  readonly replicator: Replicator;
+  readonly links: Links;
+  readonly change: RingChange;
+  readonly deviceIds: DeviceIds;
+  readonly tls: ListenersTls | undefined;
+}
+
+/** The lease under which a member may answer from its copy of identity. */
+export interface IdentityLease {
+  isCurrent(): boolean;
+  confirm(): Promise<void>;
+}
+
+export interface MemberHooks {
+  readonly lease: IdentityLease;
+  status(): Promise<CloudStatus>;
+  isServing(): boolean;
+  runsClusterWork(): boolean;
+  sharedAddress(): string | undefined;
+  shareFiles(): Promise<void>;
+  secureContext(): SecureContext;
+  take(socket: TLSSocket): void;
+}
+
+/** Given to the data plane of `pileus up`. */
+export interface MemberSlot {
+  /** Undefined on a cloud of one machine, and until a member has opened. */
+  hooks(): MemberHooks | undefined;
+  /** A machine asks to join. */
+  admit(socket: TLSSocket): Promise<void>;
+}

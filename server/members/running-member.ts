@@ -1,0 +1,324 @@
+/**
+ * Wires a member together, on top of a data plane that is already open.
+ *
+ *  1. `openMember`: the certificate, the record, the connections to the others, and the devices' listener.
+ *  2. `start`: once the member is active, its roles open. Then it resumes its term, if it was the controller.
+ */
+import { Failure, messageOf, startWorker, systemClock, Undo } from '#common';
+import type { DeviceService } from '#wire';
+import type { ControlInput, ControlProcess } from '../planes/control-process.ts';
+import type { Supervisor } from '../planes/supervisor.ts';
+import type { ApiNodeParts } from '../roles/api-node.ts';
+import type { RoleContext } from '../roles/context.ts';
+import type { OpenedDataPlane } from '../roles/data-plane.ts';
+import { publishedEndpoints } from '../roles/endpoints.ts';
+import type { ControlPlane, DataPlane } from '../roles/plane-interfaces.ts';
+import { CallRouter } from './controller/call-router.ts';
+import { watchClusterWork } from './controller/cluster-work.ts';
+import { ControllerClient } from './controller/controller-client.ts';
+import { controllerData } from './controller/controller-data.ts';
+import { addMemberCalls } from './controller/member-calls.ts';
+import { memberControl } from './controller/member-control.ts';
+import { MemberLeadership } from './controller/member-leadership.ts';
+import { Reconciler } from './controller/reconciler.ts';
+import { admit } from './joining/admission.ts';
+import type { Application, Welcome } from './joining/application.ts';
+import { followJoin } from './joining/join-progress.ts';
+import { Listeners } from './listeners.ts';
+import { MemberAccess } from './member-access.ts';
+import { loadOwnEntry, MemberCore } from './member-core.ts';
+import type { MemberHooks } from './member-hooks.ts';
+import type {
+  Applicant,
+  ControllerMember,
+  Member,
+  MemberContext,
+  SharedAddress,
+  SharedState,
+} from './member-interfaces.ts';
+import { memberRoles } from './member-roles.ts';
+import { MemberStatus } from './member-status.ts';
+import { type MemberStorage, openMemberStorage } from './member-storage.ts';
+import { ensureMemberCertificate } from './mesh/member-tls.ts';
+import { openSharedState, sharedAddress } from './shared-state.ts';
+
+export interface MemberParts extends ApiNodeParts {
+  readonly context: RoleContext;
+  readonly supervisor: Supervisor;
+  readonly dataPlane: OpenedDataPlane;
+  readonly process: ControlProcess;
+  /** This machine's control plane, whether it runs or not. */
+  readonly local: ControlPlane;
+  readonly openDevice: (id: number) => Promise<DeviceService>;
+}
+
+interface AdmissionCalls {
+  admit(application: Application): Promise<string>;
+}
+
+const dayMs = 86_400_000;
+
+/** What `below` closes must outlast the data plane, whose volumes write their last checkpoints while it closes. */
+export async function openMember(parts: MemberParts, below: Undo): Promise<RunningMember> {
+  const { folder, context, membership, dataPlane } = parts;
+  const certificate = await ensureMemberCertificate(folder, loadOwnEntry(folder), context);
+  const { identityChanged } = dataPlane.data;
+  const core = new MemberCore({ folder, context, membership, certificate, identityChanged });
+  below.add(() => core.mesh.close());
+  const storage = await openMemberStorage(core, dataPlane.internals.links, below);
+  return new RunningMember(parts, core, storage);
+}
+
+export class RunningMember {
+  readonly hooks: MemberHooks;
+  readonly control: ControlPlane;
+  readonly controller: ControllerClient;
+  readonly access: MemberAccess;
+  readonly status: MemberStatus;
+  private readonly parts: MemberParts;
+  private readonly core: MemberCore;
+  private readonly storage: MemberStorage;
+  private readonly leadership: MemberLeadership;
+  private readonly reconciler: Reconciler;
+  private readonly router: CallRouter;
+  private readonly shared: SharedState;
+  private readonly address: SharedAddress;
+  private readonly data: () => DataPlane;
+  private readonly renewals: Listeners;
+  private readonly roles = new Undo();
+  private readonly added = {
+    joinChecks: [] as ((applicant: Applicant) => Promise<void>)[],
+    removalChecks: [] as ((member: Member) => Promise<void>)[],
+    joinSteps: [] as (() => Promise<string | undefined>)[],
+    controlParts: [] as (() => Partial<ControllerMember>)[],
+  };
+  private hasRoles = false;
+  private opening: Promise<void> | undefined;
+  /** The shared address that the running control plane has in its catalog. */
+  private publishedAddress: string | undefined;
+
+  constructor(parts: MemberParts, core: MemberCore, storage: MemberStorage) {
+    const { process, local, only, pid, supervisor } = parts;
+    const { data, internals } = parts.dataPlane;
+    this.parts = parts;
+    this.core = core;
+    this.storage = storage;
+    this.renewals = new Listeners(parts.context.log);
+    this.reconciler = new Reconciler(core, internals);
+    this.leadership = new MemberLeadership({
+      core,
+      process,
+      startWork: (work) => this.startControllerWork(work),
+      cutRelays: () => controller.cutRelays(),
+    });
+    const controller = new ControllerClient(core, process, () => this.leadership.isWorking);
+    this.controller = controller;
+    this.shared = openSharedState(core, controller);
+    this.address = sharedAddress(this.shared, parts.place);
+    const authority = internals.tls?.authority;
+    this.access = new MemberAccess({
+      core,
+      controller,
+      address: this.address,
+      only,
+      pid,
+      authority,
+    });
+    this.status = new MemberStatus({
+      core,
+      controller,
+      local,
+      supervisor,
+      compose: data.status,
+      endpoints: () => publishedEndpoints(this.access.endpoints(), only),
+      isRingBlocked: () => this.reconciler.isBlocked,
+    });
+    this.router = new CallRouter({ core, controller, local, dataCalls: data.calls });
+    this.data = controllerData(data, { core, router: this.router, access: this.access });
+    this.control = {
+      ...memberControl(core, controller, local),
+      call: (...call) => this.router.call(...call),
+      status: () => this.status.control(),
+      failingWork: () => this.status.failingWork(),
+    };
+    this.hooks = {
+      lease: core.identity.replica,
+      status: () => this.status.whole(),
+      isServing: () => core.isServing(),
+      runsClusterWork: watchClusterWork(core),
+      sharedAddress: this.address.get,
+      shareFiles: this.shared.shareFiles,
+      secureContext: () => core.certificate.secureContext,
+      take: (socket) => core.mesh.take(socket),
+    };
+    this.addCalls();
+  }
+
+  /** A member that is still joining opens its roles later. */
+  async start(): Promise<void> {
+    const { core, shared, access, parts } = this;
+    if (core.entry?.state !== 'joining') await this.openRoles();
+    this.repeat('leadership', 500, async () => {
+      if (core.entry?.state === 'active') await this.openRoles();
+      await this.leadership.resume();
+    });
+    this.repeat('distribution of shared files', 3_000, async () => {
+      if (core.controller !== undefined && core.hasQuorum()) await shared.shareFiles();
+    });
+    let certified: string | undefined;
+    this.repeat('shared address', 500, async () => {
+      const address = this.address.get();
+      if (address !== certified) await parts.dataPlane.internals.tls?.refresh?.();
+      certified = address;
+      if (parts.process.find('listening') !== undefined && address !== this.publishedAddress)
+        await this.leadership.whileStopped(async () => undefined);
+      await access.follow();
+    });
+    // At different times on each member, since the devices' listener reopens.
+    const renewalMs = dayMs * (0.5 + parts.context.random.unit());
+    this.repeat('certificate renewal', renewalMs, () => this.renew());
+  }
+
+  /** For `up`: waits briefly for the others, and for the control plane if it starts here. */
+  async settle(): Promise<void> {
+    const { core, parts } = this;
+    await core.waitUntil(() => core.isServing() && core.controller !== undefined, 3_000);
+    const isStarting = () => core.record.isLeading && parts.process.failedStarts === 0;
+    await core.waitUntil(
+      () => !isStarting() || parts.process.find('listening') !== undefined,
+      30_000,
+    );
+  }
+
+  async admit(application: Application): Promise<Welcome> {
+    const calls = await this.controller.of<AdmissionCalls>('admission');
+    return { only: this.parts.only, record: await calls.admit(application) };
+  }
+
+  controlInput(input: ControlInput): ControlInput {
+    const { mesh } = this.core;
+    this.publishedAddress = this.address.get();
+    const member: ControllerMember = Object.assign(
+      {
+        self: mesh.self,
+        term: this.leadership.current().term,
+        members: async () => mesh.list(),
+        sharedAddress: this.publishedAddress,
+      },
+      ...this.added.controlParts.map((part) => part()),
+    );
+    return { ...input, data: this.data(), parts: { ...input.parts, member } };
+  }
+
+  /** The control plane stops before the roles, whose database it uses. */
+  async close(): Promise<void> {
+    this.core.closing.abort();
+    await this.leadership.close();
+    await this.roles.run();
+  }
+
+  private addCalls(): void {
+    const { core, controller, reconciler, router, added } = this;
+    const { openDevice, dataPlane } = this.parts;
+    const shared = { core, controller, reconciler, data: dataPlane.internals, ...added };
+    addMemberCalls(router, { ...shared, openDevice });
+    core.mesh.offer<AdmissionCalls>('admission', {
+      admit: (application) => reconciler.turns.within(() => admit(shared, application)),
+    });
+    const pending = followJoin({
+      ...shared,
+      hasRoles: () => this.hasRoles,
+      ring: () => shared.data.change.progress(),
+      isRingBlocked: () => reconciler.isBlocked,
+    });
+    router.add('here', {
+      info: () => this.access.info(),
+      status: () => this.status.whole(),
+      'join-progress': async () => ({ name: core.mesh.self.name, pending: await pending() }),
+    });
+  }
+
+  private startControllerWork(work: Undo): void {
+    const { change, links } = this.parts.dataPlane.internals;
+    change.start(work);
+    // Storage nodes look for the next controller.
+    work.add(() => links.close());
+    const options = { clock: systemClock, log: this.parts.context.log, restRatio: 0, idleMs: 500 };
+    const step = (signal: AbortSignal) => this.reconciler.step(signal);
+    const worker = startWorker({ name: 'forming the ring', step }, options);
+    work.add(() => worker.stop());
+  }
+
+  private openRoles(): Promise<void> {
+    this.opening ??= (async () => {
+      const member = this.roleContext();
+      for (const role of memberRoles)
+        await role(member, this.roles).catch((error: unknown) => this.roleFailed(error));
+      this.hasRoles = true;
+      this.leadership.open();
+    })();
+    return this.opening;
+  }
+
+  /** Objects are still served. */
+  private roleFailed(error: unknown): void {
+    const text = `a role of member ${this.core.mesh.self.name} failed to start: ${messageOf(error)}. Remedy: correct the cause and restart that member`;
+    this.parts.context.log.error({ err: error }, text);
+    this.status.roles.push(async () => ({ outages: [text] }));
+    this.added.joinSteps.unshift(() =>
+      Promise.reject(new Failure('conflict', 'start-failed', text)),
+    );
+  }
+
+  private roleContext(): MemberContext {
+    const { core, added, leadership, shared, address, control } = this;
+    const { folder, place, only, context, salt, membership, dataPlane } = this.parts;
+    const { cluster, objects, gateway } = dataPlane.internals;
+    return {
+      folder,
+      place,
+      only,
+      context,
+      salt,
+      membership,
+      cluster,
+      objects,
+      gateway,
+      leadership,
+      shared,
+      address,
+      control,
+      peers: core.mesh,
+      get tls() {
+        return core.certificate.tls;
+      },
+      get authority() {
+        return core.certificate.authority;
+      },
+      isServing: this.hooks.isServing,
+      runsClusterWork: this.hooks.runsClusterWork,
+      onRenewal: (listener) => this.renewals.add(listener),
+      addStatus: (part) => this.status.roles.push(part),
+      addCalls: (handlers) => this.router.add('here', handlers),
+      addToControlPlane: (part) => added.controlParts.push(part),
+      onJoin: (check) => added.joinChecks.push(check),
+      onRemove: (check) => added.removalChecks.push(check),
+      addJoinStep: (pending) => added.joinSteps.push(pending),
+    };
+  }
+
+  private async renew(): Promise<void> {
+    const { core } = this;
+    const before = core.certificate.tls.certificate;
+    core.certificate = await ensureMemberCertificate(core.folder, core.mesh.self, core.context);
+    await this.storage.useCertificate();
+    if (core.certificate.tls.certificate !== before) this.renewals.notify();
+  }
+
+  private repeat(name: string, idleMs: number, work: () => Promise<void>): void {
+    const step = () => work().then(() => 'idle' as const);
+    const { log } = this.parts.context;
+    const worker = startWorker({ name, step }, { clock: systemClock, log, restRatio: 0, idleMs });
+    this.roles.add(() => worker.stop());
+  }
+}

@@ -1,0 +1,95 @@
+/** One life of a control plane that shares the data plane's process. */
+import { createMetrics, systemClock, Undo } from '#common';
+import type { DataFolder } from '#membership/data-folder';
+import type { RoleContext } from '../roles/context.ts';
+import type { HttpTarget } from './api-listener.ts';
+import type { ControlInput, ControlLife } from './control-process.ts';
+import { type ServedControlPlane, socketsOf } from './handover.ts';
+import { receiveHosts } from './host-connections.ts';
+
+const stopMsMax = 20_000;
+const requestsMsMax = 5_000;
+
+export class ControlInProcess implements ControlLife {
+  readonly pid = process.pid;
+  readonly silentMs = 0;
+  readonly ended: Promise<string>;
+  api: HttpTarget | undefined;
+  private readonly folder: DataFolder;
+  private readonly context: RoleContext;
+  private readonly end = Promise.withResolvers<string>();
+  private readonly opened = new Undo();
+  /** The step of the start that is under way: a stop waits for it. */
+  private step: Promise<unknown> = Promise.resolve();
+  private stopping: Promise<void> | undefined;
+  private requests = 0;
+
+  constructor(folder: DataFolder, context: RoleContext) {
+    this.folder = folder;
+    this.context = context;
+    this.ended = this.end.promise;
+  }
+
+  open(input: ControlInput): Promise<ServedControlPlane> {
+    const opening = this.openNow(input);
+    this.step = opening;
+    return opening;
+  }
+
+  stop(how: 'orderly' | 'kill'): Promise<void> {
+    this.stopping ??= this.close(how === 'kill' ? 0 : requestsMsMax);
+    return this.stopping;
+  }
+
+  private async openNow(input: ControlInput): Promise<ServedControlPlane> {
+    const { folder, opened } = this;
+    // A member that is not the controller keeps no service in memory.
+    const { openControlPlane } = await import('../roles/control-plane.ts');
+    // A metric can be registered only once, so each life has its own registry.
+    const context = { ...this.context, ...input.context, metrics: createMetrics() };
+    const plane = await openControlPlane({ ...input.parts, folder }, input.data, context, opened);
+    await input.listenForObjects();
+    await plane.openServices();
+    const { takeHost, stored, ...control } = plane.control;
+    const hosts = await receiveHosts(socketsOf(folder).hosts, takeHost);
+    opened.add(() => hosts.close());
+    this.api = {
+      upgrade: plane.api.upgrade,
+      request: (request, response) => {
+        this.requests += 1;
+        response.once('close', () => this.requests--);
+        plane.api.serve(request, response);
+      },
+    };
+    return {
+      control: { ...control, metrics: () => context.metrics.metrics() },
+      stored: async (accounts) => accounts.forEach(stored),
+      info: plane.info,
+      listen: () => this.unlessStopping(plane.listen),
+      startWork: () => this.unlessStopping(plane.startWork),
+    };
+  }
+
+  private async unlessStopping(work: () => Promise<void>): Promise<void> {
+    if (this.stopping !== undefined) return;
+    this.step = work();
+    await this.step;
+  }
+
+  private async close(graceMs: number): Promise<void> {
+    const { log } = this.context;
+    // It cannot be killed alone, and must not act beside its successor.
+    const limit = systemClock.after(stopMsMax, () => {
+      log.error('the control plane did not stop in time; ending the process');
+      process.exit(1);
+    });
+    await Promise.allSettled([this.step]);
+    const endMs = systemClock.monotonicMs() + graceMs;
+    while (this.requests > 0 && systemClock.monotonicMs() < endMs) await systemClock.sleep(20);
+    await this.opened.run().catch((error: unknown) => {
+      log.error({ err: error }, 'the control plane did not close cleanly');
+    });
+    limit.cancel();
+    this.end.resolve('was stopped');
+  }
+}
