@@ -6,7 +6,10 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { dataFolder } from '#membership/data-folder';
+import { ensureMap } from '#server/roles/devices';
+import { settingsOf } from '#server/settings';
 import { packFolder, unpackInto } from './contents.ts';
+import { emptyDevices } from './device-links.ts';
 import { decrypt, encrypt } from './encrypted-stream.ts';
 import { refuseOwnEndpoint } from './own-endpoint.ts';
 import { replaceWith } from './replace.ts';
@@ -131,4 +134,25 @@ test.each(['127.0.0.1', '0.0.0.0'])('refuses the own endpoint of a cloud on %s',
   ])
     await expect(check(url), url).rejects.toThrow('own S3 endpoint');
   for (const url of ['http://127.0.0.1:9081', 'https://other.test']) await check(url);
+});
+
+test('a restore links an added disk again, and stops while that disk is missing', async () => {
+  const folder = madeFolder('linked', 'cluster-1');
+  await ensureMap(
+    folder,
+    'cluster-1',
+    settingsOf({ cloud: { devices: 2, replicas: 2, partPower: 6 } }),
+  );
+  const disk = join(scratch, 'added-disk');
+  fs.symlinkSync(disk, folder.path('devices/d2'));
+  const fresh = () => fs.mkdtempSync(join(scratch, 'links-'));
+  const [restored, target] = [dataFolder(fresh()), dataFolder(fresh())];
+  await unpackInto(restored.root, packFolder(folder, fresh()));
+  expect(() => replaceWith(target, restored)).toThrow(`Device d2 was at ${disk}`);
+  expect(fs.readdirSync(target.root)).toEqual([]);
+  fs.mkdirSync(disk);
+  fs.writeFileSync(join(disk, 'device.json'), '{}');
+  replaceWith(target, restored);
+  expect(fs.readlinkSync(target.path('devices/d2'))).toBe(disk);
+  expect(emptyDevices(target)).toEqual([target.path('devices/d1')]);
 });

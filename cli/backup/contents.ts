@@ -8,6 +8,7 @@ import { createGunzip, createGzip } from 'node:zlib';
 import { extract, type Pack, pack } from 'tar-stream';
 import { Failure } from '#common';
 import { type DataFolder, syncFolder } from '#membership/data-folder';
+import { deviceLinksFile, findDeviceLinks } from './device-links.ts';
 
 /** What is rebuilt, is on the disks, or belongs to this machine's running guests. */
 export const leftOut =
@@ -40,6 +41,12 @@ export async function* packFolder(
   }
   const others = fs.readdirSync(folder.root).filter((one) => one !== 'state' && !leftOut.test(one));
   for (const name of others) files.push(...filesBelow(folder, folder.path(name)));
+  const links = findDeviceLinks(folder);
+  if (Object.keys(links).length > 0) {
+    const path = join(scratch, 'device-links.json');
+    fs.writeFileSync(path, JSON.stringify(links));
+    files.push({ name: deviceLinksFile, path });
+  }
   const tar = pack();
   const zipped = createGzip();
   const piped = pipeline(tar, zipped);

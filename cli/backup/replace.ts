@@ -6,6 +6,7 @@ import { type DataFolder, syncFolder, writePrivate } from '#membership/data-fold
 import { findCluster } from '#server/cluster-file';
 import { markerPathIn } from '#server/recovery/marker';
 import { leftOut } from './contents.ts';
+import { restoreDeviceLinks } from './device-links.ts';
 
 /**
  * What is there goes aside and stays; its folder is returned. `pileus.json` comes last: without it, a folder that was left half-way is no cloud's, and the same command
@@ -41,6 +42,7 @@ export function replaceWith(folder: DataFolder, restored: DataFolder): string | 
       'not-a-data-folder',
       `${folder.root} is not a data folder: it contains ${foreign}. Pass an empty or new folder to --data`,
     );
+  restoreDeviceLinks(folder, restored);
   // Copies of what is replaced would be taken for the right ones.
   const old = ['pileus.json', ...names, 'kept'].filter((name) => fs.existsSync(folder.path(name)));
   const aside = old.length === 0 ? undefined : freshFolder(folder);

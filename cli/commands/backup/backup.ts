@@ -80,6 +80,11 @@ export function restoreCommand(): Command {
         print(
           `The previous state was moved to ${aside}. Delete it after you have verified the restore.`,
         );
+      const { emptyDevices } = await import('../../backup/device-links.ts');
+      for (const path of emptyDevices(folder))
+        print(
+          `${path} holds no data. Mount or link its disk there first, or it will be refilled in that folder.`,
+        );
       print(`Restored. Start the cloud: ${self} up --data ${folder.root}`);
       print(
         `Automatic deletions are paused until you review the recovery: ${self} recovery list --data ${folder.root}`,

@@ -1,0 +1,69 @@
+/** A disk that was added by its path is a symbolic link in `devices/`. A backup records these links, and a restore makes them again. */
+import * as fs from 'node:fs';
+import { resolve } from 'node:path';
+import { Type } from 'typebox';
+import { Value } from 'typebox/value';
+import { Failure } from '#common';
+import { loadMap, viewOf } from '#membership/cluster-map';
+import { type DataFolder, syncFolder } from '#membership/data-folder';
+import { deviceName } from '#membership/device-ids';
+import { readDevicesInUse } from '#membership/devices-in-use';
+
+/** Its name in the backup. */
+export const deviceLinksFile = 'ring/device-links.json';
+
+const DeviceLinks = Type.Record(
+  Type.String({ pattern: '^d[0-9]+$' }),
+  Type.String({ pattern: '^/' }),
+  { additionalProperties: false },
+);
+
+/** The target of each link, by device. */
+export function findDeviceLinks(folder: DataFolder): Record<string, string> {
+  const links = ringDevices(folder).flatMap((device) => {
+    const path = folder.path('devices', device);
+    if (entryAt(path)?.isSymbolicLink() !== true) return [];
+    return [[device, resolve(folder.path('devices'), fs.readlinkSync(path))]];
+  });
+  return Object.fromEntries(links);
+}
+
+/** Leaves what the operator has already put in a device's place. Changes nothing if a disk is missing. */
+export function restoreDeviceLinks(folder: DataFolder, restored: DataFolder): void {
+  const file = restored.path(deviceLinksFile);
+  if (!fs.existsSync(file)) return;
+  const links: unknown = JSON.parse(fs.readFileSync(file, 'utf8'));
+  if (!Value.Check(DeviceLinks, links)) {
+    const message = `The backup has an invalid ${deviceLinksFile}. Restore another backup`;
+    throw new Failure('corrupt', 'backup-damaged', message);
+  }
+  const pathOf = (device: string) => folder.path('devices', device);
+  const absent = Object.entries(links).filter(([device]) => entryAt(pathOf(device)) === undefined);
+  for (const [device, target] of absent)
+    if (!fs.existsSync(target)) {
+      const message = `Device ${device} was at ${target}, which does not exist. Mount its disk, or an empty replacement, there or on ${pathOf(device)}, and restore again`;
+      throw new Failure('missing', 'no-such-folder', message);
+    }
+  fs.mkdirSync(folder.path('devices'), { recursive: true });
+  for (const [device, target] of absent) fs.symlinkSync(target, pathOf(device));
+  syncFolder(folder.path('devices'));
+  fs.rmSync(file);
+}
+
+/** The folders of this machine's devices that the next start would refill as empty replacements. */
+export function emptyDevices(folder: DataFolder): string[] {
+  const inUse = readDevicesInUse(folder);
+  const nodes = loadMap(folder)?.nodes ?? [];
+  const ofNodes = new Set(nodes.flatMap(({ devices }) => devices.map(deviceName)));
+  return ringDevices(folder)
+    .filter((device) => inUse.has(device) || !ofNodes.has(device))
+    .map((device) => folder.path('devices', device))
+    .filter((path) => !fs.existsSync(`${path}/device.json`));
+}
+
+function ringDevices(folder: DataFolder): string[] {
+  const map = loadMap(folder);
+  return map === undefined ? [] : viewOf(map).devices.flatMap((one) => one?.device ?? []);
+}
+
+const entryAt = (path: string) => fs.lstatSync(path, { throwIfNoEntry: false });
