@@ -23,6 +23,20 @@ export class Peer {
     return this.parts.service === service;
   }
 
+  get isRemote(): boolean {
+    return this.parts.service.contact !== undefined;
+  }
+
+  /** Its node does not answer heartbeats, so passes skip it. */
+  get isSilent(): boolean {
+    return this.parts.service.contact?.isResponsive === false;
+  }
+
+  /** Rises whenever its node returns. */
+  get returns(): number {
+    return this.parts.service.connections ?? 0;
+  }
+
   nowMs(): number {
     return this.parts.clock.monotonicMs();
   }

@@ -135,8 +135,15 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
       .step(closing.signal)
       .catch((err: unknown) => log.info({ err }, 'repair of corrupt replicas was postponed'));
   };
+  const catchingUp = () => {
+    const { codes, catchingUp: withoutFragments } = rebuild.progress();
+    return [
+      ...new Set([...repair.progress().catchingUp, ...(codes.length > 0 ? withoutFragments : [])]),
+    ];
+  };
   const status = (): ReplicatorStatus => ({
     ...repair.progress(),
+    catchingUp: settings.enabled ? catchingUp() : [],
     copiedRows: tally.rows,
     copiedBlobs: tally.blobs,
     copiedBytes: tally.bytes,
@@ -239,6 +246,11 @@ function declareMetrics(metrics: Metrics, status: () => ReplicatorStatus): void 
     'refilling_devices',
     'Replaced devices that are being refilled',
     ({ refilling }) => refilling.length,
+  );
+  gauge(
+    'catching_up_devices',
+    'Devices of returned machines that repair has not finished',
+    (now) => now.catchingUp.length,
   );
   gauge('irreparable', 'Records without an intact replica', (now) => now.irreparable.length);
   gauge('copied_rows', 'Rows copied to repair replicas', (now) => now.copiedRows);

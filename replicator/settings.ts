@@ -36,7 +36,7 @@ export const replicatorSettings = declareSettings({
     min: 0,
     max: 1000,
     about:
-      'Replaces `restRatio` while a replaced device is being refilled. A lower value restores redundancy sooner.',
+      'Replaces `restRatio` while a replaced device is being refilled or a returned machine catches up. A lower value restores redundancy sooner.',
   },
   copyBytesPerSecond: {
     type: 'integer',

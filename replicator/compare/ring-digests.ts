@@ -24,6 +24,10 @@ export async function askDigests(layout: Layout, chunk: Chunk): Promise<Asked> {
   const digests = new Map<number, Buffer>();
   const failures = new Map<number, unknown>();
   const ask = async (peer: Peer) => {
+    if (peer.isSilent) {
+      failures.set(peer.device, 'its node is silent');
+      return;
+    }
     try {
       const reply = await peer.survey({ what: 'digests', power: layout.power, ...chunk });
       digests.set(peer.device, reply.digests);

@@ -44,6 +44,8 @@ export class World {
   readonly random: Random;
   readonly memories: MemoryDevice[];
   readonly away = new Set<number>();
+  /** Makes devices look remote. */
+  readonly remotes = new Map<number, Pick<DeviceService, 'contact' | 'connections'>>();
   /** What replicators have warned of. */
   readonly warnings: string[] = [];
   /** Chance that a call to a device is lost. */
@@ -94,17 +96,18 @@ export class World {
 
   private filtered(device: number): DeviceService {
     return new Proxy({} as DeviceService, {
-      get:
-        (_, method: string) =>
-        async (...given: [{ readonly what?: string }, ...unknown[]]) => {
-          const name = method === 'survey' ? `survey-${given[0].what}` : method;
-          this.calls.set(name, (this.calls.get(name) ?? 0) + 1);
-          if (this.away.has(device) || this.random.unit() < this.loss)
-            throw new Failure('unreachable', 'connection-lost', 'The call was lost');
-          // The memory may have been replaced, so it is looked up with each call.
-          const memory = this.memory(device);
-          return Reflect.apply(Reflect.get(memory, method), memory, given);
-        },
+      get: (_, method: string) =>
+        method === 'contact' || method === 'connections'
+          ? this.remotes.get(device)?.[method]
+          : async (...given: [{ readonly what?: string }, ...unknown[]]) => {
+              const name = method === 'survey' ? `survey-${given[0].what}` : method;
+              this.calls.set(name, (this.calls.get(name) ?? 0) + 1);
+              if (this.away.has(device) || this.random.unit() < this.loss)
+                throw new Failure('unreachable', 'connection-lost', 'The call was lost');
+              // The memory may have been replaced, so it is looked up with each call.
+              const memory = this.memory(device);
+              return Reflect.apply(Reflect.get(memory, method), memory, given);
+            },
     });
   }
 

@@ -9,6 +9,7 @@
  */
 import { type Code, fragmentId, fragmentsToWrite } from '#cluster';
 import { type Clock, isFailure, type StepOutcome } from '#common';
+import { CatchUp } from '../catch-up.ts';
 import { type Amiss, amissIn, type Stripe, stripesOn } from '../compare/stripes.ts';
 import { copyBlob, holdingOf } from '../copy/blob-copy.ts';
 import { copySlots } from '../copy/copy-slots.ts';
@@ -44,6 +45,8 @@ export interface RebuildProgress {
   readonly codes: readonly Code[];
   /** Fragments that were not where they belong when it ended. */
   readonly lacking: number;
+  /** Returned devices whose fragments have not been checked yet. */
+  readonly catchingUp: readonly number[];
   readonly passes: number;
   /** By the ring in force, all that was acknowledged is with its owners. Known only while fragments move. */
   readonly settled: boolean;
@@ -68,6 +71,7 @@ const tasksMax = 10_000;
 
 export class Rebuild {
   private readonly parts: RebuildParts;
+  private readonly catchUp: CatchUp;
   private nextPassMs = 0;
   private wholeSinceMs: number | undefined;
   private stripes = 0;
@@ -83,6 +87,7 @@ export class Rebuild {
 
   constructor(parts: RebuildParts) {
     this.parts = parts;
+    this.catchUp = new CatchUp(parts.layout);
   }
 
   progress(): RebuildProgress {
@@ -91,7 +96,7 @@ export class Rebuild {
     const lagMs = wholeSinceMs === undefined ? undefined : nowMs - wholeSinceMs;
     const { fragmentsMove, generation } = this.parts.layout;
     const settled = !fragmentsMove || this.settledGeneration === generation;
-    return { lagMs, stripes, codes, lacking, passes, settled };
+    return { lagMs, stripes, codes, lacking, passes, settled, catchingUp: this.catchUp.devices };
   }
 
   /** Another ring is in force. Resolves when nothing is done by the one before any more. */
@@ -103,7 +108,7 @@ export class Rebuild {
   async step(signal: AbortSignal): Promise<StepOutcome> {
     const { clock, settings } = this.parts;
     const startedMs = clock.monotonicMs();
-    if (startedMs < this.nextPassMs) return 'idle';
+    if (startedMs < this.nextPassMs && !this.catchUp.isUrgent) return 'idle';
     await this.pass(signal);
     const endedMs = clock.monotonicMs();
     const restMs = Math.max(settings.passEveryMs, (endedMs - startedMs) * settings.restRatio);
@@ -125,6 +130,7 @@ export class Rebuild {
     const { layout, clock, settings } = this.parts;
     const { generation } = layout;
     const startedMs = clock.monotonicMs();
+    const returns = this.catchUp.begin();
     const peers = await this.present();
     const isWhole = peers.length === layout.peers.length;
     const tasks: Task[] = [];
@@ -156,6 +162,8 @@ export class Rebuild {
     await window.drained();
     if (layout.generation !== generation) return;
     if (unsettled === 0) this.settledGeneration = generation;
+    const isDone = this.lacking === 0 && tasks.length < tasksMax;
+    this.catchUp.end(returns, (device) => isDone && peers.some((peer) => peer.device === device));
     this.hopeless = pass.hopeless;
     this.forgetOthers(pass.named);
     if (isWhole) this.wholeSinceMs = startedMs;
@@ -181,6 +189,7 @@ export class Rebuild {
   private async present(): Promise<Peer[]> {
     const answers = await Promise.all(
       this.parts.layout.peers.map(async (peer) => {
+        if (peer.isSilent) return [];
         try {
           await peer.call((service) => service.status());
           return [peer];

@@ -5,8 +5,11 @@
  * 3. Repair the remaining ones, one partition per step.
  * 4. End a device's refill after a complete pass without failures in which enough others took part:
  *    with n primaries and a write quorum of m, any n − m + 1 others hold all acknowledged data.
+ *
+ * When a machine returns, a pass starts at once and runs at the speed of a refill (`catch-up.ts`).
  */
 import { type Clock, isFailure, type StepOutcome } from '#common';
+import { CatchUp, type Returns } from '../catch-up.ts';
 import {
   askDigests,
   type Chunk,
@@ -41,6 +44,9 @@ interface Pass {
   readonly whole: boolean;
   /** Devices that were being refilled when it began. */
   readonly refilling: ReadonlySet<number>;
+  readonly returns: Returns;
+  /** Some device lacks more than the writes in flight, so the pass neither waits for those nor pauses as usual. */
+  readonly isFilling: boolean;
   /** Devices that may lack something after it. */
   readonly behind: Set<number>;
   readonly away: Set<number>;
@@ -56,6 +62,7 @@ export interface RepairProgress {
   readonly done: number;
   readonly partitions: number;
   readonly refilling: readonly number[];
+  readonly catchingUp: readonly number[];
   readonly away: readonly number[];
   /** How long ago the last pass began that compared everything with everything; undefined when none has yet. */
   readonly lagMs: number | undefined;
@@ -66,12 +73,15 @@ const cursorName = 'repair';
 /** Partitions that are filled side by side, so that no disk waits for the last row of one of them. */
 const filledAtOnce = 16;
 const fillingStepMs = 1000;
+const restMsMax = 60_000;
+const restStepMs = 1000;
 
 export class Repair {
   passes = 0;
   /** Why the last pass left something behind. */
   lastError: unknown;
   private readonly parts: RepairParts;
+  private readonly catchUp: CatchUp;
   private pass: Pass | undefined;
   private nextPassMs = 0;
   private wholeSinceMs: number | undefined;
@@ -80,19 +90,27 @@ export class Repair {
 
   constructor(parts: RepairParts) {
     this.parts = parts;
+    this.catchUp = new CatchUp(parts.layout);
   }
 
   progress(): RepairProgress {
     const { clock, layout } = this.parts;
     const { wholeSinceMs, pass } = this;
+    const done = pass === undefined ? layout.partitionCount : pass.next - pass.waiting.length;
     return {
-      done: pass === undefined ? layout.partitionCount : pass.next - pass.waiting.length,
+      done: this.isOvertaken ? 0 : done,
+      catchingUp: this.catchUp.devices,
       partitions: layout.partitionCount,
       refilling: [...this.refillingNow],
       away: [...(pass?.away ?? [])],
       lagMs: wholeSinceMs === undefined ? undefined : clock.monotonicMs() - wholeSinceMs,
       passes: this.passes,
     };
+  }
+
+  /** A machine has returned, and no pass is running at full speed. */
+  private get isOvertaken(): boolean {
+    return this.pass?.isFilling !== true && this.catchUp.isUrgent;
   }
 
   /** The next pass begins at once: something is known to be amiss. */
@@ -117,37 +135,55 @@ export class Repair {
   private async stepNow(signal: AbortSignal): Promise<StepOutcome> {
     const { clock, settings, layout } = this.parts;
     const nowMs = clock.monotonicMs();
-    if (this.pass?.generation !== layout.generation) this.pass = undefined;
+    if (this.pass?.generation !== layout.generation || this.isOvertaken) this.pass = undefined;
     if (this.pass === undefined) {
-      if (nowMs < this.nextPassMs) return 'idle';
+      if (nowMs < this.nextPassMs && !this.catchUp.isUrgent) return 'idle';
       this.pass = await this.begin(nowMs);
     }
+    const { isFilling } = this.pass;
     await this.advance(this.pass, signal);
-    const urgent = this.refillingNow.size > 0 || layout.moves.size > 0;
-    const ratio = urgent ? settings.refillRestRatio : settings.restRatio;
+    const ratio = isFilling ? settings.refillRestRatio : settings.restRatio;
     const workedMs = clock.monotonicMs() - nowMs;
-    if (workedMs * ratio > 1) await clock.sleep(Math.min(workedMs * ratio, 60_000), signal);
+    if (workedMs * ratio > 1) await this.rest(Math.min(workedMs * ratio, restMsMax), signal);
     return this.pass === undefined ? 'idle' : 'busy';
   }
 
+  /** Ends early when a machine returns or the ring changes. */
+  private async rest(restMs: number, signal: AbortSignal): Promise<void> {
+    const { clock, layout } = this.parts;
+    const { generation } = layout;
+    for (let leftMs = restMs; leftMs > 0; leftMs -= restStepMs) {
+      if (this.isOvertaken || layout.generation !== generation) return;
+      await clock.sleep(Math.min(leftMs, restStepMs), signal);
+    }
+  }
+
   private async begin(nowMs: number): Promise<Pass> {
+    const { isUrgent } = this.catchUp;
+    const returns = this.catchUp.begin();
     const refilling = new Set<number>();
+    const away = new Set<number>();
     for (const peer of this.parts.layout.peers) {
-      const status = await peer.call((service) => service.status()).catch(ignoreFailure);
+      const status = peer.isSilent
+        ? undefined
+        : await peer.call((service) => service.status()).catch(ignoreFailure);
+      if (status === undefined) away.add(peer.device);
       if (status?.refilling === true) refilling.add(peer.device);
     }
     this.refillingNow = refilling;
     const { generation, moves } = this.parts.layout;
-    const anew = refilling.size > 0 || moves.size > 0;
-    const next = anew ? 0 : await this.parts.cursors.load(cursorName);
+    const isFilling = refilling.size > 0 || moves.size > 0 || isUrgent;
+    const next = isFilling ? 0 : await this.parts.cursors.load(cursorName);
     const from = Number(next ?? 0) % this.parts.layout.partitionCount;
     return {
       generation,
       startedMs: nowMs,
       whole: from === 0,
       refilling,
+      returns,
+      isFilling,
       behind: new Set(),
-      away: new Set(),
+      away,
       chunk: undefined,
       reachable: new Set(),
       waiting: [],
@@ -173,8 +209,8 @@ export class Repair {
 
   /** One partition; while a device is being filled as many as can be begun within a moment, side by side. */
   private async repairNext(pass: Pass, signal: AbortSignal): Promise<void> {
-    const { clock, layout, repairer, moves } = this.parts;
-    const isFilling = pass.refilling.size > 0 || layout.moves.size > 0;
+    const { clock, repairer, moves } = this.parts;
+    const { isFilling } = pass;
     const untilMs = isFilling ? clock.monotonicMs() + fillingStepMs : 0;
     const lane = async () => {
       do {
@@ -197,9 +233,7 @@ export class Repair {
     const first = await askDigests(layout, chunk);
     let asked = first;
     let found = differencesIn(layout, chunk, first.digests);
-    // Who is being filled lacks more than what is on its way.
-    const isFilling = pass.refilling.size > 0 || layout.moves.size > 0;
-    if (found.length > 0 && !isFilling) {
+    if (found.length > 0 && !pass.isFilling) {
       const before = new Set(found.map(({ partition }) => partition));
       await clock.sleep(settings.settleMs, signal);
       asked = await askDigests(layout, chunk);
@@ -252,6 +286,10 @@ export class Repair {
     this.nextPassMs = clock.monotonicMs() + settings.passEveryMs;
     const isWhole = pass.whole && pass.away.size === 0 && pass.behind.size === 0;
     if (isWhole) this.wholeSinceMs = pass.startedMs;
+    this.catchUp.end(
+      pass.returns,
+      (device) => pass.whole && !pass.away.has(device) && !pass.behind.has(device),
+    );
     const left = new Set(pass.refilling);
     for (const peer of layout.peersOf([...pass.refilling])) {
       if (!pass.whole || pass.behind.has(peer.device)) continue;
@@ -262,7 +300,9 @@ export class Repair {
       left.delete(peer.device);
     }
     this.refillingNow = left;
-    const soon = left.size > 0 || layout.moves.size > 0;
+    // Other API nodes may have resumed writing to a returned machine a moment later than this one.
+    const hasCaughtUp = pass.isFilling && pass.returns.size > 0;
+    const soon = left.size > 0 || layout.moves.size > 0 || hasCaughtUp;
     if (soon) this.nextPassMs = clock.monotonicMs() + Math.min(1000, settings.passEveryMs);
   }
 }

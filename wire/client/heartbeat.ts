@@ -63,7 +63,12 @@ export class Heartbeat implements NodeContact {
   }
 
   private tickLater(): Timer {
-    return this.parts.clock.after(this.parts.heartbeatMs / ticksPerProbe, () => {
+    const { clock, heartbeatMs } = this.parts;
+    const tickMs = heartbeatMs / ticksPerProbe;
+    const stalledMs = clock.monotonicMs() + quietTicksMax * tickMs;
+    return clock.after(tickMs, () => {
+      // This process was the silent one, and its own devices may have missed writes.
+      if (clock.monotonicMs() >= stalledMs) this.returns += 1;
       this.timer = this.tickLater();
       this.quietTicks += 1;
       if (this.isSilent) this.lost();

@@ -1,0 +1,52 @@
+/**
+ * Tracks devices that may have missed writes. A remote device is *catching up* from its node's return until a complete pass that began afterwards
+ * has left it nothing to copy. In a cluster, all devices are when this process starts.
+ */
+import type { Layout } from './layout.ts';
+import type { Peer } from './peer.ts';
+
+/** By device, how often it had returned when a pass began. */
+export type Returns = ReadonlyMap<Peer, number>;
+
+/** A device that cannot catch up, for instance because it is full, must not keep repair at full speed. */
+const urgentPassesMax = 5;
+
+export class CatchUp {
+  private readonly layout: Pick<Layout, 'peers'>;
+  private readonly confirmed = new WeakMap<Peer, number>();
+  private readonly failed = new WeakMap<Peer, { returns: number; passes: number }>();
+
+  constructor(layout: Pick<Layout, 'peers'>) {
+    this.layout = layout;
+  }
+
+  get devices(): number[] {
+    return this.pending().map(({ device }) => device);
+  }
+
+  /** A pass should run now, without pauses. */
+  get isUrgent(): boolean {
+    return this.pending().some((peer) => this.failedPasses(peer, peer.returns) < urgentPassesMax);
+  }
+
+  begin(): Returns {
+    return new Map(this.pending().map((peer) => [peer, peer.returns]));
+  }
+
+  end(begun: Returns, isComplete: (device: number) => boolean): void {
+    for (const [peer, returns] of begun)
+      if (isComplete(peer.device)) this.confirmed.set(peer, returns);
+      else this.failed.set(peer, { returns, passes: this.failedPasses(peer, returns) + 1 });
+  }
+
+  private pending(): Peer[] {
+    const { peers } = this.layout;
+    if (!peers.some(({ isRemote }) => isRemote)) return [];
+    return peers.filter((peer) => !peer.isSilent && this.confirmed.get(peer) !== peer.returns);
+  }
+
+  private failedPasses(peer: Peer, returns: number): number {
+    const failed = this.failed.get(peer);
+    return failed?.returns === returns ? failed.passes : 0;
+  }
+}
