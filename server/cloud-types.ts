@@ -4,6 +4,7 @@ import type { NodeWork } from '#membership/peer-work';
 import type { RingProgress } from '#membership/ring-change';
 import type { ShardState } from '#objects';
 import type { DeviceState } from '#wire';
+import type { MachineLine, RedundancyLine, RingRegionLine } from './machines/machine-types.ts';
 import type { RegionLine } from './regions/region-lines.ts';
 
 /** Where each service listens; printed names are part of the command line's contract. */
@@ -83,6 +84,7 @@ export interface DeviceLine {
   readonly name: string;
   /** The machine that it is on; `controller` is this one. */
   readonly node: string;
+  readonly region: number;
   readonly zone: number;
   /** Its share relative to others; one without any is new, or is drained. */
   readonly weight: number;
@@ -100,6 +102,10 @@ export interface DeviceLine {
   readonly notice?: string;
   /** Why it could not be asked. */
   readonly error?: string;
+  /** Its machine does not respond, so `failed` says nothing about the disk. */
+  readonly offline?: true;
+  /** It may lack writes from the time when its machine was down. */
+  readonly catchingUp?: true;
   /** Its disk was replaced by another and has come back. */
   readonly outdated?: true;
 }
@@ -178,6 +184,10 @@ export interface CloudStatus {
   readonly pid: number;
   readonly processes: readonly ProcessLine[];
   readonly version: string;
+  readonly machines: readonly MachineLine[];
+  /** Of the ring. Their `ifLost` covers stored data. */
+  readonly regions: readonly RingRegionLine[];
+  readonly redundancy: RedundancyLine;
   readonly devices: readonly DeviceLine[];
   readonly copies: CopiesLine;
   readonly ring: RingProgress;

@@ -1,16 +1,15 @@
 /** Collects the cloud's status from its devices, the replicator and the control plane. */
 
-import type { Cluster } from '#cluster';
-import { isFailure, messageOf } from '#common';
+import type { Cluster, Code } from '#cluster';
+import { isFailure, messageOf, systemClock } from '#common';
 import { weightedDevices, widthProblems } from '#membership/code-width';
 import type { Links } from '#membership/links';
-import { type Membership, nodeName } from '#membership/membership';
+import type { Membership } from '#membership/membership';
 import type { NodeWork } from '#membership/peer-work';
 import type { RingProgress } from '#membership/ring-change';
 import { version } from '#membership/version';
 import type { CodingPolicy, ContainerShards } from '#objects';
 import type { Replicator } from '#replicator';
-import type { RingDevice } from '#ring';
 import type {
   CloudStatus,
   CopiesLine,
@@ -19,12 +18,18 @@ import type {
   PublishedEndpoints,
 } from './cloud-types.ts';
 import { workProblem } from './failing-work.ts';
+import { deviceLines, problemsOf, remoteWaitMs, repairsOf } from './machines/device-status.ts';
+import { machineProblems, placementProblems } from './machines/machine-problems.ts';
+import { type MachineStatus, machineStatus } from './machines/machine-status.ts';
 import type { Supervisor } from './planes/supervisor.ts';
+import { unlessLate } from './planes/unless-late.ts';
 import type { ControlStatus } from './roles/plane-interfaces.ts';
 import { downServices, outageText } from './services/outages.ts';
 
 export interface StatusParts {
   readonly membership: Pick<Membership, 'map' | 'view' | 'devices' | 'nodeOf'>;
+  /** This machine's address. */
+  readonly host: string;
   ring(): RingProgress;
   readonly cluster: Cluster;
   readonly endpoints: PublishedEndpoints;
@@ -46,31 +51,40 @@ const failingWorkShown = 20;
 /** Returns how to ask. */
 export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
   const startedMs = performance.now();
+  const self = { host: parts.host, sinceUs: systemClock.nowUs() };
   return async () => {
-    const devices = await Promise.all(
-      parts.membership.view.devices.flatMap((device) =>
-        device === undefined ? [] : [lineOf(parts, device)],
-      ),
-    );
-    const [control, allFailing] = await Promise.all([parts.control(), parts.failingWork()]);
+    const { membership, policies } = parts;
+    const [lines, control, allFailing, containers] = await Promise.all([
+      deviceLines(parts),
+      parts.control(),
+      parts.failingWork(),
+      movingContainers(parts),
+    ]);
+    const devices = [...lines.values()];
+    const found = machineStatus({
+      membership,
+      self,
+      devices: lines,
+      reports: control.machines,
+      codes: codesInUse(parts),
+      repaired: parts.replicator.status().done,
+    });
     const healed = devices.reduce((sum, device) => sum + device.healed, 0);
     const copies = { ...copiesOf(parts), healed };
-    const problems = devices.flatMap((device) => problemsOf(device, devices));
-    problems.push(...parts.links.problems());
+    const storage = storageProblems(parts, devices, found);
+    if (typeof containers === 'string')
+      storage.push(`container shards cannot be read: ${containers}`);
+    // All machines see the same devices: if one failure made each answer 503, a load balancer would drop them all.
+    const isServing =
+      storage.length === 0 ||
+      (membership.map.nodes.length > 0 && found.redundancy.unavailable === 0);
+    const problems = [...parts.links.problems()];
     const hopeless = parts.replicator.status().irreparable.length;
     if (hopeless > 0)
       problems.push(
         `${hopeless} records have no intact replica. Remedy: bring back any missing device, or restore the data from a backup`,
       );
-    for (const { device, state } of parts.cluster.health().devices) {
-      if (state === 'aside')
-        problems.push(
-          `device ${nameOf(parts, device)} keeps failing, so requests no longer wait for it`,
-        );
-    }
-    const containers = await movingContainers(parts, problems);
     problems.push(...control.faults);
-    const { membership, policies } = parts;
     const stored = parts.replicator.status().fragments.codes;
     const narrow = widthProblems({ stored, policies }, weightedDevices(membership.view));
     const failingWork = allFailing
@@ -79,16 +93,18 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
     const outages = [...control.outages, ...downServices(control.services).map(outageText)];
     const repaired = [...devices.flatMap(repairsOf), ...parts.restored(), ...control.repaired];
     const isImpaired =
-      narrow.length + outages.length > 0 ||
+      storage.length + narrow.length + outages.length > 0 ||
       failingWork.some((work) => work.dependsOnProject !== true);
     return {
       healthy: problems.length === 0 && !isImpaired,
-      degraded: problems.length === 0 && isImpaired,
+      degraded: problems.length === 0 && isServing && isImpaired,
       // One project's network says nothing about the health of the whole.
       problems: [
+        ...storage,
         ...problems,
         ...outages,
         ...narrow,
+        ...(parts.ring().state === 'running' ? [] : placementProblems(found)),
         ...failingWork.map(workProblem),
         ...control.problems,
       ],
@@ -101,10 +117,11 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       pid: parts.supervisor?.pid ?? process.pid,
       processes: [ownLine(control, parts.supervisor), ...control.processes],
       version,
+      ...found,
       devices,
       copies,
       ring: parts.ring(),
-      containers,
+      containers: typeof containers === 'string' ? [] : containers,
       accelerators: control.accelerators,
       datapaths: control.datapaths,
       missingRequirements: control.missingRequirements,
@@ -122,48 +139,47 @@ function ownLine(control: ControlStatus, supervisor: Supervisor | undefined): Pr
 
 const rankOf = ({ dependsOnProject }: NodeWork): number => (dependsOnProject === true ? 1 : 0);
 
-async function movingContainers(
-  { shards }: StatusParts,
-  problems: string[],
-): Promise<CloudStatus['containers']> {
+/** The containers, or why they cannot be read. */
+async function movingContainers({
+  shards,
+  membership,
+}: StatusParts): Promise<CloudStatus['containers'] | string> {
   try {
-    return await shards.moving();
+    if (membership.map.nodes.length === 0) return await shards.moving();
+    return (
+      (await unlessLate(remoteWaitMs, shards.moving())) ?? 'the replicas did not respond in time'
+    );
   } catch (error) {
     if (!isFailure(error)) throw error;
-    problems.push(`container shards cannot be read: ${messageOf(error)}`);
-    return [];
+    return messageOf(error);
   }
 }
 
-async function lineOf(
+/** A machine that is down is one problem, not one for each of its devices. */
+function storageProblems(
   parts: StatusParts,
-  { id, device: name, zone, weight }: RingDevice,
-): Promise<DeviceLine> {
-  const place = { name, node: nodeName(parts.membership, id), zone, weight };
-  try {
-    const status = await parts.membership.devices.get(id)?.status();
-    if (status === undefined) throw new Error('there is no connection to its storage node');
-    const { state, usedBytes, freeBytes, rows, blobs, quarantined, healed = 0 } = status;
-    const { done, partitions } = parts.replicator.status();
-    const refilled = status.refilling === true ? { refilled: { done, partitions } } : {};
-    const { notice } = status;
-    const found = { ...refilled, ...(notice === undefined ? {} : { notice }) };
-    const held = { usedBytes, freeBytes, rows, blobs, quarantined, healed };
-    return { ...place, state, ...held, ...found };
-  } catch (error) {
-    return {
-      ...place,
-      state: 'failed',
-      usedBytes: 0,
-      freeBytes: 0,
-      rows: 0,
-      blobs: 0,
-      quarantined: 0,
-      healed: 0,
-      error: messageOf(error),
-      ...(isOutdated(error) ? { outdated: true } : {}),
-    };
-  }
+  devices: readonly DeviceLine[],
+  found: MachineStatus,
+): string[] {
+  const down = new Set(found.machines.flatMap((one) => (one.state === 'down' ? one.devices : [])));
+  const suspended = parts.cluster
+    .health()
+    .devices.flatMap(({ device, state }) => (state === 'aside' ? nameOf(parts, device) : []));
+  return [
+    ...machineProblems(found),
+    ...devices.flatMap((device) => (down.has(device.name) ? [] : problemsOf(device, devices))),
+    ...suspended
+      .filter((name) => !down.has(name))
+      .map((name) => `device ${name} keeps failing, so requests no longer wait for it`),
+  ];
+}
+
+function codesInUse({ replicator, policies, membership }: StatusParts): Code[] {
+  const devices = weightedDevices(membership.view);
+  const usable = policies.filter(
+    ({ code, mayShareDevices }) => mayShareDevices || code.k + code.m <= devices,
+  );
+  return [...replicator.status().fragments.codes, ...usable.map(({ code }) => code)];
 }
 
 function nameOf({ membership }: StatusParts, device: number): string {
@@ -212,40 +228,4 @@ function reclaimOf(now: ReturnType<Replicator['status']>): CopiesLine['reclaim']
     forgottenRows,
     ...(blocked === undefined ? {} : { blocked }),
   };
-}
-
-function repairsOf({ name, state, notice }: DeviceLine): string[] {
-  return notice === undefined || state === 'failed' ? [] : [`device ${name}: ${notice}`];
-}
-
-const isOutdated = (error: unknown): boolean =>
-  isFailure(error) && isFailure(error.cause) && error.cause.code === 'older-disk';
-
-/** What an outdated disk holds may be the last copy of something, as long as others are not whole. */
-function adviceOn(device: DeviceLine, all: readonly DeviceLine[]): string {
-  const others = all.filter((one) => one !== device);
-  const areWhole = others.every(({ state, refilled }) => state === 'ok' && refilled === undefined);
-  return areWhole
-    ? 'empty its folder and restart the cloud to refill it'
-    : 'leave it unchanged until all other devices are healthy';
-}
-
-function problemsOf(device: DeviceLine, all: readonly DeviceLine[]): string[] {
-  const problems: string[] = [];
-  const found = device.error ?? device.notice;
-  const why = device.outdated === true ? `${found}. Remedy: ${adviceOn(device, all)}` : found;
-  if (device.state !== 'ok')
-    problems.push(`device ${device.name} is ${device.state}${why === undefined ? '' : `: ${why}`}`);
-  if (device.refilled !== undefined) {
-    const { done, partitions } = device.refilled;
-    const share = Math.floor((100 * done) / partitions);
-    problems.push(
-      `device ${device.name} was replaced by an empty disk and is being refilled: ${share} %`,
-    );
-  }
-  if (device.quarantined > 0)
-    problems.push(
-      `device ${device.name} holds ${device.quarantined} corrupt records awaiting repair`,
-    );
-  return problems;
 }

@@ -4,6 +4,7 @@ import type { CloudStatus, CopiesLine, ProcessLine } from '#server/cloud-types';
 import { self } from '#server/command-name';
 import { call } from '#server/control/client';
 import { renderBytes } from '#server/progress';
+import { renderMachines } from '../doctor/machines.ts';
 import { renderMissing } from '../welcome.ts';
 import { renderShards } from './container.ts';
 import { type DataOptions, dataOption, folderOf, jsonOption, print } from './options.ts';
@@ -31,19 +32,23 @@ export function renderStatus(status: CloudStatus): string {
   // An older release, which may still be running, does not list them.
   lines.push(...(status.processes ?? []).map(renderProcess), ...renderHosts(status));
   lines.push(...renderRegionSummary(status.joinedRegions));
-  lines.push('', 'device  zone  state      used        free        rows      blobs  quarantined');
+  lines.push(...renderMachines(status));
+  const isCluster = new Set(status.devices.map(({ node }) => node)).size > 1;
+  const headings = 'device  zone  state      used        free        rows      blobs  quarantined';
+  lines.push('', isCluster ? `${headings}  machine` : headings);
   for (const device of status.devices) {
     const cells = [
       device.name.padEnd(7),
       String(device.zone).padEnd(5),
-      device.state.padEnd(10),
+      (device.offline === true ? 'offline' : device.state).padEnd(10),
       renderBytes(device.usedBytes).padEnd(11),
       renderBytes(device.freeBytes).padEnd(11),
       String(device.rows).padEnd(9),
       String(device.blobs).padEnd(6),
-      String(device.quarantined),
+      String(device.quarantined).padEnd(12),
+      isCluster ? device.node : '',
     ];
-    lines.push(cells.join(' '));
+    lines.push(cells.join(' ').trimEnd());
   }
   lines.push('', renderCopies(status.copies));
   const { state } = status.ring;

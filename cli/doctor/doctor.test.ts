@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { dataFolder } from '#membership/data-folder';
+import { call } from '#server/control/client';
 import { documentFindings } from './documents.ts';
 import { findings } from './findings.ts';
 import { hostNameFindings } from './host.ts';
@@ -103,4 +104,19 @@ test('a host name is reported if it resolves to loopback only', async () => {
   expect((await check('cloud.example.org', '127.0.1.1'))[0]?.what).toContain('127.0.1.1');
   expect(await check('cloud.example.org', '192.0.2.2')).toEqual([]);
   expect(await check('localhost', '127.0.0.1')).toEqual([]);
+});
+
+test.each([
+  ['a/node.yaml', 'a', 'data: .\ndevices: [4]', 'storage node', 'storage'],
+  ['b.yaml', 'b', 'data: ./b\ndevices: []', 'API node', 'proxy controller gateway'],
+  ['c/compute.yaml', 'c/data', 'data: ./data\ntunnel: {}', 'compute host', 'compute'],
+])('the folder of %s is started with run, not with up', async (file, data, yaml, kind, roles) => {
+  const folder = dataFolder(join(scratch, data));
+  fs.mkdirSync(folder.path('secrets'), { recursive: true });
+  fs.writeFileSync(join(scratch, file), `name: second\n${yaml}\n`);
+  const command = `run ${roles} --config ${join(scratch, file)}`;
+  expect(await ofCloud(folder)).toEqual([
+    { what: `The ${kind} second is not running`, do: expect.stringContaining(command) },
+  ]);
+  await expect(call(folder, 'status')).rejects.toThrow(command);
 });

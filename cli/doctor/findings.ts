@@ -8,11 +8,13 @@ import { findCluster } from '#server/cluster-file';
 import { self } from '#server/command-name';
 import type { DoubtfulDocuments } from '#server/control/answers';
 import { call } from '#server/control/client';
+import { findRoleFolder, type RoleFolder } from '#server/machines/role-folder';
 import { renderBytes } from '#server/progress';
 import { readSettings } from '#server/settings';
 import { checkStart } from '#server/start-check';
 import { documentFindings } from './documents.ts';
 import { firewallFindings, hostNameFindings, speedWarnings } from './host.ts';
+import { singleFailures } from './machines.ts';
 
 export interface Finding {
   readonly what: string;
@@ -31,16 +33,20 @@ type Warn = (warning: string) => void;
 export async function findings(folder: DataFolder, warn?: Warn): Promise<Finding[]> {
   const machine = await machineFindings(folder);
   const isRunning = findRunning(folder) !== undefined;
-  // An API node of a prepared cluster has a settings file instead of `pileus.json`.
-  const isApiNode =
-    isRunning &&
-    !fs.existsSync(folder.path('pileus.json')) &&
-    fs.existsSync(folder.path('run', 'control.sock'));
-  const own = isApiNode ? [] : folderFindings(folder);
+  const role = findRoleFolder(folder);
+  if (role !== undefined) return [...machine, ...(await roleFindings(folder, role, warn))];
+  const own = folderFindings(folder);
   // Nothing can run on a folder that is not right.
   if (own.length > 0) return [...machine, ...own];
   const cloud = isRunning ? await runningFindings(folder, warn) : await startFindings(folder);
-  return [...machine, ...(isApiNode ? [] : await hostFindings(folder)), ...cloud];
+  return [...machine, ...(await hostFindings(folder)), ...cloud];
+}
+
+async function roleFindings(folder: DataFolder, role: RoleFolder, warn?: Warn): Promise<Finding[]> {
+  if (!role.isRunning) return [{ what: `The ${role.title} is not running`, do: role.startCommand }];
+  if (role.kind !== 'API node')
+    warn?.(`This is the ${role.title}. To check the whole cloud, run doctor on the controller.`);
+  return role.kind === 'storage node' ? [] : runningFindings(folder, warn);
 }
 
 async function hostFindings(folder: DataFolder): Promise<Finding[]> {
@@ -131,7 +137,8 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
       { what: `The cloud is running but not responding: ${sentenceOf(error)}`, do: `tail ${log}` },
     ];
   }
-  for (const warning of [...speedWarnings(status), ...status.notes]) warn?.(warning);
+  for (const warning of [...speedWarnings(status), ...status.notes, ...singleFailures(status)])
+    warn?.(warning);
   const found = status.problems.map(findingOf);
   for (const { what, reason, advice, coming } of status.lacks)
     if (!coming) found.push({ what: `Unavailable: ${what}: ${reason}`, do: advice });

@@ -48,18 +48,25 @@ function post(folder: DataFolder, name: string, body: string): Promise<IncomingM
     // An import would load all of its exports, WebSocket and fetch too, at 0.1 s of processor time for every command.
     const http = process.getBuiltinModule('node:http');
     const request = http.request({ socketPath, path: `/${name}`, method: 'POST' }, resolve);
-    request.on('error', (error) => reject(unreachable(error, folder)));
+    request.on('error', (error) => unreachable(error, folder).then(reject, reject));
     request.end(body);
   });
 }
 
-function unreachable(error: Error, folder: DataFolder): Failure {
+async function whyNoSocket(folder: DataFolder): Promise<string> {
+  const { findRoleFolder } = await import('../machines/role-folder.ts');
+  const role = findRoleFolder(folder);
+  if (role === undefined)
+    return `No cloud runs on ${folder.root}: start it with ${self} up --data ${folder.root}`;
+  const owner = `${folder.root} belongs to the ${role.title}`;
+  if (!role.isRunning) return `${owner}, which is not running: start it with ${role.startCommand}`;
+  if (role.kind === 'API node') return `${owner}, which is starting: try again shortly`;
+  return `${owner}, which is running: run this command on the controller`;
+}
+
+async function unreachable(error: Error, folder: DataFolder): Promise<Failure> {
   if (['ENOENT', 'ECONNREFUSED'].includes(systemCodeOf(error) ?? '')) {
-    return new Failure(
-      'missing',
-      'not-running',
-      `No cloud runs on ${folder.root}: start it with ${self} up --data ${folder.root}`,
-    );
+    return new Failure('missing', 'not-running', await whyNoSocket(folder));
   }
   return new Failure(
     'unreachable',

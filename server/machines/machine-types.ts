@@ -38,7 +38,7 @@ export interface MachineLine {
   readonly ifLost: LossForecast;
 }
 
-export interface RegionLine {
+export interface RingRegionLine {
   readonly region: number;
   readonly machines: readonly string[];
   readonly ifLost: LossForecast;

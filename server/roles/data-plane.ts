@@ -169,6 +169,7 @@ export async function openDataPlane(
     opened,
   );
   const watched = watchStatus({
+    host: place.host,
     policies,
     failingWork,
     membership,
@@ -196,7 +197,7 @@ export async function openDataPlane(
     random,
     membership,
     links,
-    replicator,
+    status,
     change,
     clusterId: context.clusterId,
     deviceIds: new DeviceIds(folder),

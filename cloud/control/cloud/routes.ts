@@ -32,6 +32,15 @@ export function cloudRoutes(call: OperatorCall): Route<Caller>[] {
       policy: 'cloud:get',
       handle: async () => ({ body: { status: await asked(call, 'status') } }),
     }),
+    route.get('/v1/cloud/machines', {
+      policy: 'cloud:get',
+      handle: async () => {
+        const { machines, regions, redundancy } = (await asked(call, 'status')) as Readonly<
+          Record<string, unknown>
+        >;
+        return { body: { machines, regions, redundancy } };
+      },
+    }),
     ...deviceRoutes(call),
     ...ringRoutes(call),
     ...nodeRoutes(call),

@@ -13,12 +13,12 @@ import { JoinTokens } from '#membership/join-tokens';
 import type { Links } from '#membership/links';
 import type { Membership } from '#membership/membership';
 import type { RingChange } from '#membership/ring-change';
-import { findUnhealthy } from '#membership/unhealthy-devices';
 import { version, worksWith } from '#membership/version';
-import type { Replicator } from '#replicator';
 import { Asking, issueCertificate } from '#wire';
+import type { CloudStatus } from '../../cloud-types.ts';
 import type { NodeLine } from '../../control/answers.ts';
 import type { Handlers } from '../../control/call-table.ts';
+import { checkMayStop } from '../../machines/machine-problems.ts';
 import { newDevice, withDevices } from './ring-calls.ts';
 
 export interface NodeCallsParts {
@@ -29,9 +29,9 @@ export interface NodeCallsParts {
   readonly deviceIds: DeviceIds;
   readonly links: Links;
   readonly change: RingChange;
-  readonly replicator: Pick<Replicator, 'status'>;
   /** On a member: stores the tokens and device numbers on a majority. */
   shareFiles(): Promise<void>;
+  status(): Promise<CloudStatus>;
   /** Where nodes come in, as they reach it. */
   readonly address: { readonly host: string; readonly port: number };
 }
@@ -90,7 +90,7 @@ export function nodeCalls(parts: NodeCallsParts): Handlers<'node-'> {
       return {};
     },
     'node-may-stop': async (args) => {
-      await mayStop(nodeCalled(args.name), parts);
+      checkMayStop(await parts.status(), args.name);
       return {};
     },
   };
@@ -109,29 +109,6 @@ function lineOf({ name, host, port, devices }: ClusterNode, { links }: NodeCalls
     epoch: link?.epoch ?? null,
     refused: links.whyRefused(name) ?? null,
   };
-}
-
-/** A majority of every partition is well without it. */
-async function mayStop(
-  node: ClusterNode,
-  { membership, replicator }: NodeCallsParts,
-): Promise<void> {
-  const busy = (why: string) =>
-    new Failure('busy', 'node-needed', `${node.name} is needed: ${why}`);
-  const { lagMs } = replicator.status();
-  const unwell = await findUnhealthy(membership.devices);
-  const missed = new Set([...node.devices, ...unwell.keys()]);
-  const { view } = membership;
-  let short = 0;
-  for (let partition = 0; partition < view.partitionCount; partition++) {
-    const owners = view.primaries(partition);
-    const left = owners.filter(({ id }) => !missed.has(id)).length;
-    if (left < Math.floor(owners.length / 2) + 1) short += 1;
-  }
-  const others = [...unwell].filter(([id]) => !node.devices.includes(id)).map(([, why]) => why);
-  if (short > 0)
-    throw busy([`${short} partitions would have no majority without it`, ...others].join('; '));
-  if (lagMs === undefined) throw busy('the replicas have not been compared yet; retry shortly');
 }
 
 /** The machine's end serves `joining` and `welcome`; the token is used up before anything is given for it. */

@@ -1,0 +1,80 @@
+/** Machines, regions and single points of failure, as `status` and `doctor` print them. */
+import type { MachineStatus } from '#server/machines/machine-status';
+import type { LossForecast, MachineLine, RedundancyLine } from '#server/machines/machine-types';
+import { renderTable } from '../commands/table.ts';
+
+/** An older release, which may still be running, reports none of it. */
+type Reported = Partial<MachineStatus>;
+
+export function renderMachines(status: Reported): string[] {
+  const { machines = [], regions = [], redundancy } = status;
+  if (redundancy === undefined) return [];
+  const failures = singleFailures(status);
+  if (machines.length === 1) return failures;
+  const headings = [
+    'machine',
+    'address',
+    'region',
+    'zone',
+    'role',
+    'state',
+    'round trip',
+    'if lost',
+  ];
+  const also = regions.length > 1 ? ', and its data that of any one region' : '';
+  const verdict = `This cloud survives the loss of any one machine${also}.`;
+  return [
+    '',
+    renderTable(headings, machines.map(cellsOf)),
+    '',
+    ...renderRedundancy(redundancy),
+    ...(failures.length === 0 ? [verdict] : failures),
+  ];
+}
+
+/** One line for each machine or region whose loss the cloud would not survive. */
+export function singleFailures({ machines = [], regions = [] }: Reported): string[] {
+  if (machines.length === 1)
+    return [
+      'This cloud would not survive the loss of its only machine: keep backups, or add two machines.',
+    ];
+  return [
+    ...machines.flatMap(({ name, state, ifLost }) =>
+      state === 'down' ? [] : renderLoss(`machine ${name}`, ifLost),
+    ),
+    ...regions.flatMap(({ region, ifLost }) =>
+      regions.length > 1 ? renderLoss(`region ${region}`, ifLost) : [],
+    ),
+  ];
+}
+
+function renderLoss(what: string, { survives, consequences }: LossForecast): string[] {
+  const texts = consequences
+    .filter(({ severity }) => severity !== 'degraded')
+    .map(({ text, remedy }) => (remedy === undefined ? text : `${text} (${remedy})`));
+  return survives ? [] : [`If ${what} were lost: ${texts.join('; ')}.`];
+}
+
+function cellsOf(machine: MachineLine): string[] {
+  const { name, address, region, zone, kind, state, controller, roundTripMs, ifLost } = machine;
+  const losesData = ifLost.consequences.some(({ severity }) => severity === 'data-loss');
+  return [
+    name,
+    address,
+    String(region ?? '-'),
+    String(zone ?? '-'),
+    controller ? 'controller' : kind,
+    state.replace('-', ' '),
+    roundTripMs === null || state === 'down' ? '-' : `${roundTripMs} ms`,
+    ifLost.survives ? 'survives' : losesData ? 'data loss' : 'outage',
+  ];
+}
+
+function renderRedundancy({ partitions, degraded, unavailable, repair }: RedundancyLine): string[] {
+  if (degraded === 0) return [];
+  const progress =
+    repair === null ? '' : `; repairing ${repair.devices.join(', ')}: ${repair.done} done`;
+  return [
+    `${degraded} of ${partitions} partitions lack a replica, ${unavailable} lack a quorum${progress}.`,
+  ];
+}

@@ -1,0 +1,67 @@
+/** The problems that `status` lists about whole machines, and whether one may be stopped. */
+import { Failure } from '#common';
+import type { CloudStatus } from '../cloud-types.ts';
+import type { MachineStatus } from './machine-status.ts';
+import type { MachineLine } from './machine-types.ts';
+import { rebalanceRemedy } from './storage-loss.ts';
+
+export function machineProblems({ machines, redundancy }: MachineStatus): string[] {
+  const { partitions, unavailable, repair } = redundancy;
+  const percent = Math.floor((100 * (repair?.done ?? 0)) / partitions);
+  const problems = machines.flatMap((machine) => {
+    // The compute service reports its own hosts.
+    if (machine.kind === 'compute' || machine.state === 'up' || machines.length === 1) return [];
+    if (machine.state === 'down') return downProblem(machine);
+    return `machine ${machine.name} is catching up on writes that it may have missed: ${percent} %. Remedy: wait before stopping another machine`;
+  });
+  if (unavailable > 0)
+    problems.push(
+      `${unavailable} of ${partitions} partitions have no quorum, so requests for them fail. Remedy: bring back the machines and devices that are down`,
+    );
+  return problems;
+}
+
+function downProblem({ name, since, kind, devices }: MachineLine): string {
+  const start = kind === 'member' ? 'pileus up' : 'pileus run storage';
+  const removal = devices.map((device) => `--remove ${device}`).join(' ');
+  const remove = kind === 'member' ? `pileus node remove ${name}` : `pileus ring apply ${removal}`;
+  return `machine ${name} is down${since === null ? '' : ` since ${since}`}. Remedy: check its power and network, and that \`${start}\` runs there. If it is lost for good, add a replacement and run: ${remove}`;
+}
+
+/** Machines on which the ring depends although there are enough others. */
+export function placementProblems({ machines }: MachineStatus): string[] {
+  return machines.flatMap(({ name, ifLost }) =>
+    ifLost.consequences
+      .filter(({ remedy }) => remedy === rebalanceRemedy)
+      .map(
+        ({ text }) =>
+          `machine ${name} is a single point of failure: ${text}. Remedy: ${rebalanceRemedy}`,
+      ),
+  );
+}
+
+/** Fails `busy` unless the cloud would survive the machine's loss and all others have caught up. */
+export function checkMayStop(
+  status: Pick<CloudStatus, 'machines' | 'devices'>,
+  name: string,
+): void {
+  const machine = status.machines.find((one) => one.name === name);
+  if (machine === undefined) {
+    const message = `There is no node ${name}. List the nodes with pileus node list`;
+    throw new Failure('missing', 'no-such-node', message);
+  }
+  const others = status.machines.filter((one) => one !== machine && one.devices.length > 0);
+  if (machine.ifLost.survives && others.every(({ state }) => state !== 'catching-up')) return;
+  const reasons = [
+    ...machine.ifLost.consequences.flatMap(({ severity, text }) =>
+      severity === 'degraded' ? [] : text,
+    ),
+    ...others.flatMap((one) =>
+      one.state === 'up' ? [] : `${one.name} is ${one.state.replace('-', ' ')}`,
+    ),
+    ...status.devices.flatMap((one) =>
+      one.state === 'failed' && one.offline !== true ? `${one.name} has failed` : [],
+    ),
+  ];
+  throw new Failure('busy', 'node-needed', `${name} is needed: ${reasons.join('; ')}`);
+}

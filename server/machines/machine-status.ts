@@ -1,0 +1,152 @@
+/** Composes the machines, regions and redundancy of `status` from the devices' states and the roles' reports. Pure. */
+import type { Code } from '#cluster';
+import type { Membership } from '#membership/membership';
+import type { DeviceLine } from '../cloud-types.ts';
+import type {
+  Consequence,
+  LossForecast,
+  MachineLine,
+  MachineReport,
+  RedundancyLine,
+  RingRegionLine,
+} from './machine-types.ts';
+import { exposureOf } from './ring-exposure.ts';
+import { type StorageState, storageConsequences } from './storage-loss.ts';
+
+export interface MachineFacts {
+  readonly membership: Pick<Membership, 'map' | 'view' | 'devices'>;
+  /** By ring ID. */
+  readonly devices: ReadonlyMap<number, DeviceLine>;
+  readonly reports: readonly MachineReport[];
+  readonly codes: readonly Code[];
+  /** Partitions that the running repair pass has finished. */
+  readonly repaired: number;
+  /** The reporting machine. */
+  readonly self: { readonly host: string; readonly sinceUs: number };
+}
+
+export interface MachineStatus {
+  readonly machines: readonly MachineLine[];
+  readonly regions: readonly RingRegionLine[];
+  readonly redundancy: RedundancyLine;
+}
+
+/** A cloud without members has one machine that runs its APIs. */
+const soleController: MachineReport = {
+  name: 'controller',
+  kind: 'member',
+  controller: true,
+  ifLost: [
+    {
+      subject: 'control plane',
+      severity: 'data-loss',
+      text: 'its APIs would stop, and the keys would have to be restored from a backup',
+      remedy: 'add members with pileus invite, or run pileus backup regularly',
+    },
+  ],
+};
+
+export function machineStatus(facts: MachineFacts): MachineStatus {
+  const { view, map } = facts.membership;
+  const unusable = idsOf(
+    facts,
+    ({ state, refilled }) => state === 'failed' || refilled !== undefined,
+  );
+  const storage = { view, unusable, replicas: map.ring.replicaCount, codes: facts.codes };
+  const hasMembers = facts.reports.some(({ kind }) => kind === 'member');
+  const reports = hasMembers ? facts.reports : [soleController, ...facts.reports];
+  const namesOf = (kind: MachineReport['kind']) =>
+    reports.flatMap((report) => (report.kind === kind ? report.name : []));
+  const names = new Set([
+    ...namesOf('member'),
+    ...map.nodes.map(({ name }) => name),
+    ...namesOf('compute'),
+  ]);
+  const machines = [...names].map((name) => machineLine(name, { ...facts, reports }, storage));
+  return {
+    machines,
+    regions: regionLines(facts, storage, machines),
+    redundancy: redundancyOf(facts, unusable),
+  };
+}
+
+function machineLine(name: string, facts: MachineFacts, storage: StorageState): MachineLine {
+  const { membership, self } = facts;
+  const reports = facts.reports.filter((report) => report.name === name);
+  const reported: MachineReport = Object.assign({}, ...reports);
+  const ids = idsOf(facts, ({ node }) => node === name);
+  const devices = [...ids].flatMap((id) => facts.devices.get(id) ?? []);
+  const [contact] = [...ids].map((id) => membership.devices.get(id)?.contact);
+  const state = stateOf(devices, reported);
+  const isLocal = contact === undefined && (ids.size > 0 || reports.includes(soleController));
+  const isConfirmed = contact?.isResponsive === (state !== 'down');
+  const sinceUs = isLocal ? self.sinceUs : isConfirmed ? contact?.sinceUs : undefined;
+  const node = membership.map.nodes.find((one) => one.name === name);
+  return {
+    name,
+    address: node?.host ?? reported.address ?? (isLocal ? self.host : ''),
+    zone: devices[0]?.zone ?? null,
+    region: devices[0]?.region ?? null,
+    kind: reported.kind ?? 'storage',
+    state,
+    since: sinceUs === undefined ? null : new Date(sinceUs / 1000).toISOString(),
+    controller: reported.controller === true,
+    roundTripMs:
+      contact?.roundTripMs === undefined ? null : Math.round(contact.roundTripMs * 10) / 10,
+    devices: devices.map((device) => device.name),
+    ifLost: forecastOf([
+      ...storageConsequences(storage, { of: 'machine', devices: ids }),
+      ...reports.flatMap(({ ifLost = [] }) => ifLost),
+    ]),
+  };
+}
+
+function stateOf(devices: readonly DeviceLine[], { up }: MachineReport): MachineLine['state'] {
+  if (devices.length === 0) return up === false ? 'down' : 'up';
+  if (devices.every(({ offline }) => offline === true)) return 'down';
+  return devices.some(isBeingRepaired) ? 'catching-up' : 'up';
+}
+
+function regionLines(
+  facts: MachineFacts,
+  storage: StorageState,
+  machines: readonly MachineLine[],
+): RingRegionLine[] {
+  const regions = new Set(machines.flatMap(({ region }) => region ?? []));
+  return [...regions]
+    .sort((one, other) => one - other)
+    .map((region) => {
+      const devices = idsOf(facts, (device) => device.region === region);
+      return {
+        region,
+        machines: machines.filter((one) => one.region === region).map(({ name }) => name),
+        ifLost: forecastOf(storageConsequences(storage, { of: 'region', devices })),
+      };
+    });
+}
+
+function redundancyOf(facts: MachineFacts, unusable: ReadonlySet<number>): RedundancyLine {
+  const { view } = facts.membership;
+  const partitions = view.partitionCount;
+  const incomplete = new Set([...unusable, ...idsOf(facts, isBeingRepaired)]);
+  if (incomplete.size === 0) return { partitions, degraded: 0, unavailable: 0, repair: null };
+  const devices = [...facts.devices.values()].filter(isBeingRepaired).map(({ name }) => name);
+  return {
+    partitions,
+    degraded: exposureOf(view).withReplicaOn(incomplete),
+    unavailable: exposureOf(view).withoutQuorum(unusable),
+    repair: devices.length === 0 ? null : { devices, done: facts.repaired, partitions },
+  };
+}
+
+/** Several members may report the same consequence. */
+function forecastOf(all: readonly Consequence[]): LossForecast {
+  const consequences = [...new Map(all.map((one) => [one.text, one])).values()];
+  return { survives: consequences.every(({ severity }) => severity === 'degraded'), consequences };
+}
+
+const isBeingRepaired = ({ catchingUp, refilled }: DeviceLine): boolean =>
+  catchingUp === true || refilled !== undefined;
+
+const idsOf = ({ devices }: MachineFacts, matches: (device: DeviceLine) => boolean): Set<number> =>
+  new Set([...devices].flatMap(([id, device]) => (matches(device) ? id : [])));

@@ -1,0 +1,96 @@
+/** The consequences for stored data of losing a machine or a region. Pure. */
+import type { Code } from '#cluster';
+import { machineOf, type RingView, redundantDomainsMin } from '#ring';
+import type { Consequence } from './machine-types.ts';
+import { type CodeEffect, exposureOf } from './ring-exposure.ts';
+
+export interface StorageState {
+  readonly view: RingView;
+  readonly replicas: number;
+  /** Devices that are down or being refilled. */
+  readonly unusable: ReadonlySet<number>;
+  /** Of stored blobs and usable storage policies. */
+  readonly codes: readonly Code[];
+}
+
+export interface Loss {
+  readonly of: 'machine' | 'region';
+  readonly devices: ReadonlySet<number>;
+}
+
+const storageSubject = 'storage';
+export const rebalanceRemedy = 'disperse the replicas: pileus ring apply --wait';
+const recoverRemedy = 'bring back the machines and devices that are down';
+
+export function storageConsequences(state: StorageState, loss: Loss): Consequence[] {
+  const { view } = state;
+  const lost = loss.devices;
+  if (lost.size === 0) return [];
+  if (view.devices.every((device) => device === undefined || lost.has(device.id))) {
+    const text = `all replicas are in this ${loss.of}, so only backups would remain`;
+    return [
+      { subject: storageSubject, severity: 'data-loss', text, remedy: remedyFor(state, loss) },
+    ];
+  }
+  const missing = new Set([...lost, ...state.unusable]);
+  const coded = state.codes.flatMap((code) => {
+    const effect = exposureOf(view).effectOn(code, { lost, missing });
+    return effect === undefined ? [] : [ofCode(code, effect, loss)];
+  });
+  return [...ofReplicas(state, loss, missing), ...coded].map((one) => ({
+    subject: storageSubject,
+    ...one,
+  }));
+}
+
+type Effect = Omit<Consequence, 'subject'>;
+
+function ofReplicas(state: StorageState, loss: Loss, missing: ReadonlySet<number>): Effect[] {
+  const exposure = exposureOf(state.view);
+  const affected = exposure.withReplicaOn(loss.devices);
+  const stopped = exposure.withoutQuorum(missing);
+  if (affected === 0) return [];
+  if (stopped === 0)
+    return [
+      {
+        severity: 'degraded',
+        text: `${affected} partitions would lack a replica and stay available`,
+      },
+    ];
+  const text = `${stopped} partitions would have no majority without it`;
+  const remedy = exposure.withoutQuorum(loss.devices) > 0 ? remedyFor(state, loss) : recoverRemedy;
+  if (exposure.withMajorityOn(loss.devices) === 0) return [{ severity: 'outage', text, remedy }];
+  return [
+    { severity: 'data-loss', text: `${text}, and acknowledged writes could be lost`, remedy },
+  ];
+}
+
+function remedyFor({ view, replicas }: StorageState, { of }: Loss): string {
+  const domains = view.devices.flatMap((device) => {
+    if (device === undefined || device.weight === 0) return [];
+    return of === 'machine' ? machineOf(device) : String(device.region);
+  });
+  if (new Set(domains).size < redundantDomainsMin)
+    return `store data in three ${of}s: docs/operator/machines.md`;
+  return replicas < redundantDomainsMin ? 'pileus ring apply --replicas 3 --wait' : rebalanceRemedy;
+}
+
+function ofCode({ k, m }: Code, effect: CodeEffect, { of }: Loss): Effect {
+  const objects = `objects with the erasure code ${k}+${m}`;
+  const needed = Math.max(redundantDomainsMin, Math.ceil((k + m) / m));
+  const remedy = `${k}+${m} needs ${needed} ${of}s with ${m} devices each: add some, or use another code`;
+  switch (effect) {
+    case 'lost':
+      return {
+        severity: 'data-loss',
+        text: `${objects} would lose more than ${m} fragments`,
+        remedy,
+      };
+    case 'unreadable':
+      return { severity: 'outage', text: `${objects} would be unreadable`, remedy: recoverRemedy };
+    case 'unwritable':
+      return { severity: 'outage', text: `new ${objects} would be refused`, remedy };
+    case 'replicated':
+      return { severity: 'degraded', text: `new ${objects} would be stored as replicas` };
+  }
+}
