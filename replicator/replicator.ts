@@ -143,7 +143,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
   };
   const status = (): ReplicatorStatus => ({
     ...repair.progress(),
-    catchingUp: settings.enabled ? catchingUp() : [],
+    catchingUp: settings.enabled && parts.isPaused?.() !== true ? catchingUp() : [],
     copiedRows: tally.rows,
     copiedBlobs: tally.blobs,
     copiedBytes: tally.bytes,

@@ -3,6 +3,7 @@ import { isFailure, messageOf } from '#common';
 import type { NodeWork } from '#membership/peer-work';
 import { activeMembers } from '#membership/record/cluster-record';
 import type { CloudStatus, PublishedEndpoints } from '../cloud-types.ts';
+import { remoteWaitMs } from '../machines/device-status.ts';
 import { unlessLate } from '../planes/unless-late.ts';
 import { type ControlPlane, type ControlStatus, joinStatus } from '../roles/plane-interfaces.ts';
 import type { ControllerClient } from './controller/controller-client.ts';
@@ -25,7 +26,8 @@ interface StatusCalls {
   failingWork(): Promise<readonly NodeWork[]>;
 }
 
-const partMsMax = 2_000;
+/** After this long without the controller's answer, this member checks whether the controller is down. */
+const hedgeMs = 250;
 const wholeMsMax = 15_000;
 const tooFewDevices =
   'The members have too few devices for three replicas, so no data moves yet. Join a third machine, or add a disk to the first with `pileus ring add-device`';
@@ -47,8 +49,14 @@ export class MemberStatus {
 
   async whole(): Promise<CloudStatus> {
     const { compose, supervisor, endpoints } = this.parts;
-    const theirs = await this.ofController();
-    if (theirs === undefined) return { ...(await compose()), endpoints: endpoints() };
+    const asked = this.ofController();
+    let theirs = await unlessLate(hedgeMs, asked);
+    if (theirs === undefined) {
+      const own = await compose();
+      const isDown = own.machines.some(({ controller, state }) => controller && state === 'down');
+      theirs = isDown ? undefined : await asked;
+      if (theirs === undefined) return { ...own, endpoints: endpoints() };
+    }
     const { pid, restarts } = supervisor;
     return {
       ...theirs,
@@ -99,7 +107,7 @@ export class MemberStatus {
   private async gather<T>(ask: (peer: StatusCalls) => Promise<T>): Promise<T[]> {
     const { mesh } = this.parts.core;
     const answers = await mesh.gather('status', (peer: StatusCalls) =>
-      unlessLate(partMsMax, ask(peer)),
+      unlessLate(remoteWaitMs, ask(peer)),
     );
     return [...answers.values()].filter((answer) => answer !== undefined);
   }
