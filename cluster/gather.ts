@@ -1,5 +1,6 @@
 /** Two ways to ask replicas: all at once until a quorum is decided, or as few as needed with hedging. */
 
+import { isFailure } from '#common';
 import { deviceSuspended, type Spare } from './handoff.ts';
 import type { Answer, Quorum, ReplicaFailure, Verdict } from './quorum.ts';
 import { afterGrace, type CallClass, type Replica } from './replica.ts';
@@ -27,18 +28,25 @@ export interface Gathering<T> {
 /** Whom to ask for a write, and whom to ask when one of those fails. */
 export interface Asked {
   readonly replicas: readonly Replica[];
-  readonly spare?: () => Replica | undefined;
+  readonly spare?: Spare;
 }
 
 /** Suspended and silent replicas are skipped while the others form a quorum, so it is certain that they did nothing. They are asked if another replica fails. */
-export function awakeFirst(replicas: readonly Replica[], quorum: Quorum<unknown>): Asked {
-  const aside = replicas.filter((replica) => replica.aside || replica.isSilent);
+export function awakeFirst(
+  replicas: readonly Replica[],
+  quorum: Quorum<unknown>,
+  askedLast?: readonly number[],
+): Asked {
+  const aside = replicas.filter(
+    (replica) => replica.aside || replica.isSilent || askedLast?.includes(replica.device),
+  );
   if (aside.length === 0 || replicas.length - aside.length < quorum.thresholds.majority)
     return { replicas };
   for (const { device } of aside) quorum.failed(device, deviceSuspended(device));
   return {
     replicas: replicas.filter((replica) => !aside.includes(replica)),
-    spare: () => aside.pop(),
+    // A replica that was away is the one that may have missed the fence.
+    spare: (_failed, error) => (isFailure(error, 'denied') ? undefined : aside.pop()),
   };
 }
 

@@ -26,7 +26,8 @@ export function handoffSpare(core: Core, hash: number, what: 'row' | 'blob'): Sp
   const targets = core.primariesOf(hash);
   let spare: Spare | undefined;
   return (failed, error) => {
-    if (what === 'row' && isFailure(error, 'busy')) return undefined;
+    if (what === 'row' && (isFailure(error, 'busy') || isFailure(error, 'denied')))
+      return undefined;
     if (spare === undefined) {
       const dispersion = core.domains.ofReplicas(targets.map(({ device }) => device));
       const candidates = () =>

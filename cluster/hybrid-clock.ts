@@ -7,7 +7,7 @@
  * Invariant: versions are unique in the cluster, so `coordinator` must differ between processes and between restarts.
  */
 import { type Clock, Failure } from '#common';
-import type { Version } from '#wire';
+import { inEpoch, type Version } from '#wire';
 
 // 2^53 µs is the year 2255; a version near it comes from a broken clock, and following it would end all writing.
 const timeUsMax = 2 ** 53 - 2 ** 43;
@@ -22,13 +22,13 @@ export class HybridClock {
     this.coordinator = coordinator;
   }
 
-  next(): Version {
+  next(epoch = 0): Version {
     this.lastUs = Math.max(this.clock.nowUs(), this.lastUs + 1);
     if (this.lastUs > timeUsMax) throw clockFailure(this.lastUs);
-    return { timeUs: this.lastUs, coordinator: this.coordinator };
+    return inEpoch({ timeUs: this.lastUs, coordinator: this.coordinator }, epoch);
   }
 
-  /** Makes every later version newer than this one. */
+  /** Makes every later version of its epoch newer than this one. */
   observe(version: Version): void {
     if (version.timeUs > timeUsMax) throw clockFailure(version.timeUs);
     if (version.timeUs > this.lastUs) this.lastUs = version.timeUs;

@@ -22,5 +22,6 @@ export { KeyHasher } from './key-hash.ts';
 export * from './placement.ts';
 export * from './referrers.ts';
 export { type RingLike, ringPlacement, stayingPrimaries } from './ring-placement.ts';
+export { InterruptedWrite, isRowFenced } from './rows/row-fences.ts';
 export * from './settings.ts';
 export * from './tables.ts';

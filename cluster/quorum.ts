@@ -58,6 +58,8 @@ export class Quorum<T> {
   readonly failures: ReplicaFailure[] = [];
   /** The newest version that a `no` named. */
   newestRefusal: Version | undefined;
+  /** A replica refused because of a row fence. */
+  isFenced = false;
   private readonly patient: boolean;
   private refusals = 0;
   private lost = 0;
@@ -94,6 +96,7 @@ export class Quorum<T> {
   failed(device: number, error: unknown, replaced = false): void {
     this.failures.push({ device, error });
     if (!isWithoutEffect(error)) this.uncertain += 1;
+    if (error instanceof Failure && error.code === 'row-fenced') this.isFenced = true;
     if (!replaced) this.lost += 1;
   }
 
@@ -123,7 +126,8 @@ export class Quorum<T> {
     const { majority } = this.thresholds;
     if (yes >= majority) return 'enough';
     if (yes + open >= majority && open > 0) return 'wait';
-    if (refusals === 0) return this.patient && open > 0 && this.isFull ? 'wait' : 'hopeless';
+    if (refusals === 0 && !(this.patient && this.isFenced))
+      return this.patient && open > 0 && this.isFull ? 'wait' : 'hopeless';
     if (!this.patient) return this.lost + open < majority ? 'refused' : 'hopeless';
     if (open > 0) return 'wait';
     return yes === 0 && this.uncertain === 0 ? 'refused' : 'hopeless';

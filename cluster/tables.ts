@@ -1,5 +1,5 @@
 /** Replicated rows: the interface that object service, volumes and the rest stand on. */
-import type { Version } from '#wire';
+import type { Fence, Version } from '#wire';
 
 export interface RowRef {
   readonly table: string;
@@ -7,6 +7,10 @@ export interface RowRef {
   readonly sort: string;
   /** While rows move from `partition` to another one. */
   readonly passage?: Passage;
+  /** Devices with a higher epoch in force refuse the operation: `denied` row-fenced. */
+  readonly fence?: Fence | undefined;
+  /** The lowest epoch of the versions that writes take. They take a higher one if the row has it. */
+  readonly epoch?: number | undefined;
 }
 
 /**
@@ -20,6 +24,8 @@ export type PassageStep = 'heed' | 'seal' | 'carry';
 export interface Passage {
   readonly to: string;
   readonly step: PassageStep;
+  /** `RowRef.epoch` at the new place. */
+  readonly epoch?: number | undefined;
 }
 
 /** Partition keys whose rows are listed as one. */
@@ -62,15 +68,38 @@ export interface FoundRow {
  */
 export type WriteMode = 'strict' | 'available';
 
+/** An accept that may or may not come to light. */
+export interface OpenAttempt {
+  readonly ballot: Version;
+  readonly previous: StoredRow | undefined;
+  /** Which call of the change it carries; none for a plain write, which is the same every time. */
+  readonly decision?: number;
+}
+
+/** What a write remembers from one attempt to the next, so that it takes effect at most once. */
+export interface WriteAttempts {
+  readonly open: OpenAttempt[];
+  decisions: number;
+  /** Devices that accepted a fenced write. They are asked last, so that it is discarded if the others are a majority. */
+  readonly unfenced?: readonly number[];
+}
+
+export interface RaisedFence {
+  /** Resolves when all primaries have answered or failed: true if all have the fence. */
+  readonly isComplete: Promise<boolean>;
+}
+
 export interface WriteOptions {
+  /** Continues an `InterruptedWrite`, also at the row's new place. */
+  readonly resume?: WriteAttempts | undefined;
   readonly mode?: WriteMode;
   /** Asked whenever the write takes a version; what it throws ends the write with nothing changed. */
-  readonly allow?: () => void;
+  readonly allow?: (version?: Version) => void;
   /** The write is part of a deletion or trim, so a full device accepts it from its reserve. Tombstones need not say so. */
   readonly frees?: boolean;
 }
 
-export interface UpdateOptions {
+export interface UpdateOptions extends Pick<WriteOptions, 'resume'> {
   /** The present row is passed to the change with its body. */
   readonly body?: boolean;
   /** As in `WriteOptions`. */
@@ -90,16 +119,19 @@ export interface WriteOutcome {
   readonly version: Version;
   /** The newest live row that this write replaced on a replica that answered, without body. */
   readonly previous: StoredRow | undefined;
+  /** Its quorum included handoff or refilling devices, which may have missed its fence. */
+  readonly isFenceUnchecked?: true;
 }
 
 /**
  * Decides, from the present row, what is to be there: a value, `delete`, or `keep` (no change). May be called again with a newer row;
  * an update that succeeds has done what the last call said, and throwing ends the update with nothing changed. Where the row was deleted, `deletedAs` is the version of its tombstone for as long as that is kept;
- * `delete` leaves it as it is, and `delete-anew` writes another.
+ * `delete` leaves it as it is, and `delete-anew` writes another. `ballot` is the version that the result would get; the read before an update has none.
  */
 export type RowChange = (
   present: StoredRow | undefined,
   deletedAs?: Version,
+  ballot?: Version,
 ) => RowValue | 'delete' | 'delete-anew' | 'keep';
 
 export interface UpdateOutcome {
@@ -128,6 +160,7 @@ export interface ListRequest {
   readonly skip?: (row: StoredRow) => boolean;
   /** Instead of `partition` alone. */
   readonly spread?: Spread;
+  readonly fence?: Fence | undefined;
 }
 
 export interface CarryRequest {
@@ -185,7 +218,12 @@ export interface Tables {
   update(ref: RowRef, change: RowChange, options?: UpdateOptions): Promise<UpdateOutcome>;
   list(request: ListRequest): Promise<ListPage>;
   /** Exact totals of one partition key. */
-  totals(table: string, partition: string): Promise<PartitionTotals>;
+  totals(table: string, partition: string, fence?: Fence): Promise<PartitionTotals>;
+  /** Afterwards no operation below the fence's epoch reaches a majority of these partition keys' primaries. */
+  raiseFence(
+    fence: Fence,
+    over: readonly Pick<RowRef, 'table' | 'partition'>[],
+  ): Promise<RaisedFence>;
   /** Moves a page of rows, once all who use them take the step `carry`. May be repeated, by several at once. */
   carry(request: CarryRequest): Promise<Carried>;
 }

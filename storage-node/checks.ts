@@ -59,11 +59,13 @@ export function checkPartition(table: string, partition: string, hash: number): 
 export function checkRowKey(key: RowKey): void {
   checkPartition(key.table, key.partition, key.hash);
   checkText(key.sort, sortBytesMax, 'sort');
+  if (key.fence !== undefined) checkFence(key.fence);
 }
 
 export function checkVersion(version: Version): void {
   checkCount(version.timeUs, 'timeUs');
   checkUint32(version.coordinator, 'coordinator');
+  if (version.epoch !== undefined) checkUint32(version.epoch, 'epoch');
 }
 
 export function checkRowWrite(write: RowWrite): void {
@@ -82,6 +84,7 @@ export function checkRowWrite(write: RowWrite): void {
 
 export function checkScan(request: ScanRequest): void {
   checkPartition(request.table, request.partition, request.hash);
+  if (request.fence !== undefined) checkFence(request.fence);
   if (request.from !== undefined) checkText(request.from, sortBytesMax, 'from');
   if (request.until !== undefined) checkText(request.until, sortBytesMax, 'until');
   if (!Number.isInteger(request.limit) || request.limit < 1 || request.limit > scanRowsMax)

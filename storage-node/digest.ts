@@ -66,6 +66,7 @@ function laneOf(sort: string, version: Version, seed: number, c1: number, c2: nu
   hash = mix(hash, Math.floor(version.timeUs / 2 ** 32), c1, c2);
   hash = mix(hash, version.timeUs >>> 0, c1, c2);
   hash = mix(hash, version.coordinator, c1, c2);
+  if (version.epoch) hash = mix(hash, version.epoch, c1, c2);
   return finishMix(hash, sort.length);
 }
 

@@ -41,6 +41,11 @@ export function fenced(fence: Fence, epochInForce: number): Failure {
   });
 }
 
+export function rowFenced({ scope, epoch }: Fence, epochInForce: number): Failure {
+  const message = 'The request was fenced by a newer epoch. Read the container again';
+  return new Failure('denied', 'row-fenced', message, { facts: { scope, epoch, epochInForce } });
+}
+
 /** A device that was put in place empty does not vouch for what it lacks. */
 export function refilling(): Failure {
   return new Failure('busy', 'device-refilling', 'The device is being refilled. Retry later');

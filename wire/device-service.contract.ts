@@ -405,6 +405,39 @@ function blobContract(use: () => DeviceService): void {
 }
 
 function fenceContract(use: () => DeviceService): void {
+  test('every row call below the epoch in force is refused', async () => {
+    const calls = (epoch: number) => {
+      const key = { ...keyOf('a'), fence: { scope: 'rows', epoch } };
+      return [
+        () => use().prepareRow(key, at(epoch)),
+        () => use().acceptRow({ ...writeOf('a', at(epoch)), key }),
+        () => use().readRow(key, { body: false }),
+        () => use().scanRows({ ...key, limit: 1 }),
+        () => use().aggregate(key.table, key.partition, key.hash, key.fence),
+      ];
+    };
+    const stored = async () => (await use().readRow(keyOf('a'), { body: false }))?.version;
+    for (const call of calls(1)) await call();
+    await use().raiseFence({ scope: 'rows', epoch: 3 });
+    for (const call of calls(2)) await refuses(call(), 'denied', 'row-fenced');
+    expect(await stored()).toEqual(at(1));
+    for (const call of calls(3)) await call();
+    expect(await stored()).toEqual(at(3));
+  });
+
+  test('a version of a later epoch wins over any time', async () => {
+    const later = { ...at(1), epoch: 2 ** 32 - 1 };
+    const superseded = { outcome: 'superseded', by: later };
+    await use().acceptRow(writeOf('a', at(100)));
+    await use().prepareRow(keyOf('a'), later);
+    expect(await use().acceptRow(writeOf('a', at(200)))).toEqual(superseded);
+    const write = writeOf('a', later);
+    await use().acceptRow(write);
+    expect(await use().prepareRow(keyOf('a'), at(300))).toEqual(superseded);
+    const { rows } = await use().scanRows({ ...keyOf('a'), limit: 1 });
+    expect(rows).toMatchObject([{ version: later, meta: write.meta }]);
+  });
+
   const under = (epoch: number) => ({ fence: { scope: 'volume-1', epoch } });
 
   test('writes below the epoch are refused, others are not', async () => {

@@ -5,7 +5,7 @@
  * Common to all methods: they throw `Failure`s of these kinds and codes:
  *   `busy` device-full, device-read-only, device-refilling, too-many-waiting · `corrupt` row-corrupt, blob-corrupt ·
  *   `closed` device-closed · `unreachable` disk-error, deadline-passed and whatever the connection says ·
- *   `denied` fenced · `missing` blob-missing · `conflict` blob-exists (other content) · `invalid` bad-request.
+ *   `denied` fenced, row-fenced · `missing` blob-missing · `conflict` blob-exists (other content) · `invalid` bad-request.
  */
 import type { SurveyReply, SurveyRequest } from './survey.ts';
 import type { Version } from './versions.ts';
@@ -19,6 +19,8 @@ export interface RowKey {
   readonly sort: string;
   /** The upper 32 bits of the cluster's salted hash of (table, partition); its top `part_power` bits are the ring partition. */
   readonly hash: number;
+  /** Not part of the key. The call is refused (`denied` row-fenced) if a higher epoch is in force for the scope. */
+  readonly fence?: Fence | undefined;
 }
 
 export interface Row {
@@ -91,6 +93,8 @@ export interface ScanRequest {
   readonly reverse?: boolean;
   /** Between 1 and `scanRowsMax`; tombstones count. */
   readonly limit: number;
+  /** As in `RowKey`. */
+  readonly fence?: Fence | undefined;
 }
 
 export interface ScanPage {
@@ -211,7 +215,7 @@ export interface DeviceService {
   acceptRow(write: RowWrite): Promise<AcceptOutcome>;
   prepareRow(key: RowKey, ballot: Version): Promise<PrepareOutcome>;
   scanRows(request: ScanRequest): Promise<ScanPage>;
-  aggregate(table: string, partition: string, hash: number): Promise<Aggregate>;
+  aggregate(table: string, partition: string, hash: number, fence?: Fence): Promise<Aggregate>;
 
   /** Stores a blob whole. Storing the same id again with the same content is fine. */
   putBlob(key: BlobKey, chunks: readonly Buffer[], options: BlobWriteOptions): Promise<void>;

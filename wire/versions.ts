@@ -4,6 +4,8 @@
  */
 
 export interface Version {
+  /** Compared first, so a later epoch wins whatever the clocks say. 32 bits; absent for 0. */
+  readonly epoch?: number;
   /** Microseconds since 1970, made unique and monotonic by the coordinator; below 2^53. */
   readonly timeUs: number;
   /** The coordinator's number, 32 bits. */
@@ -15,16 +17,26 @@ export const noVersion: Version = Object.freeze({ timeUs: 0, coordinator: 0 });
 
 /** Negative when `a` is older, positive when newer, 0 when they are the same. */
 export function compareVersions(a: Version, b: Version): number {
-  return a.timeUs - b.timeUs || a.coordinator - b.coordinator;
+  return epochOf(a) - epochOf(b) || a.timeUs - b.timeUs || a.coordinator - b.coordinator;
 }
 
 export function sameVersion(a: Version | undefined, b: Version | undefined): boolean {
-  return a?.timeUs === b?.timeUs && a?.coordinator === b?.coordinator;
+  return a?.timeUs === b?.timeUs && a?.coordinator === b?.coordinator && epochOf(a) === epochOf(b);
+}
+
+export function epochOf(version: Version | undefined): number {
+  return version?.epoch ?? 0;
+}
+
+export function inEpoch(version: Version, epoch: number): Version {
+  if (epochOf(version) === epoch) return version;
+  const { timeUs, coordinator } = version;
+  return epoch === 0 ? { timeUs, coordinator } : { timeUs, coordinator, epoch };
 }
 
 export const versionBytes = 12;
 
-/** 8 bytes of time and 4 of coordinator, big-endian, so that bytes sort as versions do. */
+/** 8 bytes of time and 4 of coordinator, big-endian. The epoch is stored separately. */
 export function writeVersion(target: Buffer, at: number, version: Version): void {
   target.writeUInt32BE(Math.floor(version.timeUs / 2 ** 32), at);
   target.writeUInt32BE(version.timeUs % 2 ** 32, at + 4);

@@ -64,6 +64,7 @@ export class MemoryStore {
       }),
     putAt: () => Promise.reject(new Failure('bug', 'not-here', 'Volumes choose no row versions')),
     carry: () => Promise.reject(new Failure('bug', 'not-here', 'Volumes have no rows that move')),
+    raiseFence: () => Promise.reject(new Failure('bug', 'not-here', 'Volumes fence no rows')),
   };
 
   readonly blobs: Blobs = {

@@ -29,6 +29,7 @@ export async function listRows(
       table: request.table,
       partition: request.partition,
       hash,
+      fence: request.fence,
       ...walk.range,
       limit: Math.min(scanRowsMax, Math.max(limit, rowsMin)),
     });

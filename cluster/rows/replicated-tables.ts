@@ -1,6 +1,6 @@
 /** `Tables` over replicas. */
 import { Failure, KeyedLocks } from '#common';
-import { type Row, type RowKey, type ScanRequest, scanRowsMax } from '#wire';
+import { type Fence, type Row, type RowKey, type ScanRequest, scanRowsMax } from '#wire';
 import type { Core } from '../core.ts';
 import { carryRows } from '../spread/carry-rows.ts';
 import { isMoved, rowMoved } from '../spread/moved-mark.ts';
@@ -15,6 +15,7 @@ import type {
   PartitionTotals,
   Passage,
   PutAt,
+  RaisedFence,
   RowChange,
   RowRef,
   RowValue,
@@ -26,6 +27,7 @@ import type {
   WriteOutcome,
 } from '../tables.ts';
 import { listRows } from './listing.ts';
+import { raiseRowFence } from './row-fences.ts';
 import { keyOf, liveRow, nameOf } from './row-key.ts';
 import { RowReader } from './row-reader.ts';
 import { decide, RowRegister } from './row-register.ts';
@@ -132,7 +134,7 @@ export class ReplicatedTables implements Tables {
   ): Promise<UpdateOutcome> {
     const { body = false, wasRead = false } = options;
     const write = () => this.core.epochs.within(() => this.register.update(key, change, options));
-    if (wasRead) return write();
+    if (wasRead || options.resume !== undefined) return write();
     const present = await this.read(key, body);
     if (isMoved(present)) throw rowMoved(key);
     const previous = liveRow(present);
@@ -175,14 +177,23 @@ export class ReplicatedTables implements Tables {
     );
   }
 
-  async totals(table: string, partition: string): Promise<PartitionTotals> {
+  async totals(table: string, partition: string, fence?: Fence): Promise<PartitionTotals> {
     const hash = this.core.hasher.ofPartition(table, partition);
-    return this.core.epochs.within(() => this.counts.of(table, partition, hash));
+    return this.core.epochs.within(() => this.counts.of({ table, partition, hash, fence }));
   }
 
-  private wayOf(ref: RowRef, { to, step }: Passage): Way {
+  raiseFence(
+    fence: Fence,
+    over: readonly Pick<RowRef, 'table' | 'partition'>[],
+  ): Promise<RaisedFence> {
+    const { epochs, hasher } = this.core;
+    const hashes = over.map(({ table, partition }) => hasher.ofPartition(table, partition));
+    return epochs.within(() => raiseRowFence(this.core, fence, hashes));
+  }
+
+  private wayOf(ref: RowRef, { to, step, epoch }: Passage): Way {
     const { hasher } = this.core;
-    return { from: keyOf(hasher, ref), to: keyOf(hasher, { ...ref, partition: to }), step };
+    return { from: keyOf(hasher, ref), to: keyOf(hasher, { ...ref, partition: to, epoch }), step };
   }
 
   private read(key: RowKey, body: boolean): Promise<Row | undefined> {

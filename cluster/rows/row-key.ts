@@ -14,12 +14,17 @@ import type { RowRef, RowValue, StoredRow } from '../tables.ts';
 
 export const noBytes = Buffer.alloc(0);
 
-export function keyOf(hasher: KeyHasher, ref: RowRef): RowKey {
+/** A key with the epoch that its writes begin in, which devices ignore. */
+export type WriteKey = RowKey & Pick<RowRef, 'epoch'>;
+
+export function keyOf(hasher: KeyHasher, ref: RowRef): WriteKey {
   return {
     table: ref.table,
     partition: ref.partition,
     sort: ref.sort,
     hash: hasher.ofPartition(ref.table, ref.partition),
+    fence: ref.fence,
+    epoch: ref.epoch,
   };
 }
 

@@ -22,6 +22,8 @@ import type { RowWrite } from '#wire';
 import {
   type AcceptOutcome,
   compareVersions,
+  epochOf,
+  inEpoch,
   type PrepareOutcome,
   type Row,
   type RowKey,
@@ -32,28 +34,27 @@ import type { Core } from '../core.ts';
 import { awakeFirst, gather } from '../gather.ts';
 import { Quorum, quorumFailure, type Verdict } from '../quorum.ts';
 import { againVersion, isMoved, movedBallot, rowMoved } from '../spread/moved-mark.ts';
-import type { RowChange, RowValue, StoredRow, UpdateOutcome } from '../tables.ts';
-import { copyOf, freeing, liveRow, newestOf, payloadBytes, writeOf } from './row-key.ts';
+import type {
+  OpenAttempt,
+  RowChange,
+  RowValue,
+  UpdateOptions,
+  UpdateOutcome,
+  WriteAttempts,
+} from '../tables.ts';
+import { InterruptedWrite, isRowFenced } from './row-fences.ts';
+import {
+  copyOf,
+  freeing,
+  liveRow,
+  newestOf,
+  payloadBytes,
+  type WriteKey,
+  writeOf,
+} from './row-key.ts';
 
-/** An accept of ours that may or may not come to light. */
-export interface OpenAttempt {
-  readonly ballot: Version;
-  readonly previous: StoredRow | undefined;
-  /** Which call of the change it carries; none for a plain write, which is the same every time. */
-  readonly decision?: number;
-}
-
-interface RegisterUpdate {
-  /** An accept of the same change that was sent before, outside the register, and is open. */
-  readonly sent?: OpenAttempt;
+interface RegisterUpdate extends Pick<UpdateOptions, 'resume' | 'onVersion'> {
   readonly frees?: boolean | undefined;
-  readonly onVersion?: () => void;
-}
-
-/** What an update remembers from one attempt to the next. */
-interface Past {
-  readonly open: OpenAttempt[];
-  decisions: number;
 }
 
 /** What a promised majority holds. */
@@ -85,15 +86,21 @@ export class RowRegister {
   }
 
   async update(
-    key: RowKey,
+    key: WriteKey,
     change: RowChange,
-    { sent, frees = false, onVersion }: RegisterUpdate = {},
+    { resume, frees = false, onVersion }: RegisterUpdate = {},
   ): Promise<UpdateOutcome> {
-    const past: Past = { open: sent === undefined ? [] : [sent], decisions: 0 };
+    const past = resume ?? { open: [], decisions: 0 };
     for (let attempt = 0; attempt < this.core.settings.updateAttemptsMax; attempt++) {
       if (attempt > 0) await this.retrying(attempt);
       onVersion?.();
-      const promised = await this.prepare(key, frees);
+      const epoch = Math.max(key.epoch ?? 0, ...past.open.map(({ ballot }) => epochOf(ballot)));
+      const ballot = this.core.versions.next(epoch);
+      const promised = await this.prepare(key, frees, ballot, past.unfenced).catch(
+        (error: unknown) => {
+          throw isRowFenced(error) && past.open.length > 0 ? new InterruptedWrite(past) : error;
+        },
+      );
       if (promised === undefined) continue;
       const attempted = await this.proceed(key, change, promised, past);
       if (attempted.outcome !== undefined) return attempted.outcome;
@@ -125,10 +132,11 @@ export class RowRegister {
    * Says again, under a ballot of its own, the newest of what a majority holds and of what one more device does. A replica that promised to accept
    * nothing older than a ballot that never came takes no copy of the row any more, and takes this.
    */
-  async renew(key: RowKey, held: Row, frees = false): Promise<void> {
+  async renew(key: WriteKey, held: Row, frees = false): Promise<void> {
     for (let attempt = 0; attempt < this.core.settings.updateAttemptsMax; attempt++) {
       if (attempt > 0) await this.retrying(attempt);
-      const promised = await this.prepare(key, frees);
+      const ballot = this.core.versions.next(Math.max(key.epoch ?? 0, epochOf(held.version)));
+      const promised = await this.prepare(key, frees, ballot);
       if (promised === undefined) continue;
       const newest = newestOf([promised.present, held]) ?? held;
       const again = copyOf(key, newest, againVersion(newest, promised.ballot));
@@ -142,7 +150,11 @@ export class RowRegister {
    * repeated for ever, unless it is the `last` time.
    */
   async leave(key: RowKey, copied: Version | undefined, last: boolean): Promise<boolean> {
-    const promised = await this.prepare(key, false, movedBallot(this.core.versions.next()));
+    const promised = await this.prepare(
+      key,
+      false,
+      movedBallot(this.core.versions.next(epochOf(copied))),
+    );
     if (promised !== undefined) {
       const { present, ballot } = promised;
       if (isMoved(present)) return (await this.stabilize(key, promised)) === 'enough';
@@ -166,7 +178,7 @@ export class RowRegister {
     key: RowKey,
     change: RowChange,
     promised: Promised,
-    past: Past,
+    past: WriteAttempts,
   ): Promise<Attempted> {
     const { open } = past;
     const ours = open.find(({ ballot }) => sameVersion(ballot, promised.present?.version));
@@ -186,7 +198,7 @@ export class RowRegister {
     const present = liveRow(promised.present);
     const decided = isMoved(promised.present)
       ? { error: { thrown: rowMoved(key) } }
-      : decide(change, promised.present);
+      : decide(change, promised.present, promised.ballot);
     if (decided.error === undefined && decided.value !== 'keep')
       return this.write(key, promised, decided.value, past);
     const buried = open.length > 0;
@@ -204,7 +216,7 @@ export class RowRegister {
     key: RowKey,
     promised: Promised,
     value: RowValue | undefined,
-    past: Past,
+    past: WriteAttempts,
   ): Promise<Attempted> {
     const { ballot } = promised;
     const previous = liveRow(promised.present);
@@ -231,12 +243,13 @@ export class RowRegister {
     key: RowKey,
     frees: boolean,
     ballot: Version = this.core.versions.next(),
+    askedLast?: readonly number[],
   ): Promise<Promised | undefined> {
     const primaries = this.core.primariesOf(key.hash);
     const quorum = new Quorum<Row | undefined>(primaries.length);
     const verdict = await gather<PrepareOutcome>({
       quorum,
-      ...awakeFirst(primaries, quorum),
+      ...awakeFirst(primaries, quorum, askedLast),
       send: (replica) => replica.call('row', 0, (device) => device.prepareRow(key, ballot)),
       sort: (replica, reply) => {
         if (reply.outcome === 'promised') quorum.yes(replica.device, reply.row);
@@ -245,7 +258,13 @@ export class RowRegister {
     });
     if (quorum.newestRefusal !== undefined) this.core.versions.observe(quorum.newestRefusal);
     if (verdict === 'hopeless') throw quorumFailure('update', quorum.failures);
-    if (verdict !== 'enough') return undefined;
+    if (verdict !== 'enough') {
+      // No time is late enough for a row of a later epoch.
+      const epoch = epochOf(quorum.newestRefusal);
+      if (epoch <= epochOf(ballot)) return undefined;
+      const { timeUs } = this.core.versions.next();
+      return this.prepare(key, frees, inEpoch({ ...ballot, timeUs }, epoch), askedLast);
+    }
     const rows = quorum.answers.map(({ value }) => value);
     const present = newestOf(rows);
     const holders = rows.filter((row) => sameVersion(row?.version, present?.version)).length;
@@ -267,11 +286,21 @@ export class RowRegister {
       quorum,
       ...awakeFirst(primaries, quorum),
       send: (replica) => replica.call('row', bytes, (device) => device.acceptRow(write)),
-      sort: (replica, reply) => sortAccept(quorum, replica, reply),
+      sort: (replica, reply) => {
+        if (write.key.fence !== undefined) checkNotRefilling(reply);
+        sortAccept(quorum, replica, reply);
+      },
     });
     if (quorum.newestRefusal !== undefined) this.core.versions.observe(quorum.newestRefusal);
     return { verdict, quorum };
   }
+}
+
+/** A device that is being refilled has forgotten its rows and fences. */
+export function checkNotRefilling(reply: AcceptOutcome): void {
+  if (reply.outcome !== 'ok' || reply.refilling !== true) return;
+  const message = 'The device is being refilled and does not count towards a quorum yet';
+  throw new Failure('unreachable', 'taken-unseen', message);
 }
 
 export function sortAccept(
@@ -288,10 +317,10 @@ export type Decision =
   | { readonly error: { readonly thrown: unknown }; readonly value?: never };
 
 /** Runs a change; what it throws is kept, since it ends the update only once the row it saw is settled. */
-export function decide(change: RowChange, row: Row | undefined): Decision {
+export function decide(change: RowChange, row: Row | undefined, ballot?: Version): Decision {
   const present = liveRow(row);
   try {
-    const decided = change(present, present === undefined ? row?.version : undefined);
+    const decided = change(present, present === undefined ? row?.version : undefined, ballot);
     if (decided === 'delete-anew') return { value: undefined };
     if (decided !== 'delete') return { value: decided };
     return { value: present === undefined ? 'keep' : undefined };

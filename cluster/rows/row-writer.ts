@@ -8,24 +8,28 @@
  *    twice, around somebody else's write. The row's register finds out and finishes it.
  * 4. In `available` mode that is not worth a ballot: the newest version wins in the end.
  * 5. A majority out of reach: in `available` mode handoffs have been asked already, each for a primary that failed.
+ * 6. Fenced, but a minority took it or may have: the caller resumes it under the new fence, as in step 3.
  */
 import { Failure, isFailure } from '#common';
-import type { AcceptOutcome, RowKey, RowWrite } from '#wire';
+import { type AcceptOutcome, epochOf, type RowKey, type RowWrite } from '#wire';
 import type { Core } from '../core.ts';
 import { awakeFirst, gather } from '../gather.ts';
 import { deviceSuspended, handoffSpare } from '../handoff.ts';
 import { Quorum, quorumFailure } from '../quorum.ts';
 import type {
+  OpenAttempt,
   PutAt,
   RowChange,
   RowValue,
   StoredRow,
+  WriteAttempts,
   WriteMode,
   WriteOptions,
   WriteOutcome,
 } from '../tables.ts';
-import { freeing, liveRow, newestOf, payloadBytes, writeOf } from './row-key.ts';
-import { type RowRegister, type Sent, sortAccept } from './row-register.ts';
+import { InterruptedWrite } from './row-fences.ts';
+import { freeing, liveRow, newestOf, payloadBytes, type WriteKey, writeOf } from './row-key.ts';
+import { checkNotRefilling, type RowRegister, type Sent, sortAccept } from './row-register.ts';
 
 export class RowWriter {
   private readonly core: Core;
@@ -38,23 +42,49 @@ export class RowWriter {
 
   /** `value` undefined leaves a tombstone. */
   async write(
-    key: RowKey,
+    key: WriteKey,
     value: RowValue | undefined,
-    { mode = 'strict', allow, frees = false }: WriteOptions = {},
+    { mode = 'strict', allow, frees = false, resume }: WriteOptions = {},
   ): Promise<WriteOutcome> {
+    if (resume !== undefined)
+      return this.resolveOpen(key, allowed(value, allow), { resume, frees });
+    const open: OpenAttempt[] = [];
+    let epoch = key.epoch ?? 0;
     for (let attempt = 0; attempt < this.core.settings.writeAttemptsMax; attempt++) {
       // The first retry needs no backoff: the conflicting write has finished.
       if (attempt > 1) await this.core.rest(attempt);
-      allow?.();
-      const version = this.core.versions.next();
+      const version = this.core.versions.next(epoch);
+      try {
+        allow?.(version);
+      } catch (error) {
+        if (open.length === 0) throw error;
+        // A refusal says that nothing has changed, so what was sent is finished or buried first.
+        return this.resolveOpen(key, allowed(value, allow), {
+          resume: { open, decisions: 0 },
+          frees,
+        });
+      }
       const write = freeing(writeOf(key, version, value), frees);
       const { verdict, quorum } = await this.send(write, mode);
-      if (verdict === 'enough') return { version, previous: replacedBy(quorum) };
-      if (verdict === 'hopeless' && quorum.newestRefusal === undefined)
+      const previous = replacedBy(quorum);
+      if (verdict === 'enough')
+        return mode === 'available' && this.isFenceUnchecked(key, quorum)
+          ? { version, previous, isFenceUnchecked: true }
+          : { version, previous };
+      if (verdict === 'hopeless') open.push({ ballot: version, previous });
+      if (quorum.isFenced && open.length > 0) {
+        const unfenced = quorum.answers.map(({ device }) => device);
+        throw new InterruptedWrite({ open, decisions: 0, unfenced });
+      }
+      if (quorum.isFenced || quorum.newestRefusal === undefined)
         throw quorumFailure('write', quorum.failures);
       this.core.counters.contended.inc({ what: 'write' });
       if (verdict === 'hopeless' && mode === 'strict')
-        return this.resolveOpen(key, allowed(value, allow), { version, frees });
+        return this.resolveOpen(key, allowed(value, allow), {
+          resume: { open, decisions: 0 },
+          frees,
+        });
+      epoch = Math.max(epoch, epochOf(quorum.newestRefusal));
     }
     const message = 'The write repeatedly conflicted with newer writes. Retry the request';
     throw new Failure('unreachable', 'no-quorum', message, {
@@ -87,10 +117,7 @@ export class RowWriter {
           ? Promise.reject(deviceSuspended(replica.device))
           : replica.call('row', bytes, (device) => device.acceptRow(write)),
       sort: (replica, reply) => {
-        if (mode === 'strict' && reply.outcome === 'ok' && reply.refilling === true) {
-          const message = 'The device is being refilled and does not count towards a quorum yet';
-          throw new Failure('unreachable', 'taken-unseen', message);
-        }
+        if (mode === 'strict') checkNotRefilling(reply);
         sortAccept(quorum, replica, reply);
       },
     });
@@ -98,15 +125,23 @@ export class RowWriter {
     return { verdict, quorum };
   }
 
+  private isFenceUnchecked({ fence, hash }: RowKey, { answers }: Quorum<AcceptOutcome>): boolean {
+    if (fence === undefined) return false;
+    const primaries = this.core.placement.primariesOf(hash);
+    return answers.some(
+      ({ device, value }) =>
+        !primaries.includes(device) || (value.outcome === 'ok' && value.refilling === true),
+    );
+  }
+
   private async resolveOpen(
     key: RowKey,
     change: RowChange,
-    { version, frees }: { readonly version: WriteOutcome['version']; readonly frees: boolean },
+    options: { readonly resume: WriteAttempts; readonly frees: boolean },
   ): Promise<WriteOutcome> {
-    const sent = { ballot: version, previous: undefined };
     try {
-      const outcome = await this.register.update(key, change, { sent, frees });
-      return { version: outcome.version ?? version, previous: outcome.previous };
+      const outcome = await this.register.update(key, change, options);
+      return { version: outcome.version ?? this.core.versions.next(), previous: outcome.previous };
     } catch (error) {
       throw plainFailure(error, key);
     }
@@ -115,8 +150,8 @@ export class RowWriter {
 
 /** A plain write as a change of whatever is there. */
 export function allowed(value: RowValue | undefined, allow: WriteOptions['allow']): RowChange {
-  return () => {
-    allow?.();
+  return (_present, _deletedAs, ballot) => {
+    allow?.(ballot);
     return value ?? 'delete';
   };
 }

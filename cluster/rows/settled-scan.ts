@@ -114,14 +114,14 @@ export class SettledScan {
     if (needed === 0) return [];
     const awake = others.filter((replica) => !replica.suspect);
     const candidates = awake.length < needed ? others : awake;
-    const { table, partition, hash } = request;
+    const { table, partition, hash, fence } = request;
     const asked = await askHedged<Aggregate>({
       wheel: this.core.wheel,
       kind: 'row',
       candidates,
       needed: candidates.length,
       send: (replica) =>
-        replica.call('row', 0, (device) => device.aggregate(table, partition, hash)),
+        replica.call('row', 0, (device) => device.aggregate(table, partition, hash, fence)),
       patienceMs: shortestLimitMs(candidates, 'row'),
     });
     return asked.answers;
@@ -153,7 +153,7 @@ export class SettledScan {
   }
 
   private async settle(request: ScanRequest, merge: Merge): Promise<void> {
-    const { table, partition, hash } = request;
+    const { table, partition, hash, fence } = request;
     for (let at = 0; at < merge.unsettled.length; at += readsAtOnceMax) {
       const batch = merge.unsettled.slice(at, at + readsAtOnceMax);
       await Promise.all(
@@ -161,7 +161,7 @@ export class SettledScan {
           const met = merge.rows[index];
           if (met === undefined) return;
           const { sort } = met;
-          const row = await this.reader.read({ table, partition, sort, hash }, false);
+          const row = await this.reader.read({ table, partition, sort, hash, fence }, false);
           merge.rows[index] = row ?? absent(met);
         }),
       );

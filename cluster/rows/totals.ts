@@ -9,6 +9,8 @@ import { type Answer, quorumFailure, thresholdsOf } from '../quorum.ts';
 import type { PartitionTotals } from '../tables.ts';
 import type { ScanPages } from './listing.ts';
 
+type CountedKey = Pick<ScanRequest, 'table' | 'partition' | 'hash' | 'fence'>;
+
 const asksMax = 6;
 
 export class Totals {
@@ -20,12 +22,12 @@ export class Totals {
     this.scan = scan;
   }
 
-  async of(table: string, partition: string, hash: number): Promise<PartitionTotals> {
+  async of(key: CountedKey): Promise<PartitionTotals> {
     let first: readonly Answer<Aggregate>[] = [];
     let last: readonly Answer<Aggregate>[] = [];
     for (let ask = 0; ask < asksMax; ask++) {
       if (ask > 0) await this.core.rest(ask);
-      const asked = await this.aggregates(table, partition, hash);
+      const asked = await this.aggregates(key);
       last = asked.answers;
       if (ask === 0) first = last;
       const agreed = agreedOn(last, asked.majority);
@@ -35,14 +37,18 @@ export class Totals {
     const { totalsScanRowsMax } = this.core.settings;
     if (middle.rows > totalsScanRowsMax && allMoving(first, last))
       return { rows: middle.rows, bytes: middle.bytes };
-    return this.count({ table, partition, hash, limit: scanRowsMax });
+    return this.count({ ...key, limit: scanRowsMax });
   }
 
-  private async aggregates(
-    table: string,
-    partition: string,
-    hash: number,
-  ): Promise<{ readonly answers: readonly Answer<Aggregate>[]; readonly majority: number }> {
+  private async aggregates({
+    table,
+    partition,
+    hash,
+    fence,
+  }: CountedKey): Promise<{
+    readonly answers: readonly Answer<Aggregate>[];
+    readonly majority: number;
+  }> {
     const primaries = this.core.primariesOf(hash);
     const { majority } = thresholdsOf(primaries.length);
     const ask = (patienceMs?: number) =>
@@ -52,7 +58,7 @@ export class Totals {
         candidates: primaries,
         needed: patienceMs === undefined ? majority : primaries.length,
         send: (replica) =>
-          replica.call('row', 0, (device) => device.aggregate(table, partition, hash)),
+          replica.call('row', 0, (device) => device.aggregate(table, partition, hash, fence)),
         ...(patienceMs === undefined ? {} : { patienceMs }),
       });
     const all = await ask(shortestLimitMs(primaries, 'row'));

@@ -12,8 +12,8 @@ export function isMoved(row: Row | undefined): boolean {
   return row?.deleted === true && row.version.coordinator === movedCoordinator;
 }
 
-export function movedBallot({ timeUs }: Version): Version {
-  return { timeUs, coordinator: movedCoordinator };
+export function movedBallot(version: Version): Version {
+  return { ...version, coordinator: movedCoordinator };
 }
 
 /** The version under which a present row is said again: a mark stays one. */

@@ -41,6 +41,7 @@ class Follower {
       list: tables.list,
       totals: tables.totals,
       carry: tables.carry,
+      raiseFence: tables.raiseFence,
       putAt: tables.putAt,
       get: (_, want) => at((here) => tables.get(here, want)),
       lookUp: (_, want) => at((here) => tables.lookUp(here, want)),

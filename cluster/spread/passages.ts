@@ -72,7 +72,10 @@ export class Passages {
     try {
       const { register, core } = this.parts;
       const written = await this.unlessMoved(way, () =>
-        register.update(way.from, allowed(value, options?.allow), { frees }),
+        register.update(way.from, allowed(value, options?.allow), {
+          frees,
+          resume: options?.resume,
+        }),
       );
       if (written !== undefined)
         return { version: written.version ?? core.versions.next(), previous: written.previous };
@@ -147,8 +150,8 @@ export class Passages {
     if (await this.accept(freeing(copyOf(to, row, row.version), frees))) return;
     const there = await this.parts.reader.read(to, false);
     if (there !== undefined && compareVersions(there.version, row.version) >= 0) return;
-    // A promise to somebody who has not written yet keeps the copy out.
-    await this.parts.register.renew(to, row, frees);
+    // A promise to somebody who has not written yet keeps the copy out. It stays in its epoch if it can: the old place may still be written.
+    await this.parts.register.renew({ ...to, epoch: 0 }, row, frees);
   }
 
   private async accept(write: RowWrite): Promise<boolean> {

@@ -55,8 +55,8 @@ export class FilteredDevice implements DeviceService {
   scanRows(request: ScanRequest): Promise<ScanPage> {
     return this.through('scanRows', () => this.inner.scanRows(request));
   }
-  aggregate(table: string, partition: string, hash: number): Promise<Aggregate> {
-    return this.through('aggregate', () => this.inner.aggregate(table, partition, hash));
+  aggregate(table: string, partition: string, hash: number, fence?: Fence): Promise<Aggregate> {
+    return this.through('aggregate', () => this.inner.aggregate(table, partition, hash, fence));
   }
   putBlob(key: BlobKey, chunks: readonly Buffer[], options: BlobWriteOptions): Promise<void> {
     return this.through('putBlob', () => this.inner.putBlob(key, chunks, options));

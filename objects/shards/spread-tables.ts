@@ -101,6 +101,8 @@ export class SpreadTables implements Tables {
     return this.within(partition, true, (map) => sumOf(this.tables, table, partition, map));
   }
 
+  readonly raiseFence: Tables['raiseFence'] = (fence, over) => this.tables.raiseFence(fence, over);
+
   carry(request: CarryRequest): Promise<Carried> {
     return this.tables.carry(request);
   }

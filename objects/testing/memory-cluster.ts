@@ -13,7 +13,7 @@ import type {
   Tables,
 } from '#cluster';
 import { type Clock, compareUtf8, Failure, type Random, randomHex, systemRandom } from '#common';
-import { compareVersions, type Version } from '#wire';
+import { compareVersions, epochOf, type Fence, inEpoch, type Version } from '#wire';
 
 export interface MemoryCluster {
   readonly tables: Tables;
@@ -44,9 +44,16 @@ type Fault = (operation: string, what: string) => void;
 
 function createTables(partitions: Map<string, Partition>, fault: Fault, clock?: Clock): Tables {
   let clockUs = clock === undefined ? 1_700_000_000_000_000 : 0;
-  const nextVersion = (): Version => {
+  const fences = new Map<string, number>();
+  const checkFence = (fence: Fence | undefined): void => {
+    if (fence !== undefined && fence.epoch < (fences.get(fence.scope) ?? 0))
+      throw new Failure('denied', 'row-fenced', 'The request was fenced by a newer epoch');
+  };
+  const nextVersion = (ref: RowRef): Version => {
+    const { row, deletedAs } = find(ref, undefined);
+    const epoch = Math.max(ref.epoch ?? 0, epochOf(row?.version ?? deletedAs));
     clockUs = Math.max(clockUs + 1, clock?.nowUs() ?? 0);
-    return { timeUs: clockUs, coordinator: 1 };
+    return inEpoch({ timeUs: clockUs, coordinator: 1 }, epoch);
   };
   const partitionOf = (table: string, partition: string): Partition => {
     const key = `${table}/${partition}`;
@@ -62,7 +69,7 @@ function createTables(partitions: Map<string, Partition>, fault: Fault, clock?: 
     const { body: _, ...rest } = row;
     return rest;
   };
-  const write = (ref: RowRef, value: RowValue, version = nextVersion()): StoredRow => {
+  const write = (ref: RowRef, value: RowValue, version: Version): StoredRow => {
     const row: StoredRow = {
       sort: ref.sort,
       version,
@@ -75,7 +82,7 @@ function createTables(partitions: Map<string, Partition>, fault: Fault, clock?: 
     return row;
   };
   const tombstones = new Map<string, StoredRow['version']>();
-  const remove = (ref: RowRef, version = nextVersion()) => {
+  const remove = (ref: RowRef, version: Version) => {
     partitionOf(ref.table, ref.partition).delete(ref.sort);
     tombstones.set(describe(ref), version);
     return version;
@@ -91,10 +98,11 @@ function createTables(partitions: Map<string, Partition>, fault: Fault, clock?: 
   };
   /** With one copy of everything a row on its way simply goes at the first touch. */
   const arrived = (ref: RowRef): RowRef => {
+    checkFence(ref.fence);
     if (ref.passage === undefined) return ref;
     const { table, partition, sort, passage } = ref;
     move(table, sort, partition, passage.to);
-    return { table, partition: passage.to, sort };
+    return { table, partition: passage.to, sort, epoch: passage.epoch };
   };
   const find = (ref: RowRef, want: { readonly body?: boolean } | undefined): FoundRow => {
     const row = partitionOf(ref.table, ref.partition).get(ref.sort);
@@ -113,6 +121,7 @@ function createTables(partitions: Map<string, Partition>, fault: Fault, clock?: 
     putAt: async (ref, value, { version, allow }) => {
       fault(value === undefined ? 'delete' : 'put', describe(ref));
       if (ref.passage !== undefined) return false;
+      checkFence(ref.fence);
       allow?.();
       const { row, deletedAs } = find(ref, undefined);
       const held = row?.version ?? deletedAs;
@@ -121,42 +130,54 @@ function createTables(partitions: Map<string, Partition>, fault: Fault, clock?: 
       if (order > 0 && value !== undefined) write(ref, value, version);
       return order >= 0;
     },
-    put: async (asked, value) => {
+    put: async (asked, value, options) => {
       fault('put', describe(asked));
       const ref = arrived(asked);
       const previous = withoutBody(partitionOf(ref.table, ref.partition).get(ref.sort));
-      return { version: write(ref, value).version, previous };
+      const version = nextVersion(ref);
+      options?.allow?.(version);
+      return { version: write(ref, value, version).version, previous };
     },
-    delete: async (asked) => {
+    delete: async (asked, options) => {
       fault('delete', describe(asked));
       const ref = arrived(asked);
       const partition = partitionOf(ref.table, ref.partition);
       const previous = withoutBody(partition.get(ref.sort));
-      return { version: remove(ref), previous };
+      const version = nextVersion(ref);
+      options?.allow?.(version);
+      return { version: remove(ref, version), previous };
     },
     update: async (asked, change, want) => {
       fault('update', describe(asked));
       const ref = arrived(asked);
       const { row: present, deletedAs } = find(ref, want);
       want?.onVersion?.();
-      const next = change(present, deletedAs);
+      const ballot = nextVersion(ref);
+      const next = change(present, deletedAs, ballot);
       const previous = withoutBody(present);
       if (next === 'keep') return { version: present?.version, changed: false, previous };
       if (next === 'delete' || next === 'delete-anew') {
-        if (present !== undefined || next === 'delete-anew') remove(ref);
+        if (present !== undefined || next === 'delete-anew') remove(ref, ballot);
         return { version: undefined, changed: true, previous };
       }
-      return { version: write(ref, next).version, changed: true, previous };
+      return { version: write(ref, next, ballot).version, changed: true, previous };
     },
     list: async (request) => {
       fault('list', `${request.table}/${request.partition}`);
+      checkFence(request.fence);
       const { table, partition, spread } = request;
       if (spread === undefined) return listPartition(partitionOf(table, partition), request);
       const all = [...spread.partitions, ...(spread.leaving?.partitions ?? [])];
       const rows = all.flatMap((one) => [...partitionOf(table, one)]);
       return listPartition(new Map(rows), request);
     },
-    totals: async (table, partition) => {
+    raiseFence: async ({ scope, epoch }) => {
+      fault('fence', scope);
+      fences.set(scope, Math.max(epoch, fences.get(scope) ?? 0));
+      return { isComplete: Promise.resolve(true) };
+    },
+    totals: async (table, partition, fence) => {
+      checkFence(fence);
       fault('totals', `${table}/${partition}`);
       let bytes = 0;
       const rows = partitionOf(table, partition);

@@ -1,6 +1,13 @@
 /** Copies the newest version of a row to the replicas that are missing it. */
 import { Failure, isFailure } from '#common';
-import { compareVersions, type Row, type RowKey, type RowWrite } from '#wire';
+import {
+  type AcceptOutcome,
+  compareVersions,
+  epochOf,
+  type Row,
+  type RowKey,
+  type RowWrite,
+} from '#wire';
 import type { Peer } from '../peer.ts';
 
 export type CopyOutcome =
@@ -12,7 +19,7 @@ export type CopyOutcome =
   | { readonly outcome: 'irreparable'; readonly reason: string };
 
 /** `Cluster.renew`. */
-export type RenewRow = (key: RowKey, held: Row) => Promise<void>;
+export type RenewRow = (key: RowKey & { readonly epoch: number }, held: Row) => Promise<void>;
 
 export interface RowCopying {
   readonly wait: (bytes: number) => Promise<void>;
@@ -51,7 +58,7 @@ export async function copyRow(
     // Held up by a promise, it would stay behind until somebody writes the row again.
     const states = await Promise.all(refusing.map((peer) => heldBy(peer, key, row)));
     if (states.some((one) => one !== 'newer')) {
-      await renew?.(key, row);
+      await renew?.({ ...key, epoch: Math.max(...outcomes.map(refusingEpoch)) }, row);
       // A quorum has the new version, possibly without this device; the next pass checks.
       if (states.includes('unknown') || refusing.some(isNewcomer))
         return { outcome: 'failed', error: heldUp(key) };
@@ -62,6 +69,13 @@ export async function copyRow(
   }
   const written = behind.length - refusing.length;
   return { outcome: 'copied', bytes: size * written, written };
+}
+
+/** A majority may accept a ballot whose epoch is too low for the one device that holds a promise. */
+function refusingEpoch(answer: PromiseSettledResult<AcceptOutcome>): number {
+  return answer.status === 'fulfilled' && answer.value.outcome === 'superseded'
+    ? epochOf(answer.value.by)
+    : 0;
 }
 
 /** What a device that refused a copy has of the row; to have none counts as `older`. Having forgotten a tombstone is no reason to refuse a copy; only a promise is. */

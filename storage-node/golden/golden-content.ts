@@ -54,9 +54,18 @@ export const goldenBlobs: readonly { key: BlobKey; content: Buffer }[] = [
 ];
 export const goldenDeleted: BlobKey = { id: '0'.repeat(32), hash: 3 };
 
+/** From device-4 on, under a partition key of its own. */
+export const goldenEpochRow: RowWrite = rowOf('epoch', 0, {
+  key: { ...key('epoch'), partition: 'epochs' },
+  version: { timeUs: 6, coordinator: 1, epoch: 0x80001002 },
+});
+export const goldenEpochBallot = { timeUs: 5, coordinator: 1, epoch: 0x80002002 };
+
 export async function fillGolden(device: DeviceService): Promise<void> {
   for (const row of goldenRows) await device.acceptRow(row);
   await device.prepareRow(goldenPromise.key, goldenPromise.ballot);
+  await device.acceptRow(goldenEpochRow);
+  await device.prepareRow(goldenEpochRow.key, goldenEpochBallot);
   await device.raiseFence(goldenFence);
   for (const { key, content } of goldenBlobs) await device.putBlob(key, [content], {});
   await device.putBlob(goldenDeleted, [Buffer.from('gone')], {});

@@ -9,6 +9,8 @@ import { openDevice } from '../store/open-device.ts';
 import {
   goldenBlobs,
   goldenDeleted,
+  goldenEpochBallot,
+  goldenEpochRow,
   goldenFence,
   goldenPromise,
   goldenRows,
@@ -43,6 +45,8 @@ test.each([
   ['device-2', 'no index'],
   ['device-3', 'its index'],
   ['device-3', 'no index'],
+  ['device-4', 'its index'],
+  ['device-4', 'no index'],
 ])('%s with %s', async (name, with_) => {
   const folder = join(import.meta.dirname, name);
   const index = with_ === 'its index' ? await loadIndex(folder) : new MemoryIndex();
@@ -73,6 +77,18 @@ test.each([
   const aggregate = await device.aggregate('objects', 'päth', 0xfedcba98);
   // The digest is compared between replicas of different ages, so it belongs to the format.
   expect(aggregate).toEqual({ rows: 4, bytes: 4 * (2 ** 40 + 5), digest: '08371c8ee868f024' });
+  const stale = { ...goldenPromise.key, fence: { ...goldenFence, epoch: goldenFence.epoch - 1 } };
+  await expect(device.readRow(stale, { body: false })).rejects.toMatchObject({
+    code: 'row-fenced',
+  });
+  if (name >= 'device-4') {
+    const { key, version, meta } = goldenEpochRow;
+    expect(await device.readRow(key, { body: false })).toMatchObject({ version, meta });
+    expect(await device.prepareRow(key, older)).toMatchObject({ by: goldenEpochBallot });
+    expect((await device.aggregate(key.table, key.partition, key.hash)).digest).toBe(
+      'abf18c7015a7e8bb',
+    );
+  }
   await device.close();
 });
 

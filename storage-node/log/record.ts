@@ -3,7 +3,7 @@
  * record whose body went bad still tells which row it was. `docs/formats/device-log.md` is the byte table.
  */
 import { crc32c } from '#common';
-import { readVersion, type Version, writeVersion } from '#wire';
+import { epochOf, inEpoch, readVersion, type Version, writeVersion } from '#wire';
 
 export const recordTypes = {
   accept: 1,
@@ -139,7 +139,7 @@ export function encodeRecord(
   target.writeUInt32LE(metaCrc, at + 56);
   target.writeUInt32LE(bodyCrc, at + 60);
   target.writeUInt32LE(stamp.ordinal, at + 64);
-  target.writeUInt32LE(0, at + 68);
+  target.writeUInt32LE(epochOf(fields.version), at + 68);
   target.writeUInt32LE(crc32c(target.subarray(at + 8, metaAt), stamp.seed), at + 4);
   return { length, headBytes: metaAt - at, metaCrc, bodyCrc };
 }
@@ -185,7 +185,7 @@ export function parseHead(source: Buffer, at: number, seed: number): RecordHead 
     table: source.toString('latin1', tableAt, partitionAt),
     partition: source.toString('utf8', partitionAt, sortAt),
     sort: source.toString('utf8', sortAt, at + headBytes),
-    version: readVersion(source, at + 28),
+    version: inEpoch(readVersion(source, at + 28), source.readUInt32LE(at + 68)),
     bytes: source.readUInt32LE(at + 40) + source.readUInt32LE(at + 44) * 2 ** 32,
     headBytes,
     metaLength,

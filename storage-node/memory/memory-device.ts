@@ -36,7 +36,7 @@ import {
   checkVersion,
   totalLength,
 } from '../checks.ts';
-import { blobMissing, refilling, refusalOf, rowCorrupt } from '../failures.ts';
+import { blobMissing, refilling, refusalOf, rowCorrupt, rowFenced } from '../failures.ts';
 import { decideAccept, decidePrepare, forgottenInTheWay, type RegisterState } from '../register.ts';
 import { classOfBlob, classOfRow, isAdmitted, type WriteClass } from '../reserve.ts';
 import { storageNodeSettings } from '../settings.ts';
@@ -119,6 +119,7 @@ class Device implements MemoryDevice {
     checkRowKey(key);
     this.checkReadable();
     this.checkWhole();
+    this.checkRowFence(key.fence);
     const register = this.rows.find(key);
     if (register?.row === undefined) return undefined;
     if (register.corrupt) throw rowCorrupt(key, 'damaged');
@@ -128,6 +129,7 @@ class Device implements MemoryDevice {
   async acceptRow(write: RowWrite): Promise<AcceptOutcome> {
     checkRowWrite(write);
     this.admit(write.meta.length + write.body.length, classOfRow(write, this.sizeOf(write.key)));
+    this.checkRowFence(write.key.fence);
     const register = this.rows.ensure(write.key);
     const state = { accepted: register.row?.version, promised: register.promised };
     const by = write.copied === true ? undefined : this.forgottenBefore(state, write.version);
@@ -144,6 +146,12 @@ class Device implements MemoryDevice {
     return { outcome: 'ok', previous, ...(this.refilling ? { refilling: true } : {}) };
   }
 
+  private checkRowFence(fence: Fence | undefined): void {
+    if (fence === undefined) return;
+    const inForce = this.blobs.fenceOf(fence.scope);
+    if (fence.epoch < inForce) throw rowFenced(fence, inForce);
+  }
+
   private forgottenBefore(state: RegisterState, version: Version): Version | undefined {
     return forgottenInTheWay(state, version, this.blobs.fenceOf(forgottenScope));
   }
@@ -158,6 +166,7 @@ class Device implements MemoryDevice {
     checkVersion(ballot);
     this.admit(0, 'deletion');
     this.checkWhole();
+    this.checkRowFence(key.fence);
     const register = this.rows.ensure(key);
     if (register.corrupt) throw rowCorrupt(key, 'damaged');
     const state = { accepted: register.row?.version, promised: register.promised };
@@ -171,13 +180,20 @@ class Device implements MemoryDevice {
     checkScan(request);
     this.checkReadable();
     this.checkWhole();
+    this.checkRowFence(request.fence);
     return this.rows.scan(request);
   }
 
-  async aggregate(table: string, partition: string, hash: number): Promise<Aggregate> {
+  async aggregate(
+    table: string,
+    partition: string,
+    hash: number,
+    fence?: Fence,
+  ): Promise<Aggregate> {
     checkPartition(table, partition, hash);
     this.checkReadable();
     this.checkWhole();
+    this.checkRowFence(fence);
     return this.rows.aggregate(table, partition);
   }
 

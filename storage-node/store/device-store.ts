@@ -60,7 +60,7 @@ import type { Committer } from './committer.ts';
 import type { Compaction } from './compaction.ts';
 import { unwatchDevice, watchDevice } from './device-metrics.ts';
 import type { Fences } from './fences.ts';
-import type { DeviceIdentity } from './identity.ts';
+import type { DeviceFormat, DeviceIdentity } from './identity.ts';
 import { IndexCheck } from './index-check.ts';
 import type { Ledger } from './ledger.ts';
 import type { FileGuard } from './lost-files/file-guard.ts';
@@ -93,6 +93,7 @@ export interface DeviceParts {
   readonly rows: Rows;
   readonly blobs: Blobs;
   readonly fences: Fences;
+  readonly format: DeviceFormat;
   readonly compaction: Compaction;
   readonly surveys: Surveys;
   readonly feed: DeviceFeed;
@@ -237,6 +238,7 @@ export class DiskDevice implements DeviceStore {
     refill.checkWrite(write, this.clock);
     const bytes = write.body.length + write.meta.length;
     if (!space.isOpen(bytes)) await this.admit(bytes, classOfRow(write, rows.sizeOf(write.key)));
+    if (!this.parts.format.allows(write.version)) await this.upgradeFormat();
     committer.checkSpace();
     this.turns.served();
     space.charge(bytes);
@@ -256,9 +258,18 @@ export class DiskDevice implements DeviceStore {
     this.parts.refill.check();
     // A promise may use the reserve: a conditional delete begins with one.
     if (!this.parts.space.isOpen(0)) await this.admit(0, 'deletion');
+    if (!this.parts.format.allows(ballot)) await this.upgradeFormat();
     this.parts.committer.checkSpace();
     try {
       return await this.parts.rows.prepare(key, ballot);
+    } catch (error) {
+      throw asDeviceFailure(error);
+    }
+  }
+
+  private async upgradeFormat(): Promise<void> {
+    try {
+      await this.parts.format.upgrade();
     } catch (error) {
       throw asDeviceFailure(error);
     }
@@ -271,10 +282,17 @@ export class DiskDevice implements DeviceStore {
     return this.parts.scans.within(() => this.parts.rows.scan(request));
   }
 
-  async aggregate(table: string, partition: string, hash: number): Promise<Aggregate> {
+  async aggregate(
+    table: string,
+    partition: string,
+    hash: number,
+    fence?: Fence,
+  ): Promise<Aggregate> {
     checkPartition(table, partition, hash);
     this.checkReadable();
     this.parts.refill.check();
+    if (fence !== undefined) checkFence(fence);
+    this.parts.fences.checkRow(fence);
     return this.parts.rows.aggregate(table, partition, hash);
   }
 

@@ -1,6 +1,6 @@
 /** Fences: the lowest epoch that may still write, per scope. */
 import { type BlobWriteOptions, type Fence, forgottenScope } from '#wire';
-import { fenced } from '../failures.ts';
+import { fenced, rowFenced } from '../failures.ts';
 import type { IndexStore } from '../index/index-store.ts';
 import { fenceKey } from '../index/keys.ts';
 import type { LogPosition } from '../log/log.ts';
@@ -15,6 +15,8 @@ interface FenceState {
   offset: number;
 }
 
+/** More than the object service uses. */
+const rowScopesMax = 1_024;
 const nothing = Buffer.alloc(0);
 
 function fieldsOf(scope: string, epoch: number): RecordFields {
@@ -50,6 +52,8 @@ export class Fences {
   private readonly index: IndexStore;
   private readonly ledger: Ledger;
   private readonly pending = new Map<string, FenceChange>();
+  /** Epochs in force of the scopes that row requests carry, which saves an index lookup for each. */
+  private readonly rowEpochs = new Map<string, number>();
   private forgotten: number | undefined;
 
   constructor(index: IndexStore, ledger: Ledger) {
@@ -73,6 +77,18 @@ export class Fences {
     if (options.fence === undefined) return;
     const inForce = this.current(options.fence.scope)?.epoch ?? 0;
     if (options.fence.epoch < inForce) throw fenced(options.fence, inForce);
+  }
+
+  /** The same for a read or write of rows. */
+  checkRow(fence: Fence | undefined): void {
+    if (fence === undefined) return;
+    let inForce = this.rowEpochs.get(fence.scope);
+    if (inForce === undefined) {
+      inForce = this.current(fence.scope)?.epoch ?? 0;
+      if (this.rowEpochs.size >= rowScopesMax) this.rowEpochs.clear();
+      this.rowEpochs.set(fence.scope, inForce);
+    }
+    if (fence.epoch < inForce) throw rowFenced(fence, inForce);
   }
 
   async raise(fence: Fence, committer: Committer): Promise<number> {
@@ -104,6 +120,7 @@ export class Fences {
       },
     );
     this.pending.set(scope, change);
+    this.rowEpochs.delete(scope);
     // Should it be refused by the disk, what is held in memory is only stricter.
     if (scope === forgottenScope) this.forgotten = Math.max(epoch, this.forgotten ?? 0);
     return change;

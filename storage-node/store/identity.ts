@@ -8,10 +8,16 @@ import {
   readWhole,
   replaceWhole,
 } from '#common';
+import type { Version } from '#wire';
+import { refusalOf } from '../failures.ts';
 
-export const deviceFormat = 1;
+const firstFormat = 1;
+/** The log and the index may hold row versions with an epoch. */
+export const deviceFormat = 2;
 
 export interface DeviceIdentity {
+  /** When the device was opened. */
+  readonly format: number;
   /** 32 hexadecimal digits. */
   readonly device: string;
   /** The cluster's id, empty until one was given. */
@@ -42,11 +48,13 @@ export async function ensureIdentity(
   const { expected, random } = how;
   if (!(await disk.exists(path))) {
     const device = expected.device ?? randomHex(random, 16);
-    const identity = { device, cluster: expected.cluster ?? '', mark: how.newMark ?? '' };
-    const { mark, ...named } = identity;
-    const written = { format: deviceFormat, ...named, ...(mark === '' ? {} : { mark }) };
-    const text = JSON.stringify(written, undefined, 2);
-    await replaceWhole(disk, path, Buffer.from(`${text}\n`));
+    const identity = {
+      format: firstFormat,
+      device,
+      cluster: expected.cluster ?? '',
+      mark: how.newMark ?? '',
+    };
+    await writeIdentity(disk, folder, identity);
     return identity;
   }
   const identity = parseIdentity(path, await readWhole(disk, path, 64 * 1024));
@@ -58,6 +66,43 @@ export async function ensureIdentity(
     throw new Failure('conflict', 'older-disk', message, { facts: { path } });
   }
   return identity;
+}
+
+async function writeIdentity(
+  disk: Disk,
+  folder: string,
+  { mark, ...named }: DeviceIdentity,
+): Promise<void> {
+  const text = JSON.stringify({ ...named, ...(mark === '' ? {} : { mark }) }, undefined, 2);
+  await replaceWhole(disk, joinPath(folder, 'device.json'), Buffer.from(`${text}\n`));
+}
+
+/** Raises the format before the first row epoch is stored, so that a release that would ignore epochs refuses the device. */
+export class DeviceFormat {
+  private readonly write: () => Promise<void>;
+  private hasEpochs: boolean;
+  private upgrading: Promise<void> | undefined;
+
+  constructor(disk: Disk, folder: string, identity: DeviceIdentity) {
+    this.hasEpochs = identity.format === deviceFormat;
+    this.write = async () => {
+      // An unmounted disk leaves an empty folder, which must not get this identity.
+      if (!(await hasIdentity(disk, folder, identity))) throw refusalOf('failed');
+      await writeIdentity(disk, folder, { ...identity, format: deviceFormat });
+      this.hasEpochs = true;
+    };
+  }
+
+  allows({ epoch }: Version): boolean {
+    return this.hasEpochs || epoch === undefined;
+  }
+
+  upgrade(): Promise<void> {
+    this.upgrading ??= this.write().finally(() => {
+      this.upgrading = undefined;
+    });
+    return this.upgrading;
+  }
 }
 
 /** Whether the folder holds this device's disk now. */
@@ -110,11 +155,11 @@ function parseIdentity(path: string, bytes: Buffer): DeviceIdentity {
     });
   }
   if (
-    format !== deviceFormat ||
+    (format !== firstFormat && format !== deviceFormat) ||
     !/^[0-9a-f]{32}$/.test(device) ||
     typeof cluster !== 'string' ||
     typeof mark !== 'string'
   )
     throw unreadable();
-  return { device, cluster, mark };
+  return { format, device, cluster, mark };
 }

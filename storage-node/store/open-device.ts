@@ -31,7 +31,7 @@ import { type DeviceParts, type DeviceStore, DiskDevice } from './device-store.t
 import { Fences } from './fences.ts';
 import { Forgetting } from './forgetting.ts';
 import { Holdings } from './holdings.ts';
-import { type DeviceIdentity, ensureIdentity } from './identity.ts';
+import { DeviceFormat, type DeviceIdentity, ensureIdentity } from './identity.ts';
 import { FileGuard } from './lost-files/file-guard.ts';
 import { checkLog, markLostLog } from './lost-files/lost-log.ts';
 import { type OpenedIndex, openIndex } from './open-index.ts';
@@ -317,6 +317,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     fences,
     compaction,
     identity,
+    format: new DeviceFormat(disk, folder, identity),
     surveys,
     feed,
     refill,

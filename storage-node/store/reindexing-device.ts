@@ -121,8 +121,8 @@ export class ReindexingDevice implements DeviceStore {
     this.ask((device) => device.prepareRow(key, ballot));
   readonly scanRows: DeviceService['scanRows'] = (request) =>
     this.ask((device) => device.scanRows(request));
-  readonly aggregate: DeviceService['aggregate'] = (table, partition, hash) =>
-    this.ask((device) => device.aggregate(table, partition, hash));
+  readonly aggregate: DeviceService['aggregate'] = (table, partition, hash, fence) =>
+    this.ask((device) => device.aggregate(table, partition, hash, fence));
   readonly putBlob: DeviceService['putBlob'] = (key, chunks, options) =>
     this.ask((device) => device.putBlob(key, chunks, options));
   readonly openBlob: DeviceService['openBlob'] = (key, options) =>

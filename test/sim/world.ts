@@ -60,7 +60,8 @@ function through(host: Host): DeviceService {
     acceptRow: async (write) => host.service.acceptRow(write),
     prepareRow: async (key, ballot) => host.service.prepareRow(key, ballot),
     scanRows: async (request) => host.service.scanRows(request),
-    aggregate: async (table, partition, hash) => host.service.aggregate(table, partition, hash),
+    aggregate: async (table, partition, hash, fence) =>
+      host.service.aggregate(table, partition, hash, fence),
     putBlob: async (key, chunks, options) => host.service.putBlob(key, chunks, options),
     openBlob: async (key, options) => host.service.openBlob(key, options),
     readBlob: async (key, offset, length) => host.service.readBlob(key, offset, length),

@@ -130,12 +130,13 @@ export class RemoteDevice implements DeviceService {
     );
   }
 
-  aggregate(table: string, partition: string, hash: number): Promise<Aggregate> {
+  aggregate(table: string, partition: string, hash: number, fence?: Fence): Promise<Aggregate> {
     return this.ask(frameKind.aggregated, readAggregate, (to) => {
       const start = to.begin(frameKind.aggregate);
       to.string(1, table);
       to.string(2, partition);
       to.fixed32(3, hash);
+      if (fence !== undefined) writeFence(to, 9, fence);
       to.end(start);
     });
   }

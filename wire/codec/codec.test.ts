@@ -45,6 +45,20 @@ const golden: Record<string, { hex: string; means: unknown }> = JSON.parse(
   readFileSync(join(import.meta.dirname, '../golden/frames.json'), 'utf8'),
 );
 
+it('carries the fence and the epoch of a row write', () => {
+  const key = { table: 't', partition: 'p', sort: 's', hash: 1, fence: { scope: 'f', epoch: 2 } };
+  const version = { timeUs: 3, coordinator: 4, epoch: 4_096 };
+  const empty = Buffer.alloc(0);
+  const write = { key, version, deleted: true, meta: empty, bytes: 0, body: empty };
+  const message = encoded((to) => writeRowWrite(to, frameKind.acceptRow, write));
+  expect(message.toString('hex')).toBe(
+    '0acb808000080c10ac0252c18080000aa48080000a81808000741281808000701a818080007325010000002a888080000a81808000661002129180800009030000000000000015040000001880201801',
+  );
+  expect(decodedByProto(message)).toMatchObject({
+    acceptRow: { key: { fence: { scope: 'f' } }, version: { epoch: 4_096 } },
+  });
+});
+
 it('says whether a device that took a row has forgotten others', () => {
   const replyOf = (refilling?: true) => {
     const reply = { outcome: 'ok', previous: undefined, ...(refilling ? { refilling } : {}) };

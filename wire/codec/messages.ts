@@ -15,7 +15,7 @@ import type {
   ScanRequest,
 } from '../device-service.ts';
 import { blobIdPattern, scanRowsMax } from '../device-service.ts';
-import { noVersion, type Version } from '../versions.ts';
+import { inEpoch, noVersion, type Version } from '../versions.ts';
 import { badMessage, type Decoder } from './decoder.ts';
 import type { Encoder } from './encoder.ts';
 
@@ -27,6 +27,7 @@ export function writeKey(to: Encoder, field: number, key: RowKey): void {
   to.string(2, key.partition);
   to.string(3, key.sort);
   to.fixed32(4, key.hash);
+  if (key.fence !== undefined) writeFence(to, 5, key.fence);
   to.end(start);
 }
 
@@ -35,32 +36,39 @@ export function readKey(from: Decoder): RowKey {
   let partition = '';
   let sort = '';
   let hash = 0;
+  let fence: Fence | undefined;
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) table = from.string();
     else if (field === 2) partition = from.string();
     else if (field === 3) sort = from.string();
     else if (field === 4) hash = from.fixed32();
+    else if (field === 5) fence = readFence(from.message());
     else from.skip();
   }
-  return { table, partition, sort, hash };
+  return fence === undefined
+    ? { table, partition, sort, hash }
+    : { table, partition, sort, hash, fence };
 }
 
 export function writeVersionField(to: Encoder, field: number, version: Version): void {
   const start = to.begin(field);
   to.fixed64(1, version.timeUs);
   to.fixed32(2, version.coordinator);
+  if (version.epoch !== undefined) to.uint(3, version.epoch);
   to.end(start);
 }
 
 export function readVersionField(from: Decoder): Version {
   let timeUs = 0;
   let coordinator = 0;
+  let epoch = 0;
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) timeUs = from.fixed64();
     else if (field === 2) coordinator = from.fixed32();
+    else if (field === 3) epoch = from.uint32();
     else from.skip();
   }
-  return { timeUs, coordinator };
+  return inEpoch({ timeUs, coordinator }, epoch);
 }
 
 export function writeRow(to: Encoder, field: number, row: Row): void {
@@ -146,6 +154,7 @@ export function writeScan(to: Encoder, field: number, scan: ScanRequest): void {
   if (scan.until !== undefined) to.string(6, scan.until);
   to.bool(7, scan.reverse === true);
   to.uint(8, scan.limit);
+  if (scan.fence !== undefined) writeFence(to, 9, scan.fence);
   to.end(start);
 }
 
@@ -158,6 +167,7 @@ export function readScan(from: Decoder): ScanRequest {
   let until: string | undefined;
   let reverse = false;
   let limit = 0;
+  let fence: Fence | undefined;
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) table = from.string();
     else if (field === 2) partition = from.string();
@@ -167,6 +177,7 @@ export function readScan(from: Decoder): ScanRequest {
     else if (field === 6) until = from.string();
     else if (field === 7) reverse = from.bool();
     else if (field === 8) limit = from.uint32();
+    else if (field === 9) fence = readFence(from.message());
     else from.skip();
   }
   return {
@@ -178,6 +189,7 @@ export function readScan(from: Decoder): ScanRequest {
     limit,
     ...(start === undefined ? {} : { from: start }),
     ...(until === undefined ? {} : { until }),
+    ...(fence === undefined ? {} : { fence }),
   };
 }
 

@@ -83,9 +83,9 @@ const handlers: Readonly<Record<number, Handler>> = {
       .scanRows(readScan(content))
       .then((page) => (to) => writeScanPage(to, frameKind.scanned, fitting(page))),
   [frameKind.aggregate]: ({ device, content }) => {
-    const { table, partition, hash } = readScan(content);
+    const { table, partition, hash, fence } = readScan(content);
     return device
-      .aggregate(table, partition, hash)
+      .aggregate(table, partition, hash, fence)
       .then((aggregate) => (to) => writeAggregate(to, frameKind.aggregated, aggregate));
   },
   [frameKind.putBlob]: ({ device, content, buffers }) => {

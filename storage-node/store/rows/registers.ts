@@ -1,6 +1,5 @@
 /** The committed and pending state of rows and their Paxos promises across log, index and cache. */
-
-import { compareVersions, type RowKey, type Version } from '#wire';
+import { compareVersions, inEpoch, type RowKey, type Version } from '#wire';
 import { count, emptySums, type Sums } from '../../digest.ts';
 import { rowCorrupt } from '../../failures.ts';
 import type { DeviceFeed } from '../../index/change-feed.ts';
@@ -288,12 +287,14 @@ function encodePromise(promise: PromiseState): string {
   append(promise.length, 4);
   append(promise.file, 5);
   append(promise.offset, 5);
+  if (promise.ballot.epoch) append(promise.ballot.epoch, 5);
   return finish();
 }
 
 export function decodePromise(text: string): PromiseState {
+  const ballot = { timeUs: numberAt(text, 0, 8), coordinator: numberAt(text, 8, 5) };
   return {
-    ballot: { timeUs: numberAt(text, 0, 8), coordinator: numberAt(text, 8, 5) },
+    ballot: text.length > 27 ? inEpoch(ballot, numberAt(text, 27, 5)) : ballot,
     length: numberAt(text, 13, 4),
     file: numberAt(text, 17, 5),
     offset: numberAt(text, 22, 5),

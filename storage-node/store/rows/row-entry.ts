@@ -4,7 +4,7 @@
  * then are base64 as well and decode in one call. `docs/formats/device-index.md` has the byte table.
  */
 import { Buffer } from 'node:buffer';
-import type { Row } from '#wire';
+import { epochOf, inEpoch, type Row } from '#wire';
 import { finishMix, mix, mixText, murmur1, murmur2 } from '../../mixing.ts';
 import type { RowState } from './row-state.ts';
 
@@ -14,6 +14,8 @@ export const indexedMetaBytesMax = 4096;
 const flagDeleted = 1;
 const flagLost = 2;
 const flagMetaInLog = 4;
+/** The version's epoch follows the fixed part. */
+const flagEpoch = 8;
 
 const atTime = 4;
 const atCoordinator = 12;
@@ -27,9 +29,10 @@ const atBodyLength = 44;
 const atHeadBytes = 48;
 const atFlags = 50;
 const fixedBytes = 51;
+const epochBytes = 4;
 
 const seed = 0x2545f491;
-const scratch = Buffer.alloc(fixedBytes + indexedMetaBytesMax + 3);
+const scratch = Buffer.alloc(fixedBytes + epochBytes + indexedMetaBytesMax + 3);
 const scratchView = viewOf(scratch);
 
 function viewOf(bytes: Buffer): DataView {
@@ -64,10 +67,15 @@ export function encodeRowState(key: string, state: RowState): string {
   view.setUint32(atBodyLength, state.bodyLength, true);
   view.setUint16(atHeadBytes, state.headBytes, true);
   const flags = (state.deleted ? flagDeleted : 0) | (state.lost ? flagLost : 0);
-  view.setUint8(atFlags, flags | (inLog ? flagMetaInLog : 0));
+  const epoch = epochOf(version);
+  view.setUint8(atFlags, flags | (inLog ? flagMetaInLog : 0) | (epoch > 0 ? flagEpoch : 0));
   let end = fixedBytes;
+  if (epoch > 0) {
+    view.setUint32(end, epoch, true);
+    end += epochBytes;
+  }
   if (!inLog) {
-    scratch.set(meta, fixedBytes);
+    scratch.set(meta, end);
     end += meta.length;
   }
   for (; end % 3 !== 0; end++) scratch[end] = 0;
@@ -150,15 +158,22 @@ export class RowEntries {
   }
 
   private versionAt(start: number): Row['version'] {
-    return {
+    const version = {
       timeUs: this.view.getFloat64(start + atTime, true),
       coordinator: this.view.getUint32(start + atCoordinator, true),
     };
+    return this.hasEpoch(start)
+      ? inEpoch(version, this.view.getUint32(start + fixedBytes, true))
+      : version;
+  }
+
+  private hasEpoch(start: number): boolean {
+    return (this.view.getUint8(start + atFlags) & flagEpoch) !== 0;
   }
 
   private metaAt(start: number): Buffer | undefined {
     if ((this.view.getUint8(start + atFlags) & flagMetaInLog) !== 0) return undefined;
-    const from = start + fixedBytes;
+    const from = start + fixedBytes + (this.hasEpoch(start) ? epochBytes : 0);
     return this.bytes.subarray(from, from + this.view.getUint32(start + atMetaLength, true));
   }
 }

@@ -72,6 +72,8 @@ export class Rows {
   }
 
   async accept(write: RowWrite): Promise<AcceptOutcome> {
+    // No wait from here to the append: a fence raised later is durable only after this row.
+    this.options.fences.checkRow(write.key.fence);
     const at = named(write.key);
     const before = this.registers.current(at);
     const pending = this.registers.pending.get(at.name);
@@ -177,6 +179,7 @@ export class Rows {
   }
 
   async prepare(key: RowKey, ballot: Version): Promise<PrepareOutcome> {
+    this.options.fences.checkRow(key.fence);
     const at = named(key);
     const before = this.registers.current(at);
     const pending = this.registers.pending.get(at.name);
@@ -206,6 +209,7 @@ export class Rows {
   }
 
   read(key: RowKey, body: boolean): Row | undefined {
+    this.options.fences.checkRow(key.fence);
     const at = named(key);
     const row = this.registers.committedRow(at);
     if (row === undefined) return undefined;
@@ -307,6 +311,8 @@ export class Rows {
     const found = await this.registers.parts.index.scan(range, aggregateKey(prefix), (entries) =>
       page.take(entries),
     );
+    // After the scan, whose snapshot may be later than the request.
+    this.options.fences.checkRow(request.fence);
     const sums = found.beside === undefined ? emptySums() : decodeSums(found.beside);
     return { rows: page.rows, more: found.cut || page.full, aggregate: aggregateOf(sums) };
   }

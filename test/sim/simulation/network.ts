@@ -126,8 +126,8 @@ export class Network {
       prepareRow: (key, ballot) =>
         call('prepare', (device) => device.prepareRow(key, ballot), 'late', key),
       scanRows: (request) => call('scan', (device) => device.scanRows(request)),
-      aggregate: (table, partition, hash) =>
-        call('aggregate', (device) => device.aggregate(table, partition, hash)),
+      aggregate: (table, partition, hash, fence) =>
+        call('aggregate', (device) => device.aggregate(table, partition, hash, fence)),
       putBlob: (key, chunks, options) => {
         const copies = chunks.map((chunk) => Buffer.from(chunk));
         return call('put-blob', (device) => device.putBlob(key, copies, options));
@@ -160,7 +160,7 @@ export class Network {
   }
 
   private accept(from: Caller, to: Callee, write: RowWrite): Promise<AcceptOutcome> {
-    const version = `${write.version.timeUs} ${write.version.coordinator}`;
+    const version = `${write.version.timeUs} ${write.version.coordinator} ${write.version.epoch}`;
     const takers = this.takers.get(version) ?? new Set();
     this.takers.set(version, takers);
     const { losses } = to;

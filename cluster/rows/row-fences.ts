@@ -1,0 +1,50 @@
+/** Fences of rows: a device refuses a read or write whose fence epoch is below the one in force (docs/decisions/0067-container-epochs.md). */
+import { Failure, isFailure } from '#common';
+import type { Fence } from '#wire';
+import type { Core } from '../core.ts';
+import { gather } from '../gather.ts';
+import { Quorum, quorumFailure } from '../quorum.ts';
+import type { Replica } from '../replica.ts';
+import type { RaisedFence, WriteAttempts } from '../tables.ts';
+
+/** A fenced write that some device has or may have accepted. Its outcome is unknown until it is repeated with `resume`. */
+export class InterruptedWrite extends Failure {
+  readonly attempts: WriteAttempts;
+
+  constructor(attempts: WriteAttempts) {
+    super('denied', 'row-fenced', 'The write was fenced on some replicas. Resume it');
+    this.attempts = attempts;
+  }
+}
+
+export function isRowFenced(error: unknown): boolean {
+  return isFailure(error) && error.code === 'row-fenced';
+}
+
+/** Every device is sent the fence, since any may serve as a handoff. Only a majority of the primaries of each hash must store it. */
+export async function raiseRowFence(
+  core: Core,
+  fence: Fence,
+  hashes: readonly number[],
+): Promise<RaisedFence> {
+  const calls = new Map<number, Promise<number>>();
+  const send = (replica: Replica): Promise<number> => {
+    const call =
+      calls.get(replica.device) ?? replica.call('row', 0, (device) => device.raiseFence(fence));
+    calls.set(replica.device, call);
+    return call;
+  };
+  const sets = hashes.map((hash) => core.primariesOf(hash));
+  const primaries = new Set(hashes.flatMap((hash) => core.placement.primariesOf(hash)));
+  const answers = Promise.allSettled([...primaries].map((device) => send(core.replica(device))));
+  void Promise.allSettled(core.all.map(send));
+  await Promise.all(
+    sets.map(async (replicas) => {
+      const quorum = new Quorum<void>(replicas.length);
+      const sort = ({ device }: Replica) => quorum.yes(device, undefined);
+      if ((await gather({ quorum, replicas, send, sort })) !== 'enough')
+        throw quorumFailure('fence', quorum.failures);
+    }),
+  );
+  return { isComplete: answers.then((all) => all.every(({ status }) => status === 'fulfilled')) };
+}
