@@ -12,6 +12,7 @@ export const version = (
 export const abilities: readonly string[] = [
   'container-shards',
   'version-heads',
+  'container-epochs',
   'change-feed',
   'volume-journal',
 ];

@@ -6,6 +6,9 @@ import type { CodingPolicies } from './blobs/coding-policies.ts';
 import type { ContainerCache } from './containers/container-cache.ts';
 import type { SoleCoordinator } from './containers/sole-coordinator.ts';
 import type { ObjectEncryption } from './encryption/object-encryption.ts';
+import type { CacheInvalidations } from './epochs/cache-invalidations.ts';
+import type { ContainerFences } from './epochs/container-fences.ts';
+import type { EpochSupport } from './epochs/epoch-support.ts';
 import type { ObjectSettings } from './settings.ts';
 import type { ShardMaps } from './shards/shard-maps.ts';
 import type { UnfinishedChanges } from './versions/unfinished-changes.ts';
@@ -31,5 +34,7 @@ export interface ObjectContext {
   /** Random: tells what this process began from what another did. */
   readonly processId: string;
   readonly sole: SoleCoordinator;
-  readonly changeSettleMs: number;
+  readonly fences: ContainerFences;
+  readonly epochs: EpochSupport;
+  readonly invalidations: CacheInvalidations;
 }

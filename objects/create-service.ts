@@ -4,7 +4,6 @@ import { type Clock, KeyedLocks, type Logger, type Random, randomHex, Shares } f
 import { createAccounts } from './accounts/accounts.ts';
 import { BlobGarbage } from './blobs/blob-garbage.ts';
 import { CodingPolicies } from './blobs/coding-policies.ts';
-import { changeSettleMs } from './containers/change-container.ts';
 import { ContainerCache } from './containers/container-cache.ts';
 import { createContainers } from './containers/containers.ts';
 import { SoleCoordinator } from './containers/sole-coordinator.ts';
@@ -12,6 +11,9 @@ import type { ObjectContext } from './context.ts';
 import { createDuties } from './duties.ts';
 import { KeyStore } from './encryption/key-store.ts';
 import { ObjectEncryption } from './encryption/object-encryption.ts';
+import { CacheInvalidations } from './epochs/cache-invalidations.ts';
+import { ContainerFences } from './epochs/container-fences.ts';
+import { EpochSupport } from './epochs/epoch-support.ts';
 import type { ObjectService } from './object-service.ts';
 import { createObjects } from './objects.ts';
 import { createRecords } from './records.ts';
@@ -45,17 +47,28 @@ export interface ObjectServiceOptions {
   readonly withoutVersionHeads?: () => readonly string[];
   /** For tests: all services over the same tables must agree on it. */
   readonly mapLifeMs?: number;
-  /** For tests that turn versions on, or delete containers, while nobody else writes: see `change-container.ts`. */
-  readonly changeSettleMs?: number;
+  /** Storage and API nodes without the ability `container-epochs`; undefined where this process cannot know. While there are any, changes wait instead of fencing. */
+  readonly withoutEpochs?: () => readonly string[] | undefined;
 }
 
 export function createObjectService(given: ObjectServiceOptions): ObjectService {
   const { settings, clock, random, log } = given;
   const lifeMs = given.mapLifeMs ?? mapLifeMs;
-  const shardMaps = new ShardMaps({ ...given, lifeMs, max: settings.containerCacheMax });
+  const sole = new SoleCoordinator(given.soleCoordinator === true);
+  const fences = new ContainerFences(given.tables);
+  const epochs = new EpochSupport({
+    tables: given.tables,
+    sole,
+    withoutEpochs: given.withoutEpochs ?? (() => []),
+  });
+  const invalidations = new CacheInvalidations(clock, settings.containerCacheMs);
+  const shardMaps = new ShardMaps({ ...given, fences, lifeMs, max: settings.containerCacheMax });
   const shards = createContainerShards({
     tables: given.tables,
     maps: shardMaps,
+    fences,
+    epochs,
+    sole,
     clock,
     random,
     log,
@@ -63,14 +76,13 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     rowsMax: settings.shardRowsMax,
     withoutShards: given.withoutShards ?? (() => []),
   });
-  const sole = new SoleCoordinator(given.soleCoordinator === true);
   const options = {
     ...given,
     sole,
-    tables: new SpreadTables(given.tables, shardMaps, shards.noteWrite),
+    tables: new SpreadTables(given.tables, shardMaps, { onWrite: shards.noteWrite, sole }),
   };
   const garbage = new BlobGarbage(options);
-  const cache = new ContainerCache(options.clock, {
+  const cache = new ContainerCache(options.clock, fences, {
     lifeMs: settings.containerCacheMs,
     max: settings.containerCacheMax,
   });
@@ -94,11 +106,13 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     spareBodyMemory: new Shares(settings.spareBodyBytes),
     encryption,
     processId: randomHex(options.random, 8),
-    changeSettleMs: given.changeSettleMs ?? changeSettleMs,
+    fences,
+    epochs,
+    invalidations,
   };
   const containers = createContainers(context);
   return {
-    accounts: createAccounts(context, containers),
+    accounts: createAccounts(context),
     containers,
     objects: createObjects(context),
     uploads: createUploads(context),
@@ -108,6 +122,8 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     duties: createDuties(context),
     records: createRecords(context),
     shards,
+    invalidations,
+    usesEpochs: () => epochs.wasEnabled,
     endSoleCoordination: () => sole.end(),
     close: async () => {
       await Promise.all([garbage.close(), unfinished.close()]);

@@ -24,16 +24,22 @@ export async function deleteObject(
   options: DeleteOptions,
 ): Promise<DeleteOutcome> {
   checkName(target.name);
-  return await byPresentContainer(context, target, async (present) => {
-    const now = { ...target, ...present };
-    if (versioningOf(now.container) === 'off') return await deleteOnly(context, now, options);
-    const makesMarker = options.versionId === undefined && options.leaves === undefined;
-    return await context.cache.writing(now.container, () =>
-      makesMarker
-        ? putMarker(context, { ...options, ...now })
-        : deleteVersion(context, now, options),
-    );
-  });
+  const { container } = target;
+  const needsVersions = options.versionId !== undefined;
+  return await byPresentContainer(
+    context,
+    { container, followsName: true, needsVersions },
+    async (present) => {
+      const now = { ...target, ...present };
+      if (versioningOf(now.container) === 'off') return await deleteOnly(context, now, options);
+      const makesMarker = options.versionId === undefined && options.leaves === undefined;
+      return await context.cache.writing(now.container, () =>
+        makesMarker
+          ? putMarker(context, { ...options, ...now })
+          : deleteVersion(context, now, options),
+      );
+    },
+  );
 }
 
 async function deleteOnly(

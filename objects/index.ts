@@ -8,6 +8,7 @@ export * from './create-service.ts';
 export * from './duties.ts';
 export * from './encryption/key-store.ts';
 export * from './encryption/object-encryption.ts';
+export type { Invalidation } from './epochs/cache-invalidations.ts';
 export * from './failures.ts';
 export * from './fields.ts';
 export * from './large-objects.ts';

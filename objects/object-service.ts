@@ -7,6 +7,7 @@ import type { Container, ContainerService } from './containers/container-service
 import type { Duties } from './duties.ts';
 import type { KeyStore } from './encryption/key-store.ts';
 import type { ObjectEncryption, WriteKey } from './encryption/object-encryption.ts';
+import type { CacheInvalidations } from './epochs/cache-invalidations.ts';
 import type { Fields } from './fields.ts';
 import type { Records } from './records.ts';
 import type { ContainerShards } from './shards/container-shards.ts';
@@ -275,6 +276,9 @@ export interface ObjectService {
   readonly codingPolicies: readonly CodingPolicy[];
   readonly records: Records;
   readonly shards: ContainerShards;
+  readonly invalidations: Pick<CacheInvalidations, 'sendWith' | 'receive'>;
+  /** Devices may hold row epochs, which a storage node of an earlier release would drop. */
+  usesEpochs(): boolean;
   /** Ends `soleCoordinator` for good. Another API node may start when this has resolved. */
   endSoleCoordination(): Promise<void>;
   /** Waits (bounded) for background deletions. */

@@ -11,6 +11,7 @@ import { linkObject } from './blobs/link-object.ts';
 import { openStored } from './blobs/stored-object.ts';
 import { checkConditions } from './conditions.ts';
 import { byPresentContainer, type PresentContainer } from './containers/present-container.ts';
+import { readInContainer } from './containers/read-container.ts';
 import type { ObjectContext } from './context.ts';
 import { deleteObject } from './delete-object.ts';
 import { dropPrevious } from './drop-previous.ts';
@@ -55,10 +56,13 @@ export function createObjects(context: ObjectContext): ObjectOperations {
     delete: (ref, options) => deleteObject(context, ref, options ?? {}),
     restore: async (ref, { versionId }) => {
       checkName(ref.name);
-      if (versioningOf(ref.container) === 'off') throw versionMissing({ ...ref, versionId });
-      return await context.cache.writing(ref.container, () =>
-        restoreVersion(context, { ...ref, versionId }),
-      );
+      const target = { container: ref.container, followsName: true, needsVersions: true };
+      return await byPresentContainer(context, target, ({ container }) => {
+        if (versioningOf(container) === 'off') throw versionMissing({ ...ref, versionId });
+        return context.cache.writing(container, () =>
+          restoreVersion(context, { ...ref, container, versionId }),
+        );
+      });
     },
     copy: (request) => copyObject(context, request),
     link: (source, target) => linkObject(context, source, target),
@@ -74,7 +78,18 @@ interface Found {
 
 const withBody = { body: true };
 
-async function findObject(
+function findObject(
+  context: ObjectContext,
+  { container: opened, name }: ObjectRef,
+  choice: VersionChoice | undefined,
+  body: boolean,
+): Promise<Found> {
+  const read = (container: ObjectRef['container']) =>
+    readObject(context, { container, name }, choice, body);
+  return readInContainer(context, opened, read, choice?.versionId !== undefined);
+}
+
+async function readObject(
   context: ObjectContext,
   ref: ObjectRef,
   choice: VersionChoice | undefined,
@@ -110,7 +125,11 @@ async function putObject(context: ObjectContext, given: PutObject): Promise<PutO
   const request = { ...given, body: await inOnePiece(context, given) };
   const discard = (blobs: StoredBody['blobs']) =>
     context.garbage.add(undefined, blobs, { own: true });
-  if (request.conditions !== undefined) await checkEarly(context, request, request.conditions);
+  const { name, conditions } = request;
+  if (conditions !== undefined)
+    await readInContainer(context, request.container, (container) =>
+      checkEarly(context, { container, name }, conditions),
+    );
   const stored = await storeObjectBody(context, request, discard);
   let info: ObjectInfo;
   try {
@@ -185,7 +204,8 @@ export async function writeRow(
   // Until its outcome is known the put may be tried again, and then win over what replaced it meanwhile.
   const release = context.garbage.hold(row.blobs);
   try {
-    return await byPresentContainer(context, request, (present) => {
+    const target = { container: request.container, followsName: row.uploadId === undefined };
+    return await byPresentContainer(context, target, (present) => {
       const now = { ...request, ...present };
       return context.cache.writing(now.container, () =>
         versioningOf(now.container) === 'off'
@@ -213,7 +233,10 @@ async function writeOnly(
 ): Promise<PutOutcome> {
   const ref = objectRef(request.container, request.name);
   const value: RowValue = { meta: encodeObjectRow(row), bytes: row.info.size, body: inline };
-  const write = request.conditions === undefined ? request : { ...request, isConditional: true };
+  // Another process must be able to outvote a failed completion whatever its clock says, so that leaves a promise on a majority.
+  const isConditional =
+    request.conditions !== undefined || (row.uploadId !== undefined && !context.sole.isActive);
+  const write = isConditional ? { ...request, isConditional } : request;
   const { previous } = await replaceOnly(context, write, ref, (live) => {
     if (request.conditions !== undefined) checkConditions(request.conditions, live?.info);
     return value;

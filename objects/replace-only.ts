@@ -1,7 +1,7 @@
 /** Replaces or deletes an object's row where versions are not kept. */
 import type { RowRef, RowValue, StoredRow, WriteMode, WriteOptions } from '#cluster';
 import { isFailure, messageOf } from '#common';
-import { sameVersion } from '#wire';
+import { sameVersion, type Version } from '#wire';
 import { containerChanged, type PresentContainer } from './containers/present-container.ts';
 import type { ObjectContext } from './context.ts';
 import { findLive } from './live-rows.ts';
@@ -24,9 +24,9 @@ export async function replaceOnly(
   decide: (live: ObjectRow | undefined) => RowValue | 'delete',
 ): Promise<{ readonly previous: StoredRow | undefined }> {
   const { container, isPresent, allow, frees = false } = request;
-  const check = (): void => {
+  const check = (version?: Version): void => {
     allow?.();
-    if (!isPresent()) throw containerChanged();
+    if (!isPresent(version)) throw containerChanged();
   };
   // One trip, whatever is there.
   if (request.isConditional !== true && !isStarting(container)) {
@@ -45,8 +45,8 @@ export async function replaceOnly(
   // A tombstone may hide the delete marker of a process that has already seen versioning enabled.
   const seen = isStarting(container) ? await context.tables.lookUp(ref) : undefined;
   if (seen?.deletedAs !== undefined) await request.renew();
-  const change = (present: StoredRow | undefined, deletedAs?: StoredRow['version']) => {
-    check();
+  const change = (present: StoredRow | undefined, deletedAs?: Version, ballot?: Version) => {
+    check(ballot ?? present?.version ?? deletedAs);
     if (present !== undefined && decodeRowVersion(present) !== undefined) throw containerChanged();
     if (seen !== undefined && present === undefined && !sameVersion(seen.deletedAs, deletedAs))
       throw containerChanged();

@@ -1,5 +1,5 @@
 /** Changes an object's fields or blob references, but never its content. */
-import type { RowValue, StoredRow } from '#cluster';
+import type { RowChange } from '#cluster';
 import { borrowedField } from './blobs/blob-shares.ts';
 import {
   byPresentContainer,
@@ -71,8 +71,8 @@ export async function updateObject(
       return await changeVersion(context, { container, name: ref.name, versionId, frees }, decide);
     if (versionId !== undefined && versionId !== 'null')
       throw versionMissing({ ...ref, versionId });
-    const decideRow = (present: StoredRow | undefined): RowValue => {
-      if (!isPresent() || (present !== undefined && decodeRowVersion(present) !== undefined))
+    const decideRow: RowChange = (present, _deletedAs, ballot) => {
+      if (!isPresent(ballot) || (present !== undefined && decodeRowVersion(present) !== undefined))
         throw containerChanged();
       const meta = encodeObjectRow(decide(liveRow(context, ref, present)));
       return { meta, bytes: present?.bytes ?? 0, body: present?.body ?? Buffer.alloc(0) };
@@ -84,7 +84,12 @@ export async function updateObject(
     locked = undefined;
     return found;
   };
-  await byPresentContainer(context, ref, (present) =>
+  const target = {
+    container: ref.container,
+    followsName: true,
+    needsVersions: versionId !== undefined,
+  };
+  await byPresentContainer(context, target, (present) =>
     context.cache.writing(present.container, () =>
       withKeyAtHand(context, () => write(present), takeLocked),
     ),

@@ -1,7 +1,8 @@
 /** Accounts: a metadata row that may be absent, and the container rows under the account's partition key. */
 import type { RowValue, StoredRow } from '#cluster';
 import { afterPrefix } from '#common';
-import type { Container, ContainerService } from '../containers/container-service.ts';
+import type { Container } from '../containers/container-service.ts';
+import { countContainer } from '../containers/count-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { noFields } from '../fields.ts';
 import { decodeContainer } from '../rows/container-row.ts';
@@ -16,11 +17,11 @@ import type {
 
 const pageMax = 10_000;
 
-export function createAccounts(
-  context: ObjectContext,
-  containers: ContainerService,
-): AccountService {
+export function createAccounts(context: ObjectContext): AccountService {
   const recent = new RecentAccounts(context);
+  context.invalidations.follow(({ account, container }) => {
+    if (container === undefined) recent.forget(account);
+  });
   const get = async (account: string) =>
     decodeAccount(account, await context.tables.get(accountRef(account)));
   return {
@@ -41,6 +42,7 @@ export function createAccounts(
       };
       await context.tables.update(accountRef(account), decide, options);
       recent.forget(account);
+      await context.invalidations.announce({ account });
       return next ?? decodeAccount(account, undefined);
     },
     remove: async (account, mayGo) => {
@@ -48,8 +50,9 @@ export function createAccounts(
         present !== undefined && mayGo(decodeAccount(account, present)) ? 'delete' : 'keep',
       );
       recent.forget(account);
+      await context.invalidations.announce({ account });
     },
-    usage: (account) => accountUsage(context, containers, account),
+    usage: (account) => accountUsage(context, account),
     listContainers: async (account, request) => {
       const { usage = false, ...rest } = request;
       const page = await context.tables.list({
@@ -63,7 +66,7 @@ export function createAccounts(
         async (entry): Promise<ContainerListEntry> =>
           entry.row === undefined
             ? { prefix: entry.prefix }
-            : await containerEntry(containers, decodeContainer(account, entry.row), usage),
+            : await containerEntry(context, decodeContainer(account, entry.row), usage),
       );
       return { entries, more: page.more };
     },
@@ -125,25 +128,21 @@ function decodeAccount(name: string, row: StoredRow | undefined): Account {
 }
 
 async function containerEntry(
-  containers: ContainerService,
+  context: ObjectContext,
   container: Container,
   usage: boolean,
 ): Promise<ContainerListEntry> {
-  const counted = usage ? await containers.usage(container) : { objects: 0, bytes: 0 };
+  const counted = usage ? await countContainer(context, container) : { objects: 0, bytes: 0 };
   const { name, createdUs, modifiedUs, policy } = container;
   return { name, createdUs, modifiedUs, policy, ...counted };
 }
 
-async function accountUsage(
-  context: ObjectContext,
-  containers: ContainerService,
-  account: string,
-): Promise<AccountUsage> {
+async function accountUsage(context: ObjectContext, account: string): Promise<AccountUsage> {
   const sum = { containers: 0, objects: 0, bytes: 0 };
   const policies = new Map<string, { containers: number; objects: number; bytes: number }>();
   let marker = '';
   for (;;) {
-    const askedMs = context.clock.monotonicMs();
+    const asked = context.cache.ask();
     const page = await context.tables.list({
       table: containerTable,
       partition: account,
@@ -153,8 +152,8 @@ async function accountUsage(
     await mapBounded(page.entries, context.settings.usageInFlightMax, async (entry) => {
       if (entry.row === undefined) return;
       const container = decodeContainer(account, entry.row);
-      context.shardMaps.learn(container, askedMs);
-      const usage = await containers.usage(container);
+      context.shardMaps.learn(container, asked);
+      const usage = await countContainer(context, container);
       const part = policies.get(container.policy) ?? { containers: 0, objects: 0, bytes: 0 };
       policies.set(container.policy, part);
       for (const each of [sum, part]) {

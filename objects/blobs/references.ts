@@ -1,6 +1,7 @@
 /** Blob references of every table of the object service. An unlisted table would stop garbage collection, so `test/tidy` checks the list. */
 import type { Referrers, ReferringRow, RowReferences, Tables } from '#cluster';
 import type { Clock } from '#common';
+import { ContainerFences } from '../epochs/container-fences.ts';
 import { blobsOf } from '../rows/object-row.ts';
 import { mapLifeMs, ShardMaps } from '../shards/shard-maps.ts';
 import { SpreadTables } from '../shards/spread-tables.ts';
@@ -25,6 +26,7 @@ export const objectReferrers: Referrers = {
   upload: 'nothing',
   // Notes who borrowed what; the borrowers' own rows refer to it.
   'blob-share': 'nothing',
+  'container-fence': 'nothing',
   'container-shards': 'nothing',
   'object-duty': 'nothing',
   'object-key': 'nothing',
@@ -33,7 +35,13 @@ export const objectReferrers: Referrers = {
 
 /** The last look before a blob is freed: references pass from object to object by lending, faster perhaps than rows are read. */
 export function lentBlobs(tables: Tables, clock: Clock): (blobId: string) => Promise<boolean> {
-  const maps = new ShardMaps({ tables, clock, lifeMs: mapLifeMs, max: 1_000 });
+  const maps = new ShardMaps({
+    tables,
+    clock,
+    fences: new ContainerFences(tables),
+    lifeMs: mapLifeMs,
+    max: 1_000,
+  });
   const shares = new BlobShares(new SpreadTables(tables, maps));
   return (blobId) => shares.isLent(blobId);
 }

@@ -1,5 +1,6 @@
 /** Caches container rows, and tracks writers so that this process never acknowledges an object in a container that it is deleting. */
 import type { Clock } from '#common';
+import type { ContainerFences } from '../epochs/container-fences.ts';
 import { objectFailure } from '../failures.ts';
 import type { Container } from './container-service.ts';
 
@@ -7,9 +8,10 @@ import type { Container } from './container-service.ts';
 export interface Asked {
   readonly atMs: number;
   readonly change: number;
+  readonly fenceTick: number;
 }
 
-interface Entry {
+export interface CachedContainer {
   readonly container: Container;
   readonly asked: Asked;
 }
@@ -24,9 +26,10 @@ const goneMax = 10_000;
 
 export class ContainerCache {
   private readonly clock: Clock;
+  private readonly fences: ContainerFences;
   private readonly lifeMs: number;
   private readonly max: number;
-  private readonly entries = new Map<string, Entry>();
+  private readonly entries = new Map<string, CachedContainer>();
   private readonly writers = new Map<string, Writers>();
   /** Ids of containers that this process deleted lately: a body may have been under way since before. */
   private readonly gone = new Set<string>();
@@ -35,34 +38,47 @@ export class ContainerCache {
   private changedBefore = 0;
   private change = 0;
 
-  constructor(clock: Clock, options: { readonly lifeMs: number; readonly max: number }) {
+  constructor(
+    clock: Clock,
+    fences: ContainerFences,
+    options: { readonly lifeMs: number; readonly max: number },
+  ) {
     this.clock = clock;
+    this.fences = fences;
     this.lifeMs = options.lifeMs;
     this.max = options.max;
   }
 
   find(account: string, name: string): Container | undefined {
-    return this.entryOf(account, name, this.lifeMs)?.container;
+    return this.entryOf(account, name)?.container;
   }
 
   /** Where it was asked for lately, and at most `lifeMs` ago. */
-  entryOf(account: string, name: string, lifeMs: number): Entry | undefined {
+  entryOf(
+    account: string,
+    name: string,
+    lifeMs: number = this.lifeMs,
+  ): CachedContainer | undefined {
     const entry = this.entries.get(`${account}/${name}`);
     const isOld = entry === undefined || this.ageMs(entry.asked) > Math.min(lifeMs, this.lifeMs);
-    return isOld ? undefined : entry;
+    return isOld || this.fences.hasRisen(entry.container.id, entry.asked.fenceTick)
+      ? undefined
+      : entry;
   }
 
   /** Called before a container's row is read. */
   ask(): Asked {
-    return { atMs: this.clock.monotonicMs(), change: this.change };
+    return { atMs: this.clock.monotonicMs(), change: this.change, fenceTick: this.fences.tick };
   }
 
   ageMs({ atMs }: Asked): number {
     return this.clock.monotonicMs() - atMs;
   }
 
-  /** This process has changed the container since its row was asked for. */
-  hasChanged({ account, name }: Container, { change }: Asked): boolean {
+  /** Since its row was asked for, this process has changed the container or learned that another may have. */
+  hasChanged({ account, name, id }: Container, { change, fenceTick }: Asked): boolean {
+    if (this.fences.hasRisen(id, fenceTick)) return true;
+    if (change === this.change) return false;
     return (this.changes.get(`${account}/${name}`) ?? this.changedBefore) > change;
   }
 
@@ -84,6 +100,11 @@ export class ContainerCache {
       if (oldest !== undefined) this.gone.delete(oldest);
     }
     this.gone.add(container.id);
+  }
+
+  /** A deleted container may have come from the cache after its deletion. Otherwise it was deleted during the request. */
+  mayHaveBeenStale({ id }: Container): boolean {
+    return this.lifeMs > 0 && !this.gone.has(id);
   }
 
   forget(account?: string, name?: string): void {

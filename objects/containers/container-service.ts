@@ -20,7 +20,9 @@ export interface Container {
   readonly system: Fields;
   /** No write into it was ever acknowledged by handoff devices. Absent where one may have been. */
   readonly strictOnly?: true;
-  /** Rows written after this time were written under the present versioning state (`versions/settle-head.ts`). */
+  /** Rises with each change of the versioning state, and leads the versions of its rows (`epochs/row-epoch.ts`). Absent for 0. */
+  readonly epoch?: number;
+  /** When the present versioning state began (`versions/settle-head.ts`). */
   readonly versioningSinceUs?: number;
 }
 
@@ -52,7 +54,7 @@ export interface CreateContainer {
 export interface ContainerChange {
   readonly metadata?: Fields;
   readonly system?: Fields;
-  /** The request says how versions are kept. It waits for other processes even where the row says so already: that may be the work of an attempt that has just failed. */
+  /** The request says how versions are kept. It fences other processes even where the row says so already: that may be the work of an attempt that has just failed. */
   readonly setsVersioning?: boolean;
 }
 
@@ -129,8 +131,8 @@ export type Versioning = 'off' | 'enabled' | 'suspended';
 
 export interface ContainerService {
   /**
-   * The container, from a short-lived cache; fails `container-missing`. Changes made by this process are seen at
-   * once, those of others within `containerCacheMs`.
+   * The container, from a short-lived cache; fails `container-missing`. Changes made by this process or another member are seen at
+   * once, others within `containerCacheMs`.
    */
   open(account: string, name: string): Promise<Container>;
   /** The same at once, where it is remembered; undefined where it has to be asked for. */

@@ -1,11 +1,10 @@
 /** Containers: a row under the account, a name in the shared registry, and the partition keys of its object rows. */
-import type { StoredRow } from '#cluster';
 import { randomUuid } from '#common';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import { noFields } from '../fields.ts';
 import { listObjects } from '../object-listing.ts';
-import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
+import { decodeContainer, encodeContainer } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import { untilKnown } from '../rows/until-known.ts';
 import { listVersions } from '../versions/list-versions.ts';
@@ -14,38 +13,38 @@ import { changeContainer, containerMissing } from './change-container.ts';
 import type { Container, ContainerService, CreateContainer } from './container-service.ts';
 import { countContainer } from './count-container.ts';
 import { deleteContainer } from './delete-container.ts';
+import { fetchContainer, readInContainer } from './read-container.ts';
 
 export const defaultPolicy = 'default';
 const nameBytesMax = 256;
-
-interface ContainerRow {
-  readonly container: Container;
-  readonly deleting: boolean;
-}
 
 export function createContainers(context: ObjectContext): ContainerService {
   const names = createNames(context, async (account, name) => {
     const row = await context.tables.get(containerRef(account, name));
     return row === undefined ? undefined : decodeContainer(account, row);
   });
+  context.invalidations.follow(({ account, container }) => {
+    if (container === undefined) return;
+    context.fences.learn(container.id, container.fenceEpoch);
+    context.cache.forget(account, container.name);
+  });
   return {
     open: (account, name) => openContainer(context, account, name),
     remembered: (account, name) => context.cache.find(account, name),
     resolve: (name, account) => resolveContainer(context, names, name, account),
-    usage: (container) => countContainer(context, container),
+    usage: (container) =>
+      readInContainer(context, container, (now) => countContainer(context, now)),
     create: (request) => createContainer(context, names, request),
     update: (account, name, change, options) =>
       context.sole.within(() => changeContainer(context, { account, name, ...options }, change)),
     delete: (account, name) =>
       context.sole.within(() => deleteContainer(context, names, account, name)),
-    list: (container, request) => listObjects(context, container, request),
-    listVersions: (container, request) => listVersions(context, container, request),
+    list: (container, request) =>
+      readInContainer(context, container, (now) => listObjects(context, now, request)),
+    listVersions: (container, request) =>
+      readInContainer(context, container, (now) => listVersions(context, now, request)),
     forget: (account, name) => context.cache.forget(account, name),
   };
-}
-
-function decodeRow(account: string, row: StoredRow): ContainerRow {
-  return { container: decodeContainer(account, row), deleting: isDeleting(row) };
 }
 
 async function openContainer(
@@ -63,17 +62,10 @@ async function findContainer(
   account: string,
   name: string,
 ): Promise<Container | undefined> {
-  const cached = context.cache.find(account, name);
-  if (cached !== undefined) return cached;
-  const asked = context.cache.ask();
-  const row = await context.tables.get(containerRef(account, name));
-  if (row === undefined) return undefined;
-  const { container, deleting } = decodeRow(account, row);
-  context.shardMaps.learn(container, asked.atMs);
-  // The deletion mark of a crashed process must not hide a container with objects. Readers see the container, but it is not cached.
-  // The next write or deletion resolves the mark.
-  if (!deleting) context.cache.remember(container, asked);
-  return container;
+  return (
+    context.cache.find(account, name) ??
+    (await fetchContainer(context, { account, name }))?.container
+  );
 }
 
 async function resolveContainer(

@@ -2,11 +2,11 @@
  * Deletes an empty container despite concurrent writers:
  *
  * 1. Mark the row. Marked containers are not cached, and a writer that finds the mark clears it (`present-container.ts`).
- * 2. When all cached copies have expired, count the rows, which now include every acknowledged write.
+ * 2. Raise the fence, or beside earlier releases outwait all leases. Then count the rows, which include every acknowledged write.
  * 3. Delete the row if it is unchanged; otherwise start again.
  * 4. Only now abort its multipart uploads, which a failed deletion must leave intact.
  *
- * A sole coordinator blocks its own writers instead of waiting.
+ * A sole coordinator blocks its own writers instead.
  */
 
 import { sameVersion, type Version } from '#wire';
@@ -17,13 +17,11 @@ import { containerRef } from '../rows/tables.ts';
 import { shardMapRef } from '../shards/shard-map.ts';
 import { abortUploadsOf } from '../uploads/abort-uploads.ts';
 import type { NameRegistry } from './bucket-names.ts';
-import { containerMissing } from './change-container.ts';
+import { announceChange, containerMissing, leaseWaitMs } from './change-container.ts';
 import type { Container } from './container-service.ts';
 import { countContainer, isEmpty } from './count-container.ts';
-import { believedMs, setMark } from './present-container.ts';
+import { setMark } from './present-container.ts';
 
-/** Each process measures by its own clock, and these go at nearly the same rate. */
-const markSettleMs = believedMs + 100;
 const triesMax = 3;
 
 export async function deleteContainer(
@@ -41,7 +39,7 @@ export async function deleteContainer(
     else await removeBesideOthers(context, container);
     cache.bury(container);
     cache.forget(account, name);
-    await names.release(name, account);
+    await Promise.all([announceChange(context, container), names.release(name, account)]);
   };
   cache.forget(account, name);
   await (context.sole.isActive ? cache.deleting(container, remove) : remove());
@@ -55,14 +53,15 @@ async function removeAlone(context: ObjectContext, container: Container): Promis
 }
 
 async function removeBesideOthers(context: ObjectContext, container: Container): Promise<void> {
-  // Most refusals need no waiting.
+  // Most refusals need no fence.
   await checkEmpty(context, container);
+  const canFence = await context.epochs.isEnabled();
   for (let tries = 0; tries < triesMax; tries++) {
     const marked = await setMark(context, container, true);
     context.cache.forget(container.account, container.name);
-    const settleMs = Math.min(markSettleMs, context.changeSettleMs);
-    if (settleMs > 0) await context.clock.sleep(settleMs);
     try {
+      if (canFence) await context.fences.raise(container.id);
+      else await context.clock.sleep(leaseWaitMs);
       await checkEmpty(context, marked.container);
     } catch (error) {
       await setMark(context, container, false);

@@ -1,4 +1,4 @@
-/** Versions that are turned on, and containers that are deleted, while others write. */
+/** Versions that are turned on, and containers that are deleted, while others write: without fences, as beside an earlier release. */
 import { Buffer } from 'node:buffer';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { defaultsOf, type Failure, seededRandom, silentLogger, VirtualClock } from '#common';
@@ -25,6 +25,7 @@ function start(seed: number, soleCoordinator = false, tables = cluster.tables): 
     clock,
     log: silentLogger,
     soleCoordinator,
+    withoutEpochs: () => ['storage-2'],
     random: seededRandom(seed),
     settings: { ...defaultsOf(objectSettings), inlineBytesMax: 10 },
   });

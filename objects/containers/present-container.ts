@@ -1,27 +1,44 @@
 /**
  * A write uses the container's settings at commit time: a long upload may have started before versioning was enabled.
  *
- * A process relies on a container's row for `believedMs` after requesting it, and issues no row version based on it later. `change-container.ts` and
- * `delete-container.ts` wait longer than that. A write that finishes later rereads the container before it is acknowledged.
+ * `isPresent` is asked whenever the write takes a row version. It is false once this process has learned of a higher fence, when the row is of a
+ * later epoch, and `believedMs` after the container was requested. The write is then decided again. If it has finished, it rereads the container
+ * before it is acknowledged.
  */
 
 import type { Version } from '#wire';
 import type { ObjectContext } from '../context.ts';
-import { objectFailure } from '../failures.ts';
+import { isOutdatedBy } from '../epochs/row-epoch.ts';
+import { isRefusal } from '../failures.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
-import { isStarting, versioningField } from '../versions/versioning.ts';
+import { isStarting, versioningOf } from '../versions/versioning.ts';
 import type { Asked } from './container-cache.ts';
 import type { Container } from './container-service.ts';
+import {
+  containerTriesMax,
+  deletedMeanwhile,
+  fetchContainer,
+  fetchSuccessor,
+  isSameState,
+  keepsChanging,
+} from './read-container.ts';
 
-/** The same in every process there is or will be: part of the protocol, not a setting. */
+/** A writer's lease on a container's row, which a change outwaits where it cannot fence. Part of the protocol, not a setting. */
 export const believedMs = 1_500;
-const triesMax = 20;
+
+interface Target {
+  readonly container: Container;
+  /** The write depends on nothing in the opened container, so it may go to one that has replaced it. */
+  readonly followsName?: boolean;
+  /** As in `readInContainer`. */
+  readonly needsVersions?: boolean;
+}
 
 export interface PresentContainer {
   readonly container: Container;
   /** False when the container may have changed since: then the write is decided again. */
-  readonly isPresent: () => boolean;
+  readonly isPresent: (version?: Version) => boolean;
   /** Reads the container again. If it is unchanged it is present for another `believedMs`; otherwise the write is decided again. */
   readonly renew: () => Promise<void>;
 }
@@ -36,39 +53,48 @@ export function containerChanged(): Error {
 
 export async function byPresentContainer<T>(
   context: ObjectContext,
-  { container, name }: { readonly container: Container; readonly name: string },
+  target: Target,
   write: (present: PresentContainer) => Promise<T>,
 ): Promise<T> {
-  for (let tries = 1; tries <= triesMax; tries++)
+  let found = remembered(context, target) ?? (await find(context, target));
+  for (let tries = 1; tries <= containerTriesMax; tries++) {
+    const { container } = found;
+    let written: T;
     try {
-      const found = await find(context, container, tries === 1);
-      const written = await write(found);
-      if (!context.sole.isActive && !found.isPresent()) await find(context, container, false);
-      return written;
+      written = await write(found);
     } catch (error) {
-      if (!(error instanceof ContainerChanged)) throw error;
+      const isChanged = error instanceof ContainerChanged;
+      if (!isChanged && (!isRefusal(error) || found.isPresent())) throw error;
+      found = await find(context, target);
+      if (!isChanged && isSameState(found.container, container)) throw error;
+      continue;
     }
-  const message = "The container's settings kept changing during the write. Retry the request";
-  throw objectFailure('version-contended', message, {
-    facts: { container: container.name, object: name },
-  });
+    if (context.sole.isActive || found.isPresent()) return written;
+    // It may have been visible in a container that was deleted since, so it is not repeated in another.
+    if ((await find(context, target)).container.id === container.id) return written;
+    break;
+  }
+  throw keepsChanging(target.container);
+}
+
+function remembered(context: ObjectContext, target: Target): PresentContainer | undefined {
+  const { account, name, id } = target.container;
+  const known = context.cache.entryOf(account, name, believedMs);
+  if (known?.container.id !== id || isStarting(known.container)) return undefined;
+  if (target.needsVersions && !context.sole.isActive && versioningOf(known.container) === 'off')
+    return undefined;
+  return present(context, known.container, known.asked);
 }
 
 async function find(
   context: ObjectContext,
-  wanted: Container,
-  mayRemember: boolean,
+  { container, followsName }: Target,
 ): Promise<PresentContainer> {
-  const { cache } = context;
-  const known = mayRemember ? cache.entryOf(wanted.account, wanted.name, believedMs) : undefined;
-  if (known !== undefined && known.container.id === wanted.id && !isStarting(known.container))
-    return present(context, known.container, known.asked);
-  const asked = cache.ask();
-  const row = await context.tables.get(containerRef(wanted.account, wanted.name));
-  const container = row && decodeContainer(wanted.account, row);
-  if (row === undefined || container?.id !== wanted.id) throw deletedMeanwhile(wanted);
-  if (isDeleting(row)) await setMark(context, container, false);
-  return present(context, container, asked);
+  const found = await (followsName ? fetchSuccessor : fetchContainer)(context, container);
+  if (found === undefined || (!followsName && found.container.id !== container.id))
+    throw deletedMeanwhile(container);
+  if (found.deleting) await setMark(context, found.container, false);
+  return present(context, found.container, found.asked);
 }
 
 /** Says in its row whether the container is being deleted. */
@@ -79,18 +105,17 @@ export async function setMark(
 ): Promise<{ readonly container: Container; readonly version: Version | undefined }> {
   const { account, name } = wanted;
   let container = wanted;
-  const { version } = await context.tables.update(containerRef(account, name), (row) => {
-    if (row === undefined) throw deletedMeanwhile(wanted);
-    container = decodeContainer(account, row);
-    if (container.id !== wanted.id) throw deletedMeanwhile(wanted);
-    return isDeleting(row) === deleting ? 'keep' : encodeContainer(container, deleting);
-  });
+  const { version } = await context.tables.update(
+    containerRef(account, name),
+    (row) => {
+      if (row === undefined) throw deletedMeanwhile(wanted);
+      container = decodeContainer(account, row);
+      if (container.id !== wanted.id) throw deletedMeanwhile(wanted);
+      return isDeleting(row) === deleting ? 'keep' : encodeContainer(container, deleting);
+    },
+    { frees: true },
+  );
   return { container, version };
-}
-
-function deletedMeanwhile({ name }: Container): Error {
-  const message = 'The container was deleted during the write. Create it again';
-  return objectFailure('container-missing', message, { facts: { container: name } });
 }
 
 function present(context: ObjectContext, container: Container, asked: Asked): PresentContainer {
@@ -98,14 +123,15 @@ function present(context: ObjectContext, container: Container, asked: Asked): Pr
   let renewed: PresentContainer | undefined;
   return {
     container,
-    isPresent: () =>
-      renewed?.isPresent() ??
-      (!cache.hasChanged(container, asked) && (sole.isActive || cache.ageMs(asked) <= believedMs)),
+    isPresent: (version) =>
+      renewed?.isPresent(version) ??
+      (!isOutdatedBy(container, version) &&
+        !cache.hasChanged(container, asked) &&
+        (sole.isActive || cache.ageMs(asked) <= believedMs)),
     renew: async () => {
-      const now = await find(context, container, false);
+      const now = await find(context, { container });
       const isSame =
-        now.container.modifiedUs === container.modifiedUs &&
-        now.container.system[versioningField] === container.system[versioningField];
+        now.container.modifiedUs === container.modifiedUs && isSameState(now.container, container);
       if (!isSame) throw containerChanged();
       renewed = now;
     },

@@ -4,8 +4,12 @@ import type { RowValue, StoredRow } from '#cluster';
 import type { Container } from '../containers/container-service.ts';
 import { encodeJsonRow, JsonRow } from './json-row.ts';
 
+/** Among the system fields, which earlier releases preserve when they rewrite the row. */
+const epochField = 'row-epoch';
+
 export function decodeContainer(account: string, row: StoredRow): Container {
   const values = new JsonRow('c', row.meta);
+  const { [epochField]: epoch, ...system } = values.fields('system');
   return {
     account,
     name: row.sort,
@@ -15,7 +19,8 @@ export function decodeContainer(account: string, row: StoredRow): Container {
     policy: values.text('policy'),
     shards: values.number('shards'),
     metadata: values.fields('metadata'),
-    system: values.fields('system'),
+    system,
+    ...(epoch === undefined ? {} : { epoch: Number(epoch) }),
     ...(values.has('strictOnly') ? { strictOnly: true } : {}),
     ...(values.has('versioningSinceUs')
       ? { versioningSinceUs: values.number('versioningSinceUs') }
@@ -29,7 +34,8 @@ export function isDeleting(row: StoredRow): boolean {
 }
 
 export function encodeContainer(container: Container, deleting: boolean): RowValue {
-  const { account: _, name: __, ...kept } = container;
-  const meta = encodeJsonRow('c', { ...kept, deleting: deleting ? 1 : 0 });
+  const { account: _, name: __, epoch, ...kept } = container;
+  const system = epoch === undefined ? kept.system : { ...kept.system, [epochField]: `${epoch}` };
+  const meta = encodeJsonRow('c', { ...kept, system, deleting: deleting ? 1 : 0 });
   return { meta, bytes: 0, body: Buffer.alloc(0) };
 }

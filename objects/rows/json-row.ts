@@ -3,7 +3,7 @@ import { Buffer } from 'node:buffer';
 import { objectFailure } from '../failures.ts';
 import { type Fields, noFields } from '../fields.ts';
 
-export type RowLetter = 'a' | 'b' | 'c' | 'd' | 'k' | 'm' | 'p' | 'r' | 's' | 'u';
+export type RowLetter = 'a' | 'b' | 'c' | 'd' | 'f' | 'k' | 'm' | 'p' | 'r' | 's' | 'u';
 
 const version = 1;
 

@@ -1,12 +1,14 @@
 /** Table names and row keys (docs/formats/object-row.md). */
 import type { RowRef } from '#cluster';
 import type { Container } from '../containers/container-service.ts';
+import { rowEpochOf } from '../epochs/row-epoch.ts';
 
 export const objectTable = 'object';
 export const versionTable = 'object-version';
 export const containerTable = 'container';
 export const uploadTable = 'upload';
 export const partTable = 'upload-part';
+export const fenceTable = 'container-fence';
 
 export function accountRef(account: string): RowRef {
   return { table: 'account', partition: account, sort: '' };
@@ -22,8 +24,8 @@ export function nameRef(name: string): RowRef {
 }
 
 /** Object rows are addressed by their container's ID; `shards/` maps that to partition keys. */
-export function objectRef({ id }: Container, name: string): RowRef {
-  return { table: objectTable, partition: id, sort: name };
+export function objectRef(container: Container, name: string): RowRef {
+  return { table: objectTable, partition: container.id, sort: name, epoch: rowEpochOf(container) };
 }
 
 /** An older version, or a delete marker; all of a name stand together, the newest first. */

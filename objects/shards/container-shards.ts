@@ -7,7 +7,7 @@ import { containerRef } from '../rows/tables.ts';
 import { ShardKeeper } from './shard-keeper.ts';
 import type { ShardMap, ShardRow } from './shard-map.ts';
 import type { ShardMaps } from './shard-maps.ts';
-import { ShardMover } from './shard-mover.ts';
+import { type MoverParts, ShardMover } from './shard-mover.ts';
 
 export interface ShardState {
   readonly account: string;
@@ -16,7 +16,7 @@ export interface ShardState {
   /** What it is on its way to. */
   readonly moving?: {
     readonly shards: number;
-    /** `prepare`: until all processes know of it; then rows `move`. */
+    /** `prepare`: until no process uses the earlier map; then rows `move`. */
     readonly step: 'prepare' | 'move';
     readonly rowsMoved: number;
   };
@@ -33,7 +33,7 @@ export interface ContainerShards {
   readonly work: BackgroundWork;
 }
 
-export interface ContainerShardsParts {
+export interface ContainerShardsParts extends Pick<MoverParts, 'fences' | 'epochs' | 'sole'> {
   readonly tables: Tables;
   readonly maps: ShardMaps;
   readonly clock: Clock;
@@ -64,7 +64,10 @@ export function createContainerShards(
     progress: () => ({ containersMoving: keeper.movingCount, rowsMoved: mover.rowsMoved }),
     work: {
       name: 'container-shards',
-      step: (signal) => keeper.step(signal, (id) => maps.placeOf(id)),
+      step: async (signal) => {
+        await parts.epochs.publish();
+        return await keeper.step(signal, (id) => maps.placeOf(id));
+      },
       get lastError() {
         return keeper.lastError;
       },

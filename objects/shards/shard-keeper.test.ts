@@ -9,7 +9,6 @@ function open(given: Pick<ObjectServiceOptions, 'withoutShards'> = {}) {
   const clock = new VirtualClock();
   const cluster = createMemoryCluster(seededRandom(1));
   const service = createObjectService({
-    changeSettleMs: 0,
     ...cluster,
     clock,
     log: silentLogger,
@@ -66,12 +65,12 @@ test('the map of a container that was deleted goes, also in the midst of a move'
 });
 
 test('who wants another number of shards may think better of it until rows move', async () => {
-  const { service, pass } = open();
+  const { service } = open();
   const { container } = await service.containers.create(place);
   expect((await service.shards.spread(container, 4)).moving).toMatchObject({ shards: 4 });
   expect((await service.shards.spread(container, 1)).moving).toBe(undefined);
   await service.shards.spread(container, 8);
-  await pass(10);
+  await service.shards.work.step(new AbortController().signal);
   await expect(service.shards.spread(container, 2)).rejects.toThrow('already being resharded');
   await expect(service.shards.spread(container, 257)).rejects.toThrow('between 1 and 256');
 });

@@ -170,8 +170,8 @@ export class ShardKeeper {
   private async fit(place: Place, map: ShardMap): Promise<void> {
     const { tables, rowsMax, log } = this.parts;
     if (rowsMax === 0 || map.move !== undefined || map.wanted !== undefined) return;
-    const objects = await sumOf(tables, objectTable, place.id, map);
-    const versions = await sumOf(tables, versionTable, place.id, map);
+    const objects = await sumOf(tables, objectTable, place.id, { map });
+    const versions = await sumOf(tables, versionTable, place.id, { map });
     const wanted = fittingCount(Math.max(objects.rows, versions.rows), map.now.count, rowsMax);
     if (wanted === map.now.count) return;
     try {

@@ -6,8 +6,10 @@
 import { Buffer } from 'node:buffer';
 import type { PassageStep, RowRef, RowValue, Spread, StoredRow } from '#cluster';
 import { compareUtf8 } from '#common';
+import type { Fence } from '#wire';
+import { inGeneration } from '../epochs/row-epoch.ts';
 import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
-import { objectTable, versionTable } from '../rows/tables.ts';
+import { objectTable, uploadTable, versionTable } from '../rows/tables.ts';
 
 export interface ShardSet {
   readonly generation: number;
@@ -32,6 +34,10 @@ export interface ShardMap {
   readonly wanted?: number;
   /** Where its rows were before, newest last: what a device was given long ago may still turn up there. */
   readonly left: readonly ShardSet[];
+  /** From this epoch on, the users of earlier maps were fenced before each step. */
+  readonly fencedSince?: number;
+  /** Row versions carry their generation, so whatever turns up in an old shard loses against writes to the new one. */
+  readonly rowEpochs?: true;
 }
 
 export interface ShardRow {
@@ -54,7 +60,7 @@ export function shardMapRef(id: string): RowRef {
 }
 
 export function encodeShardRow({ account, name, map }: ShardRow): RowValue {
-  const { epoch, now, move, wanted = 0, left } = map;
+  const { epoch, now, move, wanted = 0, left, fencedSince, rowEpochs } = map;
   const { objects, versions } = move?.after ?? {};
   const meta = encodeJsonRow('m', {
     account,
@@ -65,6 +71,8 @@ export function encodeShardRow({ account, name, map }: ShardRow): RowValue {
     count: now.count,
     left: left.map((set) => [`${set.generation}`, set.count]),
     step: move?.step ?? '',
+    ...(fencedSince === undefined ? {} : { fencedSince }),
+    ...(rowEpochs && { rowEpochs }),
     ...(move === undefined
       ? {}
       : {
@@ -95,6 +103,8 @@ export function decodeShardRow(row: StoredRow): ShardRow {
     now: setOf('generation', 'count'),
     left: values.pairs('left').map(([generation, count]) => ({ generation: +generation, count })),
     ...(wanted === 0 ? {} : { wanted }),
+    ...(values.has('fencedSince') ? { fencedSince: values.number('fencedSince') } : {}),
+    ...(values.has('rowEpochs') ? { rowEpochs: true } : {}),
     ...(step === undefined
       ? {}
       : {
@@ -151,13 +161,21 @@ function hasMoved(move: ShardMove, table: string, sort: string): boolean {
 }
 
 /** Where a row is, or from where to where it goes; it was asked for by its container's id. */
-export function placeRow({ table, partition: id, sort }: RowRef, { now, move }: ShardMap): RowRef {
-  const name = nameIn(table, sort);
-  if (move === undefined) return { table, partition: partitionOf(id, now, name), sort };
-  const to = partitionOf(id, move.to, name);
-  if (hasMoved(move, table, sort)) return { table, partition: to, sort };
-  const passage = { to, step: move.step };
-  return { table, partition: partitionOf(id, now, name), sort, passage };
+export function placeRow(ref: RowRef, map: ShardMap, fence?: Fence): RowRef {
+  const { now, move } = map;
+  if (ref.table === uploadTable) return { ...ref, fence };
+  if (move === undefined) return placeIn(ref, map, now, fence);
+  const to = placeIn(ref, map, move.to, fence);
+  if (hasMoved(move, ref.table, ref.sort)) return to;
+  const passage = { to: to.partition, step: move.step, epoch: to.epoch };
+  return { ...placeIn(ref, map, now, fence), passage };
+}
+
+function placeIn(ref: RowRef, map: ShardMap, set: ShardSet, fence: Fence | undefined): RowRef {
+  const { table, sort } = ref;
+  const partition = partitionOf(ref.partition, set, nameIn(table, sort));
+  const epoch = map.rowEpochs ? inGeneration(ref.epoch ?? 0, set.generation) : ref.epoch;
+  return { table, partition, sort, fence, epoch };
 }
 
 /** What to list for all rows of a table; or for those of one name. */

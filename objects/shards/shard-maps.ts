@@ -1,7 +1,10 @@
-/** The cache of shard maps. Each is valid for `lifeMs` after it was requested. The mover waits longer between steps, so processes are at most one step apart. */
+/** The cache of shard maps. Each is valid until its fence rises, and for `lifeMs` at most: a mover that cannot fence waits longer than that between steps. */
 import type { Tables } from '#cluster';
 import type { Clock } from '#common';
+import type { Fence } from '#wire';
+import type { Asked } from '../containers/container-cache.ts';
 import type { Container } from '../containers/container-service.ts';
+import type { ContainerFences } from '../epochs/container-fences.ts';
 import { decodeShardRow, type ShardMap, shardMapRef, wholeMap } from './shard-map.ts';
 
 /** The same in every process there is or will be: part of the protocol, not a setting. */
@@ -10,6 +13,9 @@ export const mapLifeMs = 3_000;
 export interface KnownMap {
   readonly map: ShardMap;
   readonly untilMs: number;
+  /** What requests that follow this map carry, and the tick at which it was current. */
+  readonly fence: Fence;
+  readonly fenceTick: number;
   /** Whose it is, where that is known. */
   readonly place: Place | undefined;
 }
@@ -23,11 +29,13 @@ export interface Place {
 export interface ShardMapsOptions {
   readonly tables: Tables;
   readonly clock: Clock;
+  readonly fences: ContainerFences;
   readonly lifeMs: number;
   readonly max: number;
 }
 
 export class ShardMaps {
+  readonly fences: ContainerFences;
   private readonly options: ShardMapsOptions;
   private readonly known = new Map<string, KnownMap>();
   private readonly reading = new Map<string, Promise<KnownMap>>();
@@ -35,16 +43,17 @@ export class ShardMaps {
 
   constructor(options: ShardMapsOptions) {
     this.options = options;
+    this.fences = options.fences;
   }
 
   /** The container's own row, asked for at `atMs`, says whether it was ever spread: mostly that saves reading a map. */
-  learn(place: Container, atMs: number): void {
+  learn(place: Container, { atMs, fenceTick }: Asked): void {
     const { id, shards } = place;
-    if (shards !== 1) return;
-    const before = this.known.get(id);
+    if (shards !== 1 || this.fences.hasRisen(id, fenceTick)) return;
+    const before = this.find(id);
     const untilMs = atMs + this.options.lifeMs;
     if (before !== undefined && (before.map.epoch > 0 || before.untilMs >= untilMs)) return;
-    this.remember(id, { map: wholeMap, untilMs, place });
+    this.remember(id, { map: wholeMap, untilMs, place, fence: this.fences.of(id), fenceTick });
   }
 
   /** Of a container that was used lately. */
@@ -54,7 +63,8 @@ export class ShardMaps {
 
   find(id: string): KnownMap | undefined {
     const found = this.known.get(id);
-    return found !== undefined && this.isCurrent(found) ? found : undefined;
+    if (found === undefined || this.fences.hasRisen(id, found.fenceTick)) return undefined;
+    return this.isCurrent(found) ? found : undefined;
   }
 
   isCurrent({ untilMs }: KnownMap): boolean {
@@ -87,10 +97,11 @@ export class ShardMaps {
 
   private async fetch(id: string): Promise<KnownMap> {
     const untilMs = this.options.clock.monotonicMs() + this.options.lifeMs;
+    const [fence, fenceTick] = [this.fences.of(id), this.fences.tick];
     const row = await this.options.tables.get(shardMapRef(id));
     const read = row === undefined ? undefined : decodeShardRow(row);
     const place = read ?? this.placeOf(id);
-    const known = { map: read?.map ?? wholeMap, untilMs, place };
+    const known = { map: read?.map ?? wholeMap, untilMs, place, fence, fenceTick };
     this.remember(id, known);
     return known;
   }

@@ -1,10 +1,14 @@
 /**
  * Online resharding: wanted → heed → seal → carry (rows move) → done. Each step is a compare-and-set on the shard map, so it resumes after a crash.
- * Steps are further apart than any process caches a map. The process that took the last step moves the rows; if it stalls, another takes over.
+ * Before each step the users of earlier maps are fenced, or beside earlier releases outwaited.
+ * The process that took the last step moves the rows; if it stalls, another takes over.
  * Two concurrent movers are wasteful but correct.
  */
 import type { Tables } from '#cluster';
 import type { Clock, Logger } from '#common';
+import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
+import type { ContainerFences } from '../epochs/container-fences.ts';
+import type { EpochSupport } from '../epochs/epoch-support.ts';
 import { objectTable, versionTable } from '../rows/tables.ts';
 import {
   decodeShardRow,
@@ -24,6 +28,9 @@ export interface MoverParts {
   readonly tables: Tables;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly fences: ContainerFences;
+  readonly epochs: EpochSupport;
+  readonly sole: SoleCoordinator;
   readonly mapLifeMs: number;
   /** Processes that know of no shard maps; undefined where others can tell. */
   readonly withoutShards: () => readonly string[] | undefined;
@@ -73,14 +80,32 @@ export class ShardMover {
     if (seen === undefined) return false;
     const { clock, mapLifeMs } = this.parts;
     const isOver = (sinceMs: number) => clock.monotonicMs() - sinceMs > mapLifeMs * patience;
-    // Every process that went by the map before this one has heard of it by now, or will find out that it did not.
+    // The map before this one has expired in every process.
     const isDue = isOver(seen.sinceMs);
     const { move } = row.map;
     if (move?.step === 'carry')
       return (seen.isOurs || isOver(seen.progressMs)) && this.carry(row, move, isDue, signal);
-    if (!isDue || !this.isUnderstood(move)) return false;
-    await this.change(row, nextStep);
+    if (!this.isUnderstood(move)) return false;
+    const isFenced = await this.fence(row);
+    if (!isFenced && !isDue) return false;
+    await this.change(row, (map, versionUs) => nextStep(this.noteFence(map, isFenced), versionUs));
     return true;
+  }
+
+  /** Stops the users of maps before this one. False where some node ignores fences. */
+  private async fence({ id }: ShardRow): Promise<boolean> {
+    if (!(await this.parts.epochs.isEnabled())) return false;
+    await this.parts.fences.raise(id);
+    return true;
+  }
+
+  private noteFence({ fencedSince, ...map }: ShardMap, isFenced: boolean): ShardMap {
+    if (!isFenced) return map;
+    const fenced = { ...map, fencedSince: fencedSince ?? map.epoch };
+    // One process has one clock, and its devices keep the format of the earlier releases.
+    return map.move !== undefined || this.parts.sole.isActive
+      ? fenced
+      : { ...fenced, rowEpochs: true };
   }
 
   /** Until rows are sealed everybody still finds them where they always were. */
@@ -135,13 +160,16 @@ export class ShardMover {
     let now = move;
     while (clock.monotonicMs() < untilMs && !signal.aborted && !isCarried(now))
       now = await this.carryPage(row, now);
-    if (!isCarried(now) || !isDue) {
+    const isFenced = isCarried(now) && (await this.fence(row));
+    if (!isCarried(now) || !(isFenced || isDue)) {
       if (now !== move) await this.change(row, (map) => ({ ...map, move: now }));
       return !isCarried(now);
     }
     // A write that was under way for very long may have come to light behind us.
     const isEmpty = await this.isEmpty(row.id, row.map.now);
-    await this.change(row, (map) => (isEmpty ? arrived(map, now) : again(map, now)));
+    await this.change(row, (map) =>
+      isEmpty ? arrived(this.noteFence(map, isFenced), now) : again(map, now),
+    );
     return true;
   }
 
@@ -235,8 +263,8 @@ export function nextStep(map: ShardMap, versionUs: number): ShardMap {
   return { ...rest, epoch, move: begun };
 }
 
-function arrived({ epoch, now, left }: ShardMap, { to }: ShardMove): ShardMap {
-  return { epoch: epoch + 1, now: to, left: [...left, now].slice(-leftMax) };
+function arrived({ epoch, now, left, move: _, ...rest }: ShardMap, { to }: ShardMove): ShardMap {
+  return { ...rest, epoch: epoch + 1, now: to, left: [...left, now].slice(-leftMax) };
 }
 
 function again(map: ShardMap, move: ShardMove): ShardMap {

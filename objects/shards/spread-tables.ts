@@ -1,6 +1,9 @@
 /**
- * Routes the object service's row requests to shards. An operation that outlasts its shard map checks the map again.
- * If that has advanced by more than one step, a read is repeated and a write reports an unknown outcome.
+ * Routes the object service's row requests to shards, under their container's fence. A fenced request is repeated with the current map; a write that
+ * some device had accepted is resumed, so that it takes effect once.
+ *
+ * Where the mover waited instead of fencing, an operation that outlasts its map checks the map again. If that has advanced by more than one step,
+ * a read is repeated and a write reports an unknown outcome.
  */
 import type {
   Carried,
@@ -15,90 +18,105 @@ import type {
   RowValue,
   StoredRow,
   Tables,
+  UpdateOptions,
   UpdateOutcome,
+  WriteAttempts,
   WriteOptions,
   WriteOutcome,
 } from '#cluster';
+import { InterruptedWrite, isRowFenced } from '#cluster';
 import { Failure, isFailure } from '#common';
-import { objectTable, versionTable } from '../rows/tables.ts';
+import type { Fence } from '#wire';
+import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
+import { objectTable, uploadTable, versionTable } from '../rows/tables.ts';
 import { firstPartition, placeRow, type ShardMap, spreadOf } from './shard-map.ts';
-import type { ShardMaps } from './shard-maps.ts';
+import type { KnownMap, ShardMaps } from './shard-maps.ts';
 
-const triesMax = 5;
+export interface SpreadOptions {
+  readonly onWrite?: (id: string) => void;
+  readonly sole?: SoleCoordinator;
+}
 
-const isSpread = (table: string) => table === objectTable || table === versionTable;
+const triesMax = 20;
+
+const isFenced = (table: string) =>
+  table === objectTable || table === versionTable || table === uploadTable;
 
 export class SpreadTables implements Tables {
   private readonly tables: Tables;
   private readonly maps: ShardMaps;
-  private readonly onWrite: (id: string) => void;
+  private readonly options: SpreadOptions;
 
-  constructor(tables: Tables, maps: ShardMaps, onWrite: (id: string) => void = () => undefined) {
+  constructor(tables: Tables, maps: ShardMaps, options: SpreadOptions = {}) {
     this.tables = tables;
     this.maps = maps;
-    this.onWrite = onWrite;
+    this.options = options;
   }
 
   get(ref: RowRef, want?: { readonly body?: boolean }): Promise<StoredRow | undefined> {
-    if (!isSpread(ref.table)) return this.tables.get(ref, want);
-    return this.within(ref.partition, true, (map) => this.tables.get(placeRow(ref, map), want));
-  }
-
-  lookUp(ref: RowRef, want?: { readonly body?: boolean }): Promise<FoundRow> {
-    if (!isSpread(ref.table)) return this.tables.lookUp(ref, want);
-    return this.within(ref.partition, true, (map) => this.tables.lookUp(placeRow(ref, map), want));
-  }
-
-  put(ref: RowRef, value: RowValue, options?: WriteOptions): Promise<WriteOutcome> {
-    if (!isSpread(ref.table)) return this.tables.put(ref, value, options);
-    this.onWrite(ref.partition);
-    return this.within(ref.partition, false, (map) =>
-      this.tables.put(placeRow(ref, map), value, options),
+    if (!isFenced(ref.table)) return this.tables.get(ref, want);
+    return this.within(ref.partition, true, ({ map, fence }) =>
+      this.tables.get(placeRow(ref, map, fence), want),
     );
   }
 
+  lookUp(ref: RowRef, want?: { readonly body?: boolean }): Promise<FoundRow> {
+    if (!isFenced(ref.table)) return this.tables.lookUp(ref, want);
+    return this.within(ref.partition, true, ({ map, fence }) =>
+      this.tables.lookUp(placeRow(ref, map, fence), want),
+    );
+  }
+
+  put(ref: RowRef, value: RowValue, options?: WriteOptions): Promise<WriteOutcome> {
+    if (!isFenced(ref.table)) return this.tables.put(ref, value, options);
+    this.options.onWrite?.(ref.partition);
+    return this.write(ref, value, options);
+  }
+
   putAt(ref: RowRef, value: RowValue | undefined, options: PutAt): Promise<boolean> {
-    if (!isSpread(ref.table)) return this.tables.putAt(ref, value, options);
-    this.onWrite(ref.partition);
-    return this.within(ref.partition, false, (map) =>
-      this.tables.putAt(placeRow(ref, map), value, options),
+    if (!isFenced(ref.table)) return this.tables.putAt(ref, value, options);
+    this.options.onWrite?.(ref.partition);
+    return this.within(ref.partition, false, ({ map, fence }) =>
+      this.tables.putAt(placeRow(ref, map, fence), value, options),
     );
   }
 
   delete(ref: RowRef, options?: WriteOptions): Promise<WriteOutcome> {
-    if (!isSpread(ref.table)) return this.tables.delete(ref, options);
-    return this.within(ref.partition, false, (map) =>
-      this.tables.delete(placeRow(ref, map), options),
-    );
+    if (!isFenced(ref.table)) return this.tables.delete(ref, options);
+    return this.write(ref, undefined, options);
   }
 
-  update(
-    ref: RowRef,
-    change: RowChange,
-    want?: { readonly body?: boolean },
-  ): Promise<UpdateOutcome> {
-    if (!isSpread(ref.table)) return this.tables.update(ref, change, want);
-    this.onWrite(ref.partition);
-    return this.within(ref.partition, false, (map) =>
-      this.tables.update(placeRow(ref, map), change, want),
+  update(ref: RowRef, change: RowChange, options?: UpdateOptions): Promise<UpdateOutcome> {
+    if (!isFenced(ref.table)) return this.tables.update(ref, change, options);
+    this.options.onWrite?.(ref.partition);
+    return this.within(ref.partition, false, ({ map, fence }, resume) =>
+      this.tables.update(
+        placeRow(ref, map, fence),
+        change,
+        resume ? { ...options, resume } : options,
+      ),
     );
   }
 
   list(request: ListRequest): Promise<ListPage> {
     const { table, partition: id, prefix } = request;
-    if (!isSpread(table)) return this.tables.list(request);
+    if (!isFenced(table)) return this.tables.list(request);
+    if (table === uploadTable)
+      return this.within(id, true, ({ fence }) => this.tables.list({ ...request, fence }));
     // All versions of one name are stored together.
     const end = table === versionTable && prefix !== undefined ? prefix.indexOf('\0') : -1;
     const name = end < 0 ? undefined : prefix?.slice(0, end);
-    const whole = { ...request, partition: firstPartition(id) };
-    return this.within(id, true, (map) =>
-      this.tables.list(isWhole(map) ? whole : { ...whole, spread: spreadOf(id, map, table, name) }),
-    );
+    return this.within(id, true, ({ map, fence }) => {
+      const whole = { ...request, partition: firstPartition(id), fence };
+      return this.tables.list(
+        isWhole(map) ? whole : { ...whole, spread: spreadOf(id, map, table, name) },
+      );
+    });
   }
 
   totals(table: string, partition: string): Promise<PartitionTotals> {
-    if (!isSpread(table)) return this.tables.totals(table, partition);
-    return this.within(partition, true, (map) => sumOf(this.tables, table, partition, map));
+    if (!isFenced(table) || table === uploadTable) return this.tables.totals(table, partition);
+    return this.within(partition, true, (known) => sumOf(this.tables, table, partition, known));
   }
 
   readonly raiseFence: Tables['raiseFence'] = (fence, over) => this.tables.raiseFence(fence, over);
@@ -107,29 +125,76 @@ export class SpreadTables implements Tables {
     return this.tables.carry(request);
   }
 
+  private write(
+    ref: RowRef,
+    value: RowValue | undefined,
+    given: WriteOptions | undefined,
+  ): Promise<WriteOutcome> {
+    return this.within(ref.partition, false, ({ map, fence }, resume) => {
+      const placed = placeRow(ref, map, fence);
+      const options = resume ? { ...given, resume } : given;
+      const writing =
+        value === undefined
+          ? this.tables.delete(placed, options)
+          : this.tables.put(placed, value, options);
+      if (given?.mode !== 'available' || this.options.sole?.isActive) return writing;
+      return writing.then((outcome) =>
+        outcome.isFenceUnchecked ? this.checkFence(ref.partition, fence, outcome) : outcome,
+      );
+    });
+  }
+
+  /** Asks the fence's counter in place of the primaries that did not answer. */
+  private async checkFence(id: string, fence: Fence, outcome: WriteOutcome): Promise<WriteOutcome> {
+    const { fences } = this.maps;
+    try {
+      await fences.read(id);
+    } catch (error) {
+      // An `available` write needs no quorum. Its lease still limits how stale it can be.
+      if (!isFailure(error, 'unreachable')) throw error;
+    }
+    if (fences.of(id).epoch === fence.epoch) return outcome;
+    throw new InterruptedWrite({
+      open: [{ ballot: outcome.version, previous: outcome.previous }],
+      decisions: 0,
+    });
+  }
+
   private async within<T>(
     id: string,
     isRepeatable: boolean,
-    run: (map: ShardMap) => Promise<T>,
+    run: (known: KnownMap, resume: WriteAttempts | undefined) => Promise<T>,
   ): Promise<T> {
     let known = this.maps.find(id) ?? (await this.maps.read(id));
+    let resume: WriteAttempts | undefined;
     for (let tries = 1; tries <= triesMax; tries++) {
       const { map } = known;
       try {
-        const result = await run(map);
+        const result = await run(known, resume);
         if (this.maps.isCurrent(known)) return result;
         known = await this.maps.readAgain(id);
-        if (known.map.epoch <= map.epoch + 1) return result;
+        if (wasValid(map, known.map)) return result;
         if (!isRepeatable) throw outlived();
       } catch (error) {
+        if (isRowFenced(error)) {
+          if (error instanceof InterruptedWrite) resume = error.attempts;
+          await this.maps.fences.catchUp(id, known.fence);
+          known = this.maps.find(id) ?? (await this.maps.readAgain(id));
+          continue;
+        }
         const hasMoved = isFailure(error) && error.code === 'row-moved';
         if (!hasMoved && (this.maps.isCurrent(known) || !isRefusal(error))) throw error;
         known = await this.maps.readAgain(id);
-        if (!hasMoved && known.map.epoch <= map.epoch + 1) throw error;
+        if (!hasMoved && wasValid(map, known.map)) throw error;
       }
     }
     throw outlived();
   }
+}
+
+/** Whether an operation that no fence refused could rely on the map that it used. */
+function wasValid(used: ShardMap, { epoch, fencedSince = epoch }: ShardMap): boolean {
+  return fencedSince <= used.epoch + 1;
 }
 
 /** Nothing was done, because of what was found: a condition that fails, a row that is missing. */
@@ -147,13 +212,13 @@ export async function sumOf(
   tables: Tables,
   table: string,
   id: string,
-  map: ShardMap,
+  { map, fence }: { readonly map: ShardMap; readonly fence?: Fence },
 ): Promise<PartitionTotals> {
   const { partitions, leaving } = spreadOf(id, map, table);
   let rows = 0;
   let bytes = 0;
   for (const group of [leaving?.partitions ?? [], partitions]) {
-    const counted = await Promise.all(group.map((each) => tables.totals(table, each)));
+    const counted = await Promise.all(group.map((each) => tables.totals(table, each, fence)));
     for (const part of counted) {
       rows += part.rows;
       bytes += part.bytes;

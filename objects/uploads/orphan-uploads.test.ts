@@ -27,7 +27,6 @@ function start(seed: number, soleCoordinator = false, tables = cluster.tables): 
     soleCoordinator,
     random: seededRandom(seed),
     settings: { ...defaultsOf(objectSettings), blobDeleteDelayMs: 10 },
-    changeSettleMs: 0,
   });
 }
 

@@ -8,10 +8,12 @@
  * its object was written from other parts. A crash in between leaves rows that reclaim reads the same way.
  */
 
+import type { RowRef } from '#cluster';
 import { afterPrefix, isFailure, randomHex } from '#common';
 import { storeBody } from '../blobs/body-writer.ts';
 import type { Container } from '../containers/container-service.ts';
-import { byPresentContainer } from '../containers/present-container.ts';
+import { byPresentContainer, containerChanged } from '../containers/present-container.ts';
+import { fetchSuccessor, readInContainer } from '../containers/read-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { encryptBody } from '../encryption/body-cipher.ts';
 import { isRefusal, objectFailure } from '../failures.ts';
@@ -45,16 +47,17 @@ import type {
   Upload,
   UploadedPart,
   UploadListEntry,
+  UploadRef,
   UploadService,
 } from './upload-service.ts';
 
 export function createUploads(context: ObjectContext): UploadService {
   return {
     create: (ref, fields) => createUpload(context, ref, fields),
-    get: async (ref) => (await getUpload(context, ref)).upload,
-    putPart: (request) => putPart(context, request),
+    get: async (ref) => (await inSuccessor(context, ref, getUpload)).upload,
+    putPart: (request) => inSuccessor(context, request, putPart),
     listParts: async (ref, request) => {
-      await getUpload(context, ref);
+      await inSuccessor(context, ref, getUpload);
       const { marker = 0, limit } = request;
       const { sort } = partRef(ref.uploadId, marker);
       const page = await context.tables.list({
@@ -69,10 +72,32 @@ export function createUploads(context: ObjectContext): UploadService {
       return { entries, more: page.more };
     },
     complete: (request) =>
-      context.locks.within(`upload ${request.uploadId}`, () => completeUpload(context, request)),
-    abort: (ref) => context.locks.within(`upload ${ref.uploadId}`, () => abortUpload(context, ref)),
-    list: (container, request) => listUploads(context, container, request),
+      context.locks.within(`upload ${request.uploadId}`, () =>
+        inSuccessor(context, request, completeUpload),
+      ),
+    abort: (ref) =>
+      context.locks.within(`upload ${ref.uploadId}`, () => inSuccessor(context, ref, abortUpload)),
+    list: (container, request) =>
+      readInContainer(context, container, (now) => listUploads(context, now, request)),
   };
+}
+
+/** An upload that is missing in a cached container may be in one that another API node has created in its place. */
+async function inSuccessor<Ref extends UploadRef, T>(
+  context: ObjectContext,
+  ref: Ref,
+  run: (context: ObjectContext, ref: Ref) => Promise<T>,
+): Promise<T> {
+  try {
+    return await run(context, ref);
+  } catch (error) {
+    if (context.sole.isActive || !isFailure(error) || error.code !== 'upload-missing') throw error;
+    const { container } = await fetchSuccessor(context, ref.container).catch((other: unknown) => {
+      throw isFailure(other, 'missing') ? error : other;
+    });
+    if (container.id === ref.container.id) throw error;
+    return await run(context, { ...ref, container });
+  }
 }
 
 async function createUpload(
@@ -96,16 +121,20 @@ async function createUpload(
     },
   };
   const value = encodeUpload({ upload, state: 'open' });
-  const at = uploadRef(ref.container, ref.name, uploadId);
-  let isWritten = false;
+  let written: RowRef | undefined;
   try {
-    await byPresentContainer(context, ref, async ({ container }) => {
-      await context.cache.writing(container, () => context.tables.put(at, value));
-      isWritten = true;
+    const target = { container: ref.container, followsName: true };
+    await byPresentContainer(context, target, async ({ container, isPresent }) => {
+      const at = uploadRef(container, ref.name, uploadId);
+      const allow = () => {
+        if (!isPresent()) throw containerChanged();
+      };
+      await context.cache.writing(container, () => context.tables.put(at, value, { allow }));
+      written = at;
     });
   } catch (error) {
     // The container was deleted meanwhile, by a process that may have missed this row.
-    if (isWritten && isFailure(error, 'missing')) await context.tables.delete(at);
+    if (written !== undefined && isFailure(error, 'missing')) await context.tables.delete(written);
     throw error;
   }
   return upload;

@@ -13,6 +13,7 @@ import { isFailure, messageOf } from '#common';
 import { sameVersion } from '#wire';
 import { containerChanged, type PresentContainer } from '../containers/present-container.ts';
 import type { ObjectContext } from '../context.ts';
+import { isOutdatedBy } from '../epochs/row-epoch.ts';
 import { isRefusal, objectFailure } from '../failures.ts';
 import type { ObjectRef } from '../object-service.ts';
 import { objectRef, versionRef } from '../rows/tables.ts';
@@ -195,11 +196,11 @@ function swapHead(
   };
   return context.tables.update(
     objectRef(ref.container, ref.name),
-    (present, deletedAs) => {
+    (present, deletedAs, ballot) => {
       if (!sameVersion(present?.version ?? deletedAs, stamp)) return 'keep';
       checkRecent(versions);
       under?.allow?.();
-      if (!isPresent) throw containerChanged();
+      if (!isPresent || (under && isOutdatedBy(under.container, ballot))) throw containerChanged();
       return next;
     },
     { frees, wasRead: true, onVersion },

@@ -5,6 +5,7 @@
  */
 import { isFailure } from '#common';
 import { believedMs } from '../containers/present-container.ts';
+import { containerEpochOf } from '../epochs/row-epoch.ts';
 import { objectRef } from '../rows/tables.ts';
 import { untilKnown } from '../rows/until-known.ts';
 import { writeAgain } from '../rows/write-again.ts';
@@ -13,10 +14,12 @@ import type { NameVersions } from './name-versions.ts';
 const settlingUs = 3_600_000_000;
 
 export function isUnsettled({ context, ref, stamp }: NameVersions): boolean {
-  const sinceUs = ref.container.versioningSinceUs;
-  if (sinceUs === undefined || (stamp?.timeUs ?? 0) > sinceUs) return false;
+  const { versioningSinceUs: sinceUs, epoch } = ref.container;
+  if (sinceUs === undefined) return false;
   const ageUs = context.clock.nowUs() - sinceUs;
-  return ageUs >= -believedMs * 1000 && ageUs < settlingUs;
+  if (ageUs >= settlingUs) return false;
+  if (epoch !== undefined) return containerEpochOf(stamp) < epoch;
+  return (stamp?.timeUs ?? 0) <= sinceUs && ageUs >= -believedMs * 1000;
 }
 
 export async function settleHead({ context, ref }: NameVersions): Promise<void> {

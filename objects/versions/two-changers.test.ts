@@ -34,7 +34,6 @@ class World {
       clock: this.clock,
       random: seededRandom(seed),
       log: silentLogger,
-      changeSettleMs: 0,
       settings: defaultsOf(objectSettings),
     });
   }

@@ -5,7 +5,7 @@
  * version for another reason (repair, a shard move, forgotten tombstones), it is written by compare-and-set instead.
  */
 import type { RowValue } from '#cluster';
-import { sameVersion, type Version } from '#wire';
+import { epochOf, sameVersion, type Version } from '#wire';
 import { objectFailure } from '../failures.ts';
 import { versionRef } from '../rows/tables.ts';
 import type { NameVersions } from './name-versions.ts';
@@ -62,7 +62,7 @@ async function store(
   { frees, isStampUsed = false }: { readonly frees: boolean; readonly isStampUsed?: boolean },
 ): Promise<void> {
   const { context, ref, stamp } = versions;
-  const row = versionRef(ref.container, ref.name, order);
+  const row = { ...versionRef(ref.container, ref.name, order), epoch: epochOf(stamp) };
   const allow = () => checkRecent(versions);
   if (stamp !== undefined && !isStampUsed)
     if (await context.tables.putAt(row, value, { version: stamp, frees, allow })) return;

@@ -23,7 +23,6 @@ beforeEach(async () => {
     random: seededRandom(4),
     log: silentLogger,
     settings: { ...defaultsOf(objectSettings), inlineBytesMax: 10, containerCacheMs: 0 },
-    changeSettleMs: 0,
   });
   container = (await service.containers.create({ account: 'AUTH_v', name: 'box' })).container;
 });

@@ -91,7 +91,6 @@ export async function startSwiftServer(
   const objects = createObjectService({
     tables: cluster.tables,
     blobs: cluster.blobs,
-    changeSettleMs: 0,
     ...shared,
   });
   const workers = testWorkers({ ...shared });

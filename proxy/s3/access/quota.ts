@@ -1,19 +1,10 @@
 /** Quotas of containers and accounts, as Swift's headers set them: they hold for what comes by S3 as well. */
-import { LRUCache } from 'lru-cache';
 import type { Container, ObjectService } from '#objects';
-import { type Quota, quotasOf } from '../../access/quotas.ts';
+import { quotasOf } from '../../access/quotas.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
-
-const accountsMax = 10_000;
-/** A new quota of an account counts after this at the latest. */
-const lifeMs = 2_000;
 
 export class Quotas {
   private readonly objects: ObjectService;
-  private readonly known = new LRUCache<string, readonly Quota[]>({
-    max: accountsMax,
-    ttl: lifeMs,
-  });
 
   constructor(objects: ObjectService) {
     this.objects = objects;
@@ -23,11 +14,7 @@ export class Quotas {
   async check(container: Container, bytes: number): Promise<void> {
     await this.checkContainer(container, bytes);
     const { account } = container;
-    let quotas = this.known.get(account);
-    if (quotas === undefined) {
-      quotas = quotasOf(await this.objects.accounts.get(account));
-      this.known.set(account, quotas);
-    }
+    const quotas = quotasOf(await this.objects.accounts.peek(account));
     const [first] = quotas.filter(({ policy }) => policy === undefined);
     if (first === undefined) return;
     const used = await this.objects.accounts.usage(account);

@@ -90,8 +90,6 @@ export interface WorldOptions {
   readonly store?: Pick<MemoryCluster, 'tables' | 'blobs'>;
   readonly random?: Random;
   readonly log?: Logger;
-  /** How long a change of versioning waits for other API nodes; not at all unless given. */
-  readonly changeSettleMs?: number;
   /** What identity answers otherwise than in every test. */
   readonly authenticator?: Partial<Authenticator>;
 }
@@ -107,7 +105,6 @@ export async function startS3World(options: WorldOptions = {}): Promise<S3World>
     tables,
     blobs,
     settings,
-    changeSettleMs: options.changeSettleMs ?? 0,
     ...shared,
   });
   const workers = testWorkers({ ...shared, settings });

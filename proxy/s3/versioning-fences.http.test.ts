@@ -1,15 +1,11 @@
-/** A request that sets versioning is answered only when other API nodes know of it, also when it changes nothing: it may repeat one whose answer was lost. */
+/** A request that sets versioning fences other API nodes, also when it changes nothing: it may repeat one whose answer was lost. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type S3World, startS3World } from './testing/s3-world.ts';
 import { send } from './testing/signed-client.ts';
 
-const changeSettleMs = 300;
-/** Timers round. */
-const earlyMs = 5;
-
 let world: S3World;
 beforeAll(async () => {
-  world = await startS3World({ changeSettleMs });
+  world = await startS3World();
 });
 afterAll(() => world.close());
 
@@ -32,11 +28,16 @@ test.each([
   ['s3-put', s3, 200],
   ['swift-post', swift('POST'), 204],
   ['swift-put', swift('PUT'), 202],
-])('%s waits each time', async (bucket, set, status) => {
+])('%s raises the fence each time', async (bucket, set, status) => {
   expect((await send(world, { method: 'PUT', path: `/${bucket}` })).status).toBe(200);
+  const epochs: number[] = [];
+  world.objects.invalidations.sendWith(async ({ container }) => {
+    if (container !== undefined) epochs.push(container.fenceEpoch);
+    return true;
+  });
   for (const isOn of [true, true, false, false]) {
-    const beganMs = performance.now();
+    const before = epochs.at(-1) ?? 0;
     expect((await set(bucket, isOn)).status).toBe(status);
-    expect(performance.now() - beganMs).toBeGreaterThan(changeSettleMs - earlyMs);
+    expect(epochs.at(-1)).toBeGreaterThan(before);
   }
 });

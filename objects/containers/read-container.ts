@@ -1,0 +1,105 @@
+/** Reads that notice when another API node has changed, deleted or recreated the container that the caller opened. */
+import { isDeepStrictEqual } from 'node:util';
+import { isFailure } from '#common';
+import type { ObjectContext } from '../context.ts';
+import { objectFailure } from '../failures.ts';
+import { decodeContainer, isDeleting } from '../rows/container-row.ts';
+import { containerRef } from '../rows/tables.ts';
+import { versioningField, versioningOf } from '../versions/versioning.ts';
+import type { CachedContainer } from './container-cache.ts';
+import type { Container } from './container-service.ts';
+
+export const containerTriesMax = 20;
+
+/** Reads the container's row and caches it. */
+export async function fetchContainer(
+  { cache, tables, shardMaps }: ObjectContext,
+  { account, name }: Pick<Container, 'account' | 'name'>,
+): Promise<(CachedContainer & { readonly deleting: boolean }) | undefined> {
+  const asked = cache.ask();
+  const row = await tables.get(containerRef(account, name));
+  if (row === undefined) return undefined;
+  const container = decodeContainer(account, row);
+  const deleting = isDeleting(row);
+  shardMaps.learn(container, asked);
+  // The deletion mark of a crashed process must not hide a container with objects. Readers see the container, but it is not cached.
+  // The next write or deletion resolves the mark.
+  if (!deleting) cache.remember(container, asked);
+  return { container, asked, deleting };
+}
+
+/** `read` runs again if its container turns out to have been stale. `needsVersions`: it may answer from "versioning is off" without asking a device. */
+export function readInContainer<T>(
+  context: ObjectContext,
+  opened: Container,
+  read: (container: Container) => Promise<T>,
+  needsVersions = false,
+): Promise<T> {
+  return context.sole.isActive
+    ? read(opened)
+    : readBesideOthers(context, opened, read, needsVersions);
+}
+
+async function readBesideOthers<T>(
+  context: ObjectContext,
+  opened: Container,
+  read: (container: Container) => Promise<T>,
+  needsVersions: boolean,
+): Promise<T> {
+  const { cache } = context;
+  const known = cache.entryOf(opened.account, opened.name);
+  const isUsable =
+    known?.container.id === opened.id &&
+    !(needsVersions && versioningOf(known.container) === 'off');
+  let found = isUsable ? known : await fetchSuccessor(context, opened);
+  for (let tries = 0; tries < containerTriesMax; tries++) {
+    const { container, asked } = found;
+    const reading = read(container);
+    try {
+      const result = await reading;
+      if (!cache.hasChanged(container, asked)) return result;
+    } catch (error) {
+      if (!isFailure(error) || !cache.hasChanged(container, asked)) throw error;
+    }
+    found = await fetchSuccessor(context, opened);
+    if (isSameState(found.container, container)) return await reading;
+  }
+  throw keepsChanging(opened);
+}
+
+export function isSameState(a: Container, b: Container): boolean {
+  return (
+    a.id === b.id && a.epoch === b.epoch && a.system[versioningField] === b.system[versioningField]
+  );
+}
+
+/** The container that has the opened one's name now. Fails if a request that opened that one cannot continue in it. */
+export async function fetchSuccessor(
+  context: ObjectContext,
+  opened: Container,
+): Promise<CachedContainer & { readonly deleting: boolean }> {
+  const found = await fetchContainer(context, opened);
+  if (found?.container.id === opened.id) return found;
+  if (found === undefined || context.sole.isActive || !context.cache.mayHaveBeenStale(opened))
+    throw deletedMeanwhile(opened);
+  // The request was authorized, and its defaults were chosen, by the settings of the deleted container.
+  const settingsOf = ({ policy, metadata, system }: Container) => [
+    policy,
+    { ...metadata },
+    { ...system },
+  ];
+  if (isDeepStrictEqual(settingsOf(found.container), settingsOf(opened))) return found;
+  const message =
+    'The container was deleted and created again with other settings. Retry the request';
+  throw objectFailure('version-contended', message, { facts: { container: opened.name } });
+}
+
+export function deletedMeanwhile({ name }: Container): Error {
+  const message = 'The container was deleted during the request. Create it again';
+  return objectFailure('container-missing', message, { facts: { container: name } });
+}
+
+export function keepsChanging({ name }: Container): Error {
+  const message = "The container's settings kept changing during the request. Retry the request";
+  return objectFailure('version-contended', message, { facts: { container: name } });
+}

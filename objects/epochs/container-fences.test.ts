@@ -1,0 +1,287 @@
+/** Two API nodes over the real cluster client: one changes a container, the other has it cached and makes row versions that are a day ahead. */
+import { Buffer } from 'node:buffer';
+import { describe, expect, test } from 'vitest';
+import { defaultsOf, silentLogger } from '#common';
+import { World } from '../../cluster/testing/world.ts';
+import { createObjectService, type ObjectServiceOptions } from '../create-service.ts';
+import type { ObjectService, PutObject } from '../object-service.ts';
+import { objectSettings } from '../settings.ts';
+import { withVersioning } from '../versions/versioning.ts';
+
+const dayUs = 86_400_000_000;
+const box = { account: 'a', name: 'box' };
+const { signal } = new AbortController();
+
+async function open(options: Partial<ObjectServiceOptions> = {}, devices = 3) {
+  const world = new World({ devices });
+  const { clock, random } = world;
+  const start = (more: Partial<ObjectServiceOptions>, skewUs = 0) => {
+    const settings = defaultsOf(objectSettings);
+    return createObjectService({
+      ...world.cluster(skewUs),
+      clock,
+      random,
+      log: silentLogger,
+      settings,
+      ...more,
+    });
+  };
+  const [one, stale] = [start(options), start({}, dayUs)];
+  await one.containers.create(box);
+  const ref = async (by: ObjectService) => ({
+    container: await world.run(by.containers.open('a', 'box')),
+    name: 'k',
+  });
+  await ref(stale);
+  const read = async (by: ObjectService, choice = {}) =>
+    String((await world.run(by.objects.get(await ref(by), choice))).inline);
+  const tookMs = async (work: Promise<unknown>) => {
+    const beganMs = clock.monotonicMs();
+    await world.run(work);
+    return clock.monotonicMs() - beganMs;
+  };
+  const move = async () => {
+    await one.shards.spread(await one.containers.open('a', 'box'), 4);
+    while ((await one.shards.work.step(signal)) === 'busy');
+    expect(await one.shards.moving()).toEqual([]);
+  };
+  return {
+    world,
+    start,
+    one,
+    stale,
+    ref,
+    read,
+    put: async (by: ObjectService, text: string, more: Partial<PutObject> = {}) =>
+      (await world.run(by.objects.put({ ...(await ref(by)), body: Buffer.from(text), ...more })))
+        .info.versionId,
+    set: (state: 'enabled' | 'suspended', by = one) =>
+      tookMs(
+        by.containers.update('a', 'box', ({ system }) => ({
+          system: withVersioning(system, state),
+        })),
+      ),
+    remove: () => tookMs(one.containers.delete('a', 'box')),
+    reshard: () => tookMs(move()),
+    only: (...up: number[]) => {
+      for (const [at, { faults }] of world.devices.entries()) faults.down = !up.includes(at);
+    },
+    versions: async () => {
+      const { entries } = await world.run(
+        one.containers.listVersions((await ref(one)).container, { limit: 9 }),
+      );
+      const texts: string[] = [];
+      for (const entry of entries)
+        if (entry.prefix === undefined) texts.push(await read(one, { versionId: entry.versionId }));
+      return texts;
+    },
+  };
+}
+
+/** Backoff between retries, and no more. */
+const atOnceMs = 200;
+
+describe('versioning', () => {
+  test('is enabled and suspended without waiting, and a stale writer follows', async () => {
+    const { stale, put, set, versions } = await open();
+    await put(stale, 'before');
+    expect(await set('enabled')).toBe(0);
+    expect(await put(stale, 'version')).toMatch(/^[0-9a-f]+$/);
+    expect(await versions()).toEqual(['version', 'before']);
+    expect(await set('suspended')).toBe(0);
+    expect(await put(stale, 'null')).toBe('null');
+  });
+
+  test('a stale reader finds a version by its ID', async () => {
+    const { one, stale, put, set, read } = await open();
+    await set('enabled');
+    const versionId = await put(one, 'first');
+    await put(one, 'second');
+    expect(await read(stale, { versionId })).toBe('first');
+  });
+
+  test('what a failed write left on one device loses against a version, whatever its time', async () => {
+    const { one, stale, put, set, only, versions } = await open();
+    only(0);
+    await expect(put(stale, 'failed')).rejects.toMatchObject({ code: 'no-quorum' });
+    only(1, 2);
+    await set('enabled');
+    await put(one, 'version');
+    only(0, 1);
+    expect(await versions()).toEqual(['version']);
+  });
+
+  test('a stale write that a device without the fence accepts takes effect once, as a version', async () => {
+    const { one, stale, put, set, only, versions } = await open();
+    await put(stale, 'before');
+    // The stale node is wrongly taken for dead.
+    one.invalidations.sendWith(async () => true);
+    only(1, 2);
+    expect(await set('enabled')).toBeLessThan(atOnceMs);
+    only(0, 1, 2);
+    await put(stale, 'version');
+    expect(await versions()).toEqual(['version', 'before']);
+  });
+
+  test('waits for leases if neither all primaries nor all API nodes can be told', async () => {
+    const { set, only } = await open();
+    only(1, 2);
+    expect(await set('enabled')).toBe(1_600);
+    expect(await set('suspended')).toBeLessThan(atOnceMs);
+  });
+
+  test('keeps versions when its process died before raising the fence', async () => {
+    const { world, start, one, stale, put, set, versions } = await open();
+    const { tables } = world.cluster();
+    tables.raiseFence = () => Promise.reject(new Error('killed'));
+    await expect(set('enabled', start({ tables }))).rejects.toThrow('killed');
+    await put(one, 'first');
+    await put(stale, 'second');
+    expect(await versions()).toEqual(['second', 'first']);
+  });
+});
+
+describe('a deleted container', () => {
+  test('goes at once with one device down and the others full, and takes no more objects', async () => {
+    const { world, stale, put, remove, only } = await open();
+    only(1, 2);
+    for (const { memory } of world.devices) memory.setState('full');
+    expect(await remove()).toBeLessThan(atOnceMs);
+    for (const { memory } of world.devices) memory.setState('ok');
+    only(0, 1);
+    await expect(put(stale, 'late')).rejects.toMatchObject({ code: 'container-missing' });
+  });
+
+  test('takes no object through devices that missed the fence', async () => {
+    const { world, stale, put, ref, remove, only } = await open({}, 5);
+    await put(stale, 'first', { mode: 'available' });
+    await stale.objects.delete(await ref(stale));
+    only(1, 2);
+    await remove();
+    only(0, 1, 3, 4);
+    world.device(1).faults.delayMsMax = 20;
+    await expect(put(stale, 'late', { mode: 'available' })).rejects.toMatchObject({
+      code: 'container-missing',
+    });
+  });
+
+  test.each(['get', 'list', 'put', 'part'])(
+    'is replaced by its successor in a stale %s',
+    async (kind) => {
+      const { one, stale, put, read, ref, remove } = await open();
+      await remove();
+      await one.containers.create(box);
+      await put(one, 'new');
+      const { uploadId } = await one.uploads.create(await ref(one), {});
+      const cached = await ref(stale);
+      expect(cached.container.id).not.toBe((await ref(one)).container.id);
+      if (kind === 'get') expect(await read(stale)).toBe('new');
+      else if (kind === 'list')
+        expect((await stale.containers.list(cached.container, { limit: 9 })).entries).toHaveLength(
+          1,
+        );
+      else if (kind === 'put') {
+        await put(stale, 'newer');
+        expect(await read(one)).toBe('newer');
+      } else
+        expect(
+          await stale.uploads.putPart({ ...cached, uploadId, number: 1, body: Buffer.from('p') }),
+        ).toMatchObject({ size: 1 });
+    },
+  );
+
+  test('does not lend its permissions to a successor with other settings', async () => {
+    const { one, stale, put, read, remove } = await open();
+    await remove();
+    await one.containers.create({ ...box, system: { 'read-acl': 'someone' } });
+    await put(one, 'new');
+    await expect(read(stale)).rejects.toMatchObject({ kind: 'busy' });
+    expect(await read(stale)).toBe('new');
+  });
+
+  test('leaves no fence of its own', async () => {
+    const { world, one, remove } = await open();
+    for (let count = 0; count < 300; count++) {
+      await remove();
+      await one.containers.create(box);
+    }
+    const { fences } = await world.device(0).memory.survey({ what: 'fences', limit: 1_000 });
+    expect(fences.length).toBeLessThanOrEqual(256);
+  });
+});
+
+describe('resharding', () => {
+  test.each(['reader', 'writer'])(
+    'takes no time with a device down, and a stale %s follows',
+    async (who) => {
+      const { one, stale, put, read, reshard, only } = await open();
+      await put(stale, 'before');
+      only(1, 2);
+      expect(await reshard()).toBeLessThan(atOnceMs);
+      only(0, 1);
+      const [writer, reader] = who === 'reader' ? [one, stale] : [stale, one];
+      await put(writer, 'after');
+      expect(await read(reader)).toBe('after');
+    },
+  );
+
+  test('what turns up in an old shard loses against the new one, whatever its time', async () => {
+    const { world, one, stale, put, read, reshard, only } = await open();
+    only(0);
+    await expect(put(stale, 'failed')).rejects.toMatchObject({ code: 'no-quorum' });
+    only(1, 2);
+    await reshard();
+    await put(one, 'after');
+    only(0, 1);
+    await world.clock.advance(700_000);
+    await world.run(one.shards.work.step(signal));
+    expect(await read(one)).toBe('after');
+  });
+});
+
+test('a put is one round trip under a fence that has risen', async () => {
+  const { world, stale, put, reshard } = await open();
+  await reshard();
+  await put(stale, 'learns');
+  for (const { calls } of world.devices) calls.clear();
+  await put(stale, 'counted');
+  for (const { calls } of world.devices) expect([...calls]).toEqual([['acceptRow', 1]]);
+});
+
+test('a change of a container or account reaches the caches of members before it is acknowledged', async () => {
+  const { one, stale, ref } = await open();
+  one.invalidations.sendWith(async (invalidation) => {
+    stale.invalidations.receive(invalidation);
+    return true;
+  });
+  await stale.accounts.peek('a');
+  const metadata = { 'quota-bytes': '1' };
+  await one.containers.update('a', 'box', () => ({ metadata }));
+  await one.accounts.update('a', () => ({ metadata }));
+  expect((await ref(stale)).container.metadata).toEqual(metadata);
+  expect((await stale.accounts.peek('a')).metadata).toEqual(metadata);
+});
+
+test('no epoch is written until the controller reports that all nodes store them', async () => {
+  let older = ['storage-2'];
+  const { start, one, set, ref } = await open({ withoutEpochs: () => older });
+  const follower = start({ withoutEpochs: () => undefined });
+  await one.shards.work.step(signal);
+  expect(await set('enabled', follower)).toBeGreaterThanOrEqual(6_000);
+  expect((await ref(follower)).container.epoch).toBeUndefined();
+  older = [];
+  await one.shards.work.step(signal);
+  expect(await set('suspended', follower)).toBeLessThan(atOnceMs);
+  expect((await ref(follower)).container.epoch).toBe(1);
+});
+
+test('a sole coordinator writes no epochs, and fences once another API node may run', async () => {
+  const { world, one, stale, set, ref, put } = await open({ soleCoordinator: true });
+  await set('enabled');
+  expect((await ref(one)).container.epoch).toBeUndefined();
+  await one.endSoleCoordination();
+  await world.clock.advance(3_000);
+  await put(stale, 'version');
+  await set('suspended');
+  expect(await put(stale, 'null')).toBe('null');
+});

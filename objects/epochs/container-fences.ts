@@ -1,0 +1,111 @@
+/**
+ * Fences that stop processes from using a cached container row or shard map (docs/decisions/0067-container-epochs.md). Containers share 256
+ * fences by the first byte of their ID, so a device never stores more. Each fence has a counter row.
+ *
+ * 1. A process changes a container's row or shard map.
+ * 2. It increments the counter, and raises the fence to that epoch on the container's devices.
+ * 3. Requests with a lower epoch are refused. Their process reads the counter, and discards what it had cached under that fence.
+ *
+ * Invariant: a cached row is used only with an epoch that was known before the row was requested. So the epoch of step 2 implies the change of step 1.
+ */
+import { Buffer } from 'node:buffer';
+import type { RaisedFence, RowRef, RowValue, StoredRow, Tables } from '#cluster';
+import type { Fence } from '#wire';
+import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
+import { fenceTable, objectTable, uploadTable, versionTable } from '../rows/tables.ts';
+import { untilKnown } from '../rows/until-known.ts';
+import { decodeShardRow, partitionsOf, shardMapRef, wholeMap } from '../shards/shard-map.ts';
+
+interface Slot {
+  fence: Fence;
+  /** The `tick` at which its epoch was learned. */
+  learnedAt: number;
+  reading: Promise<void> | undefined;
+}
+
+export class ContainerFences {
+  /** Rises whenever an epoch is learned. Noted before a row is requested for a cache. */
+  tick = 0;
+  private readonly tables: Tables;
+  private readonly slots = new Map<string, Slot>();
+
+  constructor(tables: Tables) {
+    this.tables = tables;
+  }
+
+  /** Epoch 0 until a device refuses that, so a fence that was never raised costs no read. */
+  of(id: string): Fence {
+    return this.slotOf(id).fence;
+  }
+
+  hasRisen(id: string, sinceTick: number): boolean {
+    return this.tick > sinceTick && this.slotOf(id).learnedAt > sinceTick;
+  }
+
+  learn(id: string, epoch: number): void {
+    const slot = this.slotOf(id);
+    if (epoch <= slot.fence.epoch) return;
+    this.tick += 1;
+    slot.fence = { scope: slot.fence.scope, epoch };
+    slot.learnedAt = this.tick;
+  }
+
+  async read(id: string): Promise<void> {
+    this.learn(id, decodeCounter(await this.tables.get(counterRef(this.of(id)))));
+  }
+
+  /** Step 3. Requests that are refused together share one read. */
+  async catchUp(id: string, refused: Fence): Promise<void> {
+    const slot = this.slotOf(id);
+    if (slot.fence.epoch > refused.epoch) return;
+    slot.reading ??= this.read(id).finally(() => {
+      slot.reading = undefined;
+    });
+    await slot.reading;
+  }
+
+  /** Step 2. Works on full devices, since deleting a container needs it. */
+  async raise(id: string): Promise<RaisedFence> {
+    const { tables } = this;
+    let epoch = 0;
+    const increment = (present: StoredRow | undefined) => {
+      epoch = decodeCounter(present) + 1;
+      return encodeCounter(epoch);
+    };
+    const counter = counterRef(this.of(id));
+    await untilKnown(() => tables.update(counter, increment, { frees: true, wasRead: true }));
+    this.learn(id, epoch);
+    // A move that begins after this read raises a higher fence on its new shards.
+    const row = await tables.get(shardMapRef(id));
+    const { now, move } = row === undefined ? wholeMap : decodeShardRow(row).map;
+    const shards = [...partitionsOf(id, now), ...(move ? partitionsOf(id, move.to) : [])];
+    return await tables.raiseFence({ scope: counter.partition, epoch }, [
+      { table: uploadTable, partition: id },
+      ...shards.flatMap((partition) =>
+        [objectTable, versionTable].map((table) => ({ table, partition })),
+      ),
+    ]);
+  }
+
+  private slotOf(id: string): Slot {
+    const prefix = id.slice(0, 2);
+    let slot = this.slots.get(prefix);
+    if (slot === undefined) {
+      slot = { fence: { scope: `c/${prefix}`, epoch: 0 }, learnedAt: 0, reading: undefined };
+      this.slots.set(prefix, slot);
+    }
+    return slot;
+  }
+}
+
+function counterRef({ scope }: Fence): RowRef {
+  return { table: fenceTable, partition: scope, sort: '' };
+}
+
+export function encodeCounter(epoch: number): RowValue {
+  return { meta: encodeJsonRow('f', { epoch }), bytes: 0, body: Buffer.alloc(0) };
+}
+
+export function decodeCounter(row: StoredRow | undefined): number {
+  return row === undefined ? 0 : new JsonRow('f', row.meta).number('epoch');
+}
