@@ -20,7 +20,7 @@ export interface MomentParts {
 
 /** Shorter than a call's timeout. */
 const stallMs = 1_200;
-/** A write is given up after 10 seconds, and enabling versioning takes 6. */
+/** A write is given up after 10 seconds, and enabling versioning takes up to 6. */
 const lateMs = 30_000;
 
 const isHeadOf = (name: ObjectName) => (row: RowKey) =>

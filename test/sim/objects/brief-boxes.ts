@@ -26,8 +26,32 @@ export class BriefBoxes {
       await time.sleep(random.unit() * restMsMax);
       const box = `brief-${this.made++}`;
       await this.ask(({ containers }) => containers.create({ account, name: box }));
-      await Promise.all([this.write(box), this.remove(box)]);
+      if (this.made % 4 === 0) await this.recreate(box);
+      else await Promise.all([this.write(box), this.remove(box)]);
     }
+  }
+
+  /** Every API node has the container cached when it is replaced, and must find the object in its successor. */
+  private async recreate(box: string): Promise<void> {
+    const { fronts, contents, report } = this.client.parts;
+    const read = async (service: ObjectService) =>
+      await readObject(service, contents, {
+        container: await service.containers.open(account, box),
+        name,
+      });
+    const readAll = () => Promise.all(fronts.map((front) => quietly(() => front.ask(read))));
+    await readAll();
+    const { write, bytes } = contents.make(100);
+    const outcome = await this.ask(async ({ containers, objects }) => {
+      await containers.delete(account, box);
+      const { container } = await containers.create({ account, name: box });
+      return await objects.put({ container, name, body: bytes });
+    });
+    if (outcome === undefined) return;
+    this.written.set(box, write);
+    for (const found of await readAll())
+      if (found !== undefined && !('write' in found && found.write === write))
+        report(`${box}/${name} is ${JSON.stringify(found)} after recreation, not ${write}`);
   }
 
   private ask<T>(run: (service: ObjectService) => Promise<T>): Promise<T | undefined> {

@@ -1,6 +1,6 @@
 /** A process with the whole object service and its background work, over a simulated API node: with each life of that a new one begins. */
 
-import { defaultsOf, isFailure, type Random, silentLogger } from '#common';
+import { type Clock, defaultsOf, isFailure, type Random, silentLogger } from '#common';
 import { lentBlobs, type ObjectService, objectReferrers } from '#objects';
 import { proxySettings, s3Settings } from '#proxy';
 import { createObjectService } from '../../../objects/create-service.ts';
@@ -9,6 +9,7 @@ import { silentNotifier } from '../../../proxy/s3/notify/notifier.ts';
 import { ApiNode, type ApiNodeParts } from '../simulation/api-node.ts';
 import { paces } from '../simulation/tempo.ts';
 import { lifecycleDayMs } from './box.ts';
+import type { ClusterProfile } from './cluster-profile.ts';
 import type { LifecycleDeletions } from './lifecycle-deletions.ts';
 
 const secret = Buffer.alloc(32, 9);
@@ -32,12 +33,15 @@ export class ObjectApiNode {
   private readonly random: Random;
   private readonly fail: (error: unknown) => void;
   private readonly deletions: Pick<LifecycleDeletions, 'delete'>;
+  private readonly profile: ClusterProfile;
   private service: ObjectService;
 
   constructor(
     parts: Omit<ApiNodeParts, 'referrers' | 'stillNeeded'>,
     deletions: Pick<LifecycleDeletions, 'delete'>,
+    profile: ClusterProfile,
   ) {
+    this.profile = profile;
     this.deletions = deletions;
     this.random = parts.random;
     this.fail = (error) => parts.network.fail(error);
@@ -63,8 +67,20 @@ export class ObjectApiNode {
     });
   }
 
+  private serviceClock(): Clock {
+    const { clock } = this.front;
+    const corrected = 1 - this.profile.serviceSkewMs / this.profile.versionSkewMs;
+    return {
+      nowUs: () => clock.nowUs() - Math.round(clock.skew.us * corrected),
+      monotonicMs: () => clock.monotonicMs(),
+      after: (delayMs, run) => clock.after(delayMs, run),
+      sleep: (delayMs, signal) => clock.sleep(delayMs, signal),
+    };
+  }
+
   private begin(): ObjectService {
-    const { clock, cluster } = this.front;
+    const { cluster } = this.front;
+    const clock = this.serviceClock();
     const devices = () =>
       this.front.membership.view.devices.filter((one) => one !== undefined && one.weight > 0);
     const service = createObjectService({
@@ -75,6 +91,7 @@ export class ObjectApiNode {
       log: silentLogger,
       settings,
       secret,
+      withoutEpochs: () => this.profile.nodesWithoutEpochs,
       deviceCount: () => devices().length,
     });
     const remove: ObjectService['objects']['delete'] = (ref, options = {}) =>

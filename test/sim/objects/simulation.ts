@@ -21,6 +21,7 @@ import { type MomentParts, overtakeWriter, writeLate } from './bad-moments.ts';
 import { Borrowers, borrowersBox } from './borrowers.ts';
 import { Box, type BoxPlan, boxPlans } from './box.ts';
 import { BriefBoxes } from './brief-boxes.ts';
+import { type ClusterProfile, profileOf, smallSkewMs } from './cluster-profile.ts';
 import { Contents } from './contents.ts';
 import { emptyWhileFull } from './empty-boxes.ts';
 import { LifecycleDeletions } from './lifecycle-deletions.ts';
@@ -29,6 +30,7 @@ import { ObjectApiNode } from './object-api-node.ts';
 import { ObjectChecks } from './object-checks.ts';
 import { account, ObjectClient } from './object-clients.ts';
 import { ObjectName } from './object-name.ts';
+import { reshardBox } from './reshard-box.ts';
 
 const minuteMs = 60_000;
 const dayMs = 1440 * minuteMs;
@@ -43,6 +45,7 @@ const calmMs = 45 * minuteMs;
  * before the change, and slow uploads that began before it would find nobody who wrote since.
  */
 const freshBoxes = 10;
+const reshardings = 4;
 /** Longer than a process remembers one. */
 const containerKnownMs = 5_000;
 const freshNames = ['a', 'Файл '.repeat(20)];
@@ -53,6 +56,7 @@ export async function simulateObjects(options: SimulationOptions): Promise<Simul
 
 class ObjectSimulation {
   private readonly options: SimulationOptions;
+  private readonly profile: ClusterProfile;
   private readonly time = new VirtualClock();
   private readonly contents = new Contents(this.time);
   private readonly hash = createHash('sha256');
@@ -77,6 +81,7 @@ class ObjectSimulation {
 
   constructor(options: SimulationOptions) {
     this.options = options;
+    this.profile = profileOf(options.seed);
     const { time, machines } = this;
     const seeds = seededRandom(options.seed);
     const random = () => seededRandom(seeds.below(2 ** 32));
@@ -103,7 +108,11 @@ class ObjectSimulation {
     });
     this.fronts = ['f1', 'f2'].map(
       (name) =>
-        new ObjectApiNode({ name, time, random: random(), network, map, machines }, this.deletions),
+        new ObjectApiNode(
+          { name, time, random: random(), network, map, machines },
+          this.deletions,
+          this.profile,
+        ),
     );
     const { fronts } = this;
     const looks = random();
@@ -134,7 +143,7 @@ class ObjectSimulation {
       machines: [...machines.values()],
       note,
       fronts: fronts.map(({ front }) => front),
-      frontSkewMs: 1_000,
+      frontSkewMs: this.profile.versionSkewMs,
     });
     const other = () => new ObjectClient({ ...parts, fronts, random: random() });
     this.others = [new Borrowers(other()), new BriefBoxes(other())];
@@ -160,7 +169,14 @@ class ObjectSimulation {
   async run(): Promise<SimulationReport> {
     const { time, network, clients } = this;
     for (const machine of this.machines.values()) await drive(time, network, machine.start());
-    for (const plan of boxPlans) await drive(time, network, this.open(plan));
+    for (const plan of boxPlans) {
+      const { rules: _, isLocking: __, ...timeless } = plan;
+      await drive(
+        time,
+        network,
+        this.open(this.profile.serviceSkewMs > smallSkewMs ? timeless : plan),
+      );
+    }
     await drive(time, network, this.open({ name: borrowersBox, mode: 'off', names: [] }));
     for (const client of clients) this.aside(client.run());
     const endMs = this.options.days * dayMs;
@@ -223,8 +239,14 @@ class ObjectSimulation {
     const { clients, faults, time } = this;
     const boxes = [...new Set(this.names.map(({ box }) => box))];
     this.event('chaos');
+    for (const { front } of this.fronts)
+      front.skew.us = Math.round((2 * this.moments.unit() - 1) * this.profile.versionSkewMs * 1000);
     for (const client of clients) client.thinkMs = 6_000;
-    const changes = [...boxes.map((box) => this.changeNowAndThen(box)), this.turnOn()];
+    const changes = [
+      ...boxes.map((box) => this.changeNowAndThen(box)),
+      this.turnOn(),
+      this.reshard(),
+    ];
     changes.push(...this.others.map((other) => other.run(chaosMs)));
     this.aside(this.stalls(chaosMs));
     await faults.rage(chaosMs);
@@ -260,6 +282,17 @@ class ObjectSimulation {
       if (first !== undefined) await overtakeWriter(arranged, first);
     }
     this.crowded = [];
+  }
+
+  private async reshard(): Promise<void> {
+    for (let count = 0; count < reshardings; count++) {
+      await this.time.sleep((this.moments.unit() * chaosMs) / reshardings);
+      const names = this.someNames();
+      const name = names[this.moments.below(names.length)];
+      if (name === undefined) continue;
+      this.event(`${name.box.name} is resharded`);
+      await reshardBox(this.arranged, name);
+    }
   }
 
   private async changeNowAndThen(box: Box): Promise<void> {

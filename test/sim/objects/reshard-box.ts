@@ -1,0 +1,28 @@
+/** One API node moves a container's rows as fast as it can, between requests of clients whose API nodes have the old shard map cached. */
+import type { MomentParts } from './bad-moments.ts';
+import { account } from './object-clients.ts';
+import type { ObjectName } from './object-name.ts';
+import { quietly } from './refused-by.ts';
+
+const stepsMax = 8;
+
+export async function reshardBox(
+  { random, clients, fronts }: MomentParts,
+  name: ObjectName,
+): Promise<void> {
+  const { signal } = new AbortController();
+  const mover = fronts[random.below(fronts.length)];
+  if (mover === undefined) return;
+  const use = () =>
+    Promise.all(
+      clients.map((client) => (random.below(2) === 0 ? client.write(name) : client.look(name))),
+    );
+  await use();
+  await quietly(() =>
+    mover.ask(async ({ containers, shards }) => {
+      await shards.spread(await containers.open(account, name.box.name), 1 + random.below(3));
+      for (let step = 0; step < stepsMax && (await shards.work.step(signal)) === 'busy'; step++);
+    }),
+  );
+  await use();
+}
