@@ -14,22 +14,29 @@ let settings = usual;
 let world: World;
 let at: UploadRef;
 let etags: string[];
-/** Runs before the next plain write of an object's row. */
+/** Runs before the next completion writes the object's row. */
 let beforeWrite: (() => Promise<void>) | undefined;
+let reachesOneDevice = false;
 
 function away(...devices: number[]): void {
   for (const [index, { faults }] of world.devices.entries()) faults.down = devices.includes(index);
 }
 
-function front(): ObjectService {
-  const { tables, blobs } = world.cluster();
-  const put = tables.put.bind(tables);
-  tables.put = async (ref, ...rest) => {
-    const before = beforeWrite;
-    if (ref.table !== 'object' || before === undefined) return await put(ref, ...rest);
+function front(skewUs = 0): ObjectService {
+  const { tables, blobs } = world.cluster(skewUs);
+  const update = tables.update.bind(tables);
+  tables.update = async (ref, change, options) => {
+    const [before, isLone] = [beforeWrite, reachesOneDevice];
+    if (ref.table !== 'object' || options?.frees || before === undefined)
+      return await update(ref, change, options);
     beforeWrite = undefined;
+    reachesOneDevice = false;
     await before();
-    return await put(ref, ...rest).finally(() => away(lone));
+    const decide: typeof change = (present, deletedAs, ballot) => {
+      if (isLone && ballot !== undefined) away(0, 1);
+      return change(present, deletedAs, ballot);
+    };
+    return await update(ref, decide, options).finally(() => away(lone));
   };
   const random = seededRandom(world.random.below(2 ** 32));
   const shared = { clock: world.clock, random, log: silentLogger, settings };
@@ -48,10 +55,8 @@ function complete(...numbers: number[]): Promise<string> {
 }
 
 async function completeAtOneDevice(numbers: number[], before = async () => {}): Promise<void> {
-  beforeWrite = async () => {
-    await before();
-    away(0, 1);
-  };
+  beforeWrite = before;
+  reachesOneDevice = true;
   expect(await world.run(complete(...numbers))).toBe('no-quorum');
 }
 
@@ -87,8 +92,8 @@ async function findEarlier(): Promise<void> {
   expect(await complete(1)).toBe('fine');
 }
 
-test('an upload that was called off does not become an object', async () => {
-  expect(await world.run(codeOf(front().uploads.abort(at)))).toBe('fine');
+test('an upload that was called off does not become an object, whatever the clocks say', async () => {
+  expect(await world.run(codeOf(front(-3_600_000_000).uploads.abort(at)))).toBe('fine');
   expect(await foundLater()).toBe('object-missing');
 });
 
