@@ -40,12 +40,7 @@ export class Totals {
     return this.count({ ...key, limit: scanRowsMax });
   }
 
-  private async aggregates({
-    table,
-    partition,
-    hash,
-    fence,
-  }: CountedKey): Promise<{
+  private async aggregates({ table, partition, hash, fence }: CountedKey): Promise<{
     readonly answers: readonly Answer<Aggregate>[];
     readonly majority: number;
   }> {
