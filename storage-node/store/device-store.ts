@@ -238,7 +238,7 @@ export class DiskDevice implements DeviceStore {
     refill.checkWrite(write, this.clock);
     const bytes = write.body.length + write.meta.length;
     if (!space.isOpen(bytes)) await this.admit(bytes, classOfRow(write, rows.sizeOf(write.key)));
-    if (!this.parts.format.allows(write.version)) await this.upgradeFormat();
+    if (!this.parts.format.allows(write.version)) await this.parts.format.upgrade();
     committer.checkSpace();
     this.turns.served();
     space.charge(bytes);
@@ -258,18 +258,10 @@ export class DiskDevice implements DeviceStore {
     this.parts.refill.check();
     // A promise may use the reserve: a conditional delete begins with one.
     if (!this.parts.space.isOpen(0)) await this.admit(0, 'deletion');
-    if (!this.parts.format.allows(ballot)) await this.upgradeFormat();
+    if (!this.parts.format.allows(ballot)) await this.parts.format.upgrade();
     this.parts.committer.checkSpace();
     try {
       return await this.parts.rows.prepare(key, ballot);
-    } catch (error) {
-      throw asDeviceFailure(error);
-    }
-  }
-
-  private async upgradeFormat(): Promise<void> {
-    try {
-      await this.parts.format.upgrade();
     } catch (error) {
       throw asDeviceFailure(error);
     }

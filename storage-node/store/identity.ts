@@ -10,6 +10,7 @@ import {
 } from '#common';
 import type { Version } from '#wire';
 import { refusalOf } from '../failures.ts';
+import { asDeviceFailure } from './space.ts';
 
 const firstFormat = 1;
 /** The log and the index may hold row versions with an epoch. */
@@ -98,9 +99,11 @@ export class DeviceFormat {
   }
 
   upgrade(): Promise<void> {
-    this.upgrading ??= this.write().finally(() => {
-      this.upgrading = undefined;
-    });
+    this.upgrading ??= this.write()
+      .catch((error: unknown) => Promise.reject(asDeviceFailure(error)))
+      .finally(() => {
+        this.upgrading = undefined;
+      });
     return this.upgrading;
   }
 }
