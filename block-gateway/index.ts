@@ -2,6 +2,7 @@
 export type { NbdAttachment, NbdDevice, NbdExports } from './nbd/exports.ts';
 export { createNbdServer, type NbdServer, type NbdServerOptions } from './nbd/server.ts';
 export { createNbdTls, type NbdCertificates, type NbdTls } from './nbd/tls.ts';
+export type { GatewayPeers } from './routing/dispatcher.ts';
 export { type BlockGatewaySettings, blockGatewaySettings } from './settings.ts';
 export type { KeyStore } from './volume/ciphers.ts';
 export type { ClusterTraits } from './volume/head/durability.ts';
@@ -17,6 +18,7 @@ export type {
   BackupStore,
   RestoreRequest,
 } from './volumes/backups/backup-types.ts';
+export type { HolderCalls } from './volumes/holder/holder-calls.ts';
 export { type ImageFile, type ImageFormat, inspectImage } from './volumes/image-file.ts';
 export type { IndexEntry, IndexPage } from './volumes/index-rows.ts';
 export { type VolumeExportsOptions, volumeExports } from './volumes/nbd-exports.ts';
@@ -40,3 +42,6 @@ export {
   VolumesOfGateway,
   type VolumesOptions,
 } from './volumes/volumes.ts';
+
+/** Only cluster members need it. */
+export const loadRouting = () => import('./routing/index.ts');

@@ -150,6 +150,14 @@ export const blockGatewaySettings = declareSettings({
     max: 600_000,
     about: "Length of a gateway's lease on a volume. A forced detach waits this long.",
   },
+  takeoverMs: {
+    type: 'integer',
+    default: 1000,
+    min: 0,
+    max: 600_000,
+    about:
+      "How long a request waits for an unreachable member before this gateway takes over that member's replicated volume.",
+  },
   retryMsMax: {
     type: 'integer',
     default: 5000,

@@ -136,7 +136,7 @@ describe('stored formats', () => {
     expect(decodeHead(bytes)).toEqual(version === 1 ? samples.oldHead : samples.head);
     const text = bytes.toString('utf8');
     for (const wrong of [
-      text.replace(`"version":${version}`, '"version":3'),
+      text.replace(`"version":${version}`, '"version":4'),
       text.replace('"first":11', '"first":9'),
       text.replace('"epoch":5', '"epoch":-5'),
       text.replace('"ready"', '"odd"'),

@@ -1,9 +1,9 @@
 /** One NBD client, from its first byte to its last. */
-import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { type Clock, Failure, isFailure, type Logger, messageOf } from '#common';
 import type { BlockGatewaySettings } from '../settings.ts';
-import type { NbdAttachment, NbdClient, NbdExports } from './exports.ts';
-import { handshakeBytesMax, negotiate } from './handshake.ts';
+import type { NbdExports, NbdOrigin } from './exports.ts';
+import { type Handshake, handshakeBytesMax, type Negotiated } from './handshake.ts';
 import { HandshakeInput } from './input.ts';
 import { Link } from './link.ts';
 import { type IoBuffers, ReplyWriter } from './reply-writer.ts';
@@ -11,9 +11,10 @@ import type { NbdTls } from './tls.ts';
 import { Transmission } from './transmission.ts';
 
 export interface ConnectionOptions {
-  readonly socket: Socket;
+  readonly socket: Duplex;
   /** Who comes this way. */
-  readonly client: Pick<NbdClient, 'local' | 'host'>;
+  readonly client: NbdOrigin;
+  readonly handshake: Handshake;
   readonly exports: NbdExports;
   readonly settings: BlockGatewaySettings;
   readonly clock: Clock;
@@ -31,7 +32,8 @@ export class Connection {
   private readonly input = new HandshakeInput(handshakeBytesMax);
   private readonly link: Link;
   private transmission: Transmission | undefined;
-  private attachment: NbdAttachment | undefined;
+  private attachment: Negotiated['attachment'] | undefined;
+  private relay: Duplex | undefined;
   /** What came while no more requests could be begun. */
   private carried: Buffer = Buffer.alloc(0);
   private closed = false;
@@ -62,7 +64,7 @@ export class Connection {
       );
     let timer = hurry();
     try {
-      const done = await negotiate({
+      const done = await this.options.handshake({
         input: this.input,
         exports,
         client: { ...client, tls: false },
@@ -108,6 +110,8 @@ export class Connection {
   /** Takes bytes that are valid during the call only; false when no more may come until the socket is resumed. */
   private receive(bytes: Buffer): boolean {
     if (this.closed) return false;
+    // Without `Link.transmit` no receive buffer is reused, so these bytes stay valid.
+    if (this.relay !== undefined) return !this.relay.writable || this.relay.write(bytes);
     try {
       if (this.transmission === undefined) {
         if (this.input.push(bytes)) return true;
@@ -132,13 +136,17 @@ export class Connection {
     this.attachment = undefined;
   }
 
-  private transmit(done: Awaited<ReturnType<typeof negotiate>> & object): void {
+  private transmit(done: Negotiated): void {
     const { settings, buffers, log } = this.options;
     if (this.closed) {
       done.attachment.release();
       return;
     }
     this.attachment = done.attachment;
+    if ('stream' in done.attachment) {
+      this.relayTo(done.attachment.stream);
+      return;
+    }
     const { link } = this;
     link.transmit();
     const replies = new ReplyWriter(link.stream, buffers, () => this.transmission?.noteSent());
@@ -156,6 +164,17 @@ export class Connection {
     });
     const rest = this.input.rest();
     if (rest.length > 0 && !this.receive(rest)) link.pause();
+  }
+
+  private relayTo(relay: Duplex): void {
+    const { link } = this;
+    this.relay = relay;
+    relay.on('drain', () => link.resume());
+    // After an orderly end the last replies are still on their way to the client.
+    relay.once('close', () => (relay.readableEnded ? link.resume() : this.destroy()));
+    relay.pipe(link.stream);
+    if (relay.destroyed) this.destroy();
+    else relay.write(this.input.rest());
   }
 
   private feed(bytes: Buffer): boolean {

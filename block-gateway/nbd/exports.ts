@@ -1,4 +1,5 @@
 /** The interface through which the NBD server finds its exports. */
+import type { Duplex } from 'node:stream';
 
 /** A run of bytes and what a context says of it. */
 export interface StatusRun {
@@ -38,7 +39,14 @@ export interface NbdClient {
   readonly subject?: string;
   /** The compute host that comes this way: it reaches the disks of its own guests and nothing else. */
   readonly host?: string;
+  /** It runs on another machine than the gateway that it connected to. */
+  readonly remote?: boolean;
+  /** The gateway that relays it. */
+  readonly via?: string;
 }
+
+/** What a listener knows of its clients. */
+export type NbdOrigin = Pick<NbdClient, 'local' | 'host' | 'remote'>;
 
 export interface NbdExportInfo {
   readonly sizeBytes: number;
@@ -50,10 +58,28 @@ export interface NbdExportInfo {
 export interface NbdAttachment {
   readonly device: NbdDevice;
   readonly readOnly: boolean;
+  /** Whether a change that has just been applied must be flushed before it is acknowledged. */
+  isWriteThrough?(): boolean;
   /** What a chosen context says of a range, in order from its beginning, at most `runsMax` runs. */
   status(context: string, offset: number, length: number, runsMax: number): readonly StatusRun[];
   /** Once, when the connection has ended: what it asked for and waits still has no effect any more. */
   release(): void;
+}
+
+/** An export that another gateway serves. */
+export interface NbdRelay extends Pick<NbdAttachment, 'readOnly' | 'release'> {
+  /** Carries the transmission phase unchanged. */
+  readonly stream: Duplex;
+  readonly device: Pick<NbdDevice, 'sizeBytes'>;
+}
+
+/** What a handshake has agreed on. */
+export interface ExportRequest {
+  readonly name: string;
+  readonly client: NbdClient;
+  readonly structured: boolean;
+  /** The chosen contexts; the id of each is one more than its place. Empty places were not chosen. */
+  readonly contexts: readonly (string | undefined)[];
 }
 
 export interface AttachOptions {
@@ -69,6 +95,11 @@ export interface NbdExports {
   find(name: string, client: NbdClient): Promise<NbdExportInfo | undefined>;
   /** Opens it; fails `missing` when there is none. */
   attach(name: string, options: AttachOptions): Promise<NbdAttachment>;
+  /** Chooses between `attach` and another gateway. */
+  route?(
+    request: ExportRequest,
+    attach: () => Promise<NbdAttachment>,
+  ): Promise<NbdAttachment | NbdRelay>;
   /** Names to tell who asks; undefined when that is not allowed. */
   list(client: NbdClient): Promise<readonly string[]> | undefined;
 }

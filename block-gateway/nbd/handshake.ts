@@ -1,6 +1,6 @@
 /** The fixed newstyle handshake: options one after another until the client names an export, or goes away. */
 import { Failure, isFailure } from '#common';
-import type { NbdAttachment, NbdClient, NbdExports } from './exports.ts';
+import type { ExportRequest, NbdAttachment, NbdClient, NbdExports, NbdRelay } from './exports.ts';
 import type { HandshakeInput } from './input.ts';
 import {
   baseAllocation,
@@ -19,12 +19,11 @@ import {
   transmissionFlags,
 } from './protocol.ts';
 
-export interface Negotiated {
-  readonly attachment: NbdAttachment;
-  readonly structured: boolean;
-  /** The chosen contexts; the id of each is one more than its place. Empty places were not chosen. */
-  readonly contexts: readonly (string | undefined)[];
+export interface Negotiated extends Pick<ExportRequest, 'structured' | 'contexts'> {
+  readonly attachment: NbdAttachment | NbdRelay;
 }
+
+export type Handshake = (options: HandshakeOptions) => Promise<Negotiated | undefined>;
 
 export interface HandshakeOptions {
   readonly input: HandshakeInput;
@@ -203,7 +202,9 @@ async function infoOrGo(
     return done;
   } catch (error) {
     if (!isFailure(error) || error.kind === 'bug') throw error;
-    send(reply(code, refusalOf(error)));
+    // A forbidden export must look like a missing one. Any other reason is shown to the user.
+    const reason = error.kind === 'missing' ? '' : error.sentence;
+    send(reply(code, refusalOf(error), Buffer.from(reason)));
     return undefined;
   }
 }
@@ -220,10 +221,16 @@ async function attach(
 ): Promise<Negotiated> {
   const { structured, client } = session;
   const mine = structured && session.contexts?.name === name ? session.contexts.chosen : [];
-  const contexts = mine.slice(1).filter((one) => one !== undefined);
   const { cut, exports, onOurTime } = options;
-  const attachment = await onOurTime(() => exports.attach(name, { client, contexts, cut }));
+  const here = () => exports.attach(name, { client, contexts: extraContexts(mine), cut });
+  const request = { name, client, structured, contexts: mine };
+  const attachment = await onOurTime(() => exports.route?.(request, here) ?? here());
   return { attachment, structured, contexts: mine };
+}
+
+/** Those beside `base:allocation`. */
+export function extraContexts(chosen: ExportRequest['contexts']): string[] {
+  return chosen.slice(1).filter((one) => one !== undefined);
 }
 
 function parseInfoRequest(

@@ -4,6 +4,7 @@
  * socket takes over the handle of the accepted one. It saves an allocation of 64 KiB for every read.
  */
 import { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import { assert, Failure } from '#common';
 import type { NbdClient } from './exports.ts';
@@ -19,12 +20,12 @@ export interface LinkEvents {
 }
 
 export class Link {
-  private readonly accepted: Socket;
+  private readonly accepted: Duplex;
   private readonly events: LinkEvents;
-  private socket: Socket;
+  private socket: Duplex;
   private over = false;
 
-  constructor(accepted: Socket, events: LinkEvents) {
+  constructor(accepted: Duplex, events: LinkEvents) {
     this.accepted = accepted;
     this.events = events;
     this.socket = accepted;
@@ -34,7 +35,7 @@ export class Link {
   }
 
   /** Where replies are written. */
-  get stream(): Socket {
+  get stream(): Duplex {
     return this.socket;
   }
 
@@ -108,6 +109,7 @@ export class Link {
   transmit(): void {
     if (this.socket !== this.accepted || this.over) return;
     const { accepted } = this;
+    if (!(accepted instanceof Socket) || accepted instanceof TLSSocket) return;
     accepted.off('data', this.hear);
     const handle: unknown = Reflect.get(accepted, '_handle');
     if (handle === null || handle === undefined) return;
@@ -138,7 +140,7 @@ export class Link {
     return more;
   };
 
-  private listen(socket: Socket): void {
+  private listen(socket: Duplex): void {
     socket.on('error', this.events.failed);
     socket.on('end', () => {
       if (socket === this.socket) socket.end();

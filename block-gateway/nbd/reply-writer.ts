@@ -3,8 +3,8 @@
  * back when the socket has sent it.
  */
 
-import type { Socket } from 'node:net';
 import { nextTick } from 'node:process';
+import type { Duplex } from 'node:stream';
 import { giveBack, lendForeign } from '#common';
 import type { StatusRun } from './exports.ts';
 import { chunk, replyFlagDone, simpleReplyMagic, structuredReplyMagic } from './protocol.ts';
@@ -43,7 +43,7 @@ export interface Cookie {
 }
 
 export class ReplyWriter {
-  private readonly socket: Socket;
+  private readonly socket: Duplex;
   private readonly buffers: IoBuffers;
   /** Called when the socket has sent something. */
   private readonly sent: () => void;
@@ -53,7 +53,7 @@ export class ReplyWriter {
   /** Bytes that the socket hasn't sent yet. */
   unsentBytes = 0;
 
-  constructor(socket: Socket, buffers: IoBuffers, sent: () => void) {
+  constructor(socket: Duplex, buffers: IoBuffers, sent: () => void) {
     this.socket = socket;
     this.buffers = buffers;
     this.sent = sent;

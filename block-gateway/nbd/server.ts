@@ -1,9 +1,11 @@
 /** The NBD server: listens, counts, and gives each connection a receive buffer of its own that is used again and again. */
 import { createServer, type Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { type Address, type Clock, type Logger, type Net, renderAddress } from '#common';
 import type { BlockGatewaySettings } from '../settings.ts';
 import { Connection } from './connection.ts';
-import type { NbdClient, NbdExports } from './exports.ts';
+import type { NbdExports, NbdOrigin } from './exports.ts';
+import { type Handshake, negotiate } from './handshake.ts';
 import { IoBuffers } from './reply-writer.ts';
 import { sharedExports } from './shared-exports.ts';
 import type { NbdTls } from './tls.ts';
@@ -24,6 +26,8 @@ export interface NbdServer {
    * that host, whatever it says.
    */
   listen(address: Address, of?: { readonly host: string }): Promise<number>;
+  /** Serves a stream that another listener has authenticated. */
+  accept(stream: Duplex, client: NbdOrigin, handshake?: Handshake): void;
   readonly connections: number;
   /** Stops listening, finishes what is in flight and hangs up; who is not done after `leaveMsMax` is cut off. */
   close(): Promise<void>;
@@ -39,8 +43,13 @@ export function createNbdServer(options: NbdServerOptions): NbdServer {
   const buffers = new IoBuffers();
   const exports = sharedExports(options.exports, settings.connectionsMax);
   let handshakes = 0;
+  let isClosed = false;
 
-  const accept = (accepted: Socket, client: Pick<NbdClient, 'local' | 'host'>) => {
+  const accept: NbdServer['accept'] = (accepted, client, handshake = negotiate) => {
+    if (isClosed || accepted.destroyed) {
+      accepted.destroy();
+      return;
+    }
     if (connections.size >= settings.connectionsMax || handshakes >= settings.handshakesMax) {
       log.warn(
         { connections: connections.size, handshakes },
@@ -55,6 +64,7 @@ export function createNbdServer(options: NbdServerOptions): NbdServer {
       exports,
       socket: accepted,
       client,
+      handshake,
       buffers,
       negotiated: () => {
         handshakes--;
@@ -66,13 +76,16 @@ export function createNbdServer(options: NbdServerOptions): NbdServer {
   };
 
   return {
+    accept,
     get connections() {
       return connections.size;
     },
     async listen(address, of) {
       const client = of === undefined ? { local: 'path' in address } : { local: false, ...of };
       const listening = { noDelay: true, pauseOnConnect: true, allowHalfOpen: true };
-      const server = createServer(listening, (accepted) => accept(accepted, client));
+      const server = createServer(listening, (accepted) =>
+        accept(accepted, { ...client, remote: isRemote(accepted) }),
+      );
       await net.listen(server, address);
       server.on('error', (error) => log.error({ err: error }, 'an NBD listener failed'));
       servers.push(server);
@@ -81,6 +94,7 @@ export function createNbdServer(options: NbdServerOptions): NbdServer {
       return typeof bound === 'object' && bound !== null ? bound.port : 0;
     },
     async close() {
+      isClosed = true;
       const closing = servers.map(
         (server) => new Promise<void>((resolve) => server.close(() => resolve())),
       );
@@ -90,6 +104,12 @@ export function createNbdServer(options: NbdServerOptions): NbdServer {
       });
       await Promise.all(closing);
       late.cancel();
+      // No listener waits for streams from `accept`.
+      for (const connection of connections) connection.destroy();
     },
   };
+}
+
+function isRemote({ remoteAddress, localAddress }: Socket): boolean {
+  return remoteAddress !== localAddress && !/^(::ffff:)?127\./.test(remoteAddress ?? '');
 }

@@ -7,6 +7,7 @@ export function sharedExports(exports: NbdExports, connectionsMax: number): NbdE
   return {
     find: (name, client) => exports.find(name, client),
     list: (client) => exports.list(client),
+    route: (request, attach) => exports.route?.(request, attach) ?? attach(),
     attach: async (name, options) => {
       if (!shares.tryTake(name)) {
         const message = 'The NBD export has too many connections. Disconnect a client first';
@@ -17,6 +18,7 @@ export function sharedExports(exports: NbdExports, connectionsMax: number): NbdE
         return {
           device: attachment.device,
           readOnly: attachment.readOnly,
+          isWriteThrough: () => attachment.isWriteThrough?.() === true,
           status: (...range) => attachment.status(...range),
           release: () => {
             shares.release(name);

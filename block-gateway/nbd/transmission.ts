@@ -281,11 +281,10 @@ export class Transmission {
   private write(request: Request, source: Buffer, from: number, owned: boolean): void {
     const { offset, length, flags } = request;
     const { buffers } = this.options;
-    const fua = (flags & commandFlag.fua) !== 0;
     try {
       if (this.device.writeNow(offset, source, from, length)) {
         if (owned) buffers.giveBack(source);
-        if (fua) this.later(request, length, () => this.device.flush());
+        if (this.mustFlush(flags)) this.later(request, length, () => this.device.flush());
         else this.replies.simple(request, 0);
         return;
       }
@@ -299,15 +298,14 @@ export class Transmission {
     this.later(request, length, async () => {
       await this.device.write(offset, kept, 0, length);
       buffers.giveBack(kept);
-      if (fua) await this.device.flush();
+      if (this.mustFlush(flags)) await this.device.flush();
     });
   }
 
   private zero(request: Request): void {
     const { offset, length, flags } = request;
-    const fua = (flags & commandFlag.fua) !== 0;
     try {
-      if (!fua && this.device.zeroNow(offset, length)) {
+      if (!this.mustFlush(flags) && this.device.zeroNow(offset, length)) {
         this.replies.simple(request, 0);
         return;
       }
@@ -317,8 +315,12 @@ export class Transmission {
     }
     this.later(request, 0, async () => {
       await this.device.zero(offset, length);
-      if (fua) await this.device.flush();
+      if (this.mustFlush(flags)) await this.device.flush();
     });
+  }
+
+  private mustFlush(flags: number): boolean {
+    return (flags & commandFlag.fua) !== 0 || this.options.attachment.isWriteThrough?.() === true;
   }
 
   private status(request: Request): void {

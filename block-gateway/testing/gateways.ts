@@ -8,6 +8,7 @@ import {
   VirtualClock,
 } from '#common';
 import type { BlockGatewaySettings } from '../settings.ts';
+import { singleMachine } from '../volume/head/durability.ts';
 import { createVolumes, type VolumesOfGateway } from '../volumes/volumes.ts';
 import { MemoryStore } from './memory-store.ts';
 import { compressInTurn, untilEnded } from './world.ts';
@@ -45,10 +46,11 @@ export class Gateways {
     return copy;
   }
 
-  async start(): Promise<FreezingGateway> {
+  async start(cluster = singleMachine): Promise<FreezingGateway> {
     const { rows, contents, fences } = this.store;
     const view = Object.assign(new MemoryStore(), { rows, contents, fences });
     const volumes = await createVolumes({
+      cluster,
       tables: view.tables,
       blobs: view.blobs,
       gateway: `gateway-${++this.started}`,

@@ -50,7 +50,7 @@ export class Volume {
   private readonly pinning: Pinning;
   private readonly context: EngineContext;
   private readonly state: VolumeState;
-  private readonly lease: Lease;
+  readonly lease: Lease;
   private readonly reader: Reader;
   private readonly readAhead: ReadAhead;
   private readonly bootSet: BootSet;
@@ -130,7 +130,7 @@ export class Volume {
       withNewRun: unfinished?.withNewRun ?? ((same) => same),
     });
     const { checkpointer } = this;
-    this.pinning = new Pinning({ ...shared, ciphers, checkpointer, queue });
+    this.pinning = new Pinning({ ...shared, ciphers, checkpointer, queue, lease: this.lease });
     this.movers = [
       this.newMover(() => this.room().then(() => !context.storeSpace.isRefusing)),
       this.newMover(async () => false),
@@ -348,9 +348,13 @@ export class Volume {
     return this.terms.change(change, durability);
   }
 
-  /** Calls when the size has changed; returns how to end that. */
-  onResize(tell: () => void): () => void {
-    return this.terms.onResize(tell);
+  /** Aborted when the volume is closed or lost, before any request fails for that reason. */
+  get ended(): AbortSignal {
+    return this.queue.signal;
+  }
+
+  get isReplicated(): boolean {
+    return this.queue.replicated;
   }
 
   /** What its clients may ask of it. */

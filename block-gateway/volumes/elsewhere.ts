@@ -5,7 +5,7 @@
 import { type Clock, Failure } from '#common';
 import { nobody, type VolumeHead } from '../volume/head/head.ts';
 
-function isElsewhere(head: VolumeHead, gateway: string): boolean {
+export function isElsewhere(head: VolumeHead, gateway: string): boolean {
   return !['', nobody, gateway].includes(head.gateway);
 }
 
@@ -18,9 +18,10 @@ export function checkOurs(head: VolumeHead, gateway: string): void {
   });
 }
 
-/** Whether opening the volume here would lose what was flushed there. */
+/** Whether opening the volume here would lose what was flushed there, or what a running guest wrote. */
 export function checkFlushed(head: VolumeHead, gateway: string): void {
   if (head.durability === 'local') checkOurs(head, gateway);
+  if (head.writeBack !== undefined) checkOurs(head, gateway);
 }
 
 export interface Awaited {

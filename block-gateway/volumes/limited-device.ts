@@ -2,14 +2,19 @@
 import type { NbdDevice } from '../nbd/exports.ts';
 import type { AllocationRun } from '../volume/segments/allocation.ts';
 import type { Volume } from '../volume/volume.ts';
+import type { NbdWriter, WriterPolicy } from './holder/router.ts';
 
 export class LimitedDevice implements NbdDevice {
   private readonly volume: Volume;
   private readonly gone: AbortSignal;
+  private readonly writer: NbdWriter;
+  private readonly policy: () => WriterPolicy;
 
-  constructor(volume: Volume, gone: AbortSignal) {
-    this.volume = volume;
-    this.gone = gone;
+  constructor(writer: NbdWriter, policy: () => WriterPolicy) {
+    this.volume = writer.volume;
+    this.gone = writer.gone;
+    this.writer = writer;
+    this.policy = policy;
   }
 
   get sizeBytes(): number {
@@ -18,7 +23,7 @@ export class LimitedDevice implements NbdDevice {
 
   readNow(offset: number, length: number, target: Buffer, at: number): boolean {
     const { limits } = this.volume;
-    if (!limits.tryTake('read', length)) return false;
+    if (!this.policy().mayReadNow(this.writer) || !limits.tryTake('read', length)) return false;
     if (this.volume.readNow(offset, length, target, at)) return true;
     limits.giveBack('read', length);
     return false;
@@ -27,7 +32,7 @@ export class LimitedDevice implements NbdDevice {
   async read(offset: number, length: number, target: Buffer, at: number): Promise<void> {
     const { limits } = this.volume;
     if (!limits.unlimited) await limits.take('read', length, this.gone);
-    await this.volume.read(offset, length, target, at);
+    await this.policy().read(this.writer, () => this.volume.read(offset, length, target, at));
   }
 
   writeNow(offset: number, source: Buffer, from: number, length: number): boolean {
@@ -74,6 +79,7 @@ export class LimitedDevice implements NbdDevice {
 
   /** A read of nothing costs like any other: with limits, it goes the way of all reads. */
   isHole(offset: number, length: number): boolean {
+    if (!this.policy().mayReadNow(this.writer)) return false;
     return this.volume.limits.unlimited && this.volume.isHole(offset, length);
   }
 

@@ -8,19 +8,23 @@
 import { Failure, isFailure } from '#common';
 import type {
   AttachOptions,
+  ExportRequest,
   NbdAttachment,
   NbdClient,
   NbdExportInfo,
   NbdExports,
+  NbdRelay,
   StatusRun,
 } from '../nbd/exports.ts';
 import { dirtyBitmapPrefix, dirtyFlag } from '../nbd/protocol.ts';
 import { missingVolume } from '../volume/head/head-row.ts';
 import type { ReadOnlyVolume } from '../volume/reading/read-only-volume.ts';
 import type { Held } from './attachments.ts';
+import type { Ended } from './holder/holder-calls.ts';
+import type { NbdWriter } from './holder/router.ts';
 import { LimitedDevice } from './limited-device.ts';
-import type { OpenPoint, VolumeInfo } from './service.ts';
-import type { Ended, VolumesOfGateway } from './volumes.ts';
+import type { OpenPoint } from './service.ts';
+import type { VolumesOfGateway } from './volumes.ts';
 
 export interface VolumeExportsOptions {
   /** Clients of the network may open volumes by their ids. */
@@ -32,6 +36,8 @@ export interface VolumeExportsOptions {
     host: string,
     of: { readonly volume: string; readonly attachment: string },
   ) => Promise<boolean>;
+  /** Whether the secret suffices for guests on this machine, so that their disks do not depend on `isAt`. */
+  readonly trustsLocalGuests?: () => boolean;
 }
 
 /** What a name stands for to the client who says it. */
@@ -43,6 +49,8 @@ interface Granted {
   readonly nonce?: string;
   readonly readOnly: boolean;
 }
+
+type Opened = NbdAttachment & { readonly writer?: NbdWriter };
 
 const contextsMax = 64;
 /** No id of a snapshot has a colon in it. */
@@ -105,25 +113,41 @@ class VolumeExports implements NbdExports {
     const granted = await this.grant(name, options.client);
     if (granted === undefined) throw missingVolume(name.slice(0, 36));
     const info = await this.volumes.get(granted.volume);
-    const opened =
+    const opened: Opened =
       granted.readOnly || info.sealed
         ? await this.openPoint(granted)
-        : await this.openVolume(info, options.contexts);
+        : await this.openVolume(granted, options);
     if (options.client.host !== undefined) this.replace(granted);
     const forget = this.remember(granted, options.cut);
-    // What was granted may have ended before this connection was there to be cut.
-    if ((await this.grant(name, options.client)) === undefined) {
+    const release = () => {
       forget();
       opened.release();
-      throw missingVolume(name.slice(0, 36));
-    }
-    return {
-      ...opened,
-      release: () => {
-        forget();
-        opened.release();
-      },
     };
+    try {
+      if (opened.writer !== undefined) {
+        this.volumes.nbdWriters.add(opened.writer);
+        await this.volumes.router.writers.admit(opened.writer);
+      }
+      // What was granted may have ended before this connection was there to be cut.
+      if ((await this.grant(name, options.client)) === undefined)
+        throw missingVolume(name.slice(0, 36));
+    } catch (error) {
+      release();
+      throw error;
+    }
+    return { ...opened, release };
+  }
+
+  /** Any gateway can serve a read-only export by itself. */
+  route(
+    request: ExportRequest,
+    attach: () => Promise<NbdAttachment>,
+  ): Promise<NbdAttachment | NbdRelay> {
+    const writableVolume = async () => {
+      const granted = await this.grant(request.name, request.client);
+      return granted?.readOnly === false ? granted.volume : undefined;
+    };
+    return this.volumes.router.routeNbd(writableVolume, request, attach);
   }
 
   list(client: NbdClient): Promise<readonly string[]> | undefined {
@@ -140,6 +164,11 @@ class VolumeExports implements NbdExports {
     if (host === undefined) return await this.grantAnyone(name, client);
     const known = await this.volumes.attachments.authenticate(name);
     if (known === undefined) return undefined;
+    // A relaying gateway has checked the host itself.
+    const isTrusted =
+      client.via !== undefined ||
+      (client.remote !== true && this.options.trustsLocalGuests?.() === true);
+    if (isTrusted) return grantOf(known);
     const of = { volume: known.volume, attachment: known.id };
     return (await this.options.isAt?.(host, of)) === true ? grantOf(known) : undefined;
   }
@@ -163,11 +192,18 @@ class VolumeExports implements NbdExports {
     return Number.isNaN(atMs) ? undefined : { volume, atMs, readOnly: true };
   }
 
-  private async openVolume(info: VolumeInfo, contexts: readonly string[]): Promise<NbdAttachment> {
-    const { volume, release } = await this.volumes.open(info.id);
+  private async openVolume(
+    granted: Granted,
+    { client, contexts, cut }: AttachOptions,
+  ): Promise<Opened> {
+    const { volume: id, attachment, nonce } = granted;
+    const { volume, release } = await this.volumes.open(id);
     const points = new Map<string, OpenPoint>();
     const ending = new AbortController();
+    const credential = attachment === undefined ? undefined : `${attachment}.${nonce}`;
+    const writer: NbdWriter = { volume, client, credential, cut, gone: ending.signal };
     const end = () => {
+      this.volumes.nbdWriters.delete(writer);
       ending.abort(new Failure('closed', 'nbd-gone', 'The NBD client disconnected'));
       release();
       for (const point of points.values()) void letGo(point);
@@ -175,14 +211,19 @@ class VolumeExports implements NbdExports {
     try {
       for (const context of contexts) {
         const snapshot = context.slice(dirtyBitmapPrefix.length);
-        points.set(context, await this.volumes.openReadOnly(info.id, { snapshot }));
+        points.set(context, await this.volumes.openReadOnly(id, { snapshot }));
       }
     } catch (error) {
       end();
       throw error;
     }
+    const policy = () => this.volumes.router.writers;
+    const { writeThrough } = this.volumes.routerParts.context.settings;
     return {
-      device: new LimitedDevice(volume, ending.signal),
+      writer,
+      isWriteThrough: () =>
+        writeThrough === 'auto' ? policy().outlivesGateway(writer) : writeThrough === 'always',
+      device: new LimitedDevice(writer, policy),
       readOnly: false,
       status: (context, offset, length, runsMax) => {
         const point = points.get(context);

@@ -43,12 +43,26 @@ export class OpenVolumes {
     return [...this.held.values()].flatMap(({ volume }) => volume ?? []);
   }
 
+  find(id: string): Volume | undefined {
+    return this.held.get(id)?.volume;
+  }
+
+  clientsOf(id: string): number {
+    return this.held.get(id)?.clients ?? 0;
+  }
+
+  /** Forgets an instance that has been fenced. Its head row is another gateway's now. */
+  async dropLost(id: string): Promise<void> {
+    const held = this.held.get(id);
+    if (held !== undefined) await this.closeHeld(id, held, 'lost');
+  }
+
   has(id: string): boolean {
     return this.held.has(id) || this.closings.has(id);
   }
 
   checkUnused(id: string): void {
-    const users = this.held.get(id)?.clients ?? 0;
+    const users = this.clientsOf(id);
     if (users === 0) return;
     throw new Failure('conflict', 'volume-in-use', 'The volume is in use. Detach it first', {
       facts: { volumeId: id, users },
@@ -192,13 +206,14 @@ export class OpenVolumes {
     await this.closings.get(id);
   }
 
-  private closeHeld(id: string, held: Held, what?: 'unwanted'): Promise<void> {
+  private closeHeld(id: string, held: Held, what?: 'unwanted' | 'lost'): Promise<void> {
     held.idle?.cancel();
     this.held.delete(id);
     const closing = held.opening
       .then(
         async (volume) => {
-          await (what === 'unwanted' ? volume.discard() : this.closeOrKeep(id, held, volume));
+          await (what === undefined ? this.closeOrKeep(id, held, volume) : volume.discard());
+          if (what === 'lost') return;
           const { gateway, state } = volume.head;
           if (gateway !== '' && state === 'ready' && !this.closed) this.options.onLeft(id);
         },

@@ -9,7 +9,6 @@ import {
   isHeldBy,
   missingVolume,
 } from '../volume/head/head-row.ts';
-import { Meeting } from '../volume/points/meeting.ts';
 import { closeRuns } from '../volume/points/past.ts';
 import {
   changePin,
@@ -33,12 +32,14 @@ import { contended, type PinRequest, releaseCheckpoint } from '../volume/points/
 import { deleteBootSet } from '../volume/reading/boot-set.ts';
 import { deleteVolumeBlobs } from '../volume/segments/deletion.ts';
 import { checkOurs } from './elsewhere.ts';
+import type { Router } from './holder/router.ts';
 import { settleIndex } from './index-rows.ts';
 import type { OpenVolumes } from './open-volumes.ts';
 
 export interface PointsOptions {
   readonly context: EngineContext;
   readonly open: OpenVolumes;
+  readonly router: () => Router;
   /** A volume is deleted for good: what else was kept for it can go. */
   readonly ended: (lent: Lent) => Promise<void>;
 }
@@ -65,14 +66,18 @@ export class Points {
   }
 
   /** Pins what is there now, or was at an instant; repeated with the same id it returns the same pin. */
-  async pin(head: VolumeHead, request: PinRequest): Promise<Pin> {
+  pin(head: VolumeHead, request: PinRequest): Promise<Pin> {
+    return this.options.router().atHolder(head, (holder, now) => holder.pin(now, request));
+  }
+
+  async pinHere(head: VolumeHead, request: PinRequest): Promise<Pin> {
     const { open } = this.options;
     // An open volume knows its pins, and keeps what they refer to. What it does not know was left by an attempt from before it was opened.
-    if (head.gateway === '' && !open.has(head.id)) {
+    if (head.gateway === '' && !open.has(head.id) && request.meeting === undefined) {
       const pin = await this.pinAtRest(head, request);
       if (pin !== undefined) return pin;
     }
-    this.checkOurs(head);
+    checkOurs(head, this.options.context.gateway);
     return await open.within(head.id, (volume) => volume.pin(request));
   }
 
@@ -94,18 +99,17 @@ export class Points {
   }
 
   private async pinAll(heads: readonly VolumeHead[], wanted: Wanted): Promise<void> {
-    for (const head of heads) this.checkOurs(head);
-    const meeting = new Meeting(heads.length);
+    const meeting = this.options.router().groupCut(heads.length);
     const outcomes = await Promise.allSettled(
-      heads.map(async ({ id }) => {
+      heads.map(async (head) => {
         try {
           const request: PinRequest = {
-            id: wanted.get(id) ?? '',
+            id: wanted.get(head.id) ?? '',
             name: '',
             state: 'live',
-            meeting,
+            meeting: meeting.seat(),
           };
-          return await this.options.open.within(id, (volume) => volume.pin(request));
+          return await this.pin(head, request);
         } catch (error) {
           meeting.callOff(error);
           throw error;
@@ -200,10 +204,6 @@ export class Points {
     };
   }
 
-  private checkOurs(head: VolumeHead): void {
-    checkOurs(head, this.options.context.gateway);
-  }
-
   /** One that nobody sees, and that is not ending; of several the first. */
   async findHidden(volume: string, prefix: string): Promise<Pin | undefined> {
     const pins = await listPins(this.options.context.tables, volume);
@@ -288,12 +288,13 @@ export class Points {
   }
 
   private async release(pin: Pin): Promise<void> {
-    const { context, open } = this.options;
+    const { context, router } = this.options;
     const head = await findHead(context.tables, pin.volume);
     if (head !== undefined && head.state !== 'gone' && head.sealed !== true) {
-      this.checkOurs(head);
+      // The pin stays marked as ending, and is released when the volume is next opened.
+      const whenDown = async () => {};
       try {
-        await open.within(pin.volume, (volume) => volume.releasePin(pin));
+        await router().atHolder(head, (holder, now) => holder.releasePin(now, pin), whenDown);
       } catch (error) {
         // A concurrent deletion of the volume finds the ending pin and completes its removal.
         const now = await findHead(context.tables, pin.volume);

@@ -207,8 +207,8 @@ export interface VolumeService {
    * Cuts the connections of those who have the volume attached, who may come back at once: NBD tells a size when a client connects. QEMU does so by itself with
    * `reconnect-delay`, losing no request, and takes the new size by `block_resize`.
    */
-  reconnect(id: string): void;
-  /** Changes name, project (a transfer), QoS, retention, durability; in force at once, attached or not. Retention and durability only at the gateway that has it open. */
+  reconnect(id: string): Promise<void>;
+  /** Changes name, project (a transfer), QoS, retention, durability; in force at once, attached or not. */
   change(id: string, change: ChangeVolume): Promise<VolumeInfo>;
   /** Another key of the store for what is encrypted, in constant time: the volume's data keys are wrapped by it, and by the old one no more. */
   rekey(id: string, keyId: string): Promise<VolumeInfo>;
@@ -235,7 +235,7 @@ export interface VolumeService {
     id?: string,
   ): Promise<VolumeInfo>;
 
-  /** Opens it here, taking it away from any other gateway. */
+  /** Opens it here, once another gateway has handed it over or has been fenced. */
   open(id: string): Promise<OpenVolume>;
   /** A snapshot, an instant or a read-only volume, for reading; writes fail `denied`. */
   openReadOnly(

@@ -14,7 +14,8 @@ import {
 import { MemoryStore } from '../testing/memory-store.ts';
 import { reclaim } from '../testing/reclaim.ts';
 import { smallSettings } from '../testing/world.ts';
-import { createVolumes, type Ended, type VolumesOfGateway } from './volumes.ts';
+import type { Ended } from './holder/holder-calls.ts';
+import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const mib = 1024 * 1024;
 

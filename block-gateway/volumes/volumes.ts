@@ -13,19 +13,14 @@ import type { BackupRecord, BackupRequest, RestoreRequest } from './backups/back
 import { ContentHeads } from './contents/content-heads.ts';
 import { currentContent, findCurrentHead, volumeIdOf } from './contents/content-row.ts';
 import { Replacements } from './contents/replacements.ts';
-import { DefaultDurability } from './durability/default-durability.ts';
-import { closedElsewhere } from './elsewhere.ts';
 import { exposeVolumes } from './gauges.ts';
+import { DefaultDurability } from './holder/default-durability.ts';
+import { type Ended, holderCalls } from './holder/holder-calls.ts';
+import type { HolderCall, NbdWriter, Router } from './holder/router.ts';
+import { type RouterParts, soleRouter } from './holder/sole-router.ts';
 import { idsByName, pageIndex, settleIndex } from './index-rows.ts';
 import { LeftVolumes, leftHere } from './left-volumes.ts';
-import { newKey } from './new-key.ts';
-import {
-  changedHead,
-  checkSnapshot,
-  checkWanted,
-  type NewContent,
-  wholeSize,
-} from './new-volume.ts';
+import { checkSnapshot, checkWanted, type NewContent, wholeSize } from './new-volume.ts';
 import type { OpenVolumes } from './open-volumes.ts';
 import { type PointName, PointReader } from './point-reader.ts';
 import { attempt, checkReady, Points, requireHead } from './points.ts';
@@ -70,18 +65,16 @@ export async function createVolumes(options: VolumesOptions): Promise<VolumesOfG
   return volumes;
 }
 
-/** Whose connections to a volume end: all, those of an attachment, or those of all its holders but one. */
-export interface Ended {
-  readonly attachment?: string;
-  readonly butNonce?: string;
-}
-
 type Detached = (volume: string, ended: Ended) => void;
 
 /** Public methods take the id of a volume. Heads, pins and open volumes are known by the id of a content (`contents/content-row.ts`). */
 export class VolumesOfGateway implements Volumes {
   readonly attachments: Attachments;
   readonly defaultDurability: DefaultDurability;
+  readonly nbdWriters = new Set<NbdWriter>();
+  readonly routerParts: RouterParts;
+  /** Replaced when this machine becomes a cluster member. */
+  router: Router;
   private readonly options: VolumesOptions;
   private readonly engine: Engine;
   private readonly held: OpenVolumes;
@@ -104,14 +97,27 @@ export class VolumesOfGateway implements Volumes {
     this.left = new LeftVolumes({ clock, settings, log, open: (id) => this.openNow(id) });
     this.held = this.left.held;
     this.defaultDurability = new DefaultDurability(context, this.held);
+    const router = () => this.router;
     this.points = new Points({
+      router,
       context,
       open: this.held,
       ended: async ({ hold }) => {
         if (hold !== undefined) await options.holds?.release(hold);
       },
     });
-    this.heads = new ContentHeads(options, this.held, this.points);
+    const { held, points } = this;
+    this.heads = new ContentHeads(options, { held, points, router });
+    const parts = { context, held, points, heads: this.heads };
+    const local = holderCalls({
+      ...parts,
+      delete: (head, how) => this.deleteHere(head, how),
+      disconnect: async (id, ended) => {
+        for (const tell of this.detached) tell(id, ended);
+      },
+    });
+    this.routerParts = { ...parts, local };
+    this.router = soleRouter(this.routerParts);
     this.reader = new PointReader(context, this.points, random);
     const attempts = new Attempts(options, this.points);
     const onLeft = (id: string) => this.left.closeLater(id);
@@ -121,6 +127,7 @@ export class VolumesOfGateway implements Volumes {
       points: this.points,
       held: this.held,
       disconnect: (id) => this.reconnect(id),
+      checkUnused: (head) => this.router.atHolder(head, (holder) => holder.checkUnused(head)),
       isChangedSince: (head, snapshot) => isChangedSince(this.sourceOf(head), snapshot),
     });
     exposeVolumes(options.metrics, { cache: context.cache, open: this.held });
@@ -152,6 +159,10 @@ export class VolumesOfGateway implements Volumes {
   /** Of the volume's current content. */
   private async head(id: string): Promise<VolumeHead> {
     return requireHead(await findCurrentHead(this.options.tables, id), id);
+  }
+
+  private async atHolder<T>(id: string, call: HolderCall<T>): Promise<T> {
+    return await this.router.atHolder(await this.head(id), call);
   }
 
   private infoOf(head: VolumeHead): VolumeInfo {
@@ -199,6 +210,14 @@ export class VolumesOfGateway implements Volumes {
       await this.replacements.forget(id);
       throw missingVolume(id);
     }
+    // Deleting fences an unreachable holder by itself.
+    const call: HolderCall<void> = (holder, now) => holder.delete(now, options);
+    await this.router.atHolder(head, call, call);
+  }
+
+  private async deleteHere(head: VolumeHead, options: DeleteVolume): Promise<void> {
+    const { tables } = this.options;
+    const id = volumeIdOf(head);
     if (options.force !== true) this.held.checkUnused(head.id);
     // With the volume its snapshots go, wherever it is open.
     const [snapshot] = options.cascade === true ? [] : await this.points.snapshots(head.id);
@@ -223,15 +242,7 @@ export class VolumesOfGateway implements Volumes {
 
   async extend(id: string, wantedBytes: number): Promise<VolumeInfo> {
     const sizeBytes = wholeSize(wantedBytes);
-    const head = await this.heads.alter((await this.head(id)).id, (present) => {
-      if (sizeBytes < present.sizeBytes) {
-        const message = 'A volume cannot shrink. Request at least its current size';
-        throw new Failure('invalid', 'shrink', message, {
-          facts: { volumeId: id, sizeBytes: present.sizeBytes, wantedBytes: sizeBytes },
-        });
-      }
-      return { ...present, sizeBytes };
-    });
+    const head = await this.atHolder(id, (holder, now) => holder.extend(now, sizeBytes));
     await settleIndex(this.options.tables, head);
     return this.infoOf(head);
   }
@@ -239,20 +250,14 @@ export class VolumesOfGateway implements Volumes {
   async change(id: string, change: ChangeVolume): Promise<VolumeInfo> {
     checkWanted(change);
     const before = await this.head(id);
-    if (change.sealed === true) {
-      await this.heads.atRest(before, async () => {});
-    }
-    const changed = (present: VolumeHead) => changedHead(present, change, this.options);
-    const head = await this.heads.alter(before.id, changed, change.durability);
+    const head = await this.router.atHolder(before, (holder, now) => holder.change(now, change));
     await settleIndex(this.options.tables, head);
     if (head.project !== before.project) await settleIndex(this.options.tables, before);
     return this.infoOf(head);
   }
 
   async rekey(id: string, keyId: string): Promise<VolumeInfo> {
-    const head = await this.head(id);
-    const change = await newKey(this.engine.context.keys, head, keyId);
-    return this.infoOf(await this.heads.alter(head.id, change));
+    return this.infoOf(await this.atHolder(id, (holder, now) => holder.rekey(now, keyId)));
   }
 
   /** Closes properly what an earlier process had open here when it ended; until then no other gateway opens it. */
@@ -274,10 +279,10 @@ export class VolumesOfGateway implements Volumes {
         await point.release();
       }
     }
-    return await this.held.within(head.id, async (volume) => {
-      const { liveBytes, storedBytes } = volume.stats();
-      return { ...shared, liveBytes, storedBytes };
-    });
+    const { liveBytes, storedBytes } = await this.router.atHolder(head, (holder) =>
+      holder.stats(head),
+    );
+    return { ...shared, liveBytes, storedBytes };
   }
 
   async snapshot(
@@ -328,15 +333,17 @@ export class VolumesOfGateway implements Volumes {
     to: { readonly snapshot: string } | { readonly atMs: number },
     revertId?: string,
   ): Promise<VolumeInfo> {
-    return this.infoOf(await this.heads.revert(await this.head(volume), to, revertId));
+    const before = await this.head(volume);
+    const call: HolderCall<VolumeHead> = (holder) => holder.revert(before, to, revertId);
+    return this.infoOf(await this.router.atHolder(before, call));
   }
 
   async open(id: string): Promise<OpenVolume> {
     for (;;) {
-      const content = (await this.head(id)).id;
-      const opened = await this.openContent(content);
+      const head = await this.head(id);
+      const opened = await this.router.open(head);
       try {
-        if ((await this.contentOf(id)) === content) return opened;
+        if ((await this.contentOf(id)) === head.id) return opened;
       } catch (error) {
         opened.release();
         throw error;
@@ -346,20 +353,15 @@ export class VolumesOfGateway implements Volumes {
     }
   }
 
-  private async openContent(id: string): Promise<OpenVolume> {
-    const { clock, gateway, settings } = this.options;
-    // Closing takes a moment more.
-    const waitMs = settings.idleCloseMs + settings.leaseMs;
-    if (!this.held.has(id))
-      await closedElsewhere({ clock, gateway, waitMs, head: () => this.heads.get(id) });
-    return await this.held.open(id);
-  }
-
   private async openNow(id: string): Promise<Volume> {
-    checkReady(await this.heads.get(id));
-    const volume = await this.engine.open(id, (head) =>
-      this.left.check(head, this.options.gateway),
-    );
+    let before = await this.heads.get(id);
+    checkReady(before);
+    const volume = await this.engine.open(id, (head) => {
+      this.router.checkRouted(head);
+      this.left.check(head, this.options.gateway);
+      before = head;
+    });
+    await this.router.opened(before);
     if (needsReplication(volume.head, this.engine.context.cluster))
       this.defaultDurability.applyLater();
     // Not waited for: it needs the volume, which is had only when this has returned.
@@ -409,8 +411,8 @@ export class VolumesOfGateway implements Volumes {
     options: { readonly force?: boolean } = {},
   ): Promise<void> {
     await this.attachments.forget(volume, attachment);
-    for (const tell of this.detached) tell(volume, { attachment });
-    if (options.force === true) await this.heads.fence(await this.contentOf(volume));
+    await this.router.disconnect(volume, { attachment });
+    if (options.force === true) await this.router.fence(volume, attachment);
   }
 
   offerAttachment(volume: string, attachment: string): Promise<AttachmentCredentials> {
@@ -424,11 +426,11 @@ export class VolumesOfGateway implements Volumes {
   ): Promise<void> {
     // Whether or not there was something to settle: a call before may have failed after it wrote, and cut nobody.
     const butNonce = await this.attachments.settle(volume, attachment, keep);
-    for (const tell of this.detached) tell(volume, { attachment, butNonce });
+    await this.router.disconnect(volume, { attachment, butNonce });
   }
 
-  reconnect(id: string): void {
-    for (const tell of this.detached) tell(id, {});
+  reconnect(id: string): Promise<void> {
+    return this.router.disconnect(id, {});
   }
 
   /** Hears of attachments that end; returns how to stop that. */

@@ -21,7 +21,7 @@ export async function diskGrown(
     .where('compute_server.deleted_at_us', 'is', null)
     .execute();
   // Hypervisors hear of a size when they connect, and come back by themselves.
-  if (disks.length > 0) core.engine.reconnect(volumeId);
+  if (disks.length > 0) await core.engine.reconnect(volumeId);
   for (const { id, server, host } of disks) {
     await updateRows(core.db, 'compute_disk', { id }, { size_gib: sizeGib });
     // One that is off or asleep finds the size when it starts.

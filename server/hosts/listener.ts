@@ -3,9 +3,9 @@
  * stay connected while the control plane is down. A host is who its certificate says, and gets what belongs to it: one that was taken over
  * reaches nothing of servers that are elsewhere.
  */
-import { connect as connectSocket, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
-import { type Address, joinStreams, type Logger, messageOf, systemNet } from '#common';
+import { type Address, type Logger, messageOf, systemNet } from '#common';
 import { fingerprintOf } from '#membership/certificates';
 import type { CertificateAndKey } from '#wire';
 import type { MemberSlot } from '../members/member-hooks.ts';
@@ -17,7 +17,7 @@ export interface ListenerParts {
   readonly address: Address;
   readonly log: Logger;
   certificates(): Promise<CertificateAndKey & { readonly authority: string }>;
-  readonly gateway: Pick<Gateway, 'socketOf' | 'admit'>;
+  readonly gateway: Pick<Gateway, 'serveHost'>;
   control(): Pick<ControlPlane, 'findHost' | 'takeHost'>;
   readonly members?: MemberSlot | undefined;
   /** Nodes of the cluster, and machines that want to be. */
@@ -126,8 +126,6 @@ export class HostsListener {
     this.sockets.set(socket, host.name);
     const protocol = String(socket.alpnProtocol);
     if (protocol !== alpn.nbd) return control().takeHost({ host, protocol }, socket);
-    // Another controller may have added it.
-    await gateway.admit(host.name);
-    joinStreams(socket, connectSocket({ path: gateway.socketOf(host.name), allowHalfOpen: true }));
+    gateway.serveHost(host.name, socket);
   }
 }

@@ -2,6 +2,7 @@
 
 import * as fs from 'node:fs';
 import { totalmem } from 'node:os';
+import type { Duplex } from 'node:stream';
 import {
   type BlobHolds,
   type ClusterTraits,
@@ -36,7 +37,7 @@ export interface GatewayParts {
   readonly traits: ClusterTraits;
 }
 
-export interface Gateway {
+export interface Gateway extends Pick<NbdServer, 'accept'> {
   readonly volumes: VolumesOfGateway;
   readonly keys: FileKeys;
   /** Where operators on this machine may also connect. */
@@ -47,10 +48,18 @@ export interface Gateway {
   admit(host: string): Promise<void>;
   /** Says whose disks are where; before that no host reaches any. */
   askWhere(isAt: NonNullable<VolumeExportsOptions['isAt']>): void;
+  /** On a member, which holds all keys anyway, guests open their disks without asking the controller. */
+  trustLocalGuests(): void;
+  /** Serves NBD to a compute host on another machine. */
+  serveHost(host: string, stream: Duplex): void;
   /** The ring has changed, and with it perhaps the default durability. */
   follow(): Promise<void>;
   listen(address: Address): Promise<{ close(): Promise<void> }>;
 }
+
+/** As in head rows. */
+export const gatewayName = (clusterId: string, processName: string): string =>
+  `${clusterId}/${processName}`;
 
 /** What this process may have: all there is, or what its control group leaves it. */
 function memoryBytes(): number {
@@ -77,7 +86,7 @@ export async function openGateway(
     cluster: traits,
     ...place,
     memory: await openKeptMemory({ ...place, clock: systemClock, random, log }),
-    gateway: `${context.clusterId}/${context.name}`,
+    gateway: gatewayName(context.clusterId, context.name),
     secret: Buffer.from(secret, 'hex'),
     keys,
     holds,
@@ -92,6 +101,11 @@ export async function openGateway(
   const admitted = new Set<string>();
   let server: NbdServer | undefined;
   let isAt: VolumeExportsOptions['isAt'];
+  let trustsLocalGuests = false;
+  const accept: Gateway['accept'] = (stream, ...rest) => {
+    if (server === undefined) stream.destroy();
+    else server.accept(stream, ...rest);
+  };
   const socketOf = (host: string) => hostSocketOf(folder, host);
   const listenFor = async (host: string) => {
     if (server === undefined) return;
@@ -109,6 +123,11 @@ export async function openGateway(
       admitted.add(host);
       await listenFor(host);
     },
+    accept,
+    serveHost: (host, stream) => accept(stream, { local: false, remote: true, host }),
+    trustLocalGuests: () => {
+      trustsLocalGuests = true;
+    },
     askWhere: (ask) => {
       isAt = ask;
     },
@@ -121,6 +140,7 @@ export async function openGateway(
       server = createNbdServer({
         exports: volumeExports(volumes, {
           openExports,
+          trustsLocalGuests: () => trustsLocalGuests,
           isAt: async (host, of) => (await isAt?.(host, of)) === true,
         }),
         tls: createNbdTls({ certificates, pskOf }),

@@ -149,7 +149,7 @@ describe('a guest on volumes', () => {
     const larger = disk.sizeBytes + 64 * mib;
     await volumes.extend(disk.id, larger);
     // The protocol has no word for a new size: QEMU hears of it when it connects again.
-    volumes.reconnect(disk.id);
+    await volumes.reconnect(disk.id);
     await guest.run('echo 3 > /proc/sys/vm/drop_caches; ls -lR /etc > /dev/null');
     await guest.ask('block_resize', { 'node-name': 'disk0', size: larger });
     await guest.run(`while [ $(cat /sys/block/vda/size) != ${larger / 512} ]; do sleep 1; done`);

@@ -3,7 +3,7 @@
  * Nothing is acknowledged once the epoch was last confirmed more than `leaseMs` ago. While the volume is busy, the lease is renewed early by reading the head row.
  */
 import type { Tables } from '#cluster';
-import { type Clock, isFailure } from '#common';
+import { type Clock, Failure, isFailure } from '#common';
 import { findHead, type Holder, isHeldBy, lostVolume, missingVolume } from './head-row.ts';
 
 export interface LeaseOptions {
@@ -18,9 +18,12 @@ export interface LeaseOptions {
   readonly lost: (failure: ReturnType<typeof lostVolume>) => void;
 }
 
+const pauseMsMax = 3000;
+
 export class Lease {
   private readonly options: LeaseOptions;
   private confirmedMs: number;
+  private pause: Promise<void> | undefined;
   private asking: Promise<void> | undefined;
 
   constructor(options: LeaseOptions) {
@@ -38,18 +41,44 @@ export class Lease {
     const ageMs = this.options.clock.monotonicMs() - this.confirmedMs;
     const { leaseMs } = this.options;
     if (ageMs > leaseMs / 2) void this.ask().catch(() => undefined);
-    return ageMs <= leaseMs;
+    return ageMs <= leaseMs && this.pause === undefined;
   }
 
   /** Resolves when the volume is known to be ours; fails when it isn't. A store that can't say is asked again. */
   async confirm(): Promise<void> {
     while (!this.holds()) {
       try {
-        await this.ask();
+        await (this.pause ?? this.ask());
       } catch (error) {
         if (!isFailure(error, 'unreachable') && !isFailure(error, 'busy')) throw error;
         await this.options.clock.sleep(this.options.retryMs);
       }
+    }
+  }
+
+  /** Reads the head row now, and reports a loss through `lost`. */
+  async verify(): Promise<void> {
+    await this.askNow().catch((error: unknown) => {
+      if (!isFailure(error, 'denied') && !isFailure(error, 'missing')) throw error;
+    });
+  }
+
+  /** Holds back writes until `until` has resolved and `cut` has run. */
+  async whilePaused<T>(until: () => Promise<void>, cut: () => T): Promise<T> {
+    const resumed = Promise.withResolvers<void>();
+    const late = Promise.withResolvers<void>();
+    const timer = this.options.clock.after(pauseMsMax, () => {
+      const message = 'A gateway of the volume group did not respond in time. Retry the snapshot';
+      late.reject(new Failure('busy', 'group-cut-late', message));
+    });
+    this.pause = resumed.promise;
+    try {
+      await Promise.race([until(), late.promise]);
+      return cut();
+    } finally {
+      timer.cancel();
+      this.pause = undefined;
+      resumed.resolve();
     }
   }
 

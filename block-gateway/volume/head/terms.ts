@@ -21,7 +21,6 @@ export class Terms {
   private readonly options: TermsOptions;
   /** One at a time: the end of a change puts its head into force, and would undo what the next has begun. */
   private readonly changes = new Gate({ name: 'volume-changes', inFlightMax: 1, waitingMax: 1024 });
-  private readonly resized = new Set<() => void>();
   /** The head whose limits and size were last put into force; a change that failed may be in the keeper's already. */
   private inForce: VolumeHead;
 
@@ -56,7 +55,6 @@ export class Terms {
     this.inForce = head;
     const limited = ({ qos, sizeBytes }: VolumeHead) => JSON.stringify([qos, sizeBytes]);
     if (limited(head) !== limited(before)) this.limits = this.limitsNow();
-    if (head.sizeBytes !== before.sizeBytes) for (const tell of this.resized) tell();
     return head;
   }
 
@@ -65,12 +63,6 @@ export class Terms {
     const { queue } = this.options;
     queue.replicated = true;
     if (queue.unstored.some(({ replicated }) => !replicated)) await queue.drain();
-  }
-
-  /** Calls when the size has changed; returns how to end that. */
-  onResize(tell: () => void): () => void {
-    this.resized.add(tell);
-    return () => this.resized.delete(tell);
   }
 
   private limitsNow(): QosLimits {

@@ -11,12 +11,13 @@ import type { Ciphers } from '../ciphers.ts';
 import type { EngineContext } from '../context.ts';
 import type { Manifest } from '../head/head.ts';
 import type { HeadKeeper } from '../head/head-keeper.ts';
+import type { Lease } from '../head/lease.ts';
 import type { Checkpointer } from '../map/checkpointer.ts';
 import { deleteCheckpoint } from '../map/checkpointer.ts';
 import { ManifestLoader } from '../map/manifest-loader.ts';
 import type { SegmentQueue } from '../segments/segment-queue.ts';
 import { findInstant } from './instant.ts';
-import type { Meeting } from './meeting.ts';
+import type { Seat } from './meeting.ts';
 import { closeRuns, runsFrom } from './past.ts';
 import {
   confirmPin,
@@ -37,7 +38,7 @@ export interface PinRequest {
   /** An instant of the retained past instead of now. */
   readonly atMs?: number;
   /** Where the volumes that are cut with this one are waited for. */
-  readonly meeting?: Meeting;
+  readonly meeting?: Seat;
 }
 
 export interface PinningOptions {
@@ -47,6 +48,7 @@ export interface PinningOptions {
   readonly ciphers: Ciphers;
   readonly checkpointer: Checkpointer;
   readonly queue: SegmentQueue;
+  readonly lease: Lease;
 }
 
 /** A pin's row is written again only when somebody else has changed it meanwhile. */
@@ -152,9 +154,11 @@ export class Pinning {
   }
 
   private async pinNow(request: PinRequest): Promise<Pin> {
-    const { queue, keeper } = this.options;
+    const { queue, keeper, lease } = this.options;
     if (request.meeting !== undefined) await request.meeting.arrive();
-    const border = queue.border();
+    const paused = request.meeting?.paused;
+    const cut = () => queue.border();
+    const border = paused === undefined ? cut() : await lease.whilePaused(paused, cut);
     const createdUs = this.options.context.clock.nowUs();
     await this.settle(border);
     const head = keeper.now;

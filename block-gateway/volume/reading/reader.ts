@@ -44,7 +44,11 @@ export class Reader {
         data.copy(target, at, from, from + length);
       }),
     );
-    await Promise.all(coming);
+    await Promise.all(coming).catch(async (error: unknown) => {
+      // The caller may retry with the same target, so nothing may be copied there later.
+      await Promise.allSettled(coming);
+      throw error;
+    });
   }
 
   /** Starts bringing the range into the cache. */

@@ -3,18 +3,27 @@ import { Failure, isFailure, randomUuid } from '#common';
 import { type Durability, nobody, type VolumeHead } from '../../volume/head/head.ts';
 import { changeHead, findHead, missingVolume } from '../../volume/head/head-row.ts';
 import { raiseEpoch } from '../../volume/head/raise-epoch.ts';
+import type { Router } from '../holder/router.ts';
 import { badVolume } from '../new-volume.ts';
 import type { OpenVolumes } from '../open-volumes.ts';
 import { checkReady, type Points, requireHead } from '../points.ts';
 import { afterRevert, revertsOf } from '../revert.ts';
 import type { VolumesOptions } from '../volumes.ts';
 
+interface HeadsParts {
+  readonly held: OpenVolumes;
+  readonly points: Points;
+  readonly router: () => Router;
+}
+
 export class ContentHeads {
   private readonly options: VolumesOptions;
   private readonly held: OpenVolumes;
   private readonly points: Points;
+  private readonly router: () => Router;
 
-  constructor(options: VolumesOptions, held: OpenVolumes, points: Points) {
+  constructor(options: VolumesOptions, { held, points, router }: HeadsParts) {
+    this.router = router;
     this.options = options;
     this.held = held;
     this.points = points;
@@ -34,6 +43,7 @@ export class ContentHeads {
     let isOpen = this.held.has(id);
     if (!isOpen) {
       const head = await changeHead(this.options.tables, id, (present) => {
+        this.router().checkRouted(present);
         // An opening that began meanwhile has read the row, and would not know of the change.
         isOpen = present.gateway === this.options.gateway && this.held.has(id);
         return isOpen ? present : change(present);
@@ -85,7 +95,7 @@ export class ContentHeads {
   async fence(id: string): Promise<void> {
     const { clock, settings } = this.options;
     await this.held.end(id);
-    const head = await raiseEpoch(this.options, id, (present) => ({
+    const head = await raiseEpoch(this.options, id, ({ writeBack: _lost, ...present }) => ({
       ...present,
       gateway: present.gateway === '' ? '' : nobody,
     }));

@@ -32,7 +32,8 @@ export interface ReplacementParts {
   readonly points: Points;
   readonly held: OpenVolumes;
   /** Closes the connections of the volume's clients, which get the current content when they reconnect. */
-  readonly disconnect: (volumeId: string) => void;
+  readonly disconnect: (volumeId: string) => Promise<void>;
+  readonly checkUnused: (head: VolumeHead) => Promise<void>;
   readonly isChangedSince: (head: VolumeHead, snapshot: string) => Promise<boolean>;
 }
 
@@ -92,7 +93,7 @@ export class Replacements {
 
   /** Refuses when the old content holds data that the caller does not know of. */
   private async checkReplaceable(volumeId: string, replacement: Replacement): Promise<void> {
-    const { tables, points, held, isChangedSince } = this.parts;
+    const { tables, points, checkUnused, isChangedSince } = this.parts;
     const { id, snapshots, copyOf } = replacement;
     const old = await findCurrentHead(tables, volumeId);
     if (old?.state !== 'ready' || old.id === id) return;
@@ -114,7 +115,7 @@ export class Replacements {
         'The volume was written to while it was being copied; disconnect its clients and try again',
         { facts: { volumeId } },
       );
-    held.checkUnused(old.id);
+    await checkUnused(old);
   }
 
   /** A change that may make another content current. An earlier try may have stopped after the write, so clients and index follow in any case. */
@@ -124,7 +125,8 @@ export class Replacements {
   ): Promise<void> {
     const { tables, disconnect } = this.parts;
     const { before, after } = await this.change(volumeId, change);
-    if (before.current !== after.current || after.previous !== undefined) disconnect(volumeId);
+    if (before.current !== after.current || after.previous !== undefined)
+      await disconnect(volumeId);
     for (const content of new Set([before.current, after.current])) {
       const head = await findHead(tables, content);
       if (head !== undefined) await settleIndex(tables, head);

@@ -67,7 +67,7 @@ export function volumePointCalls(
     }),
     'volume-extend': on(async ({ id }, { size, reconnect }) => {
       const larger = await volumes.extend(id, size);
-      if (reconnect === true) volumes.reconnect(id);
+      if (reconnect === true) await volumes.reconnect(id);
       return await lineOf(parts, larger);
     }),
     'volume-set': on(async ({ id, qos }, wanted) => {

@@ -380,7 +380,7 @@ export class Operations {
     const at = { id: volume.id, home: volume.home, stays: true };
     const outcome = await this.parts.controllers.operate(what, at, async (volumes) => {
       await volumes.extend(volume.id, sectors * sectorBytes);
-      volumes.reconnect(volume.id);
+      await volumes.reconnect(volume.id);
     });
     if ('refused' in outcome) return this.unexpected(what, outcome.refused);
     volume.content.grow(sectors);

@@ -1,0 +1,157 @@
+/** The NBD clients of a gateway whose volumes can move to another one: who gets write-back, who may read, and who is made to reconnect. */
+import { isFailure, type Timer } from '#common';
+import type { Volume } from '../volume/volume.ts';
+import type { Attachments } from '../volumes/attachments.ts';
+import { volumeIdOf } from '../volumes/contents/content-row.ts';
+import type { NbdWriter, WriterPolicy } from '../volumes/holder/router.ts';
+import type { RouterParts } from '../volumes/holder/sole-router.ts';
+import { mayPass } from '../volumes/open-volumes.ts';
+import { isMemberGuest, WriteBack } from './write-back.ts';
+
+const reviewEveryMs = 10_000;
+const readRetryMs = 500;
+
+export class MemberWriters implements WriterPolicy {
+  private readonly parts: RouterParts;
+  private readonly attachments: Attachments;
+  private readonly volumes = new Map<Volume, WriteBack>();
+  private readonly reviewing = new Set<Volume>();
+  private timer: Timer | undefined;
+  private isClosed = false;
+
+  constructor(parts: RouterParts, attachments: Attachments) {
+    this.parts = parts;
+    this.attachments = attachments;
+  }
+
+  async admit(writer: NbdWriter): Promise<void> {
+    writer.volume.ended.throwIfAborted();
+    const state = this.add(writer);
+    try {
+      await state.update();
+    } catch (error) {
+      // Otherwise it is served with write-through until the next review.
+      if (!mayPass(error) || state.excludes(writer)) throw error;
+    }
+  }
+
+  /** For a client that was connected when this machine became a member, and may have unflushed writes. */
+  adopt(writer: NbdWriter): void {
+    const { volume } = writer;
+    if (volume.failed !== undefined) return;
+    const state = this.add(writer);
+    void this.inBackground(volume, () => state.update().then(() => volume.flush()));
+  }
+
+  outlivesGateway(writer: NbdWriter): boolean {
+    const { client, volume } = writer;
+    if (client.host !== undefined) return !this.isWriteBack(writer);
+    return client.remote === true || client.via !== undefined || volume.isReplicated;
+  }
+
+  /** After a takeover this gateway's map is stale. */
+  mayReadNow(writer: NbdWriter): boolean {
+    return this.isWriteBack(writer) || writer.volume.lease.holds();
+  }
+
+  /** Like a write, a read waits while this machine is cut off: an error would reach the guest's file system. */
+  async read(writer: NbdWriter, read: () => Promise<void>): Promise<void> {
+    const { lease } = writer.volume;
+    for (;;) {
+      if (!this.mayReadNow(writer)) await lease.confirm();
+      try {
+        return await read();
+      } catch (error) {
+        if (!mayPass(error)) {
+          // A new holder may have deleted the segment. The client is then disconnected before it gets the error.
+          await lease.verify();
+          throw error;
+        }
+      }
+      await this.parts.context.clock.sleep(readRetryMs);
+      writer.gone.throwIfAborted();
+    }
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.timer?.cancel();
+  }
+
+  private isWriteBack(writer: NbdWriter): boolean {
+    return this.volumes.get(writer.volume)?.guest === writer;
+  }
+
+  private add(writer: NbdWriter): WriteBack {
+    const { volume, gone } = writer;
+    const state = this.volumes.get(volume) ?? this.watch(volume);
+    state.writers.add(writer);
+    gone.addEventListener('abort', () => {
+      state.writers.delete(writer);
+      void this.review(volume, state);
+    });
+    return state;
+  }
+
+  private watch(volume: Volume): WriteBack {
+    const state = new WriteBack(volume);
+    this.volumes.set(volume, state);
+    volume.ended.addEventListener('abort', () => {
+      this.volumes.delete(volume);
+      // They resend their requests to the next holder. Clients of a `local` volume get errors instead, since their writes may be lost.
+      if (volume.isReplicated) for (const writer of state.writers) writer.cut();
+    });
+    this.schedule();
+    return state;
+  }
+
+  private schedule(): void {
+    if (this.isClosed || this.volumes.size === 0) return;
+    this.timer ??= this.parts.context.clock.after(reviewEveryMs, () => {
+      this.timer = undefined;
+      for (const [volume, state] of this.volumes) void this.review(volume, state);
+      this.schedule();
+    });
+  }
+
+  private async review(volume: Volume, state: WriteBack): Promise<void> {
+    if (this.isClosed || volume.failed !== undefined || this.reviewing.has(volume)) return;
+    this.reviewing.add(volume);
+    await this.inBackground(volume, async () => {
+      await this.cutDetached(state);
+      await state.update();
+      await this.followGuest(volume, state);
+    });
+    this.reviewing.delete(volume);
+  }
+
+  /** This gateway may have been unreachable when an attachment was deleted. */
+  private async cutDetached({ writers }: WriteBack): Promise<void> {
+    for (const writer of [...writers]) {
+      if (writer.credential === undefined) continue;
+      const identity = `${volumeIdOf(writer.volume.head)}.${writer.credential}`;
+      if ((await this.attachments.identified(identity)) === undefined) writer.cut();
+    }
+  }
+
+  /** After a live migration the only client is a relayed guest. It reconnects when it is cut, and its own gateway then asks for the volume. */
+  private async followGuest(volume: Volume, { writers }: WriteBack): Promise<void> {
+    const [guest] = writers;
+    const isAlone = () => this.parts.held.clientsOf(volume.id) === 1;
+    if (guest?.client.via === undefined || !isMemberGuest(guest) || !isAlone()) return;
+    // Uploading first shortens the guest's pause.
+    await volume.settle();
+    if (isAlone()) guest.cut();
+  }
+
+  private async inBackground(volume: Volume, work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+    } catch (error) {
+      if (!isFailure(error) || error.kind === 'bug') throw error;
+      if (error.kind === 'closed') return;
+      const facts = { err: error, volumeId: volume.id };
+      this.parts.context.log.warn(facts, "could not review a volume's NBD clients; retrying");
+    }
+  }
+}

@@ -1,0 +1,42 @@
+/**
+ * Cuts volumes on several gateways at one instant:
+ *   1. Wait until every volume is open and ready to be pinned. Writes continue.
+ *   2. Each gateway pauses the writes of its volumes, and reports that.
+ *   3. When all are paused, each cuts and resumes. All snapshots have the state of the instant of the last pause.
+ */
+import type { Clock, Timer } from '#common';
+import { type GroupCut, Meeting, type Seat } from '../volume/points/meeting.ts';
+import { contended } from '../volume/points/pinning.ts';
+
+/** Two groups with common volumes could otherwise wait for each other forever. */
+const readyMsMax = 60_000;
+
+export class PausingCut implements GroupCut {
+  private readonly ready: Meeting;
+  private readonly paused: Meeting;
+  private readonly clock: Clock;
+
+  constructor(count: number, clock: Clock) {
+    this.ready = new Meeting(count);
+    this.paused = new Meeting(count);
+    this.clock = clock;
+  }
+
+  seat(): Seat {
+    let deadline: Timer | undefined;
+    return {
+      arrive: async () => {
+        // A retry at the volume's next holder would cut at a later instant.
+        if (deadline !== undefined) throw contended();
+        deadline = this.clock.after(readyMsMax, () => this.callOff(contended()));
+        await this.ready.arrive().finally(() => deadline?.cancel());
+      },
+      paused: () => this.paused.arrive(),
+    };
+  }
+
+  callOff(why: unknown): void {
+    this.ready.callOff(why);
+    this.paused.callOff(why);
+  }
+}

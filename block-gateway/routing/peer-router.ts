@@ -1,0 +1,154 @@
+/** The router of a cluster member: requests go to the volume's holder, and a volume that its holder does not use is handed over. */
+import { Counter, Failure, isFailure, type Metrics } from '#common';
+import type { ExportRequest, NbdAttachment, NbdRelay } from '../nbd/exports.ts';
+import type { VolumeHead } from '../volume/head/head.ts';
+import type { GroupCut } from '../volume/points/meeting.ts';
+import { findCurrentHead } from '../volumes/contents/content-row.ts';
+import { checkOurs } from '../volumes/elsewhere.ts';
+import type { Ended } from '../volumes/holder/holder-calls.ts';
+import type { HolderCall, Router } from '../volumes/holder/router.ts';
+import type { RouterParts } from '../volumes/holder/sole-router.ts';
+import { requireHead } from '../volumes/points.ts';
+import type { OpenVolume } from '../volumes/service.ts';
+import type { VolumesOfGateway } from '../volumes/volumes.ts';
+import { Dispatcher, type GatewayPeers, moved } from './dispatcher.ts';
+import { MemberWriters } from './member-writers.ts';
+import { openRelay } from './nbd-relay.ts';
+import { PausingCut } from './pausing-cut.ts';
+import { Takeovers } from './takeovers.ts';
+
+export class PeerRouter implements Router {
+  readonly writers: MemberWriters;
+  private readonly parts: RouterParts;
+  private readonly peers: GatewayPeers;
+  private readonly takeovers: Takeovers;
+  private readonly dispatcher: Dispatcher;
+  private readonly routes: Counter<'way'>;
+
+  /** Replaces the gateway's router, also for the clients that are already connected. */
+  static install(volumes: VolumesOfGateway, peers: GatewayPeers, metrics: Metrics): PeerRouter {
+    const router = new PeerRouter(volumes, peers, metrics);
+    volumes.router = router;
+    for (const writer of volumes.nbdWriters) router.writers.adopt(writer);
+    return router;
+  }
+
+  private constructor(volumes: VolumesOfGateway, peers: GatewayPeers, metrics: Metrics) {
+    const { routerParts: parts, attachments } = volumes;
+    this.parts = parts;
+    this.peers = peers;
+    this.routes = new Counter({
+      name: 'pileus_volume_routes_total',
+      help: 'Volumes that another gateway had open: relayed connections, handovers and takeovers',
+      labelNames: ['way'],
+      registers: [metrics],
+    });
+    this.takeovers = new Takeovers(parts.context, attachments, () =>
+      this.routes.inc({ way: 'takeover' }),
+    );
+    this.dispatcher = new Dispatcher(parts, peers, this.takeovers);
+    this.writers = new MemberWriters(parts, attachments);
+  }
+
+  atHolder<T>(known: VolumeHead, call: HolderCall<T>, whenDown?: HolderCall<T>): Promise<T> {
+    const { local } = this.parts;
+    return this.dispatcher.run<T>(known, {
+      here: (head) => call(local, head),
+      there: (head) => call(this.peers.callsOf(head.gateway), head),
+      whenDown: whenDown && ((head) => whenDown(local, head)),
+    });
+  }
+
+  open(known: VolumeHead): Promise<OpenVolume> {
+    return this.dispatcher.run<OpenVolume>(known, {
+      here: ({ id }) => this.parts.held.open(id),
+      there: async (head) => {
+        if (await this.handOver(head)) return moved;
+        const message = 'The volume is in use on another gateway. Detach it first';
+        throw new Failure('conflict', 'volume-in-use', message, {
+          facts: { volumeId: head.id, gateway: head.gateway },
+        });
+      },
+    });
+  }
+
+  checkRouted(head: VolumeHead): void {
+    checkOurs(head, this.parts.context.gateway);
+  }
+
+  opened(before: VolumeHead): Promise<void> {
+    return this.takeovers.outwaitLease(before);
+  }
+
+  /** A holder that responds closes the attachment's connections, which leaves its other clients undisturbed. */
+  async fence(volume: string, attachment: string): Promise<void> {
+    const { clock, settings } = this.parts.context;
+    await this.atHolder(
+      await this.headOf(volume),
+      (holder) => holder.disconnect(volume, { attachment }),
+      async (_local, head) => {
+        // That guest is the only writer there, so the deleted attachment has nothing to fence.
+        if ((await this.takeovers.writeBackGuest(head)) !== undefined) return;
+        await this.takeovers.take(head);
+        await clock.sleep(settings.leaseMs);
+      },
+    );
+  }
+
+  /** A gateway that misses this finds out by itself (`member-writers.ts`). */
+  async disconnect(volume: string, ended: Ended): Promise<void> {
+    await this.parts.local.disconnect(volume, ended);
+    const tell = async (gateway: string) => {
+      try {
+        await this.peers.callsOf(gateway).disconnect(volume, ended);
+      } catch (error) {
+        if (!isFailure(error, 'unreachable')) throw error;
+      }
+    };
+    await Promise.all(this.peers.others().map(tell));
+  }
+
+  groupCut(count: number): GroupCut {
+    return new PausingCut(count, this.parts.context.clock);
+  }
+
+  async routeNbd(
+    volume: () => Promise<string | undefined>,
+    request: ExportRequest,
+    attachHere: () => Promise<NbdAttachment>,
+  ): Promise<NbdAttachment | NbdRelay> {
+    const id = await volume();
+    if (id === undefined) return await attachHere();
+    return await this.dispatcher.run<NbdAttachment | NbdRelay>(await this.headOf(id), {
+      here: () => attachHere().catch(movedIfInUse),
+      there: async (head) =>
+        (await this.handOver(head)) ? moved : await this.relay(head, request).catch(movedIfInUse),
+    });
+  }
+
+  close(): void {
+    this.writers.close();
+  }
+
+  private async relay({ gateway }: VolumeHead, request: ExportRequest): Promise<NbdRelay> {
+    const relay = await openRelay(await this.peers.connect(gateway), request);
+    this.routes.inc({ way: 'relay' });
+    return relay;
+  }
+
+  private async handOver(head: VolumeHead): Promise<boolean> {
+    const isClosed = await this.peers.callsOf(head.gateway).handOver(head);
+    if (isClosed) this.routes.inc({ way: 'handover' });
+    return isClosed;
+  }
+
+  private async headOf(volume: string): Promise<VolumeHead> {
+    return requireHead(await findCurrentHead(this.parts.context.tables, volume), volume);
+  }
+}
+
+/** A client of a third gateway was faster. */
+function movedIfInUse(error: unknown): typeof moved {
+  if (isFailure(error) && error.code === 'volume-in-use') return moved;
+  throw error;
+}

@@ -1,0 +1,71 @@
+/** Takes volumes from unreachable gateways. */
+import { Failure, isFailure } from '#common';
+import type { EngineContext } from '../volume/context.ts';
+import { nobody, type VolumeHead } from '../volume/head/head.ts';
+import { isHeldBy, lostVolume } from '../volume/head/head-row.ts';
+import { raiseEpoch } from '../volume/head/raise-epoch.ts';
+import type { Attachments } from '../volumes/attachments.ts';
+import { volumeIdOf } from '../volumes/contents/content-row.ts';
+
+export class Takeovers {
+  private readonly context: EngineContext;
+  private readonly attachments: Attachments;
+  private readonly onTaken: () => void;
+
+  constructor(context: EngineContext, attachments: Attachments, onTaken: () => void) {
+    this.context = context;
+    this.attachments = attachments;
+    this.onTaken = onTaken;
+  }
+
+  /** The attachment of a guest that has unflushed writes at the holder, and could still reconnect. */
+  async writeBackGuest(head: VolumeHead): Promise<string | undefined> {
+    if (head.writeBack === undefined) return undefined;
+    return (await this.attachments.identified(`${volumeIdOf(head)}.${head.writeBack}`))?.id;
+  }
+
+  /** Undefined if a takeover loses no write that a client could miss. */
+  async refusalOf(head: VolumeHead): Promise<Failure | undefined> {
+    const attachment = await this.writeBackGuest(head);
+    if (attachment === undefined && head.durability === 'replicated') return undefined;
+    const reason =
+      head.durability === 'local'
+        ? 'with durability local it may have the only copy of flushed writes'
+        : 'a server may still be running there';
+    const message = `The gateway that has the volume open is unreachable, and ${reason}. Start that machine, evacuate its server, or use \`pileus volume detach --force\``;
+    return new Failure('unreachable', 'volume-holder-down', message, {
+      facts: {
+        volumeId: volumeIdOf(head),
+        gateway: head.gateway,
+        ...(attachment === undefined ? {} : { attachment }),
+      },
+    });
+  }
+
+  /** Fails `fenced` if the head has changed in anything that the decision rested on. */
+  async take(seen: VolumeHead): Promise<void> {
+    await raiseEpoch(this.context, seen.id, ({ writeBack, ...head }) => {
+      const isAsSeen =
+        isHeldBy(head, seen) &&
+        head.gateway === seen.gateway &&
+        head.durability === seen.durability &&
+        writeBack === seen.writeBack;
+      if (!isAsSeen) throw lostVolume(seen.id, seen.epoch, head.epoch);
+      return { ...head, gateway: nobody };
+    });
+    this.onTaken();
+    const facts = { volumeId: volumeIdOf(seen), gateway: seen.gateway };
+    this.context.log.warn(facts, 'took over a volume from an unreachable gateway');
+  }
+
+  /** The fence stops the old holder's writes at once, but it serves reads until its lease ends. That matters only if the volume has a second user. */
+  async outwaitLease(before: VolumeHead): Promise<void> {
+    if (before.gateway !== nobody) return;
+    const { clock, settings } = this.context;
+    const mayBeShared = await this.attachments.list(volumeIdOf(before)).then(
+      (all) => all.length > 1,
+      (error: unknown) => isFailure(error) || Promise.reject(error),
+    );
+    if (mayBeShared) await clock.sleep(settings.leaseMs);
+  }
+}

@@ -1,0 +1,58 @@
+/**
+ * Write-back for a guest on this machine that is its volume's only writer. Its unflushed writes die with it, but must not be lost to a takeover while it lives.
+ *
+ * Invariant: while the guest has an acknowledged, unflushed write, the head row names its credential, and other gateways leave the volume alone.
+ */
+import { Gate } from '#common';
+import type { Volume } from '../volume/volume.ts';
+import type { NbdWriter } from '../volumes/holder/router.ts';
+
+export class WriteBack {
+  readonly writers = new Set<NbdWriter>();
+  /** The writer whose writes need not wait. */
+  guest: NbdWriter | undefined;
+  private readonly volume: Volume;
+  private readonly updates = new Gate({ name: 'write-back', inFlightMax: 1, waitingMax: 4096 });
+  /** The credentials that the head row may name, counting changes whose outcome is unknown. */
+  private readonly named = new Set<string>();
+
+  constructor(volume: Volume) {
+    this.volume = volume;
+    if (volume.head.writeBack !== undefined) this.named.add(volume.head.writeBack);
+  }
+
+  /** A forced detach fences nothing while the head row names another attachment, so this writer must wait. */
+  excludes({ credential }: NbdWriter): boolean {
+    return [...this.named].some((named) => named !== credential);
+  }
+
+  /** Brings the head row in line with `writers`. After a failure all writes go through. */
+  update(): Promise<void> {
+    return this.updates.within(async () => {
+      const wanted = this.soleGuest();
+      if (wanted === undefined ? this.named.size === 0 : wanted === this.guest) return;
+      this.guest = undefined;
+      if (wanted === undefined || this.excludes(wanted)) await this.volume.flush();
+      await this.name(wanted?.credential);
+      this.guest = wanted;
+    });
+  }
+
+  private async name(credential: string | undefined): Promise<void> {
+    if (credential !== undefined) this.named.add(credential);
+    await this.volume.change(({ writeBack: _before, ...head }) =>
+      credential === undefined ? head : { ...head, writeBack: credential },
+    );
+    for (const named of this.named) if (named !== credential) this.named.delete(named);
+  }
+
+  private soleGuest(): NbdWriter | undefined {
+    const [only, second] = this.writers;
+    const isHere = only !== undefined && isMemberGuest(only) && only.client.via === undefined;
+    return isHere && second === undefined ? only : undefined;
+  }
+}
+
+/** It runs on the machine of the gateway that it connected to. */
+export const isMemberGuest = ({ client }: NbdWriter): boolean =>
+  client.host !== undefined && client.remote !== true;

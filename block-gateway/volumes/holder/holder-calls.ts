@@ -1,0 +1,93 @@
+/** The operations that need a volume's holder. Another gateway can call them, so they take plain data and may be repeated. */
+import { Failure, isFailure } from '#common';
+import type { EngineContext } from '../../volume/context.ts';
+import type { VolumeHead } from '../../volume/head/head.ts';
+import type { Pin } from '../../volume/points/pin-rows.ts';
+import type { PinRequest } from '../../volume/points/pinning.ts';
+import type { VolumeStats } from '../../volume/volume-stats.ts';
+import type { ContentHeads } from '../contents/content-heads.ts';
+import { checkOurs } from '../elsewhere.ts';
+import { newKey } from '../new-key.ts';
+import { changedHead } from '../new-volume.ts';
+import type { OpenVolumes } from '../open-volumes.ts';
+import type { Points } from '../points.ts';
+import type { ChangeVolume, DeleteVolume } from '../service.ts';
+
+/** Whose connections to a volume end: all, those of an attachment, or those of all its holders but one. */
+export interface Ended {
+  readonly attachment?: string;
+  readonly butNonce?: string;
+}
+
+export interface HolderCalls {
+  ping(): Promise<void>;
+  extend(head: VolumeHead, sizeBytes: number): Promise<VolumeHead>;
+  change(head: VolumeHead, change: ChangeVolume): Promise<VolumeHead>;
+  rekey(head: VolumeHead, keyId: string): Promise<VolumeHead>;
+  revert: ContentHeads['revert'];
+  delete(head: VolumeHead, options: DeleteVolume): Promise<void>;
+  stats(head: VolumeHead): Promise<VolumeStats>;
+  pin(head: VolumeHead, request: PinRequest): Promise<Pin>;
+  releasePin(head: VolumeHead, pin: Pin): Promise<void>;
+  checkUnused(head: VolumeHead): Promise<void>;
+  /** Closes the volume for another gateway. False if it is in use, or has writes that cannot be stored now. */
+  handOver(head: VolumeHead): Promise<boolean>;
+  disconnect(volume: string, ended: Ended): Promise<void>;
+}
+
+interface HolderParts extends Pick<HolderCalls, 'delete' | 'disconnect'> {
+  readonly context: EngineContext;
+  readonly held: OpenVolumes;
+  readonly heads: ContentHeads;
+  readonly points: Points;
+}
+
+export function holderCalls(parts: HolderParts): HolderCalls {
+  const { context, held, heads, points } = parts;
+  const close = (head: VolumeHead) => heads.atRest(head, async () => {});
+  return {
+    ping: async () => {},
+    extend: ({ id }, sizeBytes) => heads.alter(id, (present) => extended(present, sizeBytes)),
+    async change(head, change) {
+      if (change.sealed === true) await close(head);
+      const changed = (present: VolumeHead) => changedHead(present, change, context);
+      return await heads.alter(head.id, changed, change.durability);
+    },
+    rekey: async (head, keyId) =>
+      await heads.alter(head.id, await newKey(context.keys, head, keyId)),
+    revert: (...call) => heads.revert(...call),
+    delete: parts.delete,
+    stats: ({ id }) => held.within(id, async (volume) => volume.stats()),
+    pin: (head, request) => points.pinHere(head, request),
+    async releasePin(head, pin) {
+      checkOurs(head, context.gateway);
+      await held.within(head.id, (volume) => volume.releasePin(pin));
+    },
+    checkUnused: async ({ id }) => held.checkUnused(id),
+    async handOver(head) {
+      try {
+        held.checkUnused(head.id);
+        if (await held.find(head.id)?.isWaitingForSpace()) return false;
+        await close(head);
+        return true;
+      } catch (error) {
+        if (isFailure(error) && (error.kind === 'busy' || error.code === 'volume-in-use'))
+          return false;
+        throw error;
+      }
+    },
+    disconnect: parts.disconnect,
+  };
+}
+
+function extended(head: VolumeHead, sizeBytes: number): VolumeHead {
+  if (sizeBytes >= head.sizeBytes) return { ...head, sizeBytes };
+  const message = 'A volume cannot shrink. Request at least its current size';
+  throw new Failure('invalid', 'shrink', message, {
+    facts: {
+      volumeId: head.contentOf ?? head.id,
+      sizeBytes: head.sizeBytes,
+      wantedBytes: sizeBytes,
+    },
+  });
+}

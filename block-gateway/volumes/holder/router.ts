@@ -1,0 +1,53 @@
+/** Decides which gateway serves a request. A volume's *holder* is the gateway that its head row names. */
+import type { ExportRequest, NbdAttachment, NbdClient, NbdRelay } from '../../nbd/exports.ts';
+import type { VolumeHead } from '../../volume/head/head.ts';
+import type { GroupCut } from '../../volume/points/meeting.ts';
+import type { Volume } from '../../volume/volume.ts';
+import type { OpenVolume } from '../service.ts';
+import type { Ended, HolderCalls } from './holder-calls.ts';
+
+/** A read-write NBD connection at the holder. */
+export interface NbdWriter {
+  readonly volume: Volume;
+  readonly client: NbdClient;
+  /** `ID.NONCE` of its attachment, if it has one. */
+  readonly credential: string | undefined;
+  /** Aborted when the connection has ended. */
+  readonly gone: AbortSignal;
+  cut(): void;
+}
+
+export interface WriterPolicy {
+  /** Resolves when the connection may be served. */
+  admit(writer: NbdWriter): Promise<void>;
+  /** Whether the client could continue after this gateway has lost its unflushed writes. */
+  outlivesGateway(writer: NbdWriter): boolean;
+  mayReadNow(writer: NbdWriter): boolean;
+  read(writer: NbdWriter, read: () => Promise<void>): Promise<void>;
+}
+
+/** Has a newer head than the caller's if the router has read one. */
+export type HolderCall<T> = (holder: HolderCalls, head: VolumeHead) => Promise<T>;
+
+export interface Router {
+  readonly writers: WriterPolicy;
+  /** Runs the call at the holder, or here if there is none. An unreachable holder loses the volume, unless `whenDown` is given to run instead. */
+  atHolder<T>(head: VolumeHead, call: HolderCall<T>, whenDown?: HolderCall<T>): Promise<T>;
+  /** Opens the volume here. */
+  open(head: VolumeHead): Promise<OpenVolume>;
+  /** Throws if opening the volume or changing its head here would bypass its holder. */
+  checkRouted(head: VolumeHead): void;
+  /** Runs before a volume that has just been opened is used. */
+  opened(before: VolumeHead): Promise<void>;
+  /** Ensures that a deleted attachment can no longer write. */
+  fence(volume: string, attachment: string): Promise<void>;
+  /** On every gateway that responds. */
+  disconnect(volume: string, ended: Ended): Promise<void>;
+  groupCut(count: number): GroupCut;
+  /** Serves a writable export here, or relays it to the holder. */
+  routeNbd(
+    volume: () => Promise<string | undefined>,
+    request: ExportRequest,
+    attachHere: () => Promise<NbdAttachment>,
+  ): Promise<NbdAttachment | NbdRelay>;
+}

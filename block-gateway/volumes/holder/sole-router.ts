@@ -1,0 +1,48 @@
+/** The router of a gateway that cannot call others: everything runs here, and `../elsewhere.ts` decides about volumes that are open elsewhere. */
+import type { EngineContext } from '../../volume/context.ts';
+import { Meeting } from '../../volume/points/meeting.ts';
+import type { ContentHeads } from '../contents/content-heads.ts';
+import { currentContent } from '../contents/content-row.ts';
+import { closedElsewhere } from '../elsewhere.ts';
+import type { OpenVolumes } from '../open-volumes.ts';
+import type { HolderCalls } from './holder-calls.ts';
+import type { NbdWriter, Router } from './router.ts';
+
+export interface RouterParts {
+  readonly context: EngineContext;
+  readonly held: OpenVolumes;
+  readonly heads: ContentHeads;
+  readonly local: HolderCalls;
+}
+
+export function soleRouter({ context, held, heads, local }: RouterParts): Router {
+  const { clock, gateway, settings, tables } = context;
+  return {
+    writers: {
+      admit: async () => {},
+      outlivesGateway: mayBeRemote,
+      mayReadNow: () => true,
+      read: (_writer, read) => read(),
+    },
+    atHolder: (head, call) => call(local, head),
+    async open({ id }) {
+      // Closing takes a moment more.
+      const waitMs = settings.idleCloseMs + settings.leaseMs;
+      if (!held.has(id))
+        await closedElsewhere({ clock, gateway, waitMs, head: () => heads.get(id) });
+      return await held.open(id);
+    },
+    checkRouted: () => {},
+    opened: async () => {},
+    fence: async (volume) => await heads.fence(await currentContent(tables, volume)),
+    disconnect: local.disconnect,
+    groupCut: (count) => new Meeting(count),
+    routeNbd: (_volume, _request, attachHere) => attachHere(),
+  };
+}
+
+/** TCP from this machine may be a tunnel. A `replicated` volume, which is meant to outlive the machine, assumes so. */
+function mayBeRemote({ client, volume }: NbdWriter): boolean {
+  const isTcp = !client.local && client.host === undefined;
+  return client.remote === true || (isTcp && volume.isReplicated);
+}

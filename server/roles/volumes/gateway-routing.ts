@@ -1,0 +1,69 @@
+/** The member role that connects this machine's gateway with those of the other members. */
+import {
+  type GatewayPeers,
+  type HolderCalls,
+  loadRouting,
+  type VolumesOfGateway,
+} from '#block-gateway';
+import { Failure } from '#common';
+import type { Consequence } from '../../machines/machine-types.ts';
+import type { Member, MemberRole, Peers } from '../../members/member-interfaces.ts';
+import { gatewayName } from '../gateway.ts';
+
+const service = 'volumes';
+const relayProtocol = 'nbd-relay-1';
+const namesShownMax = 3;
+
+export const gatewayRouting: MemberRole = async (member, opened) => {
+  const { peers, gateway, context } = member;
+  const { volumes } = gateway;
+  const { acceptRelay, PeerRouter } = await loadRouting();
+  const router = PeerRouter.install(
+    volumes,
+    gatewayPeers(peers, context.clusterId),
+    context.metrics,
+  );
+  opened.add(async () => router.close());
+  gateway.trustLocalGuests();
+  peers.offer(service, volumes.routerParts.local);
+  peers.accept(relayProtocol, (stream, from) => acceptRelay(gateway, stream, from.name));
+  member.addStatus(async () => ({
+    machines: [{ name: peers.self.name, ifLost: ifLost(volumes) }],
+  }));
+};
+
+function gatewayPeers(peers: Peers, clusterId: string): GatewayPeers {
+  const nameOf = ({ processName }: Member) => gatewayName(clusterId, processName);
+  const memberOf = (gateway: string): string => {
+    const member = peers.list().find((one) => nameOf(one) === gateway);
+    if (member !== undefined) return member.name;
+    const message = "The volume's gateway is not a member of the cluster. Check `pileus status`";
+    throw new Failure('unreachable', 'gateway-unknown', message, { facts: { gateway } });
+  };
+  return {
+    others: () =>
+      peers
+        .list()
+        .filter(({ name }) => name !== peers.self.name)
+        .map(nameOf),
+    callsOf: (gateway) => peers.of<HolderCalls>(memberOf(gateway), service),
+    connect: (gateway) => peers.connect(memberOf(gateway), relayProtocol),
+  };
+}
+
+function ifLost({ routerParts }: VolumesOfGateway): Consequence[] {
+  const names = routerParts.held
+    .volumes()
+    .filter(({ head, failed }) => failed === undefined && head.durability === 'local')
+    .map(({ head }) => head.name);
+  if (names.length === 0) return [];
+  const more = names.length > namesShownMax ? ` and ${names.length - namesShownMax} more` : '';
+  return [
+    {
+      subject: 'volumes',
+      severity: 'data-loss',
+      text: `open volumes with durability local would lose their latest flushed writes: ${names.slice(0, namesShownMax).join(', ')}${more}`,
+      remedy: 'pileus volume set VOLUME --durability replicated',
+    },
+  ];
+}
