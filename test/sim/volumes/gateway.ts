@@ -3,8 +3,10 @@ import type { Socket } from 'node:net';
 import { zstdCompressSync } from 'node:zlib';
 import {
   type BlockGatewaySettings,
+  type ClusterTraits,
   createNbdServer,
   createVolumes,
+  type NbdServer,
   type VolumesOfGateway,
   volumeExports,
 } from '#block-gateway';
@@ -35,6 +37,14 @@ export interface GatewayParts {
   readonly random: Random;
   readonly settings: BlockGatewaySettings;
   readonly fail: (error: unknown) => void;
+  readonly cluster?: ClusterTraits;
+  readonly onStart?: (started: Started) => void;
+}
+
+export interface Started {
+  readonly volumes: VolumesOfGateway;
+  readonly server: NbdServer;
+  readonly net: MemoryNet;
 }
 
 interface Life {
@@ -70,8 +80,8 @@ export class Gateway {
     return this.life?.volumes;
   }
 
-  connect(client: Party): Socket | undefined {
-    return this.life?.volumes && this.life.net.accept(socketPath, client);
+  connect(client: Party, path = socketPath): Socket | undefined {
+    return this.life?.volumes && this.life.net.accept(path, client);
   }
 
   /** Serves as soon as it can; whoever starts it tries again when it ends at once. */
@@ -97,6 +107,7 @@ export class Gateway {
           memory: this.memory,
           ...shared,
           disk,
+          ...(this.parts.cluster && { cluster: this.parts.cluster }),
           folder: '/gateway',
           metrics: createMetrics(),
           tables: cluster.tables,
@@ -107,7 +118,9 @@ export class Gateway {
         }),
       );
       if (volumes === 'died' || cluster !== this.front.cluster) return;
-      const server = createNbdServer({ ...shared, net, exports: volumeExports(volumes) });
+      const exports = volumeExports(volumes, { trustsLocalGuests: () => true });
+      const server = createNbdServer({ ...shared, net, exports });
+      this.parts.onStart?.({ volumes, server, net });
       await server.listen({ path: socketPath });
       life.volumes = volumes;
       volumes.closeLeft().catch(fail);

@@ -1,0 +1,105 @@
+/** An NBD client that reconnects as QEMU does, seldom flushes, and must never miss a write that was acknowledged to anyone. */
+import type { Random, Timer, VirtualClock } from '#common';
+import type { Moments } from '../volumes/content.ts';
+import type { KnownVolume } from '../volumes/known-volume.ts';
+import { NbdDisk, type NbdDiskParts } from '../volumes/nbd-client.ts';
+import { sectorBytes, stamped, stampsIn } from '../volumes/stamps.ts';
+
+export const clientSectors = 64;
+const thinkMs = 400;
+
+export interface ClientParts extends Pick<NbdDiskParts, 'connect' | 'exportName' | 'report'> {
+  readonly time: VirtualClock;
+  readonly random: Random;
+  readonly moments: Moments;
+  readonly model: KnownVolume;
+  /** It uses `clientSectors` sectors from here. */
+  readonly first: number;
+  /** After so long without an answer it reconnects, as with TCP keepalive. */
+  readonly timeoutMs?: number;
+}
+
+export class Client {
+  readonly disk: NbdDisk;
+  answers = 0;
+  private readonly parts: ClientParts;
+  private working: Promise<void> | undefined;
+  private isStopped = false;
+
+  constructor(parts: ClientParts) {
+    this.parts = parts;
+    this.disk = new NbdDisk(parts);
+  }
+
+  start(): this {
+    this.isStopped = false;
+    this.working = this.work();
+    return this;
+  }
+
+  /** Resolves when its request is answered. */
+  async stop(): Promise<void> {
+    this.isStopped = true;
+    await this.working;
+  }
+
+  /** After a crash, finds out which of its predecessor's unflushed writes are there. */
+  async boot(): Promise<void> {
+    const { model, moments, report } = this.parts;
+    const asked = moments.next();
+    const seen = await this.readAll();
+    await this.disk.flush();
+    const wrong = model.settle(seen, asked);
+    if (wrong !== undefined) report(`at boot: ${wrong}`);
+    this.start();
+  }
+
+  private async work(): Promise<void> {
+    const { time, random, timeoutMs } = this.parts;
+    for (await time.sleep(thinkMs); !this.isStopped; await time.sleep(random.unit() * thinkMs)) {
+      const watch = (ms: number): Timer =>
+        time.after(ms, () => {
+          this.disk.cut();
+          timer = watch(2 * ms);
+        });
+      let timer: Timer | undefined = timeoutMs === undefined ? undefined : watch(timeoutMs);
+      await this.request();
+      timer?.cancel();
+      this.answers++;
+    }
+  }
+
+  private async request(): Promise<void> {
+    const { random, model, moments, first, report } = this.parts;
+    const from = moments.next();
+    const kind = random.below(20);
+    if (kind === 0) {
+      await this.disk.flush();
+      model.flushed(from);
+    } else if (kind < 9) {
+      const wrong = model.content.misread(first, await this.readAll(), {
+        from,
+        until: moments.next(),
+      });
+      if (wrong !== undefined) report(`read at ${from}: ${wrong}`);
+    } else await this.write(kind === 9 ? 0 : model.nextStamp());
+  }
+
+  private async readAll(): Promise<(number | undefined)[]> {
+    const { first } = this.parts;
+    return stampsIn(await this.disk.read(first * sectorBytes, clientSectors * sectorBytes), first);
+  }
+
+  private async write(stamp: number): Promise<void> {
+    const { random, model, moments } = this.parts;
+    const count = 1 + random.below(4);
+    const first = this.parts.first + random.below(clientSectors - count + 1);
+    const unlock = model.lock({ first, count });
+    if (unlock === undefined) return;
+    const write = model.begin({ first, count }, stamp);
+    if (stamp === 0) await this.disk.zero(first * sectorBytes, count * sectorBytes, 'zeroes');
+    else await this.disk.write(first * sectorBytes, stamped(stamp, first, count));
+    write.answered = moments.next();
+    unlock();
+  }
+}

@@ -1,0 +1,148 @@
+/** Three gateways that route to each other, over four storage machines, with what the users and faults of a run share. */
+import { createHash } from 'node:crypto';
+import { type VolumesOfGateway, volumeReferrers } from '#block-gateway';
+import { isFailure, type Random, randomUuid, seededRandom, VirtualClock } from '#common';
+import { buildRing, parseRingSpec } from '#ring';
+import { ApiNode } from '../simulation/api-node.ts';
+import { Machine } from '../simulation/machine.ts';
+import { Network } from '../simulation/network.ts';
+import type { SimulationOptions } from '../simulation/simulation.ts';
+import { Content, Moments } from '../volumes/content.ts';
+import { Gateway } from '../volumes/gateway.ts';
+import { KnownVolume } from '../volumes/known-volume.ts';
+import { settingsOf } from '../volumes/settings.ts';
+import { sectorBytes } from '../volumes/stamps.ts';
+import { Mesh } from './mesh.ts';
+
+function ringOfFour() {
+  const devices = [1, 2, 3, 4].map((zone, id) => ({
+    id,
+    zone,
+    region: 1,
+    ip: `10.0.0.${zone}`,
+    port: 6200,
+    device: `d${zone}`,
+    weight: 100,
+  }));
+  const spec = { part_power: 3, replicas: 3, overload: 0, min_part_hours: 0, seed: 1, devices };
+  return buildRing(parseRingSpec(spec)).ring;
+}
+
+export class Cloud {
+  readonly time = new VirtualClock();
+  readonly moments = new Moments(this.time);
+  readonly trace = createHash('sha256');
+  readonly violations: string[] = [];
+  readonly machines = new Map<number, Machine>();
+  readonly random: Random;
+  readonly network: Network;
+  readonly mesh: Mesh;
+  readonly gateways: readonly Gateway[];
+  private readonly options: SimulationOptions;
+  private models = 0;
+
+  constructor(options: SimulationOptions) {
+    const { time, machines } = this;
+    const random = seededRandom(options.seed);
+    const network = new Network(time, random, (what) => this.trace.update(what));
+    this.options = options;
+    this.random = random;
+    this.network = network;
+    this.mesh = new Mesh(time, random);
+    const map = { clusterId: 'simulated', epoch: 1, ring: options.ring ?? ringOfFour(), nodes: [] };
+    for (const { id, zone } of map.ring.devices.filter((device) => device !== undefined))
+      machines.set(id, new Machine({ name: `m${id + 1}`, zone, time, random }));
+    // Segments that live long have long journals.
+    const settings = {
+      ...settingsOf(random),
+      logFileBytes: 256 * 1024,
+      idleSealMs: 2000,
+      writeBackMs: 10_000,
+      closeTimeoutMs: 30_000,
+    };
+    this.gateways = ['g1', 'g2', 'g3'].map((name) => {
+      const referrers = volumeReferrers({
+        get tables() {
+          return front.cluster.tables;
+        },
+        get blobs() {
+          return front.cluster.blobs;
+        },
+      });
+      const front: ApiNode = new ApiNode({ name, time, random, network, map, machines, referrers });
+      const gateway: Gateway = new Gateway({
+        front,
+        time,
+        random,
+        settings,
+        fail: (error) => network.fail(error),
+        // Some opens write the tail blobs of older releases.
+        cluster: { hasSeveralMachines: () => true, readsJournals: () => random.below(6) > 0 },
+        onStart: (started) => this.mesh.join(gateway, started),
+      });
+      return gateway;
+    });
+  }
+
+  readonly note = (what: string): void => {
+    this.trace.update(what);
+    this.options.onEvent?.(`${(this.time.monotonicMs() / 1000).toFixed(3)} s  ${what}`);
+  };
+
+  readonly report = (violation: string): void => {
+    this.note(`VIOLATION ${violation}`);
+    this.violations.push(violation);
+  };
+
+  some<T>(from: readonly T[]): T {
+    const found = from[this.random.below(from.length)];
+    if (found === undefined) throw new RangeError('nothing to choose from');
+    return found;
+  }
+
+  newModel(sectors: number): KnownVolume {
+    const { moments, gateways } = this;
+    return new KnownVolume({
+      moments,
+      id: '',
+      number: ++this.models,
+      home: this.some(gateways),
+      content: new Content(sectors),
+    });
+  }
+
+  /** With the default durability. */
+  async newVolume({ sectors }: KnownVolume): Promise<string> {
+    const wanted = {
+      id: randomUuid(this.random),
+      name: 'v',
+      project: 'p',
+      sizeBytes: sectors * sectorBytes,
+    };
+    return (await this.until((volumes) => volumes.create(wanted))).id;
+  }
+
+  /** At any gateway. Undefined after a failure that a controller would retry. */
+  async attempt<T>(
+    call: (volumes: VolumesOfGateway) => Promise<T>,
+  ): Promise<{ result: T } | undefined> {
+    try {
+      return await this.some(this.gateways).ask(async (volumes) => ({
+        result: await call(volumes),
+      }));
+    } catch (error) {
+      if (!isFailure(error) || !['busy', 'unreachable', 'conflict'].includes(error.kind))
+        throw error;
+      this.note(`a call failed: ${error.code}`);
+      return undefined;
+    }
+  }
+
+  async until<T>(call: (volumes: VolumesOfGateway) => Promise<T>): Promise<T> {
+    for (;;) {
+      const done = await this.attempt(call);
+      if (done !== undefined) return done.result;
+      await this.time.sleep(1000);
+    }
+  }
+}

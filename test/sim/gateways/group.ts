@@ -1,0 +1,70 @@
+/** Two volumes with external clients, one of them multi-attached. They are the halves of one model, so a group snapshot must match it at one instant. */
+import type { KnownVolume } from '../volumes/known-volume.ts';
+import { sectorBytes, stampsIn } from '../volumes/stamps.ts';
+import { Client, clientSectors } from './client.ts';
+import type { Cloud } from './cloud.ts';
+import { entrances } from './mesh.ts';
+
+export class Group {
+  readonly clients: Client[] = [];
+  readonly volumes: string[] = [];
+  private readonly cloud: Cloud;
+  private readonly model: KnownVolume;
+  private snapshots = 0;
+
+  constructor(cloud: Cloud) {
+    this.cloud = cloud;
+    this.model = cloud.newModel(2 * clientSectors);
+  }
+
+  async create(): Promise<void> {
+    const { cloud, model } = this;
+    const { time, random, moments } = cloud;
+    for (const [half, attachments] of [['single'], ['left', 'right']].entries()) {
+      const volume = await cloud.newVolume(model);
+      this.volumes.push(volume);
+      for (const id of attachments) {
+        const { exportName } = await cloud.until((volumes) => volumes.attach({ volume, id }));
+        const client = new Client({
+          time,
+          random,
+          moments,
+          model,
+          exportName,
+          first: half * clientSectors,
+          timeoutMs: 8000,
+          connect: (party) => cloud.some(cloud.gateways).connect(party, entrances.external),
+          report: (violation) => cloud.report(`the client "${id}": ${violation}`),
+        });
+        this.clients.push(client.start());
+      }
+    }
+  }
+
+  async checkSnapshot(): Promise<void> {
+    const { cloud } = this;
+    const snapshot = `s${++this.snapshots}`;
+    const wanted = new Map(this.volumes.map((volume) => [volume, snapshot]));
+    const end = this.model.beginPoint();
+    const made = await cloud.attempt((volumes) => volumes.snapshotTogether(wanted));
+    const { content, bounds } = end();
+    if (made === undefined) return;
+    cloud.note(`group snapshot ${snapshot}`);
+    const halves = this.volumes.map((volume, half) =>
+      this.read(volume, snapshot, half * clientSectors),
+    );
+    const wrong = content.settle((await Promise.all(halves)).flat(), bounds);
+    if (wrong !== undefined) cloud.report(`group snapshot ${snapshot}: ${wrong}`);
+    for (const volume of this.volumes)
+      await cloud.attempt((volumes) => volumes.deleteSnapshot(volume, snapshot));
+  }
+
+  private read(id: string, snapshot: string, first: number): Promise<(number | undefined)[]> {
+    return this.cloud.until(async (volumes) => {
+      const { volume, release } = await volumes.openReadOnly(id, { snapshot });
+      const bytes = Buffer.alloc(clientSectors * sectorBytes);
+      await volume.read(first * sectorBytes, bytes.length, bytes, 0).finally(release);
+      return stampsIn(bytes, first);
+    });
+  }
+}

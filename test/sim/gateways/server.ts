@@ -1,0 +1,90 @@
+/** A server with one disk, and what the compute service does to it: live migration, and evacuation when its machine is dead or believed to be. */
+import type { Gateway } from '../volumes/gateway.ts';
+import type { KnownVolume } from '../volumes/known-volume.ts';
+import { Client, clientSectors } from './client.ts';
+import type { Cloud } from './cloud.ts';
+import { entrances } from './mesh.ts';
+
+const attachment = 'root';
+
+export class Server {
+  /** Every guest that it has had; the last one is current. */
+  readonly guests: Client[] = [];
+  volume = '';
+  host: Gateway;
+  /** Its machines keep their power meanwhile. */
+  isMoving = false;
+  private readonly cloud: Cloud;
+  private readonly model: KnownVolume;
+
+  constructor(cloud: Cloud) {
+    this.cloud = cloud;
+    this.model = cloud.newModel(clientSectors);
+    this.host = cloud.some(cloud.gateways);
+  }
+
+  async create(): Promise<void> {
+    this.volume = await this.cloud.newVolume(this.model);
+    await this.boot();
+  }
+
+  /** Unflushed writes may be lost, since the guest is too. */
+  evacuate(): Promise<void> {
+    return this.move('evacuate', async (guest) => {
+      guest.disk.vanish();
+      this.model.doubt();
+      await this.cloud.until((volumes) => volumes.detach(this.volume, attachment, { force: true }));
+      await this.boot();
+    });
+  }
+
+  migrate(): Promise<void> {
+    const { cloud, volume } = this;
+    return this.move('migrate', async (source) => {
+      const target = this.connect(
+        await cloud.until((volumes) => volumes.offerAttachment(volume, attachment)),
+      );
+      await target.disk.ready;
+      await cloud.time.sleep(2000);
+      await source.stop();
+      await source.disk.flush();
+      source.disk.leave();
+      await cloud.until((volumes) => volumes.settleAttachment(volume, attachment, 'next'));
+      target.start();
+    });
+  }
+
+  private async move(how: string, run: (guest: Client) => Promise<void>): Promise<void> {
+    const { cloud, host } = this;
+    const guest = this.guests.at(-1);
+    if (this.isMoving || guest === undefined) return;
+    this.isMoving = true;
+    this.host = cloud.some(cloud.gateways.filter((one) => one !== host));
+    cloud.note(`${how} from ${host.name} to ${this.host.name}`);
+    await run(guest);
+    cloud.note(`the server runs on ${this.host.name}`);
+    this.isMoving = false;
+  }
+
+  private async boot(): Promise<void> {
+    const request = { volume: this.volume, id: attachment };
+    await this.connect(await this.cloud.until((volumes) => volumes.attach(request))).boot();
+  }
+
+  private connect({ exportName }: { readonly exportName: string }): Client {
+    const { cloud, model, host } = this;
+    const { time, random, moments } = cloud;
+    const guest = new Client({
+      time,
+      random,
+      moments,
+      model,
+      exportName,
+      first: 0,
+      connect: (party) => host.connect(party, entrances.guest),
+      report: (violation) => cloud.report(`the guest on ${host.name}: ${violation}`),
+    });
+    this.guests.push(guest);
+    return guest;
+  }
+}
