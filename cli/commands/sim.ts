@@ -52,7 +52,10 @@ export function simCommand(): Command {
       '--ring <file>',
       'use the devices and zones of this ring file (default: three zones of two devices)',
     )
-    .option('--only <parts>', 'comma-separated list of cluster, objects, volumes (default: all)')
+    .option(
+      '--only <parts>',
+      'comma-separated list of cluster, quorums, objects, volumes (default: all)',
+    )
     .option('--without <kinds>', 'fault and operation types to omit from the volume simulation')
     .option('--events', 'print every fault and check')
     .action(async (options: SimOptions) => {

@@ -9,7 +9,7 @@ interface Edit {
 export interface Bug extends Edit {
   readonly name: string;
   /** What is simulated to find it; rows and blobs unless said. */
-  readonly only?: 'objects' | 'volumes';
+  readonly only?: 'quorums' | 'objects' | 'volumes';
   /** What has to be wrong besides. */
   readonly also?: readonly Edit[];
 }
@@ -44,6 +44,27 @@ export const bugs: readonly Bug[] = [
     file: 'cluster/quorum.ts',
     from: '{ majority: 2, blocking: 2 },',
     to: '{ majority: 1, blocking: 3 },',
+  },
+  {
+    name: 'a handoff counts on a machine that already has a copy',
+    only: 'quorums',
+    file: 'cluster/handoff.ts',
+    from: 'if (!hasRoom(candidate, slot)) continue;',
+    to: '',
+  },
+  {
+    name: 'fragments are counted whatever their machines',
+    only: 'quorums',
+    file: 'cluster/failure-domains.ts',
+    from: 'return holders.length - largestGroup(domains) >= code.k;',
+    to: 'return true;',
+  },
+  {
+    name: 'quorums ignore regions',
+    only: 'quorums',
+    file: 'cluster/failure-domains.ts',
+    from: '[regionOf, this.machineOf]',
+    to: '[this.machineOf]',
   },
   {
     name: 'a read does not write back',

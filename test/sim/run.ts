@@ -4,14 +4,19 @@ import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { decodeRingFile } from '#ring';
 import { simulateObjects } from './objects/simulation.ts';
-import { simulate } from './simulation/simulation.ts';
+import { simulate, simulateMachineLoss } from './simulation/simulation.ts';
 import { Verdicts } from './simulation/verdicts.ts';
 import { simulateVolumes } from './volumes/simulation.ts';
 
 // Otherwise each 64 MiB of new buffers bring on a full collection, which is two fifths of the processor time here.
 setFlagsFromString('--external-memory-accounted-in-global-limit');
 
-const worlds = { cluster: simulate, objects: simulateObjects, volumes: simulateVolumes };
+const worlds = {
+  cluster: simulate,
+  quorums: simulateMachineLoss,
+  objects: simulateObjects,
+  volumes: simulateVolumes,
+};
 type World = keyof typeof worlds;
 const isWorld = (name: string): name is World => name in worlds;
 

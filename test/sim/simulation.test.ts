@@ -3,7 +3,7 @@
  * `./pileus sim --seed N --events` shows what happened.
  */
 import { expect, test } from 'vitest';
-import { simulate } from './simulation/simulation.ts';
+import { simulate, simulateMachineLoss } from './simulation/simulation.ts';
 
 const fixed = process.env.PILEUS_TEST_SEED;
 const seeds = fixed === undefined ? Array.from({ length: 5 }, (_, at) => at + 1) : [Number(fixed)];
@@ -14,6 +14,12 @@ test.each(seeds)('keeps every promise, seed %i', async (seed) => {
   expect(report.violations).toEqual([]);
   expect(report.operations).toBeGreaterThan(50);
   expect(report.faults).toBeGreaterThan(5);
+});
+
+test.each(seeds.slice(0, 2))('no write depends on one machine or region, seed %i', async (seed) => {
+  const report = await simulateMachineLoss({ seed, days: 0.05 });
+  expect(report.violations).toEqual([]);
+  expect(report.operations).toBeGreaterThan(50);
 });
 
 test('the same seed gives the same trace, another one another', async () => {

@@ -1,6 +1,7 @@
 /** Clients of an API node: they write, read, append, create, delete and list, and remember what they were told. */
 import type { Blobs, Code, RowValue, StoredRow } from '#cluster';
 import { isFailure, type Random, type VirtualClock } from '#common';
+import type { Version } from '#wire';
 import { blobReadBytesMax } from '#wire';
 import type { Value } from '../../support/linearizability.ts';
 import type { ApiNode } from './api-node.ts';
@@ -18,6 +19,8 @@ export interface ClientParts {
   readonly codes: readonly Code[];
   readonly paces: Paces;
   readonly report: (violation: string) => void;
+  /** Told of each acknowledged blob by its ID, and of each put by its version. */
+  readonly onWritten?: ((written: string | Version) => void) | undefined;
   /** What became of a change is not known. */
   readonly onDoubt: (register: Register) => void;
 }
@@ -149,9 +152,10 @@ export class Client {
     const apply = () => ({ next: text });
     await this.record(register, `put ${text}`, {
       run: () =>
-        this.parts.front.ask(({ tables }) =>
-          tables.put(register.ref, rowOf(text), { mode, frees }),
-        ),
+        this.parts.front.ask(async ({ tables }) => {
+          const { version } = await tables.put(register.ref, rowOf(text), { mode, frees });
+          this.parts.onWritten?.(version);
+        }),
       apply: () => apply,
       maybe: apply,
     });
@@ -180,6 +184,7 @@ export class Client {
       const stored = await front.ask(({ blobs }) => this.store(blobs, bytes));
       if (stored === 'died') return;
       id = stored.id;
+      this.parts.onWritten?.(id);
       bodies.note(id, body);
       // One in eight clients goes away in the middle.
       if (random.below(8) === 0) return;

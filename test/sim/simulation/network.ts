@@ -1,6 +1,6 @@
 /** Carries calls from processes to devices, late, twice, out of order or not at all; everything by one seed. */
 import { Failure, type Random, type Timer, type VirtualClock } from '#common';
-import type { AcceptOutcome, BlobKey, DeviceService, RowKey, RowWrite } from '#wire';
+import type { AcceptOutcome, BlobKey, DeviceService, RowKey, RowWrite, Version } from '#wire';
 
 /** Who calls. */
 export interface Caller {
@@ -87,7 +87,7 @@ export class Network {
   readonly kinds = new Set<string>();
   messages = 0;
   private healings = 0;
-  /** The devices that took a write, by its version. */
+  /** The devices that took a write, by its version or blob ID. */
   private readonly takers = new Map<string, Set<string>>();
   private readonly time: VirtualClock;
   private readonly random: Random;
@@ -113,6 +113,13 @@ export class Network {
     this.healings += 1;
   }
 
+  takersOf(written: Version | string): Set<string> {
+    const name = typeof written === 'string' ? written : `${written.timeUs} ${written.coordinator}`;
+    const takers = this.takers.get(name) ?? new Set();
+    this.takers.set(name, takers);
+    return takers;
+  }
+
   link(from: Caller, to: Callee): DeviceService {
     const call = <T>(
       what: string,
@@ -120,6 +127,14 @@ export class Network {
       again: Again = 'late',
       row?: RowKey,
     ) => this.carry({ from, to, what, again, run, ...(row === undefined ? {} : { row }) });
+    const stored = ({ id }: BlobKey, storing: Promise<void>) => {
+      // Its failure is the caller's.
+      storing.then(
+        () => this.takersOf(id).add(to.name),
+        () => undefined,
+      );
+      return storing;
+    };
     return {
       readRow: (key, want) => call('read-row', (device) => device.readRow(key, want), 'late', key),
       acceptRow: (write) => this.accept(from, to, write),
@@ -130,7 +145,7 @@ export class Network {
         call('aggregate', (device) => device.aggregate(table, partition, hash, fence)),
       putBlob: (key, chunks, options) => {
         const copies = chunks.map((chunk) => Buffer.from(chunk));
-        return call('put-blob', (device) => device.putBlob(key, copies, options));
+        return call('put-blob', (device) => stored(key, device.putBlob(key, copies, options)));
       },
       openBlob: async (key, options) => {
         const open = (device: DeviceService) => device.openBlob(key, options);
@@ -140,7 +155,7 @@ export class Network {
             const copies = chunks.map((chunk) => Buffer.from(chunk));
             await call('append', () => writer.append(copies), 'never');
           },
-          commit: () => call('commit', () => writer.commit(), 'never'),
+          commit: () => call('commit', () => stored(key, writer.commit()), 'never'),
           abort: () => writer.abort(),
         };
       },
@@ -160,9 +175,7 @@ export class Network {
   }
 
   private accept(from: Caller, to: Callee, write: RowWrite): Promise<AcceptOutcome> {
-    const version = `${write.version.timeUs} ${write.version.coordinator} ${write.version.epoch}`;
-    const takers = this.takers.get(version) ?? new Set();
-    this.takers.set(version, takers);
+    const takers = this.takersOf(write.version);
     const { losses } = to;
     return this.carry({
       from,

@@ -15,6 +15,7 @@ import { drive } from './drive.ts';
 import { Faults } from './faults.ts';
 import { whileFull } from './full-disks.ts';
 import { Machine } from './machine.ts';
+import { checkMachineLoss, threeDomains } from './machine-loss.ts';
 import { Network } from './network.ts';
 import { RefillCheck } from './refill-check.ts';
 import { Bodies, Register } from './registers.ts';
@@ -75,6 +76,14 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   return await new Simulation(options).run();
 }
 
+/** See `machine-loss.ts`. */
+export async function simulateMachineLoss(options: SimulationOptions): Promise<SimulationReport> {
+  return await new Simulation(
+    { ...options, ring: threeDomains(options.seed) },
+    checkMachineLoss,
+  ).run();
+}
+
 class Simulation {
   private readonly options: SimulationOptions;
   private readonly time = new VirtualClock();
@@ -91,7 +100,7 @@ class Simulation {
   private readonly rings: RingChanges;
   private readonly checks: Checks;
 
-  constructor(options: SimulationOptions) {
+  constructor(options: SimulationOptions, checkWrite?: typeof checkMachineLoss) {
     this.options = options;
     const { time } = this;
     const ring = named(options.ring ?? smallRing());
@@ -124,7 +133,8 @@ class Simulation {
     // Where fragments share devices, losing one device is more than codes promise to survive.
     const active = ring.devices.filter((device) => device !== undefined && device.weight > 0);
     const possible = codes.filter(({ k, m }) => k + m <= active.length);
-    const parts = { time, registers, bodies, report, onDoubt, codes: possible, paces };
+    const onWritten = checkWrite?.bind(undefined, { network, machines, report });
+    const parts = { time, registers, bodies, report, onDoubt, onWritten, codes: possible, paces };
     for (const [at, front] of [one, other, one, other].entries())
       this.clients.push(new Client(`c${at}`, { ...parts, random: random(), front }));
     for (const [at, front] of [one, other].entries())
