@@ -44,7 +44,10 @@ export function servedLink(
     peer: call.getPeer(),
     start: ({ message, ended }: LinkEvents) => {
       call.on('data', message);
-      call.on('end', () => ended());
+      call.on('end', () => {
+        ended();
+        call.end();
+      });
       call.on('cancelled', () => ended());
       call.on('error', ended);
     },
