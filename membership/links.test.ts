@@ -47,3 +47,26 @@ test('a node that knows a newer map than the controller is a problem, and what t
   expect(links.problems()).toEqual([expect.stringContaining('ahead uses a newer ring (9)')]);
   links.close();
 });
+
+test('epochs wait for every storage node, and then keep earlier releases out', async () => {
+  const map = { clusterId: 'some-cluster', epoch: 1, ring, nodes: [{ name: 'disks' }] };
+  const links = new Links({ map } as unknown as Membership, silentLogger);
+  const connect = async (more: object) => {
+    const [ours, theirs] = duplexPair();
+    const hello = async () => ({ name: 'disks', role: 'storage', version, ...more });
+    serveCalls(
+      theirs,
+      { hello, map: async () => ({ epoch: 1 }) },
+      { clock: systemClock, log: silentLogger },
+    );
+    const getPeerCertificate = () => ({ subject: { CN: 'disks' }, raw: Buffer.alloc(0) });
+    await links.welcome(Object.assign(ours, { getPeerCertificate }) as unknown as TLSSocket);
+    return links.nodesWithout('container-epochs');
+  };
+  expect(links.nodesWithout('container-epochs')).toBeUndefined();
+  expect(await connect({})).toEqual(['disks']);
+  expect(await connect({ abilities })).toEqual([]);
+  links.needsEpochs = () => true;
+  await expect(connect({})).rejects.toThrow('disks: its release cannot store the row epochs');
+  links.close();
+});

@@ -5,7 +5,7 @@
  *   pileus-join/1   a machine with a token, which gets a certificate for it
  */
 import type { TLSSocket } from 'node:tls';
-import { Type } from 'typebox';
+import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Logger, messageOf, systemClock } from '#common';
 import { Asking } from '#wire';
@@ -49,6 +49,10 @@ export class Links implements Told {
   private readonly refused = new Map<string, string>();
   /** Who goes by a newer map than there is here, and by which. */
   private readonly ahead = new Map<string, number>();
+  /** The abilities that each node last reported. One of an earlier release still counts while it is unreachable. */
+  private readonly reported = new Map<string, readonly string[]>();
+  /** Whether devices may hold row epochs, which a storage node of an earlier release would drop. */
+  needsEpochs: () => boolean = () => false;
 
   constructor(membership: Membership, log: Logger) {
     this.membership = membership;
@@ -69,11 +73,13 @@ export class Links implements Told {
     }
     const { name } = hello;
     this.check(hello, socket);
+    this.checkEpochs(hello);
     this.refused.delete(name);
     this.links.get(name)?.asking.close();
     const sinceUs = systemClock.nowUs();
     const link: Link = { abilities: [], ...hello, sinceUs, asking, epoch: 0 };
     this.links.set(name, link);
+    this.reported.set(name, link.abilities);
     this.log.info({ node: name, version: hello.version }, 'a node has joined');
     void asking.ended.then(() => {
       if (this.links.get(name) === link) this.links.delete(name);
@@ -108,6 +114,18 @@ export class Links implements Told {
     );
   }
 
+  /** The same for storage nodes too; members are not asked. Undefined if there are none so far, but a storage node has not connected yet. */
+  nodesWithout(ability: string): readonly string[] | undefined {
+    const older = [...this.reported].flatMap(([name, has]) =>
+      has.includes(ability) ? [] : [name],
+    );
+    const { nodes, members = [] } = this.membership.map;
+    const isKnown = nodes.every(
+      ({ name }) => this.reported.has(name) || members.some((one) => one.name === name),
+    );
+    return older.length > 0 || isKnown ? older : undefined;
+  }
+
   whyRefused(name: string): string | undefined {
     return this.refused.get(name);
   }
@@ -122,10 +140,12 @@ export class Links implements Told {
   }
 
   dismiss(name: string): void {
+    this.reported.delete(name);
     this.links.get(name)?.asking.close();
   }
 
   close(): void {
+    this.reported.clear();
     for (const { asking } of this.links.values()) asking.close();
   }
 
@@ -145,6 +165,13 @@ export class Links implements Told {
       );
     }
     return link.epoch >= map.epoch;
+  }
+
+  private checkEpochs({ name, role, abilities = [] }: Static<typeof Hello>): void {
+    if (role !== 'storage' || abilities.includes('container-epochs') || !this.needsEpochs()) return;
+    const why = 'its release cannot store the row epochs that this cluster uses: upgrade it';
+    this.refused.set(name, why);
+    throw new Failure('denied', 'other-version', `${name}: ${why}`);
   }
 
   private check(

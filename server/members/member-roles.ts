@@ -4,5 +4,6 @@ import type { MemberRole } from './member-interfaces.ts';
 export const memberRoles: readonly MemberRole[] = [
   async (...role) => (await import('../roles/volumes/gateway-routing.ts')).gatewayRouting(...role),
 
+  async (...role) => (await import('./cache-role.ts')).cacheRole(...role),
   async (...role) => (await import('../address/address-role.ts')).addressRole(...role),
 ];

@@ -351,9 +351,12 @@ function openObjects(
       parts.controllerLacks?.('version-heads')
         ? ['the controller']
         : links.apiNodesWithout('version-heads'),
+    withoutEpochs: () =>
+      membership.isFollower ? undefined : links.nodesWithout('container-epochs'),
     deviceCount: () => weightedDevices(membership.view),
     ...common,
   });
+  links.needsEpochs = objects.usesEpochs;
   opened.add(() => objects.close());
   startContainerWork(objects, common, opened);
   return objects;
