@@ -1,0 +1,31 @@
+/** The rows that epochs added or extended, against their golden files. */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { decodeContainer, encodeContainer } from '../rows/container-row.ts';
+import { objectRef } from '../rows/tables.ts';
+import { decodeShardRow, encodeShardRow, placeRow } from '../shards/shard-map.ts';
+import { decodeCounter, encodeCounter } from './container-fences.ts';
+
+function golden(name: string) {
+  const meta = fs.readFileSync(join(import.meta.dirname, '../rows/golden', name));
+  return { sort: 'box', version: { timeUs: 1, coordinator: 1 }, meta, bytes: 0, bodyLength: 0 };
+}
+
+test('the counter of a fence', () => {
+  const row = golden('container-fence-v1.bin');
+  expect(decodeCounter(row)).toBe(7);
+  expect(encodeCounter(7).meta).toEqual(row.meta);
+});
+
+test("a container's epoch and its shard generation make the epoch of its rows", () => {
+  const [row, mapRow] = [
+    golden('container-v1-epoch.bin'),
+    golden('container-shards-v1-fenced.bin'),
+  ];
+  const [container, shards] = [decodeContainer('a', row), decodeShardRow(mapRow)];
+  expect(container.system).toEqual({ versioning: 'enabled' });
+  expect(placeRow(objectRef(container, 'k'), shards.map).epoch).toBe(0x3002);
+  expect(encodeContainer(container, false).meta).toEqual(row.meta);
+  expect(encodeShardRow(shards).meta).toEqual(mapRow.meta);
+});
