@@ -1,7 +1,7 @@
 /** Two API nodes over the real cluster client: one changes a container, the other has it cached and makes row versions that are a day ahead. */
 import { Buffer } from 'node:buffer';
 import { describe, expect, test } from 'vitest';
-import { defaultsOf, silentLogger } from '#common';
+import { defaultsOf, Failure, silentLogger } from '#common';
 import { World } from '../../cluster/testing/world.ts';
 import { createObjectService, type ObjectServiceOptions } from '../create-service.ts';
 import type { ObjectService, PutObject } from '../object-service.ts';
@@ -224,6 +224,21 @@ describe('resharding', () => {
       expect(await read(reader)).toBe('after');
     },
   );
+
+  test('goes on at once after a step whose outcome was unknown', async () => {
+    const { world, start, one, ref } = await open();
+    const { tables } = world.cluster();
+    const update = tables.update.bind(tables);
+    tables.update = async (row, ...rest) => {
+      const outcome = await update(row, ...rest);
+      if (row.table !== 'container-shards') return outcome;
+      throw new Failure('conflict', 'update-contended', 'The outcome is unknown');
+    };
+    const mover = start({ tables });
+    await one.shards.spread((await ref(one)).container, 4);
+    for (let step = 0; step < 4; step++) await world.run(mover.shards.work.step(signal));
+    expect(await one.shards.moving()).toEqual([]);
+  });
 
   test('what turns up in an old shard loses against the new one, whatever its time', async () => {
     const { world, one, stale, put, read, reshard, only } = await open();

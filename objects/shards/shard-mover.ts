@@ -55,6 +55,8 @@ interface Seen {
   readonly progress: string;
   readonly progressMs: number;
   readonly isOurs: boolean;
+  /** This process's last change of the map had an unknown outcome, so the next map may be its own. */
+  readonly isUnanswered?: true;
 }
 
 export class ShardMover {
@@ -138,13 +140,14 @@ export class ShardMover {
     const progress = progressOf(move);
     const nowMs = this.parts.clock.monotonicMs();
     let seen = this.now.get(row.id) ?? this.before.get(row.id);
+    const isOurs = seen?.isUnanswered === true;
     if (seen?.epoch !== epoch) {
       if (!(await this.isNeeded(row))) return undefined;
       // What is believed by others from now on is this map: the container's own row says so since that moment, not before.
       const sinceMs = this.parts.clock.monotonicMs();
-      seen = { epoch, sinceMs, progress, progressMs: sinceMs, isOurs: false };
+      seen = { epoch, sinceMs, progress, progressMs: sinceMs, isOurs };
     } else if (seen.progress !== progress)
-      seen = { ...seen, progress, progressMs: nowMs, isOurs: false };
+      seen = { epoch, sinceMs: seen.sinceMs, progress, progressMs: nowMs, isOurs };
     this.now.set(row.id, seen);
     return seen;
   }
@@ -203,14 +206,20 @@ export class ShardMover {
   ): Promise<void> {
     const { tables, log, clock } = this.parts;
     let next: ShardMap | undefined;
-    await tables.update(shardMapRef(row.id), (present) => {
-      next = undefined;
-      if (present === undefined) return 'keep';
-      const { map } = decodeShardRow(present);
-      if (map.epoch !== row.map.epoch) return 'keep';
-      next = change(map, present.version.timeUs);
-      return encodeShardRow({ ...row, map: next });
-    });
+    await tables
+      .update(shardMapRef(row.id), (present) => {
+        next = undefined;
+        if (present === undefined) return 'keep';
+        const { map } = decodeShardRow(present);
+        if (map.epoch !== row.map.epoch) return 'keep';
+        next = change(map, present.version.timeUs);
+        return encodeShardRow({ ...row, map: next });
+      })
+      .catch((error: unknown) => {
+        const seen = this.now.get(row.id);
+        if (seen !== undefined) this.now.set(row.id, { ...seen, isUnanswered: true });
+        throw error;
+      });
     if (next === undefined) return;
     const { epoch, move } = next;
     const nowMs = clock.monotonicMs();
