@@ -16,8 +16,8 @@ import { objectFailure } from '../failures.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import { isStarting, versioningOf, withStarting } from '../versions/versioning.ts';
+import { believedMs } from './container-cache.ts';
 import type { Container, ContainerService } from './container-service.ts';
-import { believedMs } from './present-container.ts';
 
 /** Twice as long as a container is believed, so that clocks may differ by as much. */
 const changeSettleMs = 3_000;

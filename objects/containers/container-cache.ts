@@ -22,6 +22,8 @@ interface Writers {
   idle: (() => void) | undefined;
 }
 
+/** The lease of reads and writes on a container's row, which a change outwaits where it cannot fence. Part of the protocol, not a setting. */
+export const believedMs = 1_500;
 const goneMax = 10_000;
 
 export class ContainerCache {

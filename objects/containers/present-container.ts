@@ -13,7 +13,7 @@ import { isRefusal } from '../failures.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import { isStarting, versioningOf } from '../versions/versioning.ts';
-import type { Asked } from './container-cache.ts';
+import { type Asked, believedMs } from './container-cache.ts';
 import type { Container } from './container-service.ts';
 import {
   containerTriesMax,
@@ -23,9 +23,6 @@ import {
   isSameState,
   keepsChanging,
 } from './read-container.ts';
-
-/** A writer's lease on a container's row, which a change outwaits where it cannot fence. Part of the protocol, not a setting. */
-export const believedMs = 1_500;
 
 interface Target {
   readonly container: Container;

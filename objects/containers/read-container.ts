@@ -6,7 +6,7 @@ import { objectFailure } from '../failures.ts';
 import { decodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import { versioningField, versioningOf } from '../versions/versioning.ts';
-import type { CachedContainer } from './container-cache.ts';
+import { believedMs, type CachedContainer } from './container-cache.ts';
 import type { Container } from './container-service.ts';
 
 export const containerTriesMax = 20;
@@ -47,7 +47,7 @@ async function readBesideOthers<T>(
   needsVersions: boolean,
 ): Promise<T> {
   const { cache } = context;
-  const known = cache.entryOf(opened.account, opened.name);
+  const known = cache.entryOf(opened.account, opened.name, believedMs);
   const isUsable =
     known?.container.id === opened.id &&
     !(needsVersions && versioningOf(known.container) === 'off');

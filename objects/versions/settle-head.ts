@@ -4,7 +4,7 @@
  * name writes its head again. The failed write is then either in the head or outvoted for good.
  */
 import { isFailure } from '#common';
-import { believedMs } from '../containers/present-container.ts';
+import { believedMs } from '../containers/container-cache.ts';
 import { containerEpochOf } from '../epochs/row-epoch.ts';
 import { objectRef } from '../rows/tables.ts';
 import { untilKnown } from '../rows/until-known.ts';
