@@ -9,7 +9,7 @@ import { type Kysely, type RawBuilder, sql } from 'kysely';
 import { type AnyTransaction, insertRows, isPostgres, type State, tablesOf } from '#cloud/state';
 import { type Clock, Failure, type Random, randomUuid } from '#common';
 import type { EventRow, JournalTables } from './migrations.ts';
-import { currentXid, isFinal } from './xid-offset.ts';
+import { currentXid, isFinal, newestXid } from './xid-offset.ts';
 
 export interface NewEvent {
   /** `image.upload.end`: service, what happened, and `start`, `end` or `error` where it takes time. */
@@ -66,7 +66,7 @@ export class Events {
         },
       );
     await insertRows(tablesOf<{ event: Omit<EventRow, 'seq'> }>(transaction), 'event', {
-      xid: this.final === undefined ? 0 : currentXid,
+      xid: this.final === undefined ? newestXid : currentXid,
       id: randomUuid(this.random),
       type: event.type,
       resource_type: event.resource?.type ?? null,

@@ -9,6 +9,9 @@ const offset = sql`(select coalesce(max(amount), 0) from event_xid_offset)`;
 
 export const currentXid = sql<number>`pg_current_xact_id()::text::bigint + ${offset}`;
 
+/** For SQLite, where it is 0 unless the events were copied from PostgreSQL. */
+export const newestXid = sql<number>`(select coalesce(max(xid), 0) from event)`;
+
 /** True for events before which no running transaction can still add one. */
 export const isFinal = sql<boolean>`xid < pg_snapshot_xmin(pg_current_snapshot())::text::bigint + ${offset}`;
 

@@ -2,6 +2,8 @@
 export type { Migration, ModuleMigrations } from './migrations.ts';
 export * from './rows.ts';
 export { type StateSettings, stateSettings } from './settings.ts';
+export type { CommitLog, LoggedStatement } from './sqlite/commit-log.ts';
+export { readLogPosition, replayLog } from './sqlite/logged-file.ts';
 export {
   type AnyTransaction,
   isPostgres,
@@ -12,3 +14,6 @@ export {
   tablesOf,
 } from './state.ts';
 export { type InsertedRow, unwitnessed, type Witness, witnessed } from './witness.ts';
+
+/** Only those who copy a database load PostgreSQL's client. */
+export const loadCopier = () => import('./copy/copy-database.ts');

@@ -5,6 +5,7 @@ import { CommitListeners } from './commit-listeners.ts';
 import type { Engine } from './engine.ts';
 import { type ModuleMigrations, migrate } from './migrations.ts';
 import type { StateSettings } from './settings.ts';
+import type { CommitLog } from './sqlite/commit-log.ts';
 import { sqliteEngine } from './sqlite/engine.ts';
 import { witnessing } from './witness.ts';
 
@@ -18,6 +19,8 @@ export interface StateOptions {
   /** For uneven waits. */
   readonly random?: Random;
   readonly log: Logger;
+  /** SQLite only: receives each transaction before it commits. */
+  readonly commitLog?: CommitLog;
   /** Tests: fail a transaction that asks for a second connection. */
   readonly strict?: boolean;
 }
@@ -90,8 +93,8 @@ export async function openState(options: StateOptions): Promise<State> {
 }
 
 async function openEngine(options: StateOptions): Promise<Engine> {
-  const { settings, clock, log, path, disk } = options;
-  if (settings.url === '') return sqliteEngine({ path, settings, disk, clock });
+  const { settings, clock, log, path, disk, commitLog } = options;
+  if (settings.url === '') return sqliteEngine({ path, settings, disk, clock, commitLog });
   // Only those who use it load its client.
   const { postgresEngine } = await import('./postgres/engine.ts');
   return postgresEngine({

@@ -91,6 +91,13 @@ export function connectionFailure(error: unknown): Failure {
   return translate(error, /password/i.test(reason) ? badLogin : away);
 }
 
+export const unreplicatedCommit = (): Failure =>
+  new Failure(
+    'unreachable',
+    'state-away',
+    'PostgreSQL: no standby confirmed the commit, so a failover may undo it. Check the standbys and retry',
+  );
+
 function translate(error: unknown, fallback: Meaning): Failure {
   if (isFailure(error)) return error;
   const sqlstate = error instanceof pg.DatabaseError ? error.code : undefined;

@@ -4,6 +4,7 @@ import { TcpRelay } from '../../../common/testing/tcp-relay.ts';
 import type { State } from '../index.ts';
 import { postgresServer, TestDatabase } from '../testing/engines.ts';
 import { fruits } from '../testing/fruits.ts';
+import { TestPostgres } from '../testing/postgres.ts';
 
 async function setUp({ onTestFinished }: TestContext) {
   const database = new TestDatabase('postgres');
@@ -110,4 +111,22 @@ it("reports the server's reason and a remedy at the first start", async (context
   await admin(`alter role ${name} connection limit 0`);
   await refused(asGuest, /too many connections.*connectionsMax/);
   await refused(`${url}?sslmode=verify-full`, /does not support SSL/);
+});
+
+it('does not acknowledge a commit whose wait for a standby was cancelled', async (context) => {
+  const server = TestPostgres.start();
+  server.down();
+  server.up('-c synchronous_standby_names=absent -c synchronous_commit=local');
+  const { open } = await setUp(context);
+  context.onTestFinished(() => server.remove());
+  const state = await open({ url: server.database() });
+  const outcome = Promise.allSettled([
+    state.transaction(async (db) => {
+      await sql`set local synchronous_commit = on`.execute(db);
+      await insert(db);
+    }),
+  ]);
+  const cancel = sql`select pg_cancel_backend(pid) from pg_stat_activity where wait_event = 'SyncRep'`;
+  await context.expect.poll(async () => (await cancel.execute(state.db)).rows).toHaveLength(1);
+  context.expect(await outcome).toMatchObject([{ reason: { kind: 'unreachable' } }]);
 });

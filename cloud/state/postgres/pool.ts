@@ -4,7 +4,13 @@ import type { PostgresPool, PostgresPoolClient } from 'kysely';
 import pg from 'pg';
 import { Failure, Gate, type Logger, systemClock } from '#common';
 import { enterInTime, sessionLimitsSql, silenceLimitMs } from './deadlines.ts';
-import { connectionFailure, isStalePlan, readOnlyCode, statementFailure } from './failures.ts';
+import {
+  connectionFailure,
+  isStalePlan,
+  readOnlyCode,
+  statementFailure,
+  unreplicatedCommit,
+} from './failures.ts';
 
 export interface PoolOptions {
   readonly url: string;
@@ -26,7 +32,7 @@ const versionMin = 13;
 const int8 = 20;
 const numeric = 1700;
 
-const types = {
+export const types = {
   getTypeParser(id: number, format?: 'text' | 'binary') {
     // `numeric` is what the sum of integers is. A time after the year 2255 is the nearest of which a number can hold the microseconds.
     if (id === int8 || id === numeric) return Number;
@@ -45,6 +51,7 @@ export class ConnectionPool implements PostgresPool {
   /** Rises after a failover or a migration. Connections and prepared statements of earlier generations are not used again. */
   private generation = 0;
   private readonly generations = new WeakMap<pg.PoolClient, number>();
+  private readonly unreplicated = new WeakSet<pg.PoolClient>();
 
   constructor(config: PoolOptions) {
     this.config = config;
@@ -105,6 +112,10 @@ export class ConnectionPool implements PostgresPool {
     this.generations.set(client, this.generation);
     // The current or the next statement reports the error.
     client.on('error', () => {});
+    // A COMMIT whose wait for a standby is cancelled reports success with this warning, although a failover would lose it.
+    client.on('notice', ({ routine }) => {
+      if (routine === 'SyncRepWaitForLSN') this.unreplicated.add(client);
+    });
     try {
       const { rows } = await this.query(client, 'show server_version', []);
       const version = Number.parseInt(rows[0].server_version, 10);
@@ -135,13 +146,15 @@ export class ConnectionPool implements PostgresPool {
       client.connection.stream.destroy(new Error(`the connection was silent for ${limitMs} ms`)),
     );
     try {
-      return await client.query({ text, values, name }).catch((error: unknown) => {
+      const result = await client.query({ text, values, name }).catch((error: unknown) => {
         if (!isStalePlan(error)) throw error;
         this.generation++;
         // The error has aborted the transaction; the engine retries all of it.
         if (isInTransaction) throw error;
         return client.query({ text, values });
       });
+      if (this.unreplicated.delete(client)) throw unreplicatedCommit();
+      return result;
     } catch (error) {
       const failure = statementFailure(error);
       // The other connections lead to the same dead or demoted server.

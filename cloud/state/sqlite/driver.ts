@@ -13,12 +13,12 @@ import {
   SelectQueryNode,
 } from 'kysely';
 import { type Clock, Failure, type Timer } from '#common';
-import type { SqliteClient } from './client.ts';
+import type { Executor } from './commit-log.ts';
 import type { ConnectionName, SqlValue, StatementResult } from './protocol.ts';
 import type { WriteTurns } from './turns.ts';
 
 export interface ThreadDriverOptions {
-  readonly client: SqliteClient;
+  readonly client: Executor;
   /** One holder at a time: the right to use the writing connection. */
   readonly turns: WriteTurns;
   readonly clock: Clock;

@@ -6,6 +6,7 @@ import type { Engine } from '../engine.ts';
 import type { StateSettings } from '../settings.ts';
 import { witnessPlugin } from '../witness.ts';
 import { SqliteClient } from './client.ts';
+import { type CommitLog, LoggingExecutor } from './commit-log.ts';
 import { sqliteThreadDialect } from './dialect.ts';
 import { WriteTurns } from './turns.ts';
 
@@ -17,6 +18,7 @@ export interface SqliteOptions {
   readonly settings: StateSettings;
   readonly disk: Disk;
   readonly clock: Clock;
+  readonly commitLog: CommitLog | undefined;
 }
 
 export async function sqliteEngine({
@@ -24,6 +26,7 @@ export async function sqliteEngine({
   settings,
   disk,
   clock,
+  commitLog,
 }: SqliteOptions): Promise<Engine> {
   await ensureFile(disk, path);
   const client = await SqliteClient.start(
@@ -32,7 +35,7 @@ export async function sqliteEngine({
   );
   const db = new Kysely<unknown>({
     dialect: sqliteThreadDialect({
-      client,
+      client: commitLog === undefined ? client : new LoggingExecutor(client, commitLog),
       clock,
       transactionTimeoutMs: settings.transactionTimeoutMs,
       turns: new WriteTurns(settings.waitingMax),

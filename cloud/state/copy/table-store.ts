@@ -1,0 +1,27 @@
+/** One end of a copy between SQLite and PostgreSQL. Everything happens in one transaction, with triggers and foreign keys off. */
+
+export type Row = (string | number | null)[];
+
+export interface Table {
+  readonly name: string;
+  readonly columns: readonly string[];
+}
+
+export interface TableStore {
+  tables(): Promise<Table[]>;
+  read(table: Table): AsyncIterable<Row[]>;
+  clear(table: Table): Promise<void>;
+  insert(table: Table, rows: readonly Row[]): Promise<void>;
+  commit(): Promise<void>;
+  /** Rolls back what was not committed. */
+  close(): Promise<void>;
+}
+
+export type Direction = 'source' | 'target';
+
+export const batchRowsMax = 500;
+
+export const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
+
+export const selectAll = ({ name, columns }: Table): string =>
+  `select ${columns.map(quoted)} from ${quoted(name)}`;
