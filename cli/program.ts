@@ -15,6 +15,7 @@ import { imageCommand } from './commands/image.ts';
 import { auditCommand, eventsCommand } from './commands/journal.ts';
 import { keyCommand } from './commands/key.ts';
 import { addressCommand } from './commands/members/address.ts';
+import { failoverCommand, recoverCommand } from './commands/members/failover.ts';
 import { inviteCommand, joinCommand } from './commands/members/join.ts';
 import { networkCommand } from './commands/network.ts';
 import { nodeCommand } from './commands/node.ts';
@@ -68,6 +69,8 @@ export function program(): Command {
     operationCommand(),
     eventsCommand(),
     auditCommand(),
+    failoverCommand(),
+    recoverCommand(),
     backupCommand(),
     restoreCommand(),
     recoveryCommand(),

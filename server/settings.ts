@@ -94,8 +94,18 @@ const cloudSettings = declareSettings({
   },
 });
 
+const controlSettings = declareSettings({
+  failover: {
+    type: 'switch',
+    default: false,
+    about:
+      'Gives a cluster with `--only storage` automatic failover, with PostgreSQL, Patroni and etcd. Other clusters always have it.',
+  },
+});
+
 export const settingsSections = {
   cloud: cloudSettings,
+  control: controlSettings,
   storage: storageNodeSettings,
   cluster: clusterSettings,
   wire: wireSettings,

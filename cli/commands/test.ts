@@ -113,6 +113,8 @@ export function testCommand(): Command {
       const more = kinds.includes('install') ? [...installTestPackages] : [];
       if (kinds.includes('release')) more.push(...externalTestPackages, 'mmdebstrap');
       if (options.skipPackages !== true) ensurePackages([...testPackages, ...more], 'the tests');
+      if (options.skipPackages !== true)
+        await (await import('#server/failover/managed/install')).installMemberPrograms();
       const whole = filters.length === 0 && options.kind === undefined;
       // Each of several checkers would find out for itself what the others know: twice the work, and no sooner done on two processors.
       const types = ['--noEmit', '--checkers', '1'];

@@ -5,6 +5,7 @@ import type { RingProgress } from '#membership/ring-change';
 import { RingChangeRequest, type RingPlan } from '#membership/ring-plan';
 import type { ShardState } from '#objects';
 import type { CloudInfo, CloudStatus, HostAdded, HostLine, NetworkStatus } from '../cloud-types.ts';
+import type { FailoverStatus, RecoverReport } from '../failover/failover-mode.ts';
 import type { ActionLine, DifferenceLine, RecoveryReport } from '../recovery/report.ts';
 import type * as regions from '../regions/region-lines.ts';
 import type * as answers from './answers.ts';
@@ -178,6 +179,11 @@ export const callTable = {
     failed: flag,
     limit,
   }).returns<answers.AuditLine[]>(),
+
+  'failover-status': takes({}).returns<FailoverStatus>(),
+  'failover-switchover': takes({ to: optional(name) }).returns<FailoverStatus>(),
+  'failover-recover': takes({ acceptLoss: flag }).returns<RecoverReport>(),
+  'failover-export': takes({ path }).returns<{ exported: boolean }>(),
 
   'recovery-list': takes({}).returns<RecoveryReport>(),
   'recovery-repair': takes({}).returns<readonly ActionLine[]>(),

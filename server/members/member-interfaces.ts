@@ -2,6 +2,7 @@
 import type { Duplex } from 'node:stream';
 import type { Cluster } from '#cluster';
 import type { Undo } from '#common';
+import type { ClusterMap } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/data-folder';
 import type { Membership } from '#membership/membership';
 import type { ObjectService } from '#objects';
@@ -51,6 +52,8 @@ export interface Controller {
 export interface LeadOptions {
   /** Members that are lost for good. They are removed without a majority, so changes that only they stored are lost. */
   readonly lost?: readonly string[];
+  /** With `lost`: changes the newest map in the same step. */
+  rewriteMap?(map: ClusterMap): ClusterMap;
 }
 
 export interface Leadership {
@@ -66,8 +69,8 @@ export interface Leadership {
    * plane without waiting for it. A member may repeat its own term. Fails `stale-term` or `no-member-quorum`. A controller that hears of a higher term resigns.
    */
   lead(term: number, options?: LeadOptions & { prepare?(): Promise<void> }): Promise<void>;
-  /** Kills the control plane and stops leading. */
-  resign(): Promise<void>;
+  /** Stops leading. The control plane is killed, or with `orderly` finishes its requests first. */
+  resign(how?: 'orderly'): Promise<void>;
   /** Stops the control plane, runs `work`, and starts it again. API requests wait meanwhile. */
   whileStopped(work: () => Promise<void>): Promise<void>;
   /** By default the member that `current` names resumes its term after a restart. While `isManaged` returns true, only the caller calls `lead`. */
@@ -108,6 +111,8 @@ export interface ControllerMember {
   readonly term: number;
   members(): Promise<readonly Member[]>;
   readonly sharedAddress: string | undefined;
+  /** Empty for SQLite. */
+  readonly databaseUrl?: string;
 }
 
 export interface MemberContext {

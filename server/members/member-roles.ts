@@ -5,5 +5,6 @@ export const memberRoles: readonly MemberRole[] = [
   async (...role) => (await import('../roles/volumes/gateway-routing.ts')).gatewayRouting(...role),
 
   async (...role) => (await import('./cache-role.ts')).cacheRole(...role),
+  async (...role) => (await import('../failover/open-failover.ts')).openFailover(...role),
   async (...role) => (await import('../address/address-role.ts')).addressRole(...role),
 ];

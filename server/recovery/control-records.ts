@@ -4,7 +4,7 @@ import { Value } from 'typebox/value';
 import type { RowRef, Rows, RowValue, StoredRow } from '#cluster';
 import { Failure } from '#common';
 
-const table = 'control-record';
+export const table = 'control-record';
 export const controlReferrers = { [table]: 'nothing' } as const;
 
 const format = 'pileus-control-record';
@@ -17,6 +17,7 @@ export type RecordKind =
   | 'volume-key'
   | 'operator-key'
   | 'backup'
+  | 'database-log'
   | 'region';
 
 export class ControlRecords<S extends TSchema> {

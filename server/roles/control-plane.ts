@@ -65,11 +65,18 @@ export async function openControlPlane(
   const { endpoints, objects, tls } = data;
   const published = publishedEndpoints(endpoints, only);
   const firstKey = parts.preparesMachine ? readFirstStart().key : undefined;
+  const { member, salt } = parts;
+  const database =
+    member &&
+    (await (
+      await import('../failover/database-access.ts')
+    ).databaseAccess({ folder, salt, member, tables: data.tables }, context, opened));
   const controller = await openController(
     folder,
     context,
     {
       catalog: catalogAt(published),
+      database,
       firstKey,
       identityChanged: () => data.identityChanged(),
       replicateIdentity: data.replicateIdentity,

@@ -1,16 +1,13 @@
 /** The controller: the control plane's state, identity, and its HTTP API. */
 
-import { alarmMigrations } from '#cloud/alarm/migrations';
 import {
   type AskNeighbour,
   type AuditRecord,
-  apiMigrations,
   type Caller,
   Creations,
   type Policy,
   type PolicyRules,
 } from '#cloud/api';
-import { billingMigrations } from '#cloud/billing/migrations';
 import { type ControlParts, controlService } from '#cloud/control';
 import {
   type AdminCredentials,
@@ -22,34 +19,26 @@ import {
   ensureAdminCredentials,
   ensureSealingKey,
   type Identity,
-  identityMigrations,
   Sealer,
   startApiServer,
 } from '#cloud/identity';
-import { imageMigrations } from '#cloud/image/migrations';
-import { AuditTrail, Events, journalMigrations, keepJournal, type NewEvent } from '#cloud/journal';
-import { meteringMigrations } from '#cloud/metering/migrations';
-import { networkMigrations } from '#cloud/network/migrations';
+import { AuditTrail, Events, keepJournal, type NewEvent } from '#cloud/journal';
 import {
   createOperations,
   loadWaker,
   type Operation,
   type Operations,
-  operationMigrations,
   type Waker,
 } from '#cloud/operations';
-import { orchestrationMigrations } from '#cloud/orchestration/migrations';
-import { createQuotas, type Quotas, quotaMigrations } from '#cloud/quotas';
-import { secretMigrations } from '#cloud/secret/migrations';
-import { openState, type State } from '#cloud/state';
-import { listUsage, usageMigrations, withLabels } from '#cloud/usage';
-import { volumeMigrations } from '#cloud/volume/migrations';
+import { createQuotas, type Quotas } from '#cloud/quotas';
+import { openState, type State, type StateOptions } from '#cloud/state';
+import { listUsage, withLabels } from '#cloud/usage';
 import { Failure, type Logger, systemClock, systemDisk, type Undo } from '#common';
 import type { DeploymentsFor, GuestSignal } from '#compute-hooks';
-import { computeMigrations } from '#compute-hooks/migrations';
 import type { DataFolder } from '#membership/data-folder';
 import type { FirstStart } from '../first-start.ts';
 import { readPolicies } from '../policy-file.ts';
+import { allMigrations } from '../services/migrations.ts';
 import { identityFiles } from './authenticator.ts';
 import type { RoleContext } from './context.ts';
 import { type SignalTaker, signalsOf } from './hosts/signals.ts';
@@ -95,6 +84,8 @@ export interface Controller {
 }
 
 export interface ControllerParts {
+  /** On a member of a cluster. */
+  readonly database?: Partial<StateOptions> | undefined;
   readonly firstKey?: FirstStart['key'];
   readonly catalog: readonly CatalogEntry[];
   /** Tells the data plane that its copy of identity has changed. */
@@ -105,7 +96,7 @@ export interface ControllerParts {
 export async function openController(
   folder: DataFolder,
   context: RoleContext,
-  { catalog, firstKey, identityChanged, replicateIdentity }: ControllerParts,
+  { catalog, database, firstKey, identityChanged, replicateIdentity }: ControllerParts,
   opened: Undo,
 ): Promise<Controller> {
   const { settings, random, metrics } = context;
@@ -116,24 +107,8 @@ export async function openController(
   const state = await openState({
     path,
     settings: settings.state,
-    // The schema is the same whichever services run.
-    migrations: [
-      identityMigrations,
-      imageMigrations,
-      operationMigrations,
-      quotaMigrations,
-      journalMigrations,
-      volumeMigrations,
-      computeMigrations,
-      networkMigrations,
-      secretMigrations,
-      apiMigrations,
-      orchestrationMigrations,
-      usageMigrations,
-      meteringMigrations,
-      billingMigrations,
-      alarmMigrations,
-    ],
+    migrations: allMigrations,
+    ...database,
     ...common,
   });
   opened.add(() => state.close());

@@ -26,6 +26,7 @@ const entries = [
   'cloud/state/sqlite/worker.ts',
   'common/work/task-thread.ts',
   'proxy/http-workers/worker-thread.ts',
+  'server/failover/managed/copier-main.ts',
   'server/planes/control-plane-main.ts',
 ];
 

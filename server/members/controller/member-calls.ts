@@ -90,7 +90,7 @@ async function removeMember(
   const { name, id, state } = member;
   const refuse = (why: string) => new Failure('conflict', 'node-needed', `Member ${name} ${why}`);
   if (name === core.mesh.self.name)
-    throw refuse('is the controller. Move the controller to another member first');
+    throw refuse('is the controller. Run `pileus failover switchover` first');
   const isDrained = state !== 'joining' && core.mesh.isReachable(name);
   const rest = withoutMembers(core.record.value, [name]);
   if (isDrained && reconciler.plan(rest) === undefined)

@@ -1,10 +1,11 @@
 /** `Leadership`: starts and stops the control plane and the controller's work as this member gains and loses its term. */
 import { Failure, Gate, systemClock, Undo } from '#common';
+import { decodeMap, encodeMap } from '#membership/cluster-map';
 import { type ClusterRecord, withoutMembers } from '#membership/record/cluster-record';
 import { notTheController, requireQuorum } from '#membership/record/replicated-record';
 import type { ControlProcess } from '../../planes/control-process.ts';
 import type { MemberCore } from '../member-core.ts';
-import type { Controller, Leadership } from '../member-interfaces.ts';
+import type { Controller, Leadership, LeadOptions } from '../member-interfaces.ts';
 
 export interface LeadershipParts {
   readonly core: MemberCore;
@@ -73,7 +74,7 @@ export class MemberLeadership implements Leadership {
 
   lead(
     term: number,
-    { lost = [], prepare }: Parameters<Leadership['lead']>[1] = {},
+    { lost = [], prepare, rewriteMap }: Parameters<Leadership['lead']>[1] = {},
   ): Promise<void> {
     const { core } = this.parts;
     const { record, mesh } = core;
@@ -89,14 +90,17 @@ export class MemberLeadership implements Leadership {
       await this.stop('orderly');
       this.hasResigned = false;
       core.files.scan(record.value.files, { isController: false });
-      await record.lead(term, lost.length === 0 ? undefined : (known) => withLost(known, lost));
+      const force = (known: ClusterRecord) =>
+        withLost(known, { self: mesh.self.name, lost, rewriteMap });
+      await record.lead(term, lost.length === 0 ? undefined : force);
       await this.start(prepare);
     });
   }
 
-  async resign(): Promise<void> {
+  async resign(how?: 'orderly'): Promise<void> {
     const { record } = this.parts.core;
     this.hasResigned = true;
+    if (how === 'orderly') await this.turns.within(() => this.stopProcess(how));
     record.resign();
     // Again, behind a `lead` that is under way.
     await this.turns.within(async () => {
@@ -187,7 +191,22 @@ export class MemberLeadership implements Leadership {
   }
 }
 
-function withLost(record: ClusterRecord, lost: readonly string[]): ClusterRecord {
-  const map = { ...record.map, epoch: record.map.epoch + lostEpochsMax };
-  return { ...withoutMembers(record, lost), map };
+function withLost(
+  record: ClusterRecord,
+  {
+    self,
+    lost,
+    rewriteMap,
+  }: { self: string; lost: readonly string[]; rewriteMap: LeadOptions['rewriteMap'] },
+): ClusterRecord {
+  const map =
+    rewriteMap === undefined
+      ? record.map
+      : encodeMap(rewriteMap(decodeMap(record.map, 'ring/record')));
+  const rest = withoutMembers(record, lost);
+  // Of two survivors, the controller gets the vote.
+  const members = rest.members.toSorted(
+    (a, b) => Number(b.name === self) - Number(a.name === self),
+  );
+  return { ...rest, members, map: { ...map, epoch: map.epoch + lostEpochsMax } };
 }

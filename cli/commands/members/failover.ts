@@ -1,0 +1,120 @@
+/** `pileus failover …` and `pileus recover`: which member runs the control plane. */
+import { Command } from 'commander';
+import { call } from '#server/control/client';
+import type { FailoverStatus, RecoverReport } from '#server/failover/failover-mode';
+import {
+  type DataOptions,
+  dataOption,
+  folderOf,
+  groupCommand,
+  jsonOption,
+  print,
+} from '../options.ts';
+import { renderTable } from '../table.ts';
+
+type Options = DataOptions & {
+  readonly json?: boolean;
+  readonly to?: string;
+  readonly acceptLoss?: boolean;
+};
+
+const command = (name: string, about: string) =>
+  new Command(name).description(about).addOption(dataOption()).addOption(jsonOption());
+
+export function failoverCommand(): Command {
+  const status = command(
+    'status',
+    'show the controller, the database replicas, and whether failover is armed',
+  ).action(async (options: Options) => {
+    const found = await call(folderOf(options), 'failover-status');
+    print(options.json === true ? found : renderStatus(found));
+  });
+  const switchover = command('switchover', 'move the control plane to another member, without loss')
+    .option('--to <member>', 'the new controller (default: any member that is ready)')
+    .action(async (options: Options) => {
+      const after = await call(folderOf(options), 'failover-switchover', { to: options.to });
+      print(
+        options.json === true
+          ? after
+          : `${after.controller} is the controller (term ${after.term}).`,
+      );
+    });
+  const install = new Command('install')
+    .description(
+      'install PostgreSQL, Patroni, etcd and keepalived now, for a member that will run offline or as an ordinary user',
+    )
+    .action(async () => {
+      // The Debian package installs nothing unasked; this command asks.
+      delete process.env.PILEUS_INSTALLS;
+      const { installMemberPrograms } = await import('#server/failover/managed/install');
+      const { postgres } = await installMemberPrograms();
+      print(`PostgreSQL ${postgres.major}, Patroni and etcd are installed.`);
+    });
+  return groupCommand('failover', "inspect and move a cluster's control plane", [
+    status,
+    switchover,
+    install,
+  ]);
+}
+
+export function recoverCommand(): Command {
+  return command(
+    'recover',
+    'make this member the controller after the controller has failed (after a restore, see `recovery`)',
+  )
+    .option(
+      '--accept-loss',
+      'without a quorum: remove all unreachable members for good, and continue with the data that is left',
+    )
+    .action(async (options: Options) => {
+      const report = await call(folderOf(options), 'failover-recover', {
+        acceptLoss: options.acceptLoss,
+      });
+      print(options.json === true ? report : renderRecovery(report));
+    });
+}
+
+const databases = {
+  sqlite: 'SQLite, replicated to the ring',
+  managed: 'PostgreSQL, run by Pileus',
+  external: 'PostgreSQL at state.url',
+};
+
+function renderStatus({
+  database,
+  controller,
+  serving,
+  term,
+  automatic,
+  replicas,
+  pending,
+}: FailoverStatus): string {
+  const armed = automatic ? 'automatic' : 'not armed: it needs a quorum without the controller';
+  const rows = replicas.map(({ name, role, state, lagBytes }) => [
+    name,
+    role,
+    state,
+    lagBytes === undefined ? '' : `${lagBytes} B`,
+  ]);
+  return [
+    `Controller  ${controller === null ? 'none' : `${controller} (term ${term}${serving ? '' : ', starting'})`}`,
+    `Database    ${databases[database]}`,
+    `Failover    ${database === 'sqlite' ? 'manual, with pileus recover' : armed}`,
+    ...pending.map((line) => `Pending     ${line}`),
+    ...(rows.length === 0 ? [] : ['', renderTable(['MEMBER', 'ROLE', 'STATE', 'LAG'], rows)]),
+  ].join('\n');
+}
+
+function renderRecovery({ controller, term, removedMembers, losses }: RecoverReport): string {
+  return [
+    `${controller} is the controller (term ${term}).`,
+    ...(losses.length === 0
+      ? ['No acknowledged change was lost.']
+      : ['Lost:', ...losses.map((line) => `  ${line}`)]),
+    ...(removedMembers.length === 0
+      ? []
+      : [
+          `Removed ${removedMembers.join(', ')}. Erase their data before they start again, and add machines with pileus invite.`,
+        ]),
+  ].join('\n');
+}

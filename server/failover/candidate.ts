@@ -1,0 +1,157 @@
+/**
+ * Makes this member the controller while it wins an election.
+ *
+ *  1. The election confirms this member. A confirmation is valid for `holdMs` from when it was requested.
+ *  2. The member commits a new term, and leads under it.
+ *  3. It resigns when it loses, or when its last confirmation expires. That is before another member can win.
+ */
+import { type Clock, type Logger, messageOf, type Timer } from '#common';
+import type { Leadership } from '../members/member-interfaces.ts';
+
+export interface Election {
+  campaign(): Promise<'won' | 'lost' | 'unknown'>;
+  /** Commits a term higher than `above` and than all earlier ones. Fails on a member that was deposed. */
+  takeTerm(above: number): Promise<number>;
+  /** Whether another member could take over now. */
+  hasSuccessor(): boolean;
+  handOver(to: string | undefined): Promise<void>;
+}
+
+export interface CandidateParts {
+  readonly election: Election;
+  readonly leadership: Pick<
+    Leadership,
+    'isLeading' | 'highestTerm' | 'lead' | 'resign' | 'controlPlane'
+  >;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** Runs under the new term, before the control plane starts. */
+  prepare?(): Promise<void>;
+}
+
+/** Patroni's `ttl`, and the lease in an operator's database. */
+export const leaseMs = 20_000;
+const holdMs = 12_000;
+const failedStartsMax = 3;
+/** How long a winner may fail to lead, and a controller to answer, before it hands over. */
+const takeoverMsMax = 20_000;
+const startMsMax = 150_000;
+/** So that a fault which all members share does not move the database back and forth without pause. */
+const handOverEveryMs = 120_000;
+
+export class Candidate {
+  /** Why the last attempt to campaign or lead failed. */
+  problem: string | undefined;
+  private readonly parts: CandidateParts;
+  private expiry: Timer | undefined;
+  private heldUntilMs = Number.NEGATIVE_INFINITY;
+  private handedOverMs = Number.NEGATIVE_INFINITY;
+  private unservedSinceMs: number | undefined;
+  private isTaking = false;
+  private pauses = 0;
+
+  constructor(parts: CandidateParts) {
+    this.parts = parts;
+  }
+
+  /** Call it about once a second. */
+  async step(): Promise<void> {
+    const { election, leadership, clock } = this.parts;
+    if (this.pauses > 0) return;
+    const askedMs = clock.monotonicMs();
+    // It leads without this election after the first join or a forced recovery.
+    if (leadership.isLeading() && !this.isTaking && this.heldUntilMs < 0)
+      this.holdUntil(askedMs + holdMs);
+    const outcome = await election.campaign().catch((error: unknown) => this.failed(error));
+    if (this.pauses > 0) return;
+    if (outcome === 'lost') {
+      this.problem = undefined;
+      return this.resign('it has lost the election');
+    }
+    if (outcome !== 'won') return;
+    this.holdUntil(askedMs + holdMs);
+    if (this.keepsFailing() && election.hasSuccessor()) return this.handOver(undefined);
+    if (leadership.isLeading()) this.problem = undefined;
+    else if (!this.isTaking) void this.takeOver();
+  }
+
+  handOver(to: string | undefined): Promise<void> {
+    this.handedOverMs = this.parts.clock.monotonicMs();
+    return this.whilePaused(() => this.parts.election.handOver(to));
+  }
+
+  /** Resigns, and does not campaign until `work` ends. */
+  async whilePaused<T>(work: () => Promise<T>): Promise<T> {
+    this.pauses++;
+    try {
+      await this.resign('it hands over', 'orderly');
+      return await work();
+    } finally {
+      this.pauses--;
+    }
+  }
+
+  async close(): Promise<void> {
+    this.pauses++;
+    await this.resign('it stops', 'orderly');
+  }
+
+  private get isElected(): boolean {
+    return this.parts.clock.monotonicMs() < this.heldUntilMs;
+  }
+
+  private holdUntil(untilMs: number): void {
+    const { clock } = this.parts;
+    this.heldUntilMs = untilMs;
+    this.expiry?.cancel();
+    this.expiry = clock.after(Math.max(0, untilMs - clock.monotonicMs()), () => {
+      this.resign('its election was not confirmed in time').catch((error) => this.failed(error));
+    });
+  }
+
+  /** Runs beside `step`, which keeps renewing the election. */
+  private async takeOver(): Promise<void> {
+    const { election, leadership, prepare } = this.parts;
+    this.isTaking = true;
+    try {
+      const term = await election.takeTerm(leadership.highestTerm());
+      if (this.isElected) await leadership.lead(term, prepare && { prepare });
+      if (!this.isElected) await this.resign('it was deposed while it took over');
+    } catch (error) {
+      this.failed(error);
+    } finally {
+      this.isTaking = false;
+    }
+  }
+
+  private keepsFailing(): boolean {
+    const { leadership, clock } = this.parts;
+    const nowMs = clock.monotonicMs();
+    const { isListening, failedStarts } = leadership.controlPlane();
+    if (isListening || this.unservedSinceMs === undefined) this.unservedSinceMs = nowMs;
+    if (isListening || nowMs - this.handedOverMs < handOverEveryMs) return false;
+    const unservedMs = nowMs - this.unservedSinceMs;
+    if (!leadership.isLeading()) return unservedMs > takeoverMsMax;
+    return failedStarts >= failedStartsMax || unservedMs > startMsMax;
+  }
+
+  private async resign(reason: string, how?: 'orderly'): Promise<void> {
+    const { leadership, log } = this.parts;
+    // The expiry still ends an orderly stop that takes too long.
+    this.heldUntilMs = Number.NEGATIVE_INFINITY;
+    this.unservedSinceMs = undefined;
+    const { expiry } = this;
+    if (leadership.isLeading()) {
+      log.warn({ reason }, 'this member resigns as controller');
+      await leadership.resign(how);
+    }
+    expiry?.cancel();
+  }
+
+  private failed(error: unknown): void {
+    const problem = messageOf(error);
+    if (problem !== this.problem)
+      this.parts.log.warn({ reason: problem }, 'the controller election failed');
+    this.problem = problem;
+  }
+}

@@ -1,0 +1,37 @@
+/** How a member's control plane opens its database. */
+import * as fs from 'node:fs';
+import type { StateOptions } from '#cloud/state';
+import type { Rows } from '#cluster';
+import { Failure, type Undo } from '#common';
+import type { DataFolder } from '#membership/data-folder';
+import type { ControllerMember } from '../members/member-interfaces.ts';
+import { markerPathIn } from '../recovery/marker.ts';
+import type { RoleContext } from '../roles/context.ts';
+import { openSqliteLog } from './ring-log/sqlite-log.ts';
+import { sqlitePathIn } from './sqlite-file.ts';
+
+interface AccessParts {
+  readonly folder: DataFolder;
+  readonly salt: Buffer;
+  readonly member: ControllerMember;
+  readonly tables: Rows;
+}
+
+export async function databaseAccess(
+  { folder, salt, member, tables }: AccessParts,
+  { settings, random, log }: RoleContext,
+  opened: Undo,
+): Promise<Partial<StateOptions>> {
+  const url = member.databaseUrl;
+  if (url === undefined)
+    throw new Failure(
+      'busy',
+      'start-failed',
+      'The database is unknown, because failover did not start on this member. See pileus status',
+    );
+  if (url !== '') return { settings: { ...settings.state, url } };
+  const isRestored = fs.existsSync(markerPathIn(folder));
+  const path = sqlitePathIn(folder);
+  const parts = { path, tables, secret: salt, random, log, term: member.term, isRestored };
+  return { commitLog: await openSqliteLog(parts, opened) };
+}

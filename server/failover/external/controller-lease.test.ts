@@ -1,0 +1,21 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { postgresServer } from '../../../cloud/state/testing/engines.ts';
+import { SqlSession } from '../sql-session.ts';
+import { ControllerLease } from './controller-lease.ts';
+
+test('one member holds the lease until it expires or is passed on, and only that one takes terms', async () => {
+  const url = postgresServer().database();
+  const connect = () => {
+    const session = new SqlSession(url, 60_000);
+    onTestFinished(() => session.close());
+    return session;
+  };
+  const [a, b] = [new ControllerLease(connect(), 'a'), new ControllerLease(connect(), 'b')];
+  expect((await Promise.all([a.acquire(), b.acquire()])).sort()).toEqual([false, true]);
+  await b.pass('a');
+  expect([await b.acquire(), await a.acquire(), await a.takeTerm(6)]).toEqual([false, true, 7]);
+  await connect().query('update controller_lease set expires_at = now()');
+  expect([await b.acquire(), await a.acquire(), await b.takeTerm(0)]).toEqual([true, false, 8]);
+  await a.pass('a');
+  await expect(a.takeTerm(0)).rejects.toMatchObject({ code: 'controller-deposed' });
+});

@@ -1,0 +1,93 @@
+/** Failover with the operator's PostgreSQL (`state.url`): the controller is the member that holds a lease in it. */
+import { systemClock, type Undo } from '#common';
+import type { MemberContext } from '../../members/member-interfaces.ts';
+import { Candidate, type Election, leaseMs } from '../candidate.ts';
+import {
+  type FailoverMode,
+  type ForcedLead,
+  lostTermsMax,
+  type ModeStatus,
+} from '../failover-mode.ts';
+import { hasQuorum, reachableSuccessors } from '../quorum.ts';
+import { ifReachable, repeat, waitFor } from '../repeat.ts';
+import { SqlSession } from '../sql-session.ts';
+import { ControllerLease } from './controller-lease.ts';
+
+export class LeaseFailover implements FailoverMode {
+  private readonly member: MemberContext;
+  private readonly lease: ControllerLease;
+  private readonly candidate: Candidate;
+  private hasLease = false;
+
+  constructor(member: MemberContext, opened: Undo) {
+    const { peers, leadership } = member;
+    const { log, settings } = member.context;
+    const session = new SqlSession(settings.state.url, 5_000);
+    this.member = member;
+    this.lease = new ControllerLease(session, peers.self.name);
+    const election = this.election();
+    this.candidate = new Candidate({ election, leadership, log, clock: systemClock });
+    opened.add(() => session.close());
+    opened.add(async () => {
+      await this.candidate.close();
+      // Otherwise the lease expires.
+      if (this.hasLease) await ifReachable(election.handOver(undefined));
+    });
+    repeat(
+      { name: 'controller-election', everyMs: 1_000, log, run: () => this.candidate.step() },
+      opened,
+    );
+  }
+
+  status(): ModeStatus {
+    const { peers } = this.member;
+    const successors = reachableSuccessors(peers);
+    const automatic = 2 * successors.length > peers.list().length;
+    return { database: 'external', automatic, successors, replicas: [], pending: [] };
+  }
+
+  problems(): string[] {
+    const { problem } = this.candidate;
+    return problem === undefined
+      ? []
+      : [`${problem}. Check state.url and ~/.pgpass on that member`];
+  }
+
+  handOver(to: string): Promise<void> {
+    return this.candidate.handOver(to);
+  }
+
+  force(lead: ForcedLead): Promise<string[]> {
+    const held = async () =>
+      (await this.lease.acquire())
+        ? undefined
+        : 'another member is alive and renews the controller lease';
+    return this.candidate.whilePaused(async () => {
+      await waitFor(held, 2 * leaseMs);
+      await lead(
+        await this.lease.takeTerm(this.member.leadership.highestTerm() + lostTermsMax),
+        async () => {},
+      );
+      return [];
+    });
+  }
+
+  private election(): Election {
+    const { peers } = this.member;
+    return {
+      campaign: async () => {
+        const at = peers.list().findIndex(({ id }) => id === peers.self.id);
+        if (at < 0 || (at > 0 && peers.list().length < 3)) return 'lost';
+        // A member that reaches only the database lets its lease expire.
+        if (!hasQuorum(peers)) return 'unknown';
+        this.hasLease = await this.lease.acquire();
+        return this.hasLease ? 'won' : 'lost';
+      },
+      takeTerm: (above) => this.lease.takeTerm(above),
+      hasSuccessor: () => reachableSuccessors(peers).length > 0,
+      handOver: async (to = reachableSuccessors(peers)[0]) => {
+        if (to !== undefined) await this.lease.pass(to);
+      },
+    };
+  }
+}

@@ -1,0 +1,265 @@
+/** Failover as any member offers it: status, switchover, recovery and the export for a backup. */
+import * as fs from 'node:fs';
+import { pipeline } from 'node:stream/promises';
+import { Failure, Gate, randomHex } from '#common';
+import type { MemberContext } from '../members/member-interfaces.ts';
+import type { FailoverMode, FailoverStatus, RecoverReport } from './failover-mode.ts';
+import { forceRing } from './forced-ring.ts';
+import { hasQuorum } from './quorum.ts';
+import { ifReachable, waitFor } from './repeat.ts';
+import { removeSqlite } from './sqlite-file.ts';
+
+/** Answered by the controller. */
+interface ControllerCalls {
+  /** Undefined from a member that does not lead. */
+  status(): Promise<FailoverStatus | undefined>;
+  handOver(to: string): Promise<void>;
+  exportDatabase(): Promise<AsyncIterable<Buffer>>;
+}
+
+const service = 'failover';
+const takeoverMsMax = 120_000;
+
+const refusal = (code: string, message: string) => new Failure('conflict', code, message);
+
+export class Failover {
+  private readonly member: MemberContext;
+  private readonly mode: () => FailoverMode;
+  private readonly pending: () => readonly string[];
+  private readonly turn = new Gate({
+    name: 'change of the controller',
+    inFlightMax: 1,
+    waitingMax: 4,
+  });
+
+  constructor(
+    member: MemberContext,
+    parts: { mode(): FailoverMode; pending(): readonly string[] },
+  ) {
+    this.member = member;
+    this.mode = parts.mode;
+    this.pending = parts.pending;
+    member.peers.offer<ControllerCalls>(service, {
+      status: async () => this.ifController(),
+      handOver: (to) => this.turn.within(() => this.leading().handOver(to)),
+      exportDatabase: async () => this.exported(),
+    });
+  }
+
+  ifController(): FailoverStatus | undefined {
+    const { leadership, peers } = this.member;
+    if (!leadership.isLeading()) return undefined;
+    const status = this.mode().status();
+    return {
+      ...status,
+      controller: peers.self.name,
+      serving: leadership.controlPlane().isListening,
+      term: leadership.highestTerm(),
+      pending: [...status.pending, ...this.pending()],
+    };
+  }
+
+  async status(): Promise<FailoverStatus> {
+    const { leadership, peers } = this.member;
+    const isThere = peers.isReachable(this.controllerName);
+    const status = isThere ? await ifReachable(this.controller.status()) : undefined;
+    const { database } = this.mode().status();
+    const none = {
+      controller: null,
+      serving: false,
+      automatic: false,
+      successors: [],
+      replicas: [],
+    };
+    return (
+      status ?? { ...none, database, term: leadership.highestTerm(), pending: [this.vacancy()] }
+    );
+  }
+
+  /** What happens, or must be done, while there is no controller. */
+  vacancy(): string {
+    if (!hasQuorum(this.member.peers))
+      return 'no controller can be chosen without a quorum: start the other members, or run pileus recover --accept-loss if they are lost for good';
+    return this.mode().takeOver === undefined
+      ? 'the members are electing a controller'
+      : `the controller ${this.controllerName} is not running: start it, or run pileus recover on another member`;
+  }
+
+  /** Moves the control plane without loss. Resolves when the new controller serves. */
+  async switchover(wanted?: string): Promise<FailoverStatus> {
+    const before = await this.status();
+    if (wanted === before.controller) return before;
+    if (wanted !== undefined && !this.member.peers.list().some(({ name }) => name === wanted))
+      throw new Failure(
+        'missing',
+        'no-such-member',
+        `There is no member ${wanted}. List the members with pileus status`,
+      );
+    const to = before.successors.find((name) => name === (wanted ?? name));
+    if (to === undefined) {
+      const choice =
+        before.successors.length > 0 ? [`choose ${before.successors.join(' or ')}`] : [];
+      const reason =
+        [...before.pending, ...choice].join('; ') || 'that needs three running members';
+      throw refusal(
+        'no-successor',
+        `Cannot switch over to ${wanted ?? 'another member'}: ${reason}`,
+      );
+    }
+    await this.controller.handOver(to);
+    return this.served(to);
+  }
+
+  recover(acceptLoss: boolean): Promise<RecoverReport> {
+    return this.turn.within(async () => {
+      const { peers } = this.member;
+      const { name } = peers.self;
+      const before = await this.status();
+      const mode = this.mode();
+      let outcome: Pick<RecoverReport, 'removedMembers' | 'losses'> = {
+        removedMembers: [],
+        losses: [],
+      };
+      if (!hasQuorum(peers)) outcome = await this.force(acceptLoss);
+      else if (before.serving) {
+        if (before.controller !== name)
+          throw refusal(
+            'controller-runs',
+            `There is nothing to recover: the controller ${before.controller} is running. To move it here, run pileus failover switchover --to ${name}`,
+          );
+      } else if (mode.takeOver !== undefined) await mode.takeOver();
+      else if (acceptLoss) outcome = await this.forceDatabase();
+      else
+        throw refusal(
+          'failover-is-automatic',
+          "The members have a quorum and elect a controller by themselves within a minute. If they do not, see pileus status, or add --accept-loss to continue with this member's copy of the database",
+        );
+      return { ...outcome, controller: name, term: (await this.served(name)).term };
+    });
+  }
+
+  /** Writes the controller's database as a SQLite file on this member. False for an operator's database. */
+  async exportTo(path: string): Promise<boolean> {
+    if (this.mode().exportTo === undefined) return false;
+    await pipeline(
+      await this.controller.exportDatabase(),
+      fs.createWriteStream(path, { mode: 0o600, flags: 'wx' }),
+    );
+    return true;
+  }
+
+  private get controllerName(): string {
+    return this.member.leadership.current()?.name ?? this.member.peers.self.name;
+  }
+
+  private get controller(): ControllerCalls {
+    return this.member.peers.of(this.controllerName, service);
+  }
+
+  private leading(): FailoverMode {
+    if (this.member.leadership.isLeading()) return this.mode();
+    throw new Failure(
+      'busy',
+      'not-the-controller',
+      'The controller is changing. Retry in a minute',
+    );
+  }
+
+  private async *exported(): AsyncIterable<Buffer> {
+    const { folder, context, leadership } = this.member;
+    // Until then a new controller's SQLite file may be out of date.
+    await waitFor(
+      async () =>
+        leadership.controlPlane().isListening ? undefined : 'the control plane is not running',
+      45_000,
+    );
+    const path = folder.path('run', `export-${randomHex(context.random, 8)}.sqlite`);
+    try {
+      await this.leading().exportTo?.(path);
+      yield* fs.createReadStream(path, { highWaterMark: 1024 ** 2 });
+    } finally {
+      removeSqlite(path);
+    }
+  }
+
+  private async force(
+    acceptLoss: boolean,
+  ): Promise<Pick<RecoverReport, 'removedMembers' | 'losses'>> {
+    const { peers, leadership, membership } = this.member;
+    const silent = () => peers.list().flatMap(({ name }) => (peers.isReachable(name) ? [] : name));
+    const lost = silent();
+    const servers = `servers on ${lost.join(', ')}: their memory, and recent writes to volumes with durability local`;
+    const forced = (map: typeof membership.map) =>
+      forceRing(
+        map,
+        new Set(
+          map.nodes.flatMap(({ name, devices }) =>
+            lost.includes(name) || /-removed-\w{4}$/.test(name) ? devices : [],
+          ),
+        ),
+      );
+    let { losses } = forced(membership.map);
+    if (!acceptLoss)
+      throw refusal(
+        'no-member-quorum',
+        [
+          `The cluster has no quorum without ${lost.join(', ')}. Start them if you can. If they are lost for good, power them off and add --accept-loss, which removes them and gives up:`,
+          ...['API changes that had not reached this member, if any', ...losses].map(
+            (line) => `  ${line}`,
+          ),
+        ].join('\n'),
+      );
+    const rewriteMap = (newest: typeof membership.map) => {
+      const result = forced(newest);
+      losses = result.losses;
+      return result.map;
+    };
+    const ofDatabase = await this.mode().force((term, prepare) =>
+      leadership.lead(term, {
+        lost,
+        rewriteMap,
+        prepare: async () => {
+          await waitFor(
+            async () =>
+              forced(membership.map).losses.length === 0
+                ? undefined
+                : 'the new ring is not in force',
+            takeoverMsMax,
+          );
+          await prepare();
+        },
+      }),
+    );
+    return {
+      removedMembers: lost,
+      losses: [...ofDatabase, ...(this.member.only === 'all' ? [servers] : []), ...losses],
+    };
+  }
+
+  /** The members have a quorum, and the database cluster may have none. An election that is under way gets its time first. */
+  private async forceDatabase(): Promise<Pick<RecoverReport, 'removedMembers' | 'losses'>> {
+    const elected = waitFor(
+      async () => ((await this.status()).controller === null ? 'no controller' : undefined),
+      45_000,
+    );
+    if (await ifReachable(elected.then(() => true)))
+      throw refusal(
+        'controller-runs',
+        `There is nothing to recover: the members have elected ${this.controllerName}. See pileus status`,
+      );
+    const losses = await this.mode().force((term, prepare) =>
+      this.member.leadership.lead(term, { prepare }),
+    );
+    return { removedMembers: [], losses };
+  }
+
+  private async served(by: string): Promise<FailoverStatus> {
+    await waitFor(async () => {
+      const { controller, serving } = await this.status();
+      return controller === by && serving
+        ? undefined
+        : `the control plane has not started on ${by}`;
+    }, takeoverMsMax);
+    return this.status();
+  }
+}

@@ -1,0 +1,47 @@
+/** The data plane's end of `copier-main.ts`. */
+import { fork } from 'node:child_process';
+import { Failure } from '#common';
+
+type Location = { readonly path: string } | { readonly url: string };
+
+export type CopierRequest =
+  | { readonly migrate: Location }
+  | { readonly copy: { readonly source: Location; readonly target: Location } };
+
+export type CopierReply = { readonly result: object } | { readonly error: string };
+
+const lifeMsMax = 3_600_000;
+
+/** `work` sends one request at a time. */
+export async function withCopier(
+  work: (ask: (request: CopierRequest) => Promise<object>) => Promise<void>,
+  signal?: AbortSignal,
+): Promise<void> {
+  const execArgv = process.execArgv.filter((flag) => !flag.startsWith('--inspect'));
+  const child = fork(new URL('./copier-main.ts', import.meta.url), [String(process.pid)], {
+    execArgv,
+    signal,
+    timeout: lifeMsMax,
+  });
+  const ended = new Promise<CopierReply>((resolve) => {
+    child.on('error', ({ message }) => resolve({ error: message }));
+    child.once('exit', (status, killed) =>
+      resolve({
+        error: `The database copier exited with ${killed ?? status}. Check the machine's memory`,
+      }),
+    );
+  });
+  try {
+    await work(async (request) => {
+      child.send(request);
+      const reply = await Promise.race([
+        ended,
+        new Promise<CopierReply>((resolve) => child.once('message', resolve)),
+      ]);
+      if ('result' in reply) return reply.result;
+      throw new Failure('unreachable', 'state-copy-failed', reply.error);
+    });
+  } finally {
+    child.kill('SIGKILL');
+  }
+}

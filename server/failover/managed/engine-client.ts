@@ -1,0 +1,164 @@
+/** Patroni's REST API and etcd's JSON gateway, over mutual TLS. */
+import type { IncomingMessage } from 'node:http';
+import { Agent, request } from 'node:https';
+import { text } from 'node:stream/consumers';
+import { createSecureContext, type SecureContextOptions } from 'node:tls';
+import { type Static, type TSchema, Type } from 'typebox';
+import { Value } from 'typebox/value';
+import { Failure, messageOf } from '#common';
+import type { Member } from '../../members/member-interfaces.ts';
+import { type EtcdMember, urlOf } from './plan.ts';
+
+const { Optional: optional } = Type;
+const word = optional(Type.String());
+
+const NodeState = Type.Object({
+  state: Type.String(),
+  role: word,
+  xlog: optional(
+    Type.Object({
+      location: optional(Type.Unknown()),
+      replayed_location: optional(Type.Unknown()),
+      replayed_timestamp: optional(Type.Unknown()),
+    }),
+  ),
+  replication: optional(
+    Type.Array(Type.Object({ application_name: word, state: word, sync_state: word })),
+  ),
+});
+export type NodeState = Static<typeof NodeState> & { readonly isLeader: boolean };
+
+const ClusterState = Type.Object({
+  members: Type.Array(
+    Type.Object({
+      name: Type.String(),
+      role: word,
+      state: word,
+      lag: optional(Type.Unknown()),
+      tags: optional(Type.Object({ nofailover: optional(Type.Boolean()) })),
+    }),
+  ),
+});
+export type ClusterState = Static<typeof ClusterState>;
+
+const SyncConfig = Type.Object({
+  synchronous_mode_strict: Type.Boolean(),
+  synchronous_node_count: Type.Integer(),
+});
+export type SyncConfig = Static<typeof SyncConfig>;
+
+const MemberList = Type.Object({
+  members: Type.Array(
+    Type.Object({
+      ID: Type.String(),
+      name: word,
+      peerURLs: Type.Array(Type.String()),
+      isLearner: optional(Type.Boolean()),
+    }),
+  ),
+});
+
+export interface ListedEtcdMember extends EtcdMember {
+  readonly id: string;
+  readonly hasStarted: boolean;
+}
+
+interface Call {
+  readonly method?: string;
+  readonly body?: object;
+  readonly timeoutMs?: number;
+  readonly alsoAccept?: number;
+}
+
+export class EngineClient {
+  private readonly agent: Agent;
+
+  constructor(tls: SecureContextOptions) {
+    this.agent = new Agent({ secureContext: createSecureContext(tls), maxCachedSessions: 0 });
+  }
+
+  async node(member: Member): Promise<NodeState> {
+    const answer = await this.send(`${urlOf(member, 'patroni')}/primary`, { alsoAccept: 503 });
+    return { ...parse(NodeState, answer), isLeader: answer.status === 200 };
+  }
+
+  async cluster(member: Member): Promise<ClusterState> {
+    return parse(ClusterState, await this.send(`${urlOf(member, 'patroni')}/cluster`));
+  }
+
+  async syncConfig(member: Member, change?: SyncConfig): Promise<SyncConfig> {
+    return parse(
+      SyncConfig,
+      await this.send(
+        `${urlOf(member, 'patroni')}/config`,
+        change && { method: 'PATCH', body: change },
+      ),
+    );
+  }
+
+  async switchover(primary: Member, candidate: string | undefined): Promise<void> {
+    await this.send(`${urlOf(primary, 'patroni')}/switchover`, {
+      body: { leader: primary.name, candidate },
+      timeoutMs: 30_000,
+    });
+  }
+
+  async reinitialize(standby: Member): Promise<void> {
+    await this.send(`${urlOf(standby, 'patroni')}/reinitialize`, { body: { force: true } });
+  }
+
+  async etcdMembers(at: Member): Promise<ListedEtcdMember[]> {
+    const { members } = parse(MemberList, await this.etcd(at, 'cluster/member/list'));
+    return members.map(({ ID, name, peerURLs, isLearner }) => ({
+      id: ID,
+      name: name || `m${ID}`,
+      url: peerURLs[0] ?? '',
+      isLearner: isLearner === true,
+      hasStarted: Boolean(name),
+    }));
+  }
+
+  async etcdLeader(at: Member): Promise<string | undefined> {
+    return parse(Type.Object({ leader: word }), await this.etcd(at, 'maintenance/status')).leader;
+  }
+
+  etcd(at: Member, path: string, body: object = {}): Promise<Answer> {
+    return this.send(`${urlOf(at, 'etcd')}/v3/${path}`, { body });
+  }
+
+  private async send(
+    url: string,
+    { body, method = body ? 'POST' : 'GET', timeoutMs = 4_000, alsoAccept }: Call = {},
+  ): Promise<Answer> {
+    try {
+      const response = await new Promise<IncomingMessage>((resolve, reject) => {
+        request(url, { method, agent: this.agent, signal: AbortSignal.timeout(timeoutMs) }, resolve)
+          .on('error', reject)
+          .end(body && JSON.stringify(body));
+      });
+      const answer = { url, status: response.statusCode ?? 0, text: await text(response) };
+      if (answer.status === 200 || answer.status === alsoAccept) return answer;
+      throw new Error(`${answer.status} ${answer.text.slice(0, 200)}`);
+    } catch (error) {
+      throw new Failure('unreachable', 'engine-unavailable', `${url}: ${messageOf(error)}`, {
+        cause: error,
+      });
+    }
+  }
+}
+
+interface Answer {
+  readonly url: string;
+  readonly status: number;
+  readonly text: string;
+}
+
+function parse<Schema extends TSchema>(schema: Schema, { url, text }: Answer): Static<Schema> {
+  const document: unknown = JSON.parse(text, (_key, value) => value ?? undefined);
+  if (Value.Check(schema, document)) return document;
+  throw new Failure(
+    'unreachable',
+    'engine-unavailable',
+    `${url}: unexpected response ${text.slice(0, 200)}`,
+  );
+}

@@ -1,0 +1,104 @@
+/**
+ * `state/pg` in the data folder: the engines' configuration, and their data in `db/`.
+ *
+ * PostgreSQL refuses to run as root, and the user `postgres` cannot enter root's data folder. Under root each daemon therefore gets a mount namespace,
+ * in which this folder alone is visible at `mountPoint`.
+ */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { Failure, ifThere } from '#common';
+import { type DataFolder, syncFolder, writePrivate } from '#membership/data-folder';
+import { portOffsets } from './plan.ts';
+import { run } from './programs.ts';
+
+const mountPoint = '/run/pileus-database';
+const socketBytesMax = 107;
+
+export class EngineFolder {
+  private readonly root: string;
+  private readonly port: number;
+  private owner: { readonly uid: number; readonly gid: number } | undefined;
+
+  constructor(folder: DataFolder, portBase: number) {
+    this.root = folder.path('state', 'pg');
+    this.port = portBase + portOffsets.postgres;
+  }
+
+  path(...parts: string[]): string {
+    return join(this.root, ...parts);
+  }
+
+  /** The same path as the daemons see it. */
+  inner(...parts: string[]): string {
+    return join(this.owner === undefined ? this.root : mountPoint, ...parts);
+  }
+
+  url({ user, database }: { readonly user: string; readonly database: string }): string {
+    return `postgresql://${user}@localhost:${this.port}/${database}?sslmode=disable&host=${encodeURIComponent(this.path('db'))}`;
+  }
+
+  get generation(): string | undefined {
+    return ifThere(() => fs.readFileSync(this.path('generation'), 'utf8'));
+  }
+
+  /** A base backup writes this file last. */
+  get hasDatabase(): boolean {
+    return fs.existsSync(this.path('db', 'data', 'global', 'pg_control'));
+  }
+
+  async create(generation: string): Promise<void> {
+    if (Buffer.byteLength(this.path('db', `.s.PGSQL.${this.port}`)) > socketBytesMax)
+      throw new Failure(
+        'invalid',
+        'path-too-long',
+        `${this.root} is too long for PostgreSQL's socket. Move the data folder to a shorter path`,
+      );
+    fs.mkdirSync(this.path('db'), { recursive: true, mode: 0o700 });
+    if (process.getuid?.() === 0) {
+      const idOf = async (flag: string) => Number((await run('id', [flag, 'postgres'])).stdout);
+      const [uid, gid] = [await idOf('-u'), await idOf('-g')];
+      this.owner = { uid, gid };
+      fs.mkdirSync(mountPoint, { recursive: true });
+      // Root writes only where `postgres` cannot plant a symbolic link.
+      fs.chownSync(this.root, 0, gid);
+      fs.chmodSync(this.root, 0o750);
+      if (fs.statSync(this.path('db')).uid !== uid)
+        await run('chown', ['-hR', `${uid}:${gid}`, this.path('db')]);
+    }
+    if (this.generation !== generation) this.write('generation', generation);
+    syncFolder(this.path('..'));
+  }
+
+  write(name: string, content: string): void {
+    writePrivate(this.path(name), content);
+    if (this.owner !== undefined) fs.chownSync(this.path(name), this.owner.uid, this.owner.gid);
+  }
+
+  /** Renames a directory to `NAME.old`, in place of an earlier one. */
+  async retire(...parts: string[]): Promise<void> {
+    const path = this.path(...parts);
+    if (!fs.existsSync(path)) return;
+    await fs.promises.rm(`${path}.old`, { recursive: true, force: true });
+    fs.renameSync(path, `${path}.old`);
+  }
+
+  /** Runs `command` as the engines' user. It gets SIGTERM when this process ends. */
+  wrap(command: readonly string[]): string[] {
+    const tied = ['setpriv', '--pdeathsig=TERM', '--no-new-privs'];
+    if (this.owner === undefined) return [...tied, ...command];
+    const mount = `mount --no-mtab --bind "$0" ${mountPoint} && exec "$@"`;
+    const user = [`--reuid=${this.owner.uid}`, `--regid=${this.owner.gid}`, '--clear-groups'];
+    return [
+      'unshare',
+      '--mount',
+      '--propagation=slave',
+      'sh',
+      '-c',
+      mount,
+      this.root,
+      ...tied,
+      ...user,
+      ...command,
+    ];
+  }
+}

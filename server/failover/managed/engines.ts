@@ -1,0 +1,206 @@
+/** Runs on this member the daemons that the plan gives it. */
+import { lookup } from 'node:dns/promises';
+import * as fs from 'node:fs';
+import { assert, ifThere, systemClock } from '#common';
+import { startTimeOf } from '#membership/data-folder';
+import { issueCertificate } from '#wire';
+import type { MemberContext } from '../../members/member-interfaces.ts';
+import { ifReachable, waitFor } from '../repeat.ts';
+import { ChildDaemon } from './child-daemon.ts';
+import { EngineClient } from './engine-client.ts';
+import {
+  type ConfigParts,
+  certificateName,
+  etcdEnvironment,
+  patroniConfig,
+} from './engine-config.ts';
+import { EngineFolder } from './engine-folder.ts';
+import { ensurePrograms } from './install.ts';
+import { endpointOf, findEtcdMember, isVoter, type Plan } from './plan.ts';
+import type { Programs } from './programs.ts';
+
+/** Every member holds the CA's key, so a short lifetime would protect nothing. */
+export const validDays = 36_500;
+const probeEveryMs = 15_000;
+const missedProbesMax = 4;
+
+interface Prepared {
+  readonly generation: string;
+  readonly programs: Programs;
+  readonly address: string;
+  readonly client: EngineClient;
+}
+
+export class Engines {
+  readonly files: EngineFolder;
+  private readonly member: MemberContext;
+  private readonly etcd: ChildDaemon;
+  private readonly patroni: ChildDaemon;
+  private prepared: Prepared | undefined;
+  private readonly missedProbes = { etcd: 0, patroni: 0 };
+  private probedMs = systemClock.monotonicMs();
+
+  constructor(member: MemberContext) {
+    this.member = member;
+    const { folder, peers, context } = member;
+    const common = { folder, clock: systemClock, log: context.log };
+    this.files = new EngineFolder(folder, peers.self.portBase);
+    this.etcd = new ChildDaemon({ ...common, name: 'etcd', stopMsMax: 3_000 });
+    this.patroni = new ChildDaemon({ ...common, name: 'patroni', stopMsMax: 10_000 });
+  }
+
+  isPreparedFor({ generation }: Pick<Plan, 'generation'>): boolean {
+    return this.prepared?.generation === generation;
+  }
+
+  get client(): EngineClient {
+    assert(this.prepared !== undefined, 'the engines are prepared before they are called');
+    return this.prepared.client;
+  }
+
+  problems(): string[] {
+    return [this.etcd, this.patroni].flatMap(({ problem }) => problem ?? []);
+  }
+
+  /** Data on which etcd keeps crashing counts as lost. */
+  hasEtcdData(name: string): boolean {
+    return this.hasRaftLog(name) && !this.etcd.isCrashLooping;
+  }
+
+  private hasRaftLog(name: string): boolean {
+    return fs.existsSync(this.files.path('db', `etcd-${name}`, 'member', 'wal'));
+  }
+
+  /** Idempotent; calls must not overlap. */
+  async apply(plan: Plan, isFounder: boolean, signal?: AbortSignal): Promise<void> {
+    const { files } = this;
+    const { self } = this.member.peers;
+    const isReplica = plan.replicas.includes(self.id);
+    const seat = findEtcdMember(plan.etcd, self);
+    // A former replica keeps its vote until etcd has removed it.
+    const isNeeded = isReplica || seat !== undefined;
+    const isCurrent =
+      files.generation === plan.generation || (isFounder && files.generation === plan.inherits);
+    if (fs.existsSync(files.path()) && !(isNeeded && isCurrent)) {
+      await this.stop();
+      await files.retire();
+    }
+    if (!isNeeded) return;
+    if (!fs.existsSync(files.path())) await this.stop();
+    this.prepared ??= await this.prepare(plan, signal);
+    const { programs, address } = this.prepared;
+    const config = { plan, self, address, files, isFounder };
+    // A voter without its Raft log could vote twice. The controller gives it a new identity.
+    if (seat?.isLearner === false && !isFounder && !this.hasRaftLog(seat.name))
+      return this.etcd.stop();
+    if (seat === undefined) await this.etcd.stop();
+    else
+      await this.etcd.ensure(seat.name, async () => {
+        await this.removeEtcdData(seat.name);
+        return { command: files.wrap([programs.etcd]), env: etcdEnvironment(config, seat.name) };
+      });
+    await this.ensurePatroni(config, programs);
+    if (isVoter(plan, self)) await this.killIfHung();
+  }
+
+  /** Patroni first: it needs etcd to release the leader key, so that a standby takes over at once. */
+  async stop(): Promise<void> {
+    await this.patroni.stop();
+    await Promise.all([this.stopPostmaster(), this.etcd.stop()]);
+    this.prepared = undefined;
+  }
+
+  private async removeEtcdData(except: string): Promise<void> {
+    for (const name of fs.readdirSync(this.files.path('db')))
+      if (name.startsWith('etcd-') && name !== `etcd-${except}`)
+        await fs.promises.rm(this.files.path('db', name), { recursive: true });
+  }
+
+  private async prepare(
+    { generation, major, authority }: Plan,
+    signal: AbortSignal | undefined,
+  ): Promise<Prepared> {
+    const { files, member } = this;
+    const { host } = member.peers.self;
+    const programs = await ensurePrograms(major, signal);
+    const { address } = await lookup(host);
+    await files.create(generation);
+    const { certificate, key } = await issueCertificate({
+      authority,
+      validDays,
+      name: certificateName,
+      hosts: [...new Set([host, address])],
+      clock: systemClock,
+      random: member.context.random,
+    });
+    files.write('ca.pem', authority.certificate);
+    files.write('member.key', key);
+    files.write('member.pem', certificate);
+    const client = new EngineClient({ ca: authority.certificate, cert: certificate, key });
+    return { generation, programs, address, client };
+  }
+
+  private async ensurePatroni(config: ConfigParts, programs: Programs): Promise<void> {
+    const { plan, self, files } = config;
+    const usable = plan.replicas.length === 2 ? [self, ...this.member.peers.list()] : [self];
+    const voter = usable.find((member) => isVoter(plan, member));
+    // This member is about to vote. Patroni reads its etcd address only when it starts.
+    if (voter === undefined) return;
+    const etcd = endpointOf(voter, 'etcd');
+    await this.patroni.ensure(etcd, async () => {
+      if (!files.hasDatabase) await files.retire('db', 'data');
+      // After a reboot another process may have the ID in this file.
+      if (this.findPostmaster() === undefined)
+        for (const name of fs.readdirSync(files.path('db')))
+          if (name.endsWith('.lock')) fs.rmSync(files.path('db', name), { force: true });
+      files.write(
+        'patroni.yml',
+        JSON.stringify(patroniConfig(config, { bin: programs.postgres.bin, etcd }), null, 2),
+      );
+      const env = { HOME: files.inner('db'), MALLOC_ARENA_MAX: '1' };
+      return { command: files.wrap([...programs.patroni, files.inner('patroni.yml')]), env };
+    });
+  }
+
+  /** Without a quorum neither daemon serves after a start, so silence then means nothing. */
+  private async killIfHung(): Promise<void> {
+    const { peers, context } = this.member;
+    if (systemClock.monotonicMs() - this.probedMs < probeEveryMs) return;
+    this.probedMs = systemClock.monotonicMs();
+    if (
+      2 * peers.list().filter(({ name }) => peers.isReachable(name)).length <=
+      peers.list().length
+    )
+      return;
+    const probe = async (name: 'etcd' | 'patroni', call: Promise<object>) => {
+      this.missedProbes[name] = (await ifReachable(call)) ? 0 : this.missedProbes[name] + 1;
+      if (this.missedProbes[name] < missedProbesMax) return;
+      this.missedProbes[name] = 0;
+      context.log.error(`${name} does not respond; restarting it`);
+      this[name].kill();
+    };
+    await Promise.all([
+      probe('etcd', this.client.etcdMembers(peers.self)),
+      probe('patroni', this.client.node(peers.self)),
+    ]);
+  }
+
+  /** It outlives a Patroni that was killed. */
+  private async stopPostmaster(): Promise<void> {
+    const pid = this.findPostmaster();
+    if (pid === undefined) return;
+    process.kill(pid, 'SIGQUIT');
+    await waitFor(async () => startTimeOf(pid) && `PostgreSQL (pid ${pid}) has not exited`, 8_000);
+  }
+
+  private findPostmaster(): number | undefined {
+    const data = this.files.path('db', 'data');
+    const pid = Number.parseInt(
+      ifThere(() => fs.readFileSync(`${data}/postmaster.pid`, 'utf8')) ?? '',
+      10,
+    );
+    if (!fs.existsSync(`/proc/${pid}/cwd`)) return undefined;
+    const [its, ours] = [`/proc/${pid}/cwd`, data].map((path) => ifThere(() => fs.statSync(path)));
+    return its?.ino === ours?.ino && its?.dev === ours?.dev ? pid : undefined;
+  }
+}

@@ -1,0 +1,159 @@
+/** Installs PostgreSQL, Patroni and etcd on Debian and Ubuntu, and leaves none of the distribution's services running. */
+import * as fs from 'node:fs';
+import { dirname } from 'node:path';
+import { Failure, messageOf } from '#common/failure';
+import { distribution } from '#common/system/distribution';
+import { self } from '../../command-name.ts';
+import { installPackages, isInstalled, mayInstall, packagesFor } from '../../packages.ts';
+import {
+  findPatroni,
+  findPrograms,
+  listPostgres,
+  type Programs,
+  patroniMajorMin,
+  python,
+  run,
+  wheel,
+  wheelFolder,
+} from './programs.ts';
+
+type Found = Awaited<ReturnType<typeof findPrograms>>;
+
+const wheelPackages = [
+  'pip',
+  'etcd',
+  'psycopg2',
+  'click',
+  'dateutil',
+  'prettytable',
+  'psutil',
+  'urllib3',
+  'yaml',
+].map((name) => `python3-${name}`);
+const services: Readonly<Record<string, string>> = { 'etcd-server': 'etcd', patroni: 'patroni' };
+const noMainCluster = '/etc/postgresql-common/createcluster.d/pileus.conf';
+
+export async function ensurePrograms(major?: number, signal?: AbortSignal): Promise<Programs> {
+  let found = await findPrograms(major);
+  if (Object.values(found).includes(undefined) && mayInstall()) {
+    await install(found, major, signal);
+    found = await findPrograms(major);
+  }
+  const { postgres, patroni, etcd } = found;
+  if (postgres && patroni && etcd) return { postgres, patroni, etcd };
+  throw new Failure('missing', 'packages-missing', `This machine ${lacks(found, major)}`);
+}
+
+/** Everything that a member would otherwise install when it first needs it. */
+export async function installMemberPrograms(): Promise<Programs> {
+  if (mayInstall()) await installStopped(packagesFor.address, undefined);
+  return ensurePrograms();
+}
+
+/** For the check of a joining machine. `postgresql` lists the major versions that it has or can install; it is empty if that is unknown. */
+export async function programFacts(): Promise<{ postgresql: string; failoverLacks: string }> {
+  const majors = (await listPostgres()).map(({ major }) => major);
+  if (mayInstall()) {
+    if (majors.length === 0) majors.push(await candidateMajor('postgresql'));
+    return { postgresql: majors.filter(Boolean).join(), failoverLacks: '' };
+  }
+  const found = await findPrograms();
+  return {
+    postgresql: majors.join(),
+    failoverLacks: Object.values(found).includes(undefined) ? lacks(found) : '',
+  };
+}
+
+function lacks({ postgres, patroni, etcd }: Found, major?: number): string {
+  const names = [
+    postgres ? [] : `PostgreSQL ${major ?? 'server'}`,
+    patroni ? [] : `Patroni ${patroniMajorMin} or later (older versions can lose commits)`,
+    etcd ? [] : 'etcd',
+  ].flat();
+  const remedy =
+    distribution.installer === 'apt'
+      ? `Run there as root: ${self} failover install`
+      : 'Install them there, with the etcd support of Patroni';
+  return `lacks programs for failover: ${names.join(', ')}. ${remedy}`;
+}
+
+async function candidateMajor(name: string): Promise<number> {
+  const { stdout } = await run('apt-cache', ['policy', name], {
+    env: { ...process.env, LC_ALL: 'C' },
+  });
+  return Number(/Candidate: (\d+)/.exec(stdout)?.[1] ?? 0);
+}
+
+async function install(
+  found: Found,
+  major: number | undefined,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  if (found.etcd === undefined) await installStopped(['etcd-server'], signal);
+  if (found.postgres === undefined) {
+    fs.mkdirSync(dirname(noMainCluster), { recursive: true });
+    fs.writeFileSync(noMainCluster, 'create_main_cluster = false\n');
+    await installStopped(
+      [major === undefined ? 'postgresql' : `postgresql-${major}`],
+      signal,
+    ).finally(() => fs.rmSync(noMainCluster, { force: true }));
+  }
+  if (found.patroni !== undefined) return;
+  if ((await candidateMajor('patroni')) >= patroniMajorMin)
+    await installStopped(['patroni', 'python3-etcd'], signal);
+  if ((await findPatroni()) !== undefined) return;
+  await installStopped(wheelPackages, signal);
+  await installWheel(signal);
+}
+
+/** Services of packages that were installed before are left alone. */
+async function installStopped(
+  packages: readonly string[],
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const missing = packages.filter((name) => !isInstalled(name));
+  if (missing.length > 0) await installPackages(missing, signal);
+  for (const service of missing.flatMap((name) => services[name] ?? [])) {
+    if (fs.existsSync('/run/systemd/system')) await run('systemctl', ['disable', '--now', service]);
+    else if (fs.existsSync(`/etc/init.d/${service}`)) {
+      await run('/usr/sbin/invoke-rc.d', [service, 'stop']);
+      await run('/usr/sbin/update-rc.d', [service, 'disable']);
+    }
+  }
+}
+
+async function installWheel(signal: AbortSignal | undefined): Promise<void> {
+  fs.mkdirSync(dirname(wheelFolder), { recursive: true });
+  fs.chmodSync(dirname(wheelFolder), 0o755);
+  const draft = fs.mkdtempSync(`${wheelFolder}.`);
+  try {
+    const requirements = `${draft}/requirements.txt`;
+    fs.writeFileSync(requirements, `patroni==${wheel.version} --hash=sha256:${wheel.sha256}\n`);
+    const options = [
+      '--quiet',
+      '--no-deps',
+      '--require-hashes',
+      '--only-binary=:all:',
+      '--retries=2',
+    ];
+    await run(python, ['-m', 'pip', 'install', ...options, '--target', draft, '-r', requirements], {
+      cwd: '/',
+      timeout: 300_000,
+      signal,
+    });
+    await run('chmod', ['-R', 'a+rX', draft]);
+    await run('sync', ['--file-system', draft]);
+    // Another member on this machine may have been faster.
+    if (!fs.existsSync(wheelFolder)) fs.renameSync(draft, wheelFolder);
+  } catch (error) {
+    const reason = messageOf(error).trim().split('\n').at(-1);
+    throw new Failure(
+      'unreachable',
+      'packages-failed',
+      `Cannot install Patroni ${wheel.version} with pip (${reason}). With access to PyPI, run: ${self} failover install`,
+      { cause: error },
+    );
+  } finally {
+    fs.rmSync(draft, { recursive: true, force: true });
+  }
+}

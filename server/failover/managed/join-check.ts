@@ -1,0 +1,24 @@
+/** Refuses a machine that could not run a standby, before anything has changed. */
+import { Failure } from '#common';
+
+type Facts = Readonly<Record<string, string | undefined>>;
+
+export interface JoinParties {
+  readonly controller: { readonly name: string; readonly facts: Facts };
+  readonly applicant: { readonly name: string; readonly facts: Facts };
+}
+
+/** The cluster's major version is the first of the controller's `postgresql` fact. */
+export function checkPrograms({ controller, applicant }: JoinParties): void {
+  for (const { name, facts } of [controller, applicant])
+    if (facts.failoverLacks)
+      throw new Failure('missing', 'packages-missing', `Machine ${name} ${facts.failoverLacks}`);
+  const [major] = controller.facts.postgresql?.split(',') ?? [];
+  const offered = applicant.facts.postgresql;
+  if (!major || !offered || offered.split(',').includes(major)) return;
+  throw new Failure(
+    'conflict',
+    'postgresql-version',
+    `Machine ${applicant.name} has PostgreSQL ${offered}, which cannot replicate from the cluster's PostgreSQL ${major}. Install postgresql-${major} there and join again`,
+  );
+}

@@ -1,0 +1,273 @@
+/** Failover with the PostgreSQL that Pileus runs: the controller is the member whose PostgreSQL is primary. */
+import { assert, Failure, Gate, messageOf, systemClock, type Undo } from '#common';
+import type { MemberContext } from '../../members/member-interfaces.ts';
+import { Candidate, type Election } from '../candidate.ts';
+import {
+  type FailoverMode,
+  type ForcedLead,
+  lostTermsMax,
+  type ModeStatus,
+} from '../failover-mode.ts';
+import { ifReachable, repeat } from '../repeat.ts';
+import { SqlSession } from '../sql-session.ts';
+import { withCopier } from './copier.ts';
+import type { NodeState } from './engine-client.ts';
+import { Engines } from './engines.ts';
+import { createFromReplica, createFromSqlite, logins } from './new-generation.ts';
+import { isVoter, type Plan } from './plan.ts';
+import type { PlanStore } from './plan-store.ts';
+import { Reconciler, type ReplicaCalls, replicaService } from './reconciler.ts';
+
+const retryMsMax = 600_000;
+/** A primary whose Pileus is silent for so long is asked to switch over. */
+const orphanedAfterMs = 12_000;
+
+export class ManagedFailover implements FailoverMode {
+  readonly member: MemberContext;
+  readonly plans: PlanStore;
+  readonly engines: Engines;
+  private readonly candidate: Candidate;
+  private readonly admin: SqlSession;
+  private readonly engineTurn = new Gate({
+    name: 'database engines',
+    inFlightMax: 1,
+    waitingMax: 4,
+  });
+  private reconciler: Reconciler;
+  private node: NodeState | undefined;
+  private failure:
+    | { readonly reason: string; readonly atMs: number; readonly pauseMs: number }
+    | undefined;
+  private controllerSeenMs = systemClock.monotonicMs();
+
+  constructor(member: MemberContext, plans: PlanStore, opened: Undo) {
+    const { peers, leadership } = member;
+    const { log } = member.context;
+    const engines = new Engines(member);
+    this.member = member;
+    this.plans = plans;
+    this.engines = engines;
+    this.reconciler = new Reconciler(member);
+    this.admin = new SqlSession(engines.files.url(logins.admin), 15_000);
+    this.candidate = new Candidate({
+      election: this.election(),
+      leadership,
+      log,
+      clock: systemClock,
+      prepare: () => plans.publish(),
+    });
+    peers.offer<ReplicaCalls>(replicaService, {
+      report: async (plan, name) =>
+        engines.isPreparedFor(plan) ? { hasEtcdData: engines.hasEtcdData(name) } : undefined,
+    });
+    opened.add(() => this.admin.close());
+    opened.add(() => engines.stop());
+    opened.add(() => this.candidate.close());
+    repeat(
+      {
+        name: 'database-engines',
+        everyMs: 500,
+        log,
+        run: (signal) => this.engineTurn.within(() => this.supervise(signal)),
+      },
+      opened,
+    );
+    repeat(
+      {
+        name: 'controller-election',
+        everyMs: 1_000,
+        log,
+        run: async () => plans.current() && this.candidate.step(),
+      },
+      opened,
+    );
+    repeat({ name: 'database-cluster', everyMs: 1_000, log, run: () => this.reconcile() }, opened);
+  }
+
+  get databaseUrl(): string {
+    if (!this.plans.isUnpublished) return this.engines.files.url(logins.service);
+    throw new Failure(
+      'busy',
+      'services-starting',
+      'The members have not confirmed the new database yet. Check that a majority is running',
+    );
+  }
+
+  status(): ModeStatus {
+    const plan = this.plans.current();
+    if (plan !== undefined && this.node?.role === 'primary')
+      return this.reconciler.status(plan, this.node);
+    return {
+      database: 'managed',
+      automatic: false,
+      successors: [],
+      replicas: [],
+      pending: ['the members are electing a database primary'],
+    };
+  }
+
+  problems(): string[] {
+    return [
+      this.failure?.reason ?? [],
+      this.engines.problems(),
+      (this.node?.isLeader && this.candidate.problem) || [],
+    ].flat();
+  }
+
+  handOver(to: string): Promise<void> {
+    return this.candidate.handOver(to);
+  }
+
+  exportTo(path: string): Promise<void> {
+    return withCopier(async (ask) => {
+      await ask({ migrate: { path } });
+      await ask({ copy: { source: { url: this.databaseUrl }, target: { path } } });
+    });
+  }
+
+  force(lead: ForcedLead): Promise<string[]> {
+    const { member, plans, engines } = this;
+    const work = async () => {
+      const plan = plans.current();
+      if (plan === undefined || !engines.files.hasDatabase)
+        throw new Failure(
+          'missing',
+          'no-database-replica',
+          `Member ${member.peers.self.name} has no replica of the database. Run the command on a member that has one, or restore a backup`,
+        );
+      await this.refuseIfBehind(plan);
+      const replayed = this.node?.xlog?.replayed_timestamp;
+      await createFromReplica(this, plan);
+      await lead(await this.takeTerm(member.leadership.highestTerm() + lostTermsMax), () =>
+        plans.publish(),
+      );
+      const newest =
+        typeof replayed === 'string' ? `; the last one that it replayed is of ${replayed}` : '';
+      return [`API changes that had not reached ${member.peers.self.name}, if any${newest}`];
+    };
+    return this.candidate.whilePaused(() => this.engineTurn.within(work));
+  }
+
+  private async refuseIfBehind(plan: Plan): Promise<void> {
+    const { peers } = this.member;
+    if (this.runningPlan() === undefined) return;
+    const positionOf = (node: NodeState | undefined) =>
+      Number(node?.xlog?.location ?? node?.xlog?.replayed_location);
+    for (const other of peers.list()) {
+      if (
+        other.id === peers.self.id ||
+        !plan.replicas.includes(other.id) ||
+        !peers.isReachable(other.name)
+      )
+        continue;
+      if (positionOf(await ifReachable(this.engines.client.node(other))) > positionOf(this.node))
+        throw new Failure(
+          'conflict',
+          'replica-behind',
+          `Member ${other.name} has a newer replica of the database. Run the command there`,
+        );
+    }
+  }
+
+  private runningPlan(): Plan | undefined {
+    const plan = this.plans.current();
+    return plan !== undefined && this.engines.isPreparedFor(plan) ? plan : undefined;
+  }
+
+  private election(): Election {
+    const { self } = this.member.peers;
+    return {
+      campaign: async () => {
+        if (this.runningPlan() === undefined) return 'lost';
+        this.node = await ifReachable(this.engines.client.node(self));
+        if (this.node?.isLeader) return 'won';
+        // A primary keeps its role while Patroni renews a leader key that etcd has dropped.
+        return this.node === undefined ||
+          this.node.role === 'primary' ||
+          this.node.state === 'unknown'
+          ? 'unknown'
+          : 'lost';
+      },
+      takeTerm: (above) => this.takeTerm(above),
+      hasSuccessor: () =>
+        (this.plans.current()?.replicas.length ?? 0) >= 3 &&
+        this.node?.replication?.some(({ sync_state }) => sync_state === 'quorum') === true,
+      handOver: (to) => this.engines.client.switchover(self, to),
+    };
+  }
+
+  /** The commit waits for a standby, which a deposed primary does not have. */
+  private async takeTerm(above: number): Promise<number> {
+    this.reconciler = new Reconciler(this.member);
+    const [row] = await this.admin.query<{ term: number }>(
+      'update controller_term set term = greatest(term, $1) + 1 returning term',
+      [above],
+    );
+    assert(row !== undefined, 'controller_term has one row');
+    return row.term;
+  }
+
+  private async supervise(signal: AbortSignal): Promise<void> {
+    const { plans, engines, failure } = this;
+    const { leadership, peers, context } = this.member;
+    if (failure !== undefined && systemClock.monotonicMs() - failure.atMs < failure.pauseMs) return;
+    plans.dropIfVoid();
+    const plan = plans.current();
+    const mustCreate =
+      plan === undefined
+        ? leadership.controlPlane().isListening && peers.list().length > 1
+        : plans.hasRestoredFile;
+    try {
+      if (mustCreate) await createFromSqlite(this, signal);
+      else if (plan !== undefined) await engines.apply(plan, plans.isUnpublished, signal);
+      else await engines.stop();
+      this.failure = undefined;
+    } catch (error) {
+      if (signal.aborted) return;
+      context.log.error({ err: error }, 'cannot run the database engines');
+      // Each attempt to copy pauses the APIs.
+      const pauseMsMax =
+        error instanceof Failure && error.code === 'state-copy-failed' ? retryMsMax : 20_000;
+      const pauseMs = Math.min(pauseMsMax, 4 * (failure?.pauseMs ?? 500));
+      this.failure = { reason: messageOf(error), atMs: systemClock.monotonicMs(), pauseMs };
+      if (plans.current() === undefined) await engines.stop();
+    }
+  }
+
+  private async reconcile(): Promise<void> {
+    const plan = this.runningPlan();
+    const { node } = this;
+    if (plan === undefined || node === undefined) return;
+    if (!this.member.leadership.isLeading()) return this.replaceOrphanedPrimary(plan);
+    if (!node.isLeader) return;
+    await this.plans.publish();
+    // Of two members the first has the only vote, so it must have the primary too.
+    const [first, ...others] = this.member.peers.list();
+    const isStandby = node.replication?.some((one) => one.application_name === first?.name);
+    if (first !== undefined && others.length === 1 && isVoter(plan, first) && isStandby)
+      return this.handOver(first.name);
+    await this.reconciler.step(plan, this.engines.client, node);
+  }
+
+  /** Patroni keeps a primary whose Pileus hangs, and then nobody would be the controller. */
+  private async replaceOrphanedPrimary(plan: Plan): Promise<void> {
+    const { peers, context } = this.member;
+    const { client } = this.engines;
+    const voters = peers.list().filter((member) => isVoter(plan, member));
+    const silent = voters.filter(({ name }) => !peers.isReachable(name));
+    const nowMs = systemClock.monotonicMs();
+    const isFirst = voters.find((voter) => !silent.includes(voter))?.id === peers.self.id;
+    if (!isFirst || silent.length === 0 || 2 * silent.length >= voters.length)
+      this.controllerSeenMs = nowMs;
+    if (nowMs - this.controllerSeenMs < orphanedAfterMs) return;
+    this.controllerSeenMs = nowMs;
+    for (const member of silent) {
+      if ((await ifReachable(client.node(member)))?.isLeader !== true) continue;
+      context.log.warn(
+        { member: member.name },
+        'the database primary has no controller; switching over',
+      );
+      await client.switchover(member, undefined);
+    }
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * Creates a database cluster of one member, which the others then join. From SQLite:
+ *
+ *  1. etcd and PostgreSQL start, and the migrations create the tables. SQLite serves meanwhile.
+ *  2. The control plane stops. The rows are copied, and compared by count and checksum.
+ *  3. One file write switches over. After a crash before it SQLite is in force, and all starts again.
+ */
+import * as fs from 'node:fs';
+import { Failure, randomHex, systemClock } from '#common';
+import { createAuthority } from '#wire';
+import type { MemberContext } from '../../members/member-interfaces.ts';
+import { ifReachable, waitFor } from '../repeat.ts';
+import { SqlSession } from '../sql-session.ts';
+import { sqlitePathIn } from '../sqlite-file.ts';
+import { withCopier } from './copier.ts';
+import { type Engines, validDays } from './engines.ts';
+import { ensurePrograms } from './install.ts';
+import { type Plan, urlOf } from './plan.ts';
+import type { PlanStore } from './plan-store.ts';
+
+export interface GenerationParts {
+  readonly member: MemberContext;
+  readonly engines: Engines;
+  readonly plans: PlanStore;
+}
+
+export const logins = {
+  service: { user: 'pileus', database: 'pileus' },
+  copier: { user: 'postgres', database: 'pileus' },
+  admin: { user: 'postgres', database: 'postgres' },
+} as const;
+
+const startMsMax = 180_000;
+
+/** Migrates the running controller's database, or loads a restored one. */
+export async function createFromSqlite(parts: GenerationParts, signal: AbortSignal): Promise<void> {
+  const { member, engines, plans } = parts;
+  const { leadership, context } = member;
+  const isLive = plans.current() === undefined;
+  const term = leadership.highestTerm();
+  const plan = await newPlan(member, (await ensurePrograms(undefined, signal)).postgres.major);
+  const source = { path: sqlitePathIn(member.folder) };
+  await withCopier(async (ask) => {
+    await startAlone(parts, plan, signal);
+    await createDatabase(engines);
+    await ask({ migrate: { url: engines.files.url(logins.service) } });
+    const copy = async () => {
+      const startedMs = systemClock.monotonicMs();
+      context.log.info('copying the database to PostgreSQL');
+      await ask({ migrate: source });
+      const report = await ask({
+        copy: { source, target: { url: engines.files.url(logins.copier) } },
+      });
+      context.log.info(
+        { ...report, tookMs: Math.round(systemClock.monotonicMs() - startedMs) },
+        'copied the database to PostgreSQL',
+      );
+    };
+    if (!isLive) return copy().then(() => plans.switchTo(plan));
+    await leadership.whileStopped(async () => {
+      await copy();
+      if (!leadership.isLeading() || leadership.highestTerm() !== term)
+        throw new Failure(
+          'busy',
+          'controller-deposed',
+          'The controller changed during the migration to PostgreSQL. The new one repeats it',
+        );
+      plans.switchTo({ ...plan, migratedInTerm: term });
+      await plans.publish();
+    });
+  }, signal);
+}
+
+/** Promotes this member's replica under a new etcd and a new CA, which shuts the lost members out. */
+export async function createFromReplica(parts: GenerationParts, old: Plan): Promise<void> {
+  const { member, engines, plans } = parts;
+  const plan = { ...(await newPlan(member, old.major)), inherits: engines.files.generation ?? '' };
+  await engines.stop();
+  // Patroni's cache of its settings, in which commits wait for a standby.
+  fs.rmSync(engines.files.path('db', 'data', 'patroni.dynamic.json'), { force: true });
+  plans.switchTo(plan);
+  await startAlone(parts, plan);
+}
+
+async function newPlan({ context, peers }: MemberContext, major: number): Promise<Plan> {
+  const { random } = context;
+  const generation = randomHex(random, 8);
+  return {
+    format: 'pileus-database-plan',
+    version: 1,
+    generation,
+    major,
+    authority: await createAuthority({
+      cluster: `database ${generation}`,
+      clock: systemClock,
+      random,
+      validDays,
+    }),
+    replicas: [peers.self.id],
+    etcd: [{ name: `g${generation}`, url: urlOf(peers.self, 'etcdPeer'), isLearner: false }],
+  };
+}
+
+function startAlone(
+  { member, engines }: GenerationParts,
+  plan: Plan,
+  signal?: AbortSignal,
+): Promise<void> {
+  const pending = async () => {
+    await engines.apply(plan, true, signal);
+    const [problem] = engines.problems();
+    if (problem !== undefined) throw new Failure('unreachable', 'engine-unavailable', problem);
+    const node = await ifReachable(engines.client.node(member.peers.self));
+    return node?.isLeader ? undefined : 'PostgreSQL has not started';
+  };
+  return waitFor(pending, startMsMax, signal);
+}
+
+async function createDatabase({ files }: Engines): Promise<void> {
+  const admin = new SqlSession(files.url(logins.admin), startMsMax);
+  try {
+    await admin.query('create role pileus login');
+    await admin.query('create database pileus owner pileus');
+    await admin.query('create table controller_term as select 0 as term');
+  } finally {
+    await admin.close();
+  }
+}

@@ -1,0 +1,85 @@
+/** The plan in force on this member: the one that it has created and not yet published, or else the cluster's. */
+import * as fs from 'node:fs';
+import { ifThere } from '#common';
+import { syncFolder, writePrivate } from '#membership/data-folder';
+import type { MemberContext } from '../../members/member-interfaces.ts';
+import { markerPathIn } from '../../recovery/marker.ts';
+import { retireSqlite, sqlitePathIn } from '../sqlite-file.ts';
+import { type Plan, parsePlan } from './plan.ts';
+
+export const planKey = 'database';
+
+export class PlanStore {
+  private readonly member: MemberContext;
+  private readonly path: string;
+  private unpublished: Plan | undefined;
+
+  constructor(member: MemberContext) {
+    this.member = member;
+    this.path = member.folder.path('state', 'database-plan.json');
+    const text = ifThere(() => fs.readFileSync(this.path, 'utf8'));
+    this.unpublished = text === undefined ? undefined : parsePlan(JSON.parse(text));
+  }
+
+  /** Undefined while the database is SQLite. */
+  current(): Plan | undefined {
+    return this.unpublished ?? this.published();
+  }
+
+  get isUnpublished(): boolean {
+    return this.unpublished !== undefined;
+  }
+
+  /** `pileus restore` has left a SQLite file that replaces the cluster's database. */
+  get hasRestoredFile(): boolean {
+    const { folder } = this.member;
+    return (
+      !this.isUnpublished &&
+      fs.existsSync(markerPathIn(folder)) &&
+      fs.existsSync(sqlitePathIn(folder))
+    );
+  }
+
+  /** The atomic switch to a new database cluster. */
+  switchTo(plan: Plan): void {
+    writePrivate(this.path, JSON.stringify(plan));
+    this.unpublished = plan;
+  }
+
+  /** On the controller. Invariant: no control plane uses a database cluster before its plan is published. */
+  async publish(): Promise<void> {
+    if (this.unpublished === undefined) return;
+    if (!this.isKnown) await this.member.shared.set(planKey, this.unpublished);
+    retireSqlite(sqlitePathIn(this.member.folder));
+    this.forget();
+  }
+
+  /** Drops a plan that the cluster has overtaken while this member was down. */
+  dropIfVoid(): void {
+    const { leadership, peers } = this.member;
+    const controller = leadership.current();
+    const term = this.unpublished?.migratedInTerm;
+    if (
+      term !== undefined &&
+      controller !== undefined &&
+      controller.term > term &&
+      controller.name !== peers.self.name
+    )
+      this.forget();
+  }
+
+  private get isKnown(): boolean {
+    return this.published()?.generation === this.unpublished?.generation;
+  }
+
+  private published(): Plan | undefined {
+    const value = this.member.shared.get(planKey);
+    return value === undefined ? undefined : parsePlan(value);
+  }
+
+  private forget(): void {
+    fs.rmSync(this.path, { force: true });
+    syncFolder(this.member.folder.path('state'));
+    this.unpublished = undefined;
+  }
+}

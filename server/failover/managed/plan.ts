@@ -1,0 +1,117 @@
+/** Which members run the database and vote in etcd (docs/formats/database-plan.md), and how that changes. */
+import { isIPv6 } from 'node:net';
+import { type Static, Type } from 'typebox';
+import { Value } from 'typebox/value';
+import { Failure } from '#common';
+import type { Member } from '../../members/member-interfaces.ts';
+
+const EtcdMember = Type.Object({
+  name: Type.String({ pattern: '^[a-z0-9]+$' }),
+  url: Type.String(),
+  isLearner: Type.Boolean(),
+});
+export type EtcdMember = Static<typeof EtcdMember>;
+
+const Plan = Type.Object({
+  format: Type.Literal('pileus-database-plan'),
+  version: Type.Literal(1),
+  /** New when the database cluster is created, restored or recovered. Members discard their data of another generation. */
+  generation: Type.String(),
+  /** Set by a migration: its term. A later controller voids the plan unless it was published. */
+  migratedInTerm: Type.Optional(Type.Integer()),
+  /** Set by a recovery: the generation whose data the founder keeps. */
+  inherits: Type.Optional(Type.String()),
+  major: Type.Integer(),
+  /** Not the cluster CA: etcd and Patroni admit every certificate of their CA, and that one also signs for storage nodes and compute hosts. */
+  authority: Type.Object({ certificate: Type.String(), key: Type.String() }),
+  /** IDs of the members that run PostgreSQL. */
+  replicas: Type.Array(Type.String()),
+  etcd: Type.Array(EtcdMember),
+});
+export type Plan = Static<typeof Plan>;
+
+export function parsePlan(document: unknown): Plan {
+  if (Value.Check(Plan, document)) return document;
+  throw new Failure(
+    'corrupt',
+    'database-plan-unreadable',
+    'The database plan has an unknown format. Start the version of Pileus that the other members run',
+  );
+}
+
+export const portOffsets = { postgres: 4, patroni: 5, etcd: 6, etcdPeer: 11 } as const;
+type Listener = keyof typeof portOffsets;
+type Place = Pick<Member, 'host' | 'portBase'>;
+
+export const endpointOf = ({ host, portBase }: Place, listener: Listener): string =>
+  `${isIPv6(host) ? `[${host}]` : host}:${portBase + portOffsets[listener]}`;
+
+export const urlOf = (place: Place, listener: Listener): string =>
+  `https://${endpointOf(place, listener)}`;
+
+export const findEtcdMember = <T extends EtcdMember>(
+  etcd: readonly T[],
+  member: Place,
+): T | undefined => etcd.find(({ url }) => url === urlOf(member, 'etcdPeer'));
+
+export const isVoter = (plan: Plan, member: Place): boolean =>
+  findEtcdMember(plan.etcd, member)?.isLearner === false;
+
+export interface Choice extends Pick<Member, 'id' | 'zone'> {
+  readonly isPrimary: boolean;
+  readonly isReplica: boolean;
+  /** Unreachable for so long that another member should take its place. */
+  readonly isGone: boolean;
+}
+
+/** Up to three replicas, or five from five members on, in as many zones as possible. Returns their IDs, the primary's first. */
+export function planReplicas(members: readonly Choice[]): string[] {
+  const count = members.length >= 5 ? 5 : Math.min(members.length, 3);
+  const chosen = members.filter((member) => member.isPrimary);
+  const cost = ({ zone, isGone, isReplica }: Choice) =>
+    100 * Number(isGone) +
+    2 * chosen.filter((other) => other.zone === zone).length +
+    Number(!isReplica);
+  while (chosen.length < count)
+    chosen.push(
+      ...members
+        .filter((one) => !chosen.includes(one))
+        .sort((a, b) => cost(a) - cost(b))
+        .slice(0, 1),
+    );
+  return chosen.map(({ id }) => id);
+}
+
+export interface WantedVoter {
+  readonly url: string;
+  /** Reachable, with the programs installed. */
+  readonly isReady: boolean;
+  /** It was started once and has lost its Raft log, so it must not vote under its old identity. */
+  readonly hasLostData: boolean;
+}
+
+export interface EtcdChange {
+  readonly action: 'add' | 'promote' | 'remove';
+  readonly url: string;
+}
+
+/** One change at a time: etcd 3.4 allows a single learner, and adds none while a member is dead. */
+export function planEtcdChange(
+  present: readonly EtcdMember[],
+  wanted: readonly WantedVoter[],
+  isAlive: (url: string) => boolean,
+): EtcdChange | undefined {
+  const deadFirst = present.toSorted((a, b) => Number(isAlive(a.url)) - Number(isAlive(b.url)));
+  const surplus = deadFirst.find(
+    ({ url }) => wanted.find((voter) => voter.url === url)?.hasLostData !== false,
+  );
+  if (surplus !== undefined) return { action: 'remove', url: surplus.url };
+  // Two voters fail when either does, so the second is promoted only when the third can follow.
+  if (wanted.filter(({ isReady }) => isReady).length < 3) return undefined;
+  const learner = present.find(({ isLearner }) => isLearner);
+  if (learner !== undefined) return { action: 'promote', url: learner.url };
+  const next = wanted.find(
+    ({ url, isReady }) => isReady && !present.some((one) => one.url === url),
+  );
+  return next && { action: 'add', url: next.url };
+}

@@ -1,0 +1,77 @@
+/** Finds PostgreSQL, Patroni and etcd on this machine. */
+import { execFile } from 'node:child_process';
+import * as fs from 'node:fs';
+import { delimiter, dirname } from 'node:path';
+import { promisify } from 'node:util';
+import { ifThere } from '#common/if-there';
+import { findProgram, systemPath } from '#common/system/distribution';
+
+export interface Programs {
+  readonly postgres: { readonly major: number; readonly bin: string };
+  readonly patroni: readonly string[];
+  readonly etcd: string;
+}
+
+/** Patroni 3.0.2 lets a thawed primary take the leader key back, which loses acknowledged commits. */
+export const patroniMajorMin = 4;
+const postgresMajorMin = 13;
+
+export const wheel = {
+  version: '4.0.11',
+  sha256: 'ab1015ceaae43dd6c266b5c0b9ee3620b1e9af4564d253db9c5f282560359502',
+};
+export const wheelFolder = `/usr/local/lib/pileus/patroni-${wheel.version}`;
+export const python = '/usr/bin/python3';
+
+export const run = promisify(execFile);
+
+/** Root's own PATH may lead where the user `postgres` cannot go. */
+const searchPath = (): string =>
+  process.getuid?.() === 0
+    ? systemPath
+    : [process.env.PATH ?? [], systemPath].flat().join(delimiter);
+
+/** 0 for a program that is missing or does not run. */
+async function majorOf([program = '', ...args]: readonly string[]): Promise<number> {
+  const [outcome] = await Promise.allSettled([
+    run(program, [...args, '--version'], { cwd: '/', timeout: 60_000 }),
+  ]);
+  return outcome.status === 'fulfilled'
+    ? Number(/ (\d+)\./.exec(outcome.value.stdout)?.[1] ?? 0)
+    : 0;
+}
+
+/** The installed servers, newest first. */
+export async function listPostgres(): Promise<Programs['postgres'][]> {
+  const below = (folder: string) =>
+    (ifThere(() => fs.readdirSync(folder)) ?? []).map((name) => `${folder}/${name}/bin`);
+  const bins = [
+    ...below('/usr/lib/postgresql'),
+    ...below('/usr').filter((path) => path.includes('/pgsql-')),
+    ...searchPath().split(delimiter),
+  ]
+    .filter((bin) => fs.existsSync(`${bin}/postgres`))
+    .map((bin) => dirname(fs.realpathSync(`${bin}/postgres`)));
+  const found = await Promise.all(
+    [...new Set(bins)].map(async (bin) => ({ bin, major: await majorOf([`${bin}/postgres`]) })),
+  );
+  return found.filter(({ major }) => major >= postgresMajorMin).sort((a, b) => b.major - a.major);
+}
+
+/** The command that starts Patroni 4 or later. Older versions are ignored. */
+export async function findPatroni(path = searchPath()): Promise<string[] | undefined> {
+  const installed = path.split(delimiter).flatMap((folder) => findProgram('patroni', folder) ?? []);
+  const commands = installed.map((program) => [program]);
+  if (fs.existsSync(wheelFolder))
+    commands.push(['env', `PYTHONPATH=${wheelFolder}`, python, '-m', 'patroni']);
+  for (const command of commands) if ((await majorOf(command)) >= patroniMajorMin) return command;
+  return undefined;
+}
+
+export async function findPrograms(
+  major?: number,
+): Promise<{ [Name in keyof Programs]: Programs[Name] | undefined }> {
+  const [servers, patroni] = await Promise.all([listPostgres(), findPatroni()]);
+  const postgres = servers.find((server) => major === undefined || server.major === major);
+  return { postgres, patroni, etcd: findProgram('etcd', searchPath()) };
+}

@@ -1,0 +1,251 @@
+/** On the controller: adapts the replicas, etcd's members and the commit quorum to the cluster's members, one step at a time. */
+import { isDeepStrictEqual } from 'node:util';
+import { Failure, isFailure, systemClock } from '#common';
+import type { Member, MemberContext } from '../../members/member-interfaces.ts';
+import type { ModeStatus, ReplicaLine } from '../failover-mode.ts';
+import { ifReachable } from '../repeat.ts';
+import type {
+  ClusterState,
+  EngineClient,
+  ListedEtcdMember,
+  NodeState,
+  SyncConfig,
+} from './engine-client.ts';
+import { findEtcdMember, isVoter, type Plan, planEtcdChange, planReplicas, urlOf } from './plan.ts';
+import { planKey } from './plan-store.ts';
+
+export const replicaService = 'database-replica';
+
+export interface ReplicaCalls {
+  /** Undefined until the member can run the daemons of this generation. */
+  report(
+    plan: Pick<Plan, 'generation'>,
+    etcdName: string,
+  ): Promise<{ hasEtcdData: boolean } | undefined>;
+}
+
+const goneAfterMs = 600_000;
+/** A running standby that does not stream for so long needs WAL that the primary no longer has. */
+const stuckAfterMs = 90_000;
+const settledEveryMs = 5_000;
+
+export class Reconciler {
+  private readonly member: MemberContext;
+  private readonly reachedMs = new Map<string, number>();
+  private readonly stuckSinceMs = new Map<string, number>();
+  private seen: { cluster: ClusterState; sync: SyncConfig; atMs: number } | undefined;
+  private problem: string | undefined;
+
+  constructor(member: MemberContext) {
+    this.member = member;
+  }
+
+  async step(plan: Plan, client: EngineClient, node: NodeState): Promise<void> {
+    const { self } = this.member.peers;
+    const replicas = this.wantedReplicas(plan);
+    const isFresh =
+      this.seen !== undefined && systemClock.monotonicMs() - this.seen.atMs < settledEveryMs;
+    if (
+      isFresh &&
+      isDeepStrictEqual(replicas, plan.replicas) &&
+      this.status(plan, node).pending.length === 0
+    )
+      return;
+    try {
+      const sync = await this.adaptQuorum({ ...plan, replicas }, client, node).catch(
+        (error: unknown) => this.note(error),
+      );
+      if (sync !== undefined) {
+        this.seen = { sync, cluster: await client.cluster(self), atMs: systemClock.monotonicMs() };
+        this.problem = undefined;
+      }
+      await this.adaptEtcd(plan, replicas, client);
+      await this.repairStandbys(plan, client, node);
+    } catch (error) {
+      this.note(error);
+    }
+  }
+
+  status(plan: Plan, node: NodeState | undefined): ModeStatus {
+    const { peers } = this.member;
+    const wanted = this.wantedReplicas(plan);
+    const replicas = this.membersOf(wanted).map((member): ReplicaLine => {
+      const { name } = member;
+      if (name === peers.self.name)
+        return { name, role: 'primary', state: node?.state ?? 'starting' };
+      const role = wanted.length < 3 ? 'spare' : 'standby';
+      const listed = this.seen?.cluster.members.find((one) => one.name === name);
+      const lag = typeof listed?.lag === 'number' && { lagBytes: listed.lag };
+      if (!peers.isReachable(name)) return { name, role, state: 'unreachable' };
+      if (!streamingTo(node).includes(name))
+        return {
+          name,
+          role,
+          state: listed?.state === 'creating replica' ? 'copying' : 'not streaming',
+        };
+      const mayLead = isVoter(plan, member) && listed?.tags?.nofailover !== true;
+      const isInQuorum = listed?.role === 'quorum_standby' && (mayLead || role === 'spare');
+      return { name, role, state: isInQuorum ? 'streaming' : 'joining the quorum', ...lag };
+    });
+    const successors = replicas
+      .filter(({ role, state }) => role === 'standby' && state === 'streaming')
+      .map(({ name }) => name);
+    const isStrict = this.seen?.sync.synchronous_mode_strict === true;
+    const pending = replicas
+      .filter(({ state }) => state !== 'running' && state !== 'streaming')
+      .map(({ name, role, state }) => `the database ${role} on ${name} is ${state}`);
+    if (pending.length === 0 && wanted.length >= 3 && !isStrict)
+      pending.push('synchronous commits are not enforced yet');
+    if (this.problem !== undefined)
+      pending.push(`the database cluster is waiting for ${this.problem}`);
+    const automatic = isStrict && 2 * successors.length > wanted.length;
+    return { database: 'managed', automatic, successors, replicas, pending };
+  }
+
+  /** etcd refuses changes for some seconds after each one, so failures are shown and retried. */
+  private note(error: unknown): undefined {
+    if (!isFailure(error) || error.kind === 'bug') throw error;
+    this.problem =
+      /etcdserver: [^"]*/.exec(error.message)?.[0].replace(/^etcdserver: (.*)/, 'etcd ($1)') ??
+      error.message;
+  }
+
+  private membersOf(ids: readonly string[]): Member[] {
+    return this.member.peers.list().filter(({ id }) => ids.includes(id));
+  }
+
+  private wantedReplicas(plan: Plan): string[] {
+    const { peers } = this.member;
+    const nowMs = systemClock.monotonicMs();
+    const choices = peers.list().map(({ id, name, zone }) => {
+      const isReplica = plan.replicas.includes(id);
+      const reachedMs = peers.isReachable(name) ? nowMs : (this.reachedMs.get(id) ?? nowMs);
+      this.reachedMs.set(id, reachedMs);
+      const isGone = isReplica ? nowMs - reachedMs > goneAfterMs : !peers.isReachable(name);
+      return { id, zone, isReplica, isGone, isPrimary: id === peers.self.id };
+    });
+    return planReplicas(choices).sort();
+  }
+
+  /** Strict mode would block all commits while the spare is down, and before the first standby streams. */
+  private async adaptQuorum(
+    plan: Plan,
+    client: EngineClient,
+    node: NodeState,
+  ): Promise<SyncConfig> {
+    const { self } = this.member.peers;
+    const present = await client.syncConfig(self);
+    const voters = plan.etcd.filter(({ isLearner }) => !isLearner).length;
+    const mayBeStrict =
+      present.synchronous_mode_strict || (voters >= 3 && streamingTo(node).length > 0);
+    const wanted = {
+      synchronous_mode_strict: plan.replicas.length >= 3 && mayBeStrict,
+      synchronous_node_count: plan.replicas.length >= 5 ? 2 : 1,
+    };
+    return isDeepStrictEqual({ ...present, ...wanted }, present)
+      ? present
+      : client.syncConfig(self, wanted);
+  }
+
+  private async adaptEtcd(plan: Plan, replicas: string[], client: EngineClient): Promise<void> {
+    const { peers, shared, context } = this.member;
+    const { at, listed } = await this.listEtcd(plan, client);
+    const next = {
+      ...plan,
+      replicas,
+      etcd: listed.map(({ name, url, isLearner }) => ({ name, url, isLearner })),
+    };
+    if (!isDeepStrictEqual(next, plan)) await shared.set(planKey, next);
+    const voters = replicas.length < 3 ? [peers.self] : this.membersOf(replicas);
+    const wanted = await Promise.all(
+      voters.map(async (member) => {
+        const seat = findEtcdMember(listed, member);
+        const calls = peers.of<ReplicaCalls>(member.name, replicaService);
+        const report = peers.isReachable(member.name)
+          ? await ifReachable(calls.report({ generation: plan.generation }, seat?.name ?? ''))
+          : undefined;
+        const hasLostData = seat?.hasStarted === true && report?.hasEtcdData === false;
+        return { url: urlOf(member, 'etcdPeer'), isReady: report !== undefined, hasLostData };
+      }),
+    );
+    const isAlive = (url: string) =>
+      peers.list().some((one) => urlOf(one, 'etcdPeer') === url && peers.isReachable(one.name));
+    const change = planEtcdChange(listed, wanted, isAlive);
+    if (change === undefined) return this.moveEtcdLeader(listed, voters, client);
+    const body =
+      change.action === 'add'
+        ? { peerURLs: [change.url], isLearner: true }
+        : { ID: listed.find(({ url }) => url === change.url)?.id };
+    await client.etcd(at, `cluster/member/${change.action}`, body);
+    context.log.info(change, 'changed the members of etcd');
+  }
+
+  private async listEtcd(
+    plan: Plan,
+    client: EngineClient,
+  ): Promise<{ at: Member; listed: ListedEtcdMember[] }> {
+    const { peers } = this.member;
+    const others = peers
+      .list()
+      .filter(({ name }) => name !== peers.self.name && peers.isReachable(name));
+    for (const at of [peers.self, ...others].filter((member) => isVoter(plan, member))) {
+      // The list is local. A linearizable read first proves that this etcd is up to date.
+      const listed = await ifReachable(
+        client.etcd(at, 'kv/range', { key: 'AA==' }).then(() => client.etcdMembers(at)),
+      );
+      if (listed !== undefined) return { at, listed };
+    }
+    throw new Failure('unreachable', 'engine-unavailable', 'a quorum of etcd; see log/etcd.log');
+  }
+
+  /** A new etcd leader renews all leases, so losing it together with the primary would delay the failover. */
+  private async moveEtcdLeader(
+    listed: readonly ListedEtcdMember[],
+    voters: readonly Member[],
+    client: EngineClient,
+  ): Promise<void> {
+    const { peers } = this.member;
+    const other = voters.find(({ id }) => id !== peers.self.id);
+    if (
+      other === undefined ||
+      listed.length < 3 ||
+      !voters.every(({ name }) => peers.isReachable(name))
+    )
+      return;
+    const own = findEtcdMember(listed, peers.self)?.id;
+    if ((await client.etcdLeader(other)) === own)
+      await client.etcd(peers.self, 'maintenance/transfer-leadership', {
+        targetID: findEtcdMember(listed, other)?.id,
+      });
+  }
+
+  private async repairStandbys(plan: Plan, client: EngineClient, node: NodeState): Promise<void> {
+    const { peers, context } = this.member;
+    const nowMs = systemClock.monotonicMs();
+    for (const standby of this.membersOf(plan.replicas)) {
+      const { name } = standby;
+      const state = this.seen?.cluster.members.find((one) => one.name === name)?.state;
+      const isConnected =
+        name === peers.self.name || node.replication?.some((one) => one.application_name === name);
+      const isStuck =
+        !isConnected &&
+        peers.isReachable(name) &&
+        state !== undefined &&
+        state !== 'creating replica';
+      if (!isStuck || !this.stuckSinceMs.has(name)) this.stuckSinceMs.set(name, nowMs);
+      if (nowMs - (this.stuckSinceMs.get(name) ?? nowMs) < stuckAfterMs) continue;
+      // One at a time.
+      this.stuckSinceMs.clear();
+      context.log.warn(
+        { standby: name },
+        'copying the database again to a standby that cannot catch up',
+      );
+      return client.reinitialize(standby);
+    }
+  }
+}
+
+const streamingTo = (node: NodeState | undefined): (string | undefined)[] =>
+  (node?.replication ?? [])
+    .filter(({ state }) => state === 'streaming')
+    .map((one) => one.application_name);

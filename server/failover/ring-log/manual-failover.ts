@@ -1,0 +1,95 @@
+/** Failover with SQLite: the controller stays until `pileus recover` or a switchover names another, which rebuilds the file from the ring. */
+import * as fs from 'node:fs';
+import type { Undo } from '#common';
+import type { MemberContext } from '../../members/member-interfaces.ts';
+import { markerPathIn } from '../../recovery/marker.ts';
+import {
+  type FailoverMode,
+  type ForcedLead,
+  lostTermsMax,
+  type ModeStatus,
+} from '../failover-mode.ts';
+import { hasQuorum, reachableSuccessors } from '../quorum.ts';
+import { ifReachable, repeat } from '../repeat.ts';
+import { snapshotSqlite, sqlitePathIn } from '../sqlite-file.ts';
+import { LogRows } from './log-rows.ts';
+import { dropLog, salvageLog, takeLogTerm } from './ring-log.ts';
+
+const service = 'sqlite-takeover';
+
+export class ManualFailover implements FailoverMode {
+  private readonly member: MemberContext;
+  private readonly rows: LogRows;
+  private fencedChecks = 0;
+  private isDropped = false;
+
+  constructor(member: MemberContext, isInUse: () => boolean, opened: Undo) {
+    const { cluster, salt, context, peers, leadership, folder } = member;
+    this.member = member;
+    this.rows = new LogRows({ tables: cluster.tables, secret: salt, random: context.random });
+    peers.offer(service, { takeOver: () => this.takeOver() });
+    const run = async () => {
+      if (!hasQuorum(peers)) return;
+      if (!isInUse()) return this.dropUnusedLog();
+      // A backup takes effect when it is restored, and not at some later takeover.
+      const isDue = leadership.isLeading()
+        ? await this.staysFenced()
+        : fs.existsSync(markerPathIn(folder));
+      if (isDue) await this.takeOver();
+    };
+    repeat({ name: 'sqlite-takeover', everyMs: 5_000, log: context.log, run }, opened);
+  }
+
+  status(): ModeStatus {
+    const successors = reachableSuccessors(this.member.peers);
+    return { database: 'sqlite', automatic: false, successors, replicas: [], pending: [] };
+  }
+
+  problems(): string[] {
+    return [];
+  }
+
+  async takeOver(): Promise<void> {
+    const { leadership } = this.member;
+    await leadership.lead(await takeLogTerm(this.rows, leadership.highestTerm()));
+  }
+
+  async handOver(to: string): Promise<void> {
+    const { leadership, peers } = this.member;
+    await leadership.resign('orderly');
+    try {
+      await peers.of<Pick<ManualFailover, 'takeOver'>>(to, service).takeOver();
+    } catch (error) {
+      await this.takeOver();
+      throw error;
+    }
+  }
+
+  exportTo(path: string): Promise<void> {
+    return snapshotSqlite({ from: sqlitePathIn(this.member.folder), to: path });
+  }
+
+  async force(lead: ForcedLead): Promise<string[]> {
+    const { leadership, peers } = this.member;
+    const wasController = leadership.current()?.name === peers.self.name;
+    let dropped = 0;
+    await lead(leadership.highestTerm() + lostTermsMax, async () => {
+      dropped = await salvageLog(this.rows);
+    });
+    if (wasController) return [];
+    const known = dropped === 0 ? 'if any' : `including the last ${dropped} database transactions`;
+    return [`API changes that had not reached the remaining machines, ${known}`];
+  }
+
+  private async dropUnusedLog(): Promise<void> {
+    if (this.isDropped || !this.member.leadership.controlPlane().isListening) return;
+    this.isDropped = (await ifReachable(dropLog(this.rows).then(() => true))) === true;
+  }
+
+  /** A takeover that broke off has fenced this controller without replacing it. */
+  private async staysFenced(): Promise<boolean> {
+    const term = (await ifReachable(this.rows.findHead()))?.term ?? 0;
+    this.fencedChecks = term > this.member.leadership.highestTerm() ? this.fencedChecks + 1 : 0;
+    return this.fencedChecks >= 3;
+  }
+}

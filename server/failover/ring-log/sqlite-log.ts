@@ -1,0 +1,110 @@
+/** Connects the control plane's SQLite file to its log in the ring. */
+import * as fs from 'node:fs';
+import { dirname } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { createGunzip, createGzip } from 'node:zlib';
+import { type CommitLog, type LoggedStatement, readLogPosition, replayLog } from '#cloud/state';
+import { Failure, isFailure, type Logger, startWorker, systemClock, type Undo } from '#common';
+import { syncFolder } from '#membership/data-folder';
+import { removeSqlite, retireSqlite, snapshotSqlite } from '../sqlite-file.ts';
+import { LogRows, type LogRowsParts } from './log-rows.ts';
+import { type LocalCopy, type OpenOptions, RingLog } from './ring-log.ts';
+
+export interface SqliteLogParts extends LogRowsParts, OpenOptions {
+  readonly path: string;
+  readonly log: Logger;
+}
+
+/** Brings the file up to date. Call it before the file is opened. */
+export async function openSqliteLog(parts: SqliteLogParts, opened: Undo): Promise<CommitLog> {
+  fs.mkdirSync(dirname(parts.path), { recursive: true, mode: 0o700 });
+  const ringLog = await RingLog.open(new LogRows(parts), sqliteCopy(parts), parts);
+  const step = async () => {
+    if (ringLog.needsCompaction) await ringLog.compact();
+    return 'idle' as const;
+  };
+  const compaction = startWorker(
+    { name: 'database-snapshot', step },
+    { clock: systemClock, log: parts.log, restRatio: 1, idleMs: 5_000 },
+  );
+  opened.add(() => compaction.stop());
+  return {
+    nextPosition: () => ringLog.nextPosition(),
+    append: (position, statements) =>
+      ringLog.append(position, encode(statements)).catch(asUnavailable),
+    committed: (position) => ringLog.committed(position),
+  };
+}
+
+/** Services would take a `conflict` of the store for one of their own rows. */
+function asUnavailable(error: unknown): never {
+  if (!isFailure(error) || error.kind === 'bug') throw error;
+  throw new Failure(
+    'unreachable',
+    'state-away',
+    `Cannot replicate the database change: ${error.sentence}`,
+    { cause: error },
+  );
+}
+
+function sqliteCopy({ path, log }: SqliteLogParts): LocalCopy {
+  const draft = `${path}.draft`;
+  return {
+    position: async () => {
+      try {
+        return fs.existsSync(path) ? await readLogPosition(path) : undefined;
+      } catch (error) {
+        if (!isFailure(error, 'corrupt')) throw error;
+        log.error({ err: error }, 'the database file is damaged');
+        return undefined;
+      }
+    },
+    setPosition: (position) => replayLog(path, [], position),
+    snapshot: async (store) => {
+      try {
+        await snapshotSqlite({ from: path, to: draft });
+        await pipeline(fs.createReadStream(draft), createGzip({ level: 1 }), store);
+        return await readLogPosition(draft);
+      } finally {
+        removeSqlite(draft);
+      }
+    },
+    rebuild: async (snapshot, entries, position) => {
+      removeSqlite(draft);
+      await pipeline(
+        snapshot,
+        createGunzip(),
+        fs.createWriteStream(draft, { mode: 0o600, flush: true }),
+      );
+      await replayLog(draft, entries.flatMap(decode), position);
+      // SQLite keeps it when the final checkpoint fails.
+      if (fs.existsSync(`${draft}-wal`))
+        throw new Failure(
+          'busy',
+          'disk-full',
+          `Cannot write ${draft}. Free space in the data folder`,
+        );
+      retireSqlite(path);
+      fs.renameSync(draft, path);
+      syncFolder(dirname(path));
+      log.info({ position, entries: entries.length }, 'rebuilt the database from the ring');
+    },
+  };
+}
+
+function encode(statements: readonly LoggedStatement[]): Buffer {
+  const tagged = (value: unknown) => {
+    if (typeof value === 'bigint') return { integer: String(value) };
+    return value instanceof Uint8Array ? { base64: Buffer.from(value).toString('base64') } : value;
+  };
+  return Buffer.from(
+    JSON.stringify(statements.map((one) => ({ ...one, parameters: one.parameters.map(tagged) }))),
+  );
+}
+
+/** The entry is authenticated, so `encode` wrote it. */
+const decode = (entry: Buffer): LoggedStatement[] =>
+  JSON.parse(entry.toString(), (_key, value) => {
+    if (value?.integer !== undefined) return BigInt(value.integer);
+    return value?.base64 === undefined ? value : Buffer.from(value.base64, 'base64');
+  });

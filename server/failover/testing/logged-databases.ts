@@ -1,0 +1,87 @@
+/** Real SQLite files of several machines, with one log over devices in memory. */
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { openState, stateSettings } from '#cloud/state';
+import { clusterSettings, createCluster, fixedPlacement } from '#cluster';
+import {
+  createMetrics,
+  defaultsOf,
+  silentLogger,
+  systemClock,
+  systemDisk,
+  systemRandom,
+  Undo,
+} from '#common';
+import { createMemoryDevice } from '#storage-node';
+import { fruits, rowOf, type Tables } from '../../../cloud/state/testing/fruits.ts';
+import { LogRows } from '../ring-log/log-rows.ts';
+import { openSqliteLog } from '../ring-log/sqlite-log.ts';
+
+export const logPartition = { table: 'control-record', partition: 'database-log' };
+
+export function loggedDatabases() {
+  const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-log-'));
+  const opened = new Undo();
+  const secret = Buffer.alloc(24, 7);
+  const common = { clock: systemClock, random: systemRandom, log: silentLogger };
+  const cluster = createCluster({
+    ...common,
+    ring: fixedPlacement([0], []),
+    devices: new Map([[0, createMemoryDevice()]]),
+    salt: secret,
+    coordinator: 1,
+    settings: defaultsOf(clusterSettings),
+    metrics: createMetrics(),
+  });
+  const { tables } = cluster;
+  opened.add(() => fs.rmSync(folder, { recursive: true }));
+  opened.add(() => cluster.close());
+
+  async function start(machine: string, term: number, { isRestored = false, isNew = false } = {}) {
+    const path = join(folder, machine);
+    if (isNew) fs.writeFileSync(path, '');
+    const own = new Undo();
+    opened.add(() => own.run());
+    const commitLog = await openSqliteLog(
+      { ...common, path, tables, secret, term, isRestored },
+      own,
+    );
+    const state = await openState({
+      ...common,
+      path,
+      commitLog,
+      migrations: [fruits],
+      disk: systemDisk,
+      settings: defaultsOf(stateSettings),
+    });
+    own.add(() => state.close());
+    const db = state.db.$extendTables<Tables>();
+    return {
+      db,
+      path,
+      add: (id: string) => db.insertInto('fruit').values(rowOf(id)).execute(),
+      ids: async () =>
+        (await db.selectFrom('fruit').select('id').orderBy('id').execute()).map(({ id }) => id),
+      stop: () => own.run(),
+    };
+  }
+
+  async function stored() {
+    const { entries } = await tables.list({ ...logPartition, limit: 1_000 });
+    const rows = await Promise.all(
+      entries.map(({ row }) =>
+        tables.get({ ...logPartition, sort: row?.sort ?? '' }, { body: true }),
+      ),
+    );
+    return rows.filter((row) => row !== undefined);
+  }
+
+  return {
+    tables,
+    start,
+    stored,
+    rows: new LogRows({ tables, secret, random: systemRandom }),
+    close: () => opened.run(),
+  };
+}
