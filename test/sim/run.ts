@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { decodeRingFile } from '#ring';
+import { simulateFailover } from './failover/simulation.ts';
 import { simulateObjects } from './objects/simulation.ts';
 import { simulate, simulateMachineLoss } from './simulation/simulation.ts';
 import { Verdicts } from './simulation/verdicts.ts';
@@ -13,6 +14,7 @@ setFlagsFromString('--external-memory-accounted-in-global-limit');
 
 const worlds = {
   cluster: simulate,
+  failover: simulateFailover,
   quorums: simulateMachineLoss,
   objects: simulateObjects,
   volumes: simulateVolumes,

@@ -1,0 +1,64 @@
+/** What the two parts of the failover simulation share: time, chance, and the record of what happened. */
+import { createHash } from 'node:crypto';
+import { assert, isFailure, type Random, type VirtualClock } from '#common';
+import { World } from '../../../cluster/testing/world.ts';
+import type { SimulationOptions } from '../simulation/simulation.ts';
+
+export class Scene {
+  readonly world: World;
+  readonly clock: VirtualClock;
+  readonly random: Random;
+  readonly violations = new Set<string>();
+  readonly trace = createHash('sha256');
+  operations = 0;
+  messages = 0;
+  faults = 0;
+  private readonly options: SimulationOptions;
+
+  constructor(options: SimulationOptions) {
+    this.options = options;
+    this.world = new World({ seed: options.seed });
+    this.clock = this.world.clock;
+    this.random = this.world.random;
+  }
+
+  get days(): number {
+    return this.clock.monotonicMs() / 86_400_000;
+  }
+
+  get isOver(): boolean {
+    return this.days >= this.options.days || this.violations.size > 0;
+  }
+
+  pick<T>(choices: readonly T[]): T {
+    const choice = choices[Math.floor(this.random.unit() * choices.length)];
+    assert(choice !== undefined, 'there is a choice');
+    return choice;
+  }
+
+  note(event: string): void {
+    const line = `${this.clock.monotonicMs().toFixed(0)} ${event}`;
+    this.trace.update(line);
+    this.options.onEvent?.(line);
+  }
+
+  fault(event: string): void {
+    this.faults++;
+    this.note(event);
+  }
+
+  check(holds: boolean, violation: string): void {
+    if (!holds) this.violations.add(violation);
+  }
+
+  /** Returns the code of a failure that faults can cause. */
+  async attempt(work: () => Promise<unknown>): Promise<string | undefined> {
+    try {
+      await work();
+      return undefined;
+    } catch (error) {
+      if (!isFailure(error) || error.kind === 'bug') throw error;
+      return error.code;
+    }
+  }
+}

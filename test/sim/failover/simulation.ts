@@ -1,0 +1,28 @@
+/** Controller failover under faults: elections by lease, and the fencing of the SQLite log. */
+import { drive } from '../simulation/drive.ts';
+import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
+import { Verdicts } from '../simulation/verdicts.ts';
+import { runElections } from './elections.ts';
+import { Scene } from './scene.ts';
+import { runTakeovers } from './takeovers.ts';
+
+export async function simulateFailover(options: SimulationOptions): Promise<SimulationReport> {
+  const scene = new Scene(options);
+  await drive(
+    scene.clock,
+    { failure: undefined },
+    Promise.all([runElections(scene), runTakeovers(scene)]),
+  );
+  const { days, operations, messages, faults } = scene;
+  return {
+    seed: options.seed,
+    days,
+    operations,
+    messages,
+    faults,
+    violations: [...scene.violations],
+    reclaimedBlobs: 0,
+    verdicts: new Verdicts(),
+    trace: scene.trace.digest('hex').slice(0, 16),
+  };
+}
