@@ -1,19 +1,23 @@
 /** What a backup of the control plane holds: the files of the data folder that no disk and no other machine has, as a gzipped tar. */
 import * as fs from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { backup as copyDatabase, DatabaseSync } from 'node:sqlite';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
 import { extract, type Pack, pack } from 'tar-stream';
 import { Failure } from '#common';
 import { type DataFolder, syncFolder } from '#membership/data-folder';
+import { findMemberId } from '#membership/record/member-id';
+import { call } from '#server/control/client';
+import { snapshotSqlite } from '#server/failover/sqlite-file';
 import { deviceLinksFile, findDeviceLinks } from './device-links.ts';
 
 /** What is rebuilt, is on the disks, or belongs to this machine's running guests. */
 export const leftOut =
   /^(devices|gateway|run|log|kept|guests(-\d+)?|replicator|openrc|clouds\.yaml|lost\+found|before-restore-\d+)$/;
 const database = 'state/pileus.sqlite';
+
+export const snapshotIn = (scratch: string): string => join(scratch, 'pileus.sqlite');
 
 export interface PackedFile {
   readonly name: string;
@@ -29,16 +33,11 @@ export async function* packFolder(
   scratch: string,
 ): AsyncGenerator<Buffer, void, undefined> {
   const files: PackedFile[] = [];
-  if (fs.existsSync(folder.path(database))) {
-    const snapshot = join(scratch, 'pileus.sqlite');
-    const source = new DatabaseSync(folder.path(database), { readOnly: true });
-    try {
-      await copyDatabase(source, snapshot);
-    } finally {
-      source.close();
-    }
-    files.push({ name: database, path: snapshot });
-  }
+  const snapshot = snapshotIn(scratch);
+  if (findMemberId(folder) !== undefined) await call(folder, 'failover-export', { path: snapshot });
+  else if (fs.existsSync(folder.path(database)))
+    await snapshotSqlite({ from: folder.path(database), to: snapshot });
+  if (fs.existsSync(snapshot)) files.push({ name: database, path: snapshot });
   const others = fs.readdirSync(folder.root).filter((one) => one !== 'state' && !leftOut.test(one));
   for (const name of others) files.push(...filesBelow(folder, folder.path(name)));
   const links = findDeviceLinks(folder);

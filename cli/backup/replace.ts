@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { Failure } from '#common';
 import { type DataFolder, syncFolder, writePrivate } from '#membership/data-folder';
+import { findMemberId } from '#membership/record/member-id';
 import { findCluster } from '#server/cluster-file';
 import { markerPathIn } from '#server/recovery/marker';
 import { leftOut } from './contents.ts';
@@ -31,6 +32,8 @@ export function replaceWith(folder: DataFolder, restored: DataFolder): string | 
   const marker = markerPathIn(restored);
   fs.mkdirSync(dirname(marker), { recursive: true, mode: 0o700 });
   writePrivate(marker, '');
+  if (found !== undefined && findMemberId(folder) !== undefined)
+    return replaceDatabase(folder, restored);
   const names = fs.readdirSync(restored.root).filter((name) => name !== 'pileus.json');
   names.push('pileus.json');
   const foreign = fs
@@ -53,6 +56,16 @@ export function replaceWith(folder: DataFolder, restored: DataFolder): string | 
     if (name === 'pileus.json') syncFolder(folder.root);
     fs.renameSync(restored.path(name), folder.path(name));
   }
+  syncFolder(folder.root);
+  return aside;
+}
+
+/** A member keeps its identity, and the cluster's current members, ring and keys. */
+function replaceDatabase(folder: DataFolder, restored: DataFolder): string {
+  const aside = freshFolder(folder);
+  if (fs.existsSync(folder.path('state'))) fs.renameSync(folder.path('state'), `${aside}/state`);
+  syncFolder(aside);
+  fs.renameSync(restored.path('state'), folder.path('state'));
   syncFolder(folder.root);
   return aside;
 }

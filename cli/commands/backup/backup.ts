@@ -22,7 +22,7 @@ export function backupCommand(): Command {
       const [
         { systemRandom },
         { findCluster },
-        { packFolder },
+        { packFolder, snapshotIn },
         { backupPlace, endpointFrom },
         { encrypt },
       ] = await Promise.all([
@@ -40,13 +40,14 @@ export function backupCommand(): Command {
         await refuseOwnEndpoint(endpointFrom(process.env).endpoint, folder, cluster);
       }
       const passphrase = await readPassword(process.stdin, process.stderr, { twice: true });
-      await withScratch(folder, (scratch) =>
-        to.write(encrypt(packFolder(folder, scratch), { passphrase, random: systemRandom })),
-      );
+      const hasDatabase = await withScratch(folder, async (scratch) => {
+        await to.write(encrypt(packFolder(folder, scratch), { passphrase, random: systemRandom }));
+        return fs.existsSync(snapshotIn(scratch));
+      });
       print(
         `Saved to ${address}. The backup does not contain objects or volumes. They stay on the devices, and cannot be read without its keys.`,
       );
-      if (!fs.existsSync(folder.path('state', 'pileus.sqlite')))
+      if (!hasDatabase)
         print('The database is in PostgreSQL and is not included: back it up with pg_dump.');
     });
 }
