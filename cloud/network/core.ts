@@ -23,6 +23,8 @@ export interface NewEvent {
 export interface CoreOptions extends ServiceParts {
   readonly quotas: Quotas;
   readonly settings: NetworkSettings;
+  /** Bytes that the mesh between members adds to tunnels. New networks leave room for them by default. */
+  readonly meshOverhead?: number;
   /** Tells followers of the cloud's feed, in the change's transaction. */
   emit(transaction: AnyTransaction, event: NewEvent): Promise<void>;
 }
@@ -39,6 +41,7 @@ export interface Observed {
 export class NetworkCore extends ServiceCore<NetworkTables> {
   readonly quotas: Quotas;
   readonly settings: NetworkSettings;
+  readonly meshOverhead: number;
   readonly emit: CoreOptions['emit'];
   /** Replaced when OVN is there. */
   observed: Observed = { isUp: () => false, available: false, refusalOf: () => undefined };
@@ -50,6 +53,7 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
     super(options);
     this.quotas = options.quotas;
     this.settings = options.settings;
+    this.meshOverhead = options.meshOverhead ?? 0;
     this.emit = options.emit;
   }
 

@@ -1,4 +1,6 @@
 /** Networks: everything between servers and the world, over Neutron's 2.0 API, rendered into OVN. */
+
+export { firstFreeRange } from './addresses/free-range.ts';
 export type { HostPlan } from './host/backend.ts';
 export { ensureNamespace } from './host/commands.ts';
 export { firewallProblems } from './host/firewall/diagnosis.ts';
@@ -10,6 +12,7 @@ export type {
   PlugPort,
 } from './host/host-network.ts';
 export type { MetadataQuestion } from './host/host-shapes.ts';
+export { meshOverhead } from './host/members/mesh.ts';
 export type { MetadataAsker, MetadataHandler } from './host/metadata.ts';
 export { physicalNetworksOf } from './host/physical.ts';
 export { type NetworkHost, type NetworkHostParts, openNetworkHost } from './host/serve-host.ts';
@@ -23,7 +26,6 @@ export {
   type NetworksOptions,
 } from './networks.ts';
 export type { OutsideTraffic } from './outside-traffic.ts';
-export { firstFreeRange } from './resources/public-network.ts';
 export type { ServerAddress, ServerPort } from './server-ports.ts';
 export type { AdoptedPort, NewServerPort, ServerPorts } from './servers.ts';
 export { type NetworkSettings, networkSettings } from './settings.ts';

@@ -23,7 +23,7 @@ export interface NetworksOptions extends CoreOptions {
   readonly authenticate: Authenticate;
 }
 
-export interface ConnectOptions extends Pick<BackendOptions, 'folder' | 'prepare'> {
+export interface ConnectOptions extends Pick<BackendOptions, 'folder' | 'prepare' | 'cluster'> {
   readonly net: Net;
   readonly hosts: readonly HostPlan[];
 }
@@ -40,6 +40,8 @@ export interface Networks {
     expectOthers(uplink: Uplink): Promise<void>;
     /** One came within reach; returns how it leaves. */
     join(host: RemoteHostParts): () => void;
+    /** It has left for good. */
+    remove(name: string): Promise<void>;
     /** OVN's southbound database as the host that is this chassis may use it; fails while there is no network. */
     southAs(chassis: string): Promise<Duplex>;
   };
@@ -83,6 +85,7 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
       datapaths: async () => (await backend?.datapaths()) ?? {},
       expectOthers: async (uplink) => await backend?.expectOthers(uplink),
       join: (host) => backend?.join(new RemoteHost(host)) ?? (() => undefined),
+      remove: async (name) => await backend?.removeHost(name),
       southAs: async (chassis) => {
         if (backend !== undefined) return await backend.southAs(chassis);
         throw new Failure(
@@ -107,9 +110,9 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
     },
     ensurePublic: (projectId, range) => ensurePublic(core, projectId, range),
     hostAddress: () => hostAddress(core),
-    connect: async ({ net, folder, hosts, prepare }) => {
+    connect: async (connection) => {
       const { clock, log } = core;
-      backend = new Backend({ core, net, clock, log, folder, hosts, prepare, up });
+      backend = new Backend({ ...connection, core, clock, log, up });
       backend.handler = handler;
       await backend.open();
     },

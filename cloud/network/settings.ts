@@ -51,7 +51,15 @@ export const networkSettings = declareSettings({
     pattern: /^[^\s/]{0,15}$/,
     example: 'eth1',
     about:
-      'NIC that carries tunnels to compute hosts on other machines. It must have no IP address, and can be a VLAN interface. Not needed on a single machine.',
+      'NIC that carries tunnels to compute hosts on other machines. It must have no IP address, and can be a VLAN interface. Members do not need it to reach each other.',
+  },
+  tunnelPort: {
+    type: 'integer',
+    default: 4_799,
+    min: 1,
+    max: 65_535,
+    about:
+      'UDP port on which the members of a cluster exchange the traffic of servers. A change takes effect after `pileus down --all` on every member.',
   },
   guestPorts: {
     type: 'text',

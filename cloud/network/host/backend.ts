@@ -17,6 +17,7 @@ import {
   type Timer,
 } from '#common';
 import type { NetworkCore } from '../core.ts';
+import { agentsOf, removeChassis } from '../ovn/chassis.ts';
 import { followed } from '../ovn/desired.ts';
 import type { Model } from '../ovn/model.ts';
 import { type Drift, Reconciler } from '../ovn/reconciler.ts';
@@ -29,9 +30,11 @@ import { guardedMacs } from './flows/router-guard.ts';
 import { HostAddressWatch } from './host-address-watch.ts';
 import { type HostEnd, LocalHost } from './host-end.ts';
 import type { HostNetwork, HostNetworkStatus } from './host-network.ts';
+import { MemberCentral, type MemberCentralParts } from './members/member-central.ts';
 import type { MetadataHandler } from './metadata.ts';
 import { metadataPlacesOf, whoIs } from './metadata-askers.ts';
 import { overlaysOf } from './overlays.ts';
+import { RemoteHost } from './remote-host.ts';
 import { Supervision } from './supervision.ts';
 import type { SwitchOptions, Uplink } from './switch.ts';
 import type { UpWatch } from './up-watch.ts';
@@ -51,6 +54,8 @@ export interface BackendOptions {
   /** Sockets, databases, logs; short, since a socket's path has at most 107 characters. */
   readonly folder: string;
   readonly hosts: readonly HostPlan[];
+  /** Set on the controller of a cluster, where all hosts are in other processes. */
+  readonly cluster?: Pick<MemberCentralParts, 'term' | 'self' | 'members'>;
   readonly up: UpWatch;
   /** Makes sure that this process may and can; fails `missing`, `denied` or `conflict` and says what to do. May be repeated. */
   prepare(): Promise<void>;
@@ -67,6 +72,7 @@ export class Backend {
   private readonly up: UpWatch;
   private readonly options: BackendOptions;
   private readonly central: Central;
+  private readonly members: MemberCentral | undefined;
   private readonly local: readonly LocalHost[];
   private readonly ends: Map<string, HostEnd>;
   private readonly placing = new Map<HostEnd, Promise<void>>();
@@ -91,6 +97,9 @@ export class Backend {
     this.up = options.up;
     const { clock, log, core } = options;
     this.central = new Central(join(options.folder, 'c'), clock, core.random);
+    const session = (name: string) => this.remote(name)?.asking;
+    const shared = { clock, log, session, random: core.random, folder: this.central.folder };
+    this.members = options.cluster && new MemberCentral({ ...options.cluster, ...shared });
     this.local = options.hosts.map(
       (plan) =>
         new LocalHost({
@@ -104,7 +113,7 @@ export class Backend {
     );
     this.ends = new Map(this.local.map((end) => [end.hostname, end]));
     this.addressWatch = new HostAddressWatch({
-      prepare: () => options.prepare(),
+      prepare: () => (this.members ? this.reachAll() : options.prepare()),
       prepared: (error) => this.settle(error),
     });
     this.supervision = new Supervision({
@@ -136,7 +145,7 @@ export class Backend {
 
   /** OVN's southbound database, as a host in another process that is this chassis may use it. */
   southAs(chassis: string): Promise<Duplex> {
-    return this.central.access.connect(chassis);
+    return this.members?.southAs(chassis) ?? this.central.access.connect(chassis);
   }
 
   /** Hosts in other processes are to come: those here get an address for them. */
@@ -147,6 +156,7 @@ export class Backend {
   /** A host in another process came within reach, or came back; returns how it leaves. */
   join(end: HostEnd): () => void {
     this.ends.set(end.hostname, end);
+    this.members?.cluster.wake();
     if (this.starting !== undefined) {
       this.starting
         .then(() => this.reach(end))
@@ -181,7 +191,7 @@ export class Backend {
     this.starting ??= this.start().catch((error: unknown) => {
       this.starting = undefined;
       this.settle(error);
-      if (isFailure(error, 'conflict'))
+      if (isFailure(error, 'conflict') || (this.members && isFailure(error, 'unreachable')))
         this.retry = this.options.clock.after(againMs, () => void this.startIfNeeded());
       throw error;
     });
@@ -192,9 +202,10 @@ export class Backend {
     const { core, net, clock, log } = this.options;
     await this.options.prepare();
     if (this.isClosed) return;
-    await this.central.ensure();
+    await (this.members?.start(() => this.isClosed) ?? this.central.ensure());
+    if (this.isClosed) return;
     for (const host of this.local) await host.ensure();
-    for (const end of this.others()) await this.reach(end);
+    await this.reachAll();
     const follow = (
       path: string,
       database: string,
@@ -212,6 +223,7 @@ export class Backend {
     this.northbound = follow(this.central.socket, 'OVN_Northbound', followed);
     this.southbound = follow(this.central.southSocket, 'OVN_Southbound', {
       Chassis: chassisColumns,
+      Encap: ['ip'],
     });
     this.reconciler = new Reconciler({
       core,
@@ -219,6 +231,7 @@ export class Backend {
       log,
       northbound: this.northbound,
       southbound: this.southbound,
+      term: this.options.cluster?.term,
       rendered: (model) => this.place(model),
     });
     core.observed = {
@@ -226,10 +239,19 @@ export class Backend {
       available: true,
       refusalOf: (kind, id) => this.reconciler?.refusalOf(kind, id),
     };
-    core.agents = () => this.agents();
+    core.agents = () =>
+      agentsOf(
+        this.southbound?.rows('Chassis').values() ?? [],
+        (name) => this.ends.get(name)?.isAlive() ?? false,
+        core.nowUs(),
+      );
     this.problem = undefined;
     const others = { ensure: () => this.reachAgain() };
-    for (const part of [this.central, others, ...this.local.flatMap(({ parts }) => parts)])
+    for (const part of [
+      this.members ?? this.central,
+      others,
+      ...this.local.flatMap(({ parts }) => parts),
+    ])
       this.supervision.watch(part);
     await this.untilSynced();
     this.reconciler.wake();
@@ -259,12 +281,22 @@ export class Backend {
     return [...this.ends.values()].filter((end) => !this.local.some((one) => one === end));
   }
 
+  private remote(name: string | undefined): RemoteHost | undefined {
+    const end = this.ends.get(name ?? '');
+    return end instanceof RemoteHost ? end : undefined;
+  }
+
+  private async reachAll(): Promise<void> {
+    await Promise.all(this.others().map((end) => this.reach(end)));
+  }
+
   /** What stood in the way there may be gone. */
   private async reachAgain(): Promise<readonly string[]> {
     const nowMs = this.options.clock.monotonicMs();
     if (nowMs - this.reachedAtMs < againMs) return [];
     this.reachedAtMs = nowMs;
     for (const end of this.others()) if (end.problem !== undefined) await this.reach(end);
+    await this.remote(this.options.cluster?.self)?.readSilent();
     return [];
   }
 
@@ -284,15 +316,18 @@ export class Backend {
   private place(model: Model): void {
     this.addressWatch.look(model);
     const overlays = overlaysOf(model);
-    const outside = outsidersOf(model);
+    const outside = outsidersOf(model, this.members !== undefined);
+    // Hosts keep their tunnels to one that is reconnecting, as after a failover.
+    const known = [...(this.southbound?.rows('Encap').values() ?? [])].map(({ ip }) => String(ip));
+    const connected = [...this.ends.values()].flatMap(({ address }) => address ?? []);
+    const addresses = [...new Set([...connected, ...(this.members ? known : [])])].sort();
     for (const end of this.ends.values()) {
       if (this.placing.has(end)) continue;
-      const others = [...this.ends.values()].filter((one) => one !== end);
       const running = end
         .arrange({
           overlays,
           outside,
-          peers: others.flatMap(({ address }) => address ?? []),
+          peers: addresses.filter((address) => address !== end.address && address !== '127.0.0.1'),
           places: metadataPlacesOf(model, end.hostname),
           guarded: guardedMacs(model, end.hostname),
         })
@@ -378,9 +413,10 @@ export class Backend {
   /** Of hosts whose network is not as it should be, each by its name. */
   get hostProblems(): readonly HostProblem[] {
     const ends = [...this.ends.values()];
-    const silent = new Set(this.local.flatMap((host) => host.silent));
+    const silent = new Set(ends.flatMap((host) => host.silent));
     return ends.flatMap(({ hostname, problem, address = '' }): HostProblem[] => {
-      if (problem !== undefined) return [{ host: hostname, reason: problem }];
+      const reason = problem ?? this.members?.cluster.problems.get(hostname);
+      if (reason !== undefined) return [{ host: hostname, reason }];
       return silent.has(address) ? [{ host: hostname, reason: silence(address) }] : [];
     });
   }
@@ -409,34 +445,9 @@ export class Backend {
     );
   }
 
-  private agents(): Record<string, unknown>[] {
-    const now = new Date(this.options.core.nowUs() / 1_000)
-      .toISOString()
-      .slice(0, 19)
-      .replace('T', ' ');
-    return [...(this.southbound?.rows('Chassis').values() ?? [])].flatMap((row) => {
-      const alive = this.ends.get(String(row.hostname))?.isAlive() ?? false;
-      const of = (kind: string, binary: string, suffix: string) => ({
-        id: `${String(row.name)}${suffix}`,
-        agent_type: kind,
-        binary,
-        host: String(row.hostname),
-        topic: 'n/a',
-        alive,
-        admin_state_up: true,
-        availability_zone: '',
-        heartbeat_timestamp: now,
-        created_at: now,
-        started_at: now,
-        configurations: {},
-        description: '',
-        resources_synced: null,
-      });
-      return [
-        of('OVN Controller Gateway agent', 'ovn-controller', ''),
-        of('OVN Metadata agent', 'pileus', '-metadata'),
-      ];
-    });
+  async removeHost(hostname: string): Promise<void> {
+    await this.starting;
+    if (this.southbound !== undefined) await removeChassis(this.southbound, hostname);
   }
 
   /** Guests that still run keep their network, and the next start finds it; without guests nothing stays. */
@@ -451,7 +462,7 @@ export class Backend {
     this.northbound?.close();
     this.southbound?.close();
     // A start that failed half-way may have left daemons, and so may an earlier process.
-    if (!this.anyRuns()) return;
+    if (this.members !== undefined || !this.anyRuns()) return;
     for (const host of this.local) if (await host.hasGuests()) return;
     // Those of other processes keep the flows that they have.
     for (const host of this.local) await host.stop();
@@ -460,7 +471,7 @@ export class Backend {
 }
 
 const silence = (address: string): string =>
-  `the tunnel endpoint ${address} is unreachable, so its servers cannot reach other hosts. Remedy: connect the NICs named by network.tunnelNic on all machines to one network`;
+  `the tunnel endpoint ${address} is unreachable, so its servers cannot reach other hosts. Remedy: connect the NICs named by network.tunnelNic on all machines to one network; between members without it, open the UDP port network.tunnelPort`;
 
 async function isNeeded(core: NetworkCore): Promise<boolean> {
   const row = await core.db

@@ -9,7 +9,7 @@ import { SouthAccess } from './south-access.ts';
 export class Central {
   readonly daemons: readonly Daemon[];
   readonly access: SouthAccess;
-  private readonly folder: string;
+  readonly folder: string;
 
   constructor(folder: string, clock: Clock, random: Random) {
     this.folder = folder;

@@ -65,13 +65,17 @@ export const hasDevice = (device: string, namespace?: string): Promise<boolean> 
 /** What the kernel says of a file that is a namespace: `nsfs`. */
 const namespaceType = 0x6e_73_66_73;
 
-/** Returns whether it was made now. */
-export async function ensureNamespace(name: string): Promise<boolean> {
-  const path = `/run/netns/${name}`;
-  const type = ifThere(() => fs.statfsSync(path).type);
-  if (type === namespaceType) return false;
+export const hasNamespace = (name: string): boolean =>
+  ifThere(() => fs.statfsSync(`/run/netns/${name}`).type) === namespaceType;
+
+/** Returns whether it was made now. A namespace that has lost its name gets it back from `inhabitant`, a process in it. */
+export async function ensureNamespace(name: string, inhabitant?: number): Promise<boolean> {
+  if (hasNamespace(name)) return false;
   // Of a container that is started again the names are left, and no namespaces.
-  if (type !== undefined) fs.rmSync(path);
-  await run('ip', ['netns', 'add', name]);
+  fs.rmSync(`/run/netns/${name}`, { force: true });
+  const inode = (pid: number | 'self'): number => fs.statSync(`/proc/${pid}/ns/net`).ino;
+  if (inhabitant !== undefined && inode(inhabitant) !== inode('self'))
+    await run('ip', ['netns', 'attach', name, String(inhabitant)]);
+  else await run('ip', ['netns', 'add', name]);
   return true;
 }

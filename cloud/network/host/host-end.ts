@@ -9,6 +9,7 @@ import {
   removeStrayTaps,
   unplugPort,
 } from './host-network.ts';
+import { MemberLinks } from './members/member-links.ts';
 import {
   type MetadataHandler,
   type MetadataParts,
@@ -45,6 +46,8 @@ export interface HostEnd extends Pick<HostNetwork, 'plug' | 'unplug' | 'plugged'
   crossings(): Promise<readonly Crossing[]>;
   /** Whether all of its daemons run. */
   isAlive(): boolean;
+  /** Addresses of other hosts at which nobody answers. */
+  readonly silent: readonly string[];
   /** Why it was not as it should be at the last look. */
   readonly problem: string | undefined;
 }
@@ -62,6 +65,7 @@ export class LocalHost implements HostEnd {
   private readonly upkeep: SwitchUpkeep;
   private readonly outside: OutsideCounter;
   private readonly tunnelAddress: TunnelAddress;
+  private readonly links: MemberLinks | undefined;
   private peers: readonly string[] = [];
   private overlaid: string | undefined;
   private arranging: Promise<void> | undefined;
@@ -82,6 +86,7 @@ export class LocalHost implements HostEnd {
     this.upkeep = new SwitchUpkeep(this.host);
     this.outside = new OutsideCounter(this.host);
     this.tunnelAddress = new TunnelAddress(this.host);
+    this.links = parts.member && new MemberLinks(this.host, parts.member);
     this.log = log;
     this.metadata = new MetadataPlaces({ host: this.host, log, clock, handler, whoIs });
   }
@@ -94,7 +99,6 @@ export class LocalHost implements HostEnd {
     return this.host.uplink?.address;
   }
 
-  /** Addresses of other hosts at which nobody answers. */
   get silent(): readonly string[] {
     return this.tunnelAddress.silent;
   }
@@ -123,6 +127,7 @@ export class LocalHost implements HostEnd {
     // With a new database there are none.
     if (isNew) this.overlaid = undefined;
     try {
+      await this.links?.look(isNew);
       await this.guard.look(isNew);
       if (isNew) await this.outside.renew();
       this.settledIn = life;

@@ -10,7 +10,7 @@ import type { Server, Socket } from 'node:net';
 import { type Clock, Failure, ifThere, type Logger, messageOf, Shares } from '#common';
 import { cidrOf } from '../addresses/ip.ts';
 import type { Network, Port, Subnet } from '../model/documents.ts';
-import { ensureNamespace, hasDevice, run, succeeds } from './commands.ts';
+import { ensureNamespace, hasDevice, hasNamespace, run, succeeds } from './commands.ts';
 import { attach, detach } from './host-network.ts';
 import { metadataNamespace, metadataWire } from './names.ts';
 import type { HostSwitch } from './switch.ts';
@@ -179,7 +179,10 @@ export class MetadataPlaces {
     this.open.delete(networkId);
     held?.server.close();
     held?.server.closeAllConnections();
+    // After a failure the next `ensure` sweeps again.
+    this.swept = false;
     await removeNamespace(this.parts.host, this.namespaceOf(networkId));
+    this.swept = true;
   }
 
   /** Everything away, also what an earlier process left. */
@@ -194,14 +197,12 @@ export class MetadataPlaces {
 }
 
 async function removeNamespace(host: HostSwitch, namespace: string): Promise<void> {
-  // A namespace that is gone has no links.
-  const links = await run('ip', ['-o', 'link', 'show', 'type', 'veth'], { namespace }).catch(
-    () => '',
-  );
+  const list = ['-o', 'link', 'show', 'type', 'veth'];
+  const links = hasNamespace(namespace) ? await run('ip', list, { namespace }) : '';
   for (const [, id] of links.matchAll(/pmi([0-9a-f-]{11})/g)) {
     const outer = `pmo${id}`;
-    // If the switch has stopped, deleting the link is enough.
-    await detach(host, outer).catch(() => undefined);
+    // A stopped switch cannot be told, and deleting the link is enough.
+    if (host.isSwitching) await detach(host, outer);
     await succeeds('ip', ['link', 'delete', outer], { namespace: host.options.namespace });
   }
   await succeeds('ip', ['netns', 'delete', namespace]);

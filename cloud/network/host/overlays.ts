@@ -40,6 +40,12 @@ export async function ensureOverlays(
     if (pattern.test(bridge) && !wanted.has(bridge))
       await host.configure(['--if-exists', 'del-br', bridge]);
   for (const [bridge, overlay] of wanted) {
+    const ports = present.includes(bridge) ? await host.configure(['list-ports', bridge]) : '';
+    const surplus = ports
+      .split('\n')
+      .filter(
+        (port) => port.startsWith(bridge) && Number(port.slice(bridge.length)) >= peers.length,
+      );
     await host.configure(
       [
         '--may-exist',
@@ -51,6 +57,7 @@ export async function ensureOverlays(
         bridge,
         `datapath_type=${host.datapath}`,
       ],
+      ...surplus.map((port) => ['del-port', bridge, port]),
       ...peers.flatMap((peer, at) => tunnel(bridge, `${bridge}${at}`, overlay, peer)),
     );
   }
@@ -63,6 +70,7 @@ function tunnel(bridge: string, port: string, { type, id }: Overlay, peer: strin
   return [
     ['--may-exist', 'add-port', bridge, port],
     ['set', 'Interface', port, `type=${type}`, `options:remote_ip=${peer}`, `options:key=${id}`],
+    ['set', 'Interface', port, 'options:df_default=false'],
     ['set', 'Port', port, 'protected=true'],
   ];
 }

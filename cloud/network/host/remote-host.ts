@@ -10,17 +10,23 @@ export interface RemoteHostParts {
   readonly hostname: string;
   readonly address: string | undefined;
   readonly asking: Asking;
+  /** Set for a member: the gateway address of `public`, which it must have. */
+  readonly gateway?: (() => Promise<string | undefined>) | undefined;
 }
 
 export class RemoteHost implements HostEnd {
   readonly hostname: string;
   readonly address: string | undefined;
-  private readonly asking: Asking;
+  readonly asking: Asking;
+  private readonly gateway: RemoteHostParts['gateway'];
+  private isStarted = false;
+  silent: readonly string[] = [];
   /** A host that is not here any more does not hear of what it must have; it is told all of it when it is back. */
   private arranged = '';
   problem: string | undefined;
 
-  constructor({ hostname, address, asking }: RemoteHostParts) {
+  constructor({ hostname, address, asking, gateway }: RemoteHostParts) {
+    this.gateway = gateway;
     this.hostname = hostname;
     this.address = address;
     this.asking = asking;
@@ -28,7 +34,10 @@ export class RemoteHost implements HostEnd {
 
   async ensure(): Promise<readonly string[]> {
     try {
-      const started = readCall(Started, await this.asking.call('network-ensure', {}));
+      const gateway = await this.gateway?.();
+      const wanted = gateway === undefined ? {} : { gateway };
+      const started = readCall(Started, await this.asking.call('network-ensure', wanted));
+      this.isStarted = true;
       this.problem = undefined;
       return started;
     } catch (error) {
@@ -38,6 +47,7 @@ export class RemoteHost implements HostEnd {
   }
 
   async arrange({ overlays, peers, places, guarded, outside }: Arrangement): Promise<void> {
+    if (!this.isStarted) return;
     const wanted = {
       overlays,
       peers,
@@ -61,12 +71,14 @@ export class RemoteHost implements HostEnd {
   }
 
   async plug(...[port, owner]: Parameters<HostNetwork['plug']>): Promise<Plugged> {
+    if (!this.isStarted) await this.ensure();
     const { id, macAddress, mtu, deviceId } = port;
     const wanted = { id, macAddress, mtu, deviceId, ...(owner === undefined ? {} : { owner }) };
     return readCall(PluggedShape, await this.asking.call('network-plug', wanted));
   }
 
   async unplug(portId: string): Promise<void> {
+    if (!this.isStarted) await this.ensure();
     await this.asking.call('network-unplug', { portId });
   }
 
@@ -76,6 +88,10 @@ export class RemoteHost implements HostEnd {
 
   async crossings(): Promise<readonly Crossing[]> {
     return readCall(Crossings, await this.asking.call('network-crossings', {}));
+  }
+
+  async readSilent(): Promise<void> {
+    this.silent = readCall(Started, await this.asking.call('network-silent', {}));
   }
 
   /** While it is connected, it looks after its daemons itself. */

@@ -2,7 +2,7 @@
 import { type Clock, type Logger, messageOf } from '#common';
 import type { CallHandler } from '#wire';
 import { nobody } from './flows/outside.ts';
-import { LocalHost, type LocalHostParts } from './host-end.ts';
+import { type Arrangement, LocalHost, type LocalHostParts } from './host-end.ts';
 import { Arranged, type MetadataQuestion, Named, Pluggable, readCall } from './host-shapes.ts';
 import type { MetadataHandler } from './metadata.ts';
 import { Supervision } from './supervision.ts';
@@ -18,11 +18,13 @@ export interface NetworkHostParts extends Omit<LocalHostParts, 'handler' | 'whoI
 
 export interface NetworkHost {
   readonly calls: Readonly<Record<string, CallHandler>>;
+  isRunning(): boolean;
   /** Guests that still run keep their network; without guests nothing stays. */
   close(): Promise<void>;
 }
 
 const superviseMs = 1_000;
+const rearrangeMs = 10_000;
 
 export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
   const { clock, log } = parts;
@@ -53,6 +55,9 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
     return next;
   };
   const ensure = () => alone(() => host.ensure());
+  let arranged: Arrangement | undefined;
+  /** The controller sends an arrangement once, so what failed or was lost is repeated here. */
+  const arrange = () => alone(async () => arranged && (await host.arrange(arranged)));
   const supervision = new Supervision({
     clock,
     log,
@@ -70,6 +75,7 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
     if (isSupervised) return;
     isSupervised = true;
     for (const part of host.parts) supervision.watch(part === host ? { ensure } : part);
+    supervision.watch({ ensure: () => arrange().then(() => []) }, rearrangeMs);
   };
   return {
     calls: {
@@ -81,7 +87,8 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
       },
       'network-arrange': (args) => {
         const { outside = nobody, ...wanted } = readCall(Arranged, args);
-        return host.arrange({ ...wanted, outside });
+        arranged = { ...wanted, outside };
+        return arrange();
       },
       'network-plug': (args) => {
         const { owner, ...port } = readCall(Pluggable, args);
@@ -93,8 +100,10 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
       'network-unplug': (args) => host.unplug(readCall(Named, args).portId),
       'network-plugged': async () => (host.anyRuns() ? host.plugged() : []),
       'network-crossings': async () => (host.anyRuns() ? host.crossings() : []),
+      'network-silent': async () => host.silent,
       'network-alive': async () => host.isAlive(),
     },
+    isRunning: () => host.anyRuns(),
     close: async () => {
       await supervision.close();
       await working;

@@ -10,9 +10,11 @@ import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { connect, type TLSSocket } from 'node:tls';
-import { type Clock, Failure, type Random } from '#common';
+import { type Clock, Failure, ifThere, type Random } from '#common';
 import { type CertificateAndKey, createAuthority, issueCertificate } from '#wire';
 import { run } from './commands.ts';
+import { readCall } from './host-shapes.ts';
+import { databases, RaftPlan } from './members/raft-plan.ts';
 
 const files = { authority: 'authority', server: 'server' } as const;
 const certificateDays = 825;
@@ -43,8 +45,12 @@ export class SouthAccess {
 
   /** What the database's server is started with. */
   get args(): string[] {
+    return ['--remote=db:OVN_Southbound,SB_Global,connections', ...this.tlsArgs];
+  }
+
+  /** Members use the same CA among their databases. The cluster CA would admit storage nodes and compute hosts. */
+  get tlsArgs(): string[] {
     return [
-      '--remote=db:OVN_Southbound,SB_Global,connections',
       `--private-key=${this.path(files.server, 'key')}`,
       `--certificate=${this.path(files.server, 'pem')}`,
       `--ca-cert=${this.path(files.authority, 'pem')}`,
@@ -68,7 +74,20 @@ export class SouthAccess {
     return endsMs - this.parts.clock.nowUs() / 1_000 > renewedDays * 86_400_000;
   }
 
-  private authorityOf(): Promise<CertificateAndKey> {
+  /** Replaces the CA with that of the other members. */
+  adopt(authority: CertificateAndKey): void {
+    fs.rmSync(this.path(files.server, 'pem'), { force: true });
+    this.write(files.authority, authority);
+    this.authority = Promise.resolve(authority);
+    this.issued.clear();
+  }
+
+  private write(name: string, { key, certificate }: CertificateAndKey): void {
+    fs.writeFileSync(this.path(name, 'key'), key, { mode: 0o600, flush: true });
+    fs.writeFileSync(this.path(name, 'pem'), certificate, { mode: 0o600, flush: true });
+  }
+
+  authorityOf(): Promise<CertificateAndKey> {
     const { clock, random } = this.parts;
     this.authority ??= this.kept(files.authority, () =>
       createAuthority({ cluster: 'southbound', clock, random }),
@@ -89,8 +108,7 @@ export class SouthAccess {
       if (name === files.authority || this.isLasting(there)) return there;
     }
     const made = await make();
-    fs.writeFileSync(key, made.key, { mode: 0o600 });
-    fs.writeFileSync(certificate, made.certificate, { mode: 0o600 });
+    this.write(name, made);
     return made;
   }
 
@@ -125,9 +143,8 @@ export class SouthAccess {
     const { clock } = this.parts;
     const until = clock.monotonicMs() + bindMs;
     for (;;) {
-      const said = await this.control('--if-exists', 'get', 'Connection', '.', 'status:bound_port');
-      const port = Number(said.replaceAll('"', ''));
-      if (Number.isInteger(port) && port > 0) return port;
+      const port = await this.boundPort();
+      if (port !== undefined) return port;
       if (clock.monotonicMs() > until)
         throw new Failure(
           'unreachable',
@@ -137,6 +154,26 @@ export class SouthAccess {
       await this.ask();
       await clock.sleep(50);
     }
+  }
+
+  private async boundPort(): Promise<number | undefined> {
+    const raft = ifThere(() => fs.readFileSync(join(this.parts.folder, 'raft.json'), 'utf8'));
+    if (raft === undefined) {
+      const said = await this.control('--if-exists', 'get', 'Connection', '.', 'status:bound_port');
+      return Number(said.replaceAll('"', '')) || undefined;
+    }
+    // A clustered server does not publish the port. Its other listeners have no role, and must never be chosen.
+    const { voters } = readCall(RaftPlan, JSON.parse(raft));
+    const [, south] = databases;
+    const fixed = voters.flatMap(({ portBase }) => [
+      portBase + south.client,
+      portBase + south.raft,
+    ]);
+    const pid = Number(fs.readFileSync(join(this.parts.folder, 'south.pid'), 'utf8'));
+    const listeners = await run('ss', ['-Hltnp', 'src', '127.0.0.1']);
+    return [...listeners.matchAll(new RegExp(`127\\.0\\.0\\.1:(\\d+) .*pid=${pid},`, 'g'))]
+      .map(([, port]) => Number(port))
+      .find((port) => !fixed.includes(port));
   }
 
   private async ask(): Promise<void> {

@@ -13,14 +13,13 @@ export interface SupervisionParts {
   readonly clock: Clock;
   /** From the end of one look to the beginning of the next. */
   readonly everyMs: number;
+  /** Its name in `status`, if a process has several. */
+  readonly work?: string;
   looked(started: readonly string[]): void;
   failed(error: unknown): void;
 }
 
-const work = {
-  name: 'network daemon supervision',
-  remedy: 'see `pileus network status` and the logs in run/net of the data folder',
-};
+const remedy = 'see `pileus network status` and the logs in run/net of the data folder';
 
 export class Supervision {
   private readonly failing = new Set<Supervised>();
@@ -33,13 +32,13 @@ export class Supervision {
     this.parts = parts;
   }
 
-  watch(part: Supervised): void {
+  watch(part: Supervised, everyMs = this.parts.everyMs): void {
     if (this.isClosed) return;
-    const { clock, everyMs } = this.parts;
+    const { clock } = this.parts;
     const timer = clock.after(everyMs, () => {
       const look = this.look(part).finally(() => {
         this.looks.delete(look);
-        this.watch(part);
+        this.watch(part, everyMs);
       });
       this.looks.add(look);
     });
@@ -47,6 +46,7 @@ export class Supervision {
   }
 
   private async look(part: Supervised): Promise<void> {
+    const work = { name: this.parts.work ?? 'network daemon supervision', remedy };
     try {
       this.parts.looked(await part.ensure());
       this.failing.delete(part);

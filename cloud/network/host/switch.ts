@@ -9,6 +9,7 @@ import { prepareDatabase } from './databases.ts';
 import { chooseDatapath, type Datapath, datapath } from './datapath.ts';
 import { allowBridged } from './firewall/forwarding.ts';
 import { type GuestPorts, InputFilter } from './firewall/input-filter.ts';
+import type { MemberLinkOptions } from './members/member-links.ts';
 import { type DeviceNames, deviceNames } from './names.ts';
 import { ensurePhysical, type PhysicalNetwork, physicalBridges, physicalMacs } from './physical.ts';
 import { addNic, cutWires, ensureWire } from './wires.ts';
@@ -38,6 +39,8 @@ export interface SwitchOptions {
   readonly guestPorts?: GuestPorts;
   /** Use the userspace datapath even if the kernel has its own. */
   readonly userspace?: boolean;
+  /** Set on the members of a cluster. */
+  readonly member?: MemberLinkOptions;
 }
 
 export interface Uplink {
@@ -74,7 +77,7 @@ export class HostSwitch {
   private chosenDatapath: Datapath | undefined;
   private readonly filter: InputFilter;
   /** The external address that was last configured. */
-  private configuredAddress: string | undefined;
+  configuredAddress: string | undefined;
 
   constructor(options: SwitchOptions) {
     this.options = options;
@@ -123,6 +126,11 @@ export class HostSwitch {
     if (this.chosenDatapath !== undefined) return this.chosenDatapath;
     const message = `Open vSwitch on host ${this.options.hostname} has not started yet: try again shortly`;
     throw new Failure('unreachable', 'switch-not-started', message);
+  }
+
+  /** Whether the daemons run that `configure` waits for. */
+  get isSwitching(): boolean {
+    return this.daemons.slice(0, 2).every(({ pid }) => pid !== undefined);
   }
 
   get socket(): string {
@@ -249,6 +257,8 @@ export class HostSwitch {
       ['ovn-remote', `unix:${central}`],
       ['ovn-encap-type', 'geneve'],
       ['ovn-encap-ip', this.uplink?.address ?? '127.0.0.1'],
+      // The mesh between members fragments the packets of networks with a larger MTU.
+      ['ovn-encap-df_default', 'false'],
       ['ovn-bridge', this.names.integration],
       ['ovn-bridge-datapath-type', this.datapath],
       ['ovn-monitor-all', 'true'],
@@ -315,7 +325,8 @@ export class HostSwitch {
   private async makeNamespace(): Promise<void> {
     const { namespace, ownNamespace } = this.options;
     if (ownNamespace !== true || namespace === undefined) return;
-    if (await ensureNamespace(namespace)) await this.tool('ip', 'link', 'set', 'lo', 'up');
+    if (await ensureNamespace(namespace, this.daemons[1]?.pid))
+      await this.tool('ip', 'link', 'set', 'lo', 'up');
   }
 
   /**
@@ -372,7 +383,9 @@ export class HostSwitch {
     await run('ip', ['address', 'replace', address, 'dev', outer]);
     await run('ip', ['link', 'set', outer, 'up']);
     await this.tool('ip', 'link', 'set', inner, 'up');
-    await this.configure(['--may-exist', 'add-port', outer, inner]);
+    // On a member it belongs to the bridge of the anycast gateway.
+    if (this.options.member === undefined)
+      await this.configure(['--may-exist', 'add-port', outer, inner]);
   }
 
   private get externalAddress(): string | undefined {

@@ -78,7 +78,7 @@ export class TunnelAddress {
 }
 
 /** An ARP request for one's own address, to everybody. */
-function announcement(mac: string, address: string): string {
+export function announcement(mac: string, address: string): string {
   const own = address.split('.').map((part) => Number(part).toString(16).padStart(2, '0'));
   const ip = own.join('');
   return `ffffffffffff${mac}08060001080006040001${mac}${ip}${'0'.repeat(12)}${ip}`;

@@ -6,6 +6,7 @@ import { Value } from 'typebox/value';
 import { Failure, ifThere } from '#common';
 import { hasDevice, run, succeeds } from './commands.ts';
 import { allowBridged, revokeBridged } from './firewall/forwarding.ts';
+import { removeMesh } from './members/mesh.ts';
 
 export interface Wire {
   /** Of the machine; made when it is not there. */
@@ -68,7 +69,7 @@ const devices = '/sys/class/net';
 /** The outer ends of all veth pairs on this machine that lead from a switch into a tunnel or provider bridge. */
 export function listWires(): { outer: string; tag: string; bridge: string | undefined }[] {
   return fs.readdirSync(devices).flatMap((outer) => {
-    const [, tag] = /^(?:pl-|po[0-9a-f]{4})(.+)/.exec(outer) ?? [];
+    const [, tag] = /^(?:p[lq]-|po[0-9a-f]{4})(.+)/.exec(outer) ?? [];
     if (tag === undefined) return [];
     return {
       outer,
@@ -85,8 +86,9 @@ export async function cutWires(hostTag: string): Promise<void> {
     await succeeds('ip', ['link', 'delete', outer]);
     if (bridge === undefined || listWires().some((wire) => wire.bridge === bridge)) continue;
     await revokeBridged(bridge);
+    const isOwn = /^p[lq]-/.test(outer);
+    if (isOwn) await removeMesh(bridge);
     const ports = ifThere(() => fs.readdirSync(`${devices}/${bridge}/brif`));
-    if (outer.startsWith('pl-') && ports?.length === 0)
-      await succeeds('ip', ['link', 'delete', bridge]);
+    if (isOwn && ports?.length === 0) await succeeds('ip', ['link', 'delete', bridge]);
   }
 }

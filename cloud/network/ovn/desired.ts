@@ -59,7 +59,7 @@ export const managed: Readonly<Record<string, readonly string[]>> = {
   ],
   Logical_Router_Static_Route: ['ip_prefix', 'nexthop', 'external_ids'],
   Logical_Router_Policy: ['priority', 'match', 'action', 'external_ids'],
-  NAT: ['type', 'external_ip', 'logical_ip', 'external_ids'],
+  NAT: ['type', 'external_ip', 'logical_ip', 'logical_port', 'external_mac', 'external_ids'],
   Gateway_Chassis: ['name', 'chassis_name', 'priority', 'external_ids'],
   Port_Group: ['name', 'ports', 'acls', 'external_ids'],
   ACL: ['direction', 'priority', 'match', 'action', 'options', 'external_ids'],
@@ -73,7 +73,7 @@ export const managed: Readonly<Record<string, readonly string[]>> = {
 export const followed: Readonly<Record<string, readonly string[]>> = {
   ...managed,
   Logical_Switch_Port: [...(managed.Logical_Switch_Port ?? []), 'up'],
-  NB_Global: ['nb_cfg', 'sb_cfg'],
+  NB_Global: ['nb_cfg', 'sb_cfg', 'external_ids'],
 };
 
 export class Desired {

@@ -7,12 +7,13 @@ import type { NetworkCore } from '../core.ts';
 import type { Kind } from '../model/documents.ts';
 import type { OvsdbClient } from '../ovsdb/client.ts';
 import { mapOf } from '../ovsdb/values.ts';
-import { Applier } from './applier.ts';
+import { Applier, type Database } from './applier.ts';
 import { CommitWatch, raise } from './commit-watch.ts';
 import type { Desired, Subject } from './desired.ts';
 import type { Difference } from './difference.ts';
 import { ModelCache } from './model.ts';
 import { type Chassis, render } from './render.ts';
+import { fencedByTerm } from './term-fence.ts';
 
 const settleMs = 20;
 
@@ -38,6 +39,8 @@ export interface ReconcilerParts {
   readonly southbound: OvsdbClient;
   readonly clock: Clock;
   readonly log: Logger;
+  /** The controller's term in a cluster. */
+  readonly term?: number | undefined;
   /** Something of the model that hosts care about may have changed. */
   rendered(model: Awaited<ReturnType<ModelCache['read']>>): void;
 }
@@ -45,6 +48,7 @@ export interface ReconcilerParts {
 export class Reconciler {
   private readonly parts: ReconcilerParts;
   private readonly cache: ModelCache;
+  private readonly database: Database;
   private readonly applier: Applier;
   private readonly commits: CommitWatch;
   private timer: Timer | undefined;
@@ -64,7 +68,9 @@ export class Reconciler {
   constructor(parts: ReconcilerParts) {
     this.parts = parts;
     this.cache = new ModelCache(parts.core);
-    this.applier = new Applier(parts.northbound, parts.clock);
+    const { northbound, term } = parts;
+    this.database = term === undefined ? northbound : fencedByTerm(northbound, term);
+    this.applier = new Applier(this.database, parts.clock);
     this.commits = new CommitWatch(parts.northbound, parts.clock);
   }
 
@@ -119,6 +125,7 @@ export class Reconciler {
         .filter((one) => one !== '');
       const desired = render(model, {
         chassis,
+        distributesFloatingIps: this.parts.term !== undefined,
         dhcpLeaseS: settings.dhcpLeaseS,
         dnsDomain: settings.dnsDomain,
         dnsServers,
@@ -128,7 +135,7 @@ export class Reconciler {
       const applied = JSON.stringify([this.cache.version, chassis]);
       if (applied === this.applied) this.note(difference);
       // Another version of northd may have come with this start, which says now whether it can commit.
-      if (this.applied === undefined) await northbound.transact([raise]);
+      if (this.applied === undefined) await this.database.transact([raise]);
       this.applied = applied;
       const lastError = this.commits.look();
       const isDone = difference.operations.length === 0 && this.state.setAside.length === 0;

@@ -1,7 +1,9 @@
 /** QoS policies as OVN's rules: on the ports that have them, by themselves or by their network; on floating IPs; on routers' gateways. */
 import type { Network, Port, QosRule } from '../model/documents.ts';
 import type { Desired, Subject } from './desired.ts';
+import { distributionOf } from './distributed-floating.ts';
 import type { Model } from './model.ts';
+import type { RenderOptions } from './render.ts';
 
 /** A floating IP's rule goes before its router's: only the first that matches counts. */
 const priorities = { gateway: 2_002, port: 2_004, floating: 2_006 } as const;
@@ -13,7 +15,7 @@ interface Place {
   readonly priority: number;
   /** An address on the port's far side that alone is meant. */
   readonly address?: string;
-  /** The router interface whose chassis applies the rule. */
+  /** The port whose chassis applies the rule. */
   readonly leg?: string;
 }
 
@@ -24,6 +26,7 @@ export function renderQos(
   model: Model,
   network: Network,
   ports: readonly Port[],
+  options: RenderOptions,
 ): string[] {
   const policies = new Map<string, QosRule[]>();
   for (const rule of model.qos_rule.values())
@@ -41,7 +44,8 @@ export function renderQos(
     });
   };
   return ports.flatMap((port) => {
-    if (port.device_owner === 'network:router_gateway') return renderGateway(model, port, apply);
+    if (port.device_owner === 'network:router_gateway')
+      return renderGateway(model, port, apply, options);
     if (port.device_owner.startsWith('network:')) return [];
     const place = { key: port.id, port: port.id, priority: priorities.port };
     return apply(place, port.qos_policy_id ?? network.qos_policy_id);
@@ -50,22 +54,27 @@ export function renderQos(
 
 type Apply = (place: Place, ...chosen: readonly (string | null | undefined)[]) => string[];
 
-function renderGateway(model: Model, gateway: Port, apply: Apply): string[] {
+function renderGateway(
+  model: Model,
+  gateway: Port,
+  apply: Apply,
+  options: RenderOptions,
+): string[] {
   const router = model.router.get(gateway.device_id);
   if (router === undefined) return [];
   const leg = `cr-lrp-${gateway.id}`;
   const place = { port: gateway.id, leg };
   const own = router.external_gateway_info?.qos_policy_id;
-  const floating = [...model.floatingip.values()].filter(
-    (one) => one.router_id === router.id && one.qos_policy_id != null,
-  );
+  const floating = [...model.floatingip.values()].filter((one) => one.router_id === router.id);
   return [
     ...apply({ ...place, key: router.id, priority: priorities.gateway }, own),
     ...floating.flatMap((one) => {
+      const distributed = distributionOf(model, one, options);
+      if (one.qos_policy_id == null && distributed === undefined) return [];
       const address = one.floating_ip_address;
       const far = { ...place, key: one.id, priority: priorities.floating, address };
       // Its row hides its router's: what its own policy leaves open is as the router's says.
-      return apply(far, one.qos_policy_id, own);
+      return apply({ ...far, leg: distributed?.portId ?? leg }, one.qos_policy_id, own);
     }),
   ];
 }

@@ -3,6 +3,7 @@ import type { Port, Router, Subnet } from '../model/documents.ts';
 import type { Value } from '../ovsdb/values.ts';
 import { bounds } from '../resources/port-forwardings.ts';
 import type { Desired } from './desired.ts';
+import { distributionOf } from './distributed-floating.ts';
 import type { Model } from './model.ts';
 import { withLength } from './naming.ts';
 import type { Chassis, RenderOptions } from './render.ts';
@@ -39,7 +40,15 @@ function renderRouter(
     name: `pileus-${router.id}`,
     enabled: router.admin_state_up,
     ports: { refs: ports },
-    nat: { refs: gateway === undefined ? [] : renderNat(desired, model, router, gateway, inner) },
+    nat: {
+      refs:
+        gateway === undefined
+          ? []
+          : [
+              ...renderSnat(desired, model, router, gateway, inner),
+              ...renderFloating(desired, model, router, options),
+            ],
+    },
     static_routes: { refs: renderRoutes(desired, model, router, gateway) },
     load_balancer: { refs: renderForwardings(desired, model, router) },
     policies: {
@@ -132,7 +141,7 @@ function advertisement(subnets: readonly Subnet[], mtu: number | undefined): Val
   };
 }
 
-function renderNat(
+function renderSnat(
   desired: Desired,
   model: Model,
   router: Router,
@@ -153,20 +162,29 @@ function renderNat(
               subjectOf(router),
             ),
           );
-  for (const floating of model.floatingip.values())
-    if (floating.router_id === router.id && floating.fixed_ip_address !== null)
-      keys.push(
-        desired.add(
-          'NAT',
-          `floating ${floating.id}`,
-          {
-            type: 'dnat_and_snat',
-            external_ip: floating.floating_ip_address,
-            logical_ip: floating.fixed_ip_address,
-          },
-          { kind: 'floatingip', id: floating.id },
-        ),
-      );
+  return keys;
+}
+
+function renderFloating(
+  desired: Desired,
+  model: Model,
+  router: Router,
+  options: RenderOptions,
+): string[] {
+  const keys: string[] = [];
+  for (const floating of model.floatingip.values()) {
+    if (floating.router_id !== router.id || floating.fixed_ip_address === null) continue;
+    const distributed = distributionOf(model, floating, options);
+    const columns = {
+      type: 'dnat_and_snat',
+      external_ip: floating.floating_ip_address,
+      logical_ip: floating.fixed_ip_address,
+      logical_port: { set: distributed ? [distributed.portId] : [] },
+      external_mac: { set: distributed ? [distributed.mac] : [] },
+    };
+    const subject = { kind: 'floatingip', id: floating.id } as const;
+    keys.push(desired.add('NAT', `floating ${floating.id}`, columns, subject));
+  }
   return keys;
 }
 

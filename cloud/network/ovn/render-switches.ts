@@ -39,7 +39,7 @@ export function renderSwitches(
     const columns = {
       name: switchName(network.id),
       ports: { refs: [...keys, ...physical] },
-      qos_rules: { refs: renderQos(desired, model, network, own) },
+      qos_rules: { refs: renderQos(desired, model, network, own, options) },
       dns_records: {
         refs: renderNames(desired, namesOf(network, own, options.dnsDomain), subject),
       },

@@ -15,6 +15,7 @@ export interface Chassis {
 
 export interface RenderOptions {
   readonly chassis: readonly Chassis[];
+  readonly distributesFloatingIps?: boolean;
   readonly dhcpLeaseS: number;
   readonly dnsDomain: string;
   readonly dnsServers: readonly string[];

@@ -135,6 +135,7 @@ async function createNetwork(
     id: given['provider:segmentation_id'] ?? undefined,
   });
   const mtuMax = mtuOf(segment['provider:network_type'], core.settings.mtu);
+  const isTunnelled = mtuMax < core.settings.mtu;
   await checkQos(core, tx, given.qos_policy_id ?? null, change.asker);
   const policies = await core.list(tx, 'qos_policy', { projectId: String(given.project_id) });
   const network = await core.insert(tx, 'network', {
@@ -143,7 +144,7 @@ async function createNetwork(
     ...segment,
     id,
     vlan_transparent: given.vlan_transparent == null ? null : Boolean(given.vlan_transparent),
-    mtu: checkedMtu(given.mtu, mtuMax),
+    mtu: checkedMtu(given.mtu, mtuMax) - (isTunnelled && !given.mtu ? core.meshOverhead : 0),
   });
   await core.count(tx, 'network', network);
   if (network.is_default) await checkOnlyDefault(core, tx, network);

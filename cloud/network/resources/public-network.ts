@@ -1,5 +1,5 @@
 /** The external network that a new cloud has: made once, never again after somebody deleted it. */
-import { bitsOf, cidrAt, cidrOf, overlaps, parseCidr, renderCidr } from '../addresses/ip.ts';
+import { cidrOf } from '../addresses/ip.ts';
 import { programFor } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { readBody } from '../model/attributes.ts';
@@ -10,16 +10,6 @@ import { subnets } from './subnets.ts';
 
 /** The physical network whose other end is the machine itself. */
 export const publicPhysical = 'public';
-
-/** `range`, or the next of its size that none of these addresses is in. */
-export function firstFreeRange(range: string, taken: readonly string[]): string {
-  const used = taken.flatMap((text) => parseCidr(text) ?? []);
-  let cidr = cidrOf(range);
-  const size = 1n << BigInt(bitsOf(cidr.version) - cidr.prefixLength);
-  while (used.some((one) => overlaps(one, cidr)))
-    cidr = cidrAt(cidr.version, cidr.first + size, cidr.prefixLength);
-  return renderCidr(cidr);
-}
 
 export async function ensurePublic(
   core: NetworkCore,

@@ -11,7 +11,7 @@ import { run } from '../commands.ts';
 import type { HostSwitch } from '../switch.ts';
 
 export interface Outsiders {
-  /** Of routers, on their external networks. */
+  /** Of routers and distributed floating IPs, on their external networks. */
   readonly macs: readonly string[];
   /** Floating addresses that lead somewhere. */
   readonly addresses: readonly string[];
@@ -28,13 +28,19 @@ export interface Crossing {
 
 export const nobody: Outsiders = { macs: [], addresses: [] };
 
-export function outsidersOf(model: Model): Outsiders {
+export function outsidersOf(model: Model, distributesFloatingIps = false): Outsiders {
   const macs = [...model.router.values()].flatMap(
     ({ gatewayPortId }) => model.port.get(gatewayPortId ?? '')?.mac_address ?? [],
   );
   const addresses = [...model.floatingip.values()].flatMap(({ router_id, floating_ip_address }) =>
     router_id === null ? [] : [floating_ip_address],
   );
+  for (const { port_id, externalPortId } of distributesFloatingIps
+    ? model.floatingip.values()
+    : []) {
+    const external = model.port.get(externalPortId);
+    if (port_id !== null && external !== undefined) macs.push(external.mac_address);
+  }
   return { macs: macs.sort(), addresses: addresses.sort() };
 }
 

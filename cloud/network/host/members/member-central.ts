@@ -1,0 +1,73 @@
+/** OVN's central part as the controller of a cluster sees it. The daemons belong to the members' data planes, and outlive a failover. */
+import type { Duplex } from 'node:stream';
+import { Failure, type Random } from '#common';
+import { Central } from '../central.ts';
+import { run } from '../commands.ts';
+import { RaftCluster, type RaftClusterParts } from './raft-cluster.ts';
+import { databases } from './raft-plan.ts';
+
+export interface MemberCentralParts extends RaftClusterParts {
+  readonly folder: string;
+  readonly random: Random;
+}
+
+/** Long enough for a rebuild. */
+const readyMs = 90_000;
+const pollMs = 250;
+
+export class MemberCentral {
+  readonly cluster: RaftCluster;
+  private readonly parts: MemberCentralParts;
+
+  constructor(parts: MemberCentralParts) {
+    this.parts = parts;
+    this.cluster = new RaftCluster(parts);
+  }
+
+  /** A new one each time, because a rebuild can replace the CA. */
+  private get local(): Central {
+    const { folder, clock, random } = this.parts;
+    return new Central(folder, clock, random);
+  }
+
+  async start(isClosed: () => boolean): Promise<void> {
+    const { clock, self } = this.parts;
+    const untilMs = clock.monotonicMs() + readyMs;
+    while (!isClosed()) {
+      await this.cluster.look();
+      if (this.cluster.isReady) return await this.upgradeSchemas();
+      if (clock.monotonicMs() > untilMs) throw notReady(this.cluster.problems.get(self));
+      await clock.sleep(pollMs);
+    }
+  }
+
+  async ensure(): Promise<string[]> {
+    await this.cluster.look();
+    return [];
+  }
+
+  async southAs(chassis: string): Promise<Duplex> {
+    if (!this.cluster.isReady) throw notReady(undefined);
+    return await this.local.access.connect(chassis);
+  }
+
+  /** Never downwards: members may have different versions of OVN during an upgrade. */
+  private async upgradeSchemas(): Promise<void> {
+    const { socket, southSocket } = this.local;
+    for (const { name, short } of databases) {
+      const server = `unix:${short === 'nb' ? socket : southSocket}`;
+      const schema = `/usr/share/ovn/ovn-${short}.ovsschema`;
+      const served = await run('ovsdb-client', ['get-schema-version', server, name]);
+      const installed = await run('ovsdb-tool', ['schema-version', schema]);
+      if (installed.localeCompare(served, 'en', { numeric: true }) > 0)
+        await run('ovsdb-client', ['convert', server, schema]);
+    }
+  }
+}
+
+const notReady = (cause: string | undefined): Failure =>
+  new Failure(
+    'unreachable',
+    'ovn-silent',
+    `OVN is not ready on the controller (${cause ?? 'its databases have no quorum'}). Check the members with pileus status`,
+  );

@@ -1,0 +1,45 @@
+/** Connects a member's switch to those of the other members: one mesh for the tunnels, and one for `public`. */
+import { allowBridged } from '../firewall/forwarding.ts';
+import type { HostSwitch } from '../switch.ts';
+import { ensureMesh, type MeshEndpoints, removeMesh } from './mesh.ts';
+import { announceGateway, ensurePublicGateway } from './public-gateway.ts';
+
+export interface MemberLinkOptions {
+  readonly publicBridge: string;
+  endpoints(): Promise<MeshEndpoints>;
+}
+
+const checkMs = 10_000;
+
+export class MemberLinks {
+  private readonly host: HostSwitch;
+  private readonly options: MemberLinkOptions;
+  private checked = { atMs: 0, endpoints: '' };
+
+  constructor(host: HostSwitch, options: MemberLinkOptions) {
+    this.host = host;
+    this.options = options;
+  }
+
+  /** Called every second. `isNew`: the switch may have lost its flows. */
+  async look(isNew: boolean): Promise<void> {
+    const { host } = this;
+    const { publicBridge } = this.options;
+    const endpoints = await this.options.endpoints();
+    const now = { atMs: host.options.clock.monotonicMs(), endpoints: JSON.stringify(endpoints) };
+    const isDue = now.atMs - this.checked.atMs >= checkMs;
+    if (!isNew && !isDue && now.endpoints === this.checked.endpoints) return;
+    const { bridge, nic } = host.uplink ?? {};
+    // A mesh beside the tunnel NIC would form a loop.
+    if (bridge !== undefined)
+      await (nic === undefined ? ensureMesh(bridge, endpoints) : removeMesh(bridge));
+    const gateway = host.configuredAddress;
+    if (gateway !== undefined) {
+      if (isNew) await ensurePublicGateway(host, publicBridge);
+      await ensureMesh(publicBridge, endpoints);
+      await allowBridged([publicBridge]);
+      await announceGateway(host, gateway);
+    }
+    this.checked = now;
+  }
+}
