@@ -33,6 +33,10 @@ export interface ComputeHost {
   readonly network?: HostNetwork;
   /** Where guests of this host reach their disks. */
   readonly nbdSocketPath: string;
+  /** Its availability zone, unless an aggregate has one. */
+  readonly zone?: string | undefined;
+  /** Only members have it. False for a guest that ended with its machine, and is therefore restarted. */
+  readonly hasShutDown?: (serverId: string) => Promise<boolean>;
   readonly space: () => Promise<{ readonly totalBytes: number; readonly freeBytes: number }>;
 }
 
@@ -70,6 +74,8 @@ export class ComputeCore extends ServiceCore<ComputeTables> {
   readonly deploymentsFor: DeploymentsFor | undefined;
   /** Those within reach: they come and go. */
   readonly hosts: Map<string, ComputeHost>;
+  /** Members whose lease has expired. Their guests are paused or dead, and rollbacks do not wait for them. */
+  readonly fenced = new Set<string>();
   readonly settings: ComputeSettings;
   readonly consoleUrl: string;
   /** How far the servers are that move just now, by operation. */

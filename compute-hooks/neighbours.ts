@@ -18,6 +18,7 @@ export interface DiskEngine {
     id: string,
     options?: { readonly force?: boolean; readonly cascade?: boolean },
   ): Promise<void>;
+  get(id: string): Promise<{ readonly durability: string }>;
   extend(id: string, sizeBytes: number): Promise<unknown>;
   /** Cuts the connections of those who have it open; they may come back at once, and lose nothing. */
   reconnect(id: string): void;

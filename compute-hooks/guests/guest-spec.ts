@@ -149,6 +149,8 @@ export async function unplugPortsAt(
   server: ServerRow,
   hostName: string | null,
 ): Promise<void> {
+  // Reconciliation unplugs them when the host returns.
+  if (core.fenced.has(hostName ?? '')) return;
   const { network } = core.host(hostName);
   // Where networks cannot be carried at all nothing is plugged in; what was, before, is found when they can be again.
   if (network === undefined || network.status().state === 'missing') return;

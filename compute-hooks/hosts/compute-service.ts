@@ -2,6 +2,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { MountableService, RawHandler, UpgradeHandler } from '#cloud/api';
 import type { Differences } from '#cloud/operations';
+import { Evacuations } from '../availability/evacuations.ts';
+import { forecastHosts, type HostForecast } from '../availability/forecast.ts';
 import { ConsoleProxy } from '../consoles/proxy.ts';
 import { ComputeCore, type ComputeCoreOptions, type ComputeHost } from '../core.ts';
 import { diskGrown } from '../guests/grown-disks.ts';
@@ -42,6 +44,8 @@ export interface Compute {
     plan(host: string): Promise<readonly LeavingServer[]>;
     begin(host: string, asker: Asker): Promise<readonly LeavingServer[]>;
   };
+  readonly evacuations: Evacuations;
+  forecast(): Promise<readonly HostForecast[]>;
   /** How all servers are doing just now, page by page. */
   measured(): AsyncIterable<MeasuredServer>;
   /** Finds the guests that lived on while this program did not run. */
@@ -79,6 +83,8 @@ export async function createCompute(options: ComputeOptions): Promise<Compute> {
       plan: (host) => planDrain(core, host),
       begin: (host, asker) => drainHost(core, host, asker),
     },
+    evacuations: new Evacuations(core),
+    forecast: () => forecastHosts(core),
     measured: () => measuredServers(core),
     reconcile: () => keeper.reconcile(),
     compare: (comparison) => compareServers(core, comparison),

@@ -15,6 +15,7 @@ export interface HostView {
 }
 
 interface ReportedFacts extends Pick<HostFacts, 'cpu' | 'capabilities'> {
+  readonly zone?: string;
   readonly problem?: string | null;
   readonly unlimited?: string | null;
 }
@@ -23,7 +24,7 @@ export const reportedFacts = (row: Pick<HostRow, 'facts_json'>): ReportedFacts =
   JSON.parse(row.facts_json) as ReportedFacts;
 
 export function isUp(core: ComputeCore, row: HostRow): boolean {
-  if (row.forced_down === 1) return false;
+  if (row.forced_down === 1 || core.fenced.has(row.name)) return false;
   return (
     core.hosts.has(row.name) || core.clock.nowUs() - row.seen_at_us < core.settings.silentMs * 1000
   );
@@ -43,7 +44,10 @@ export async function hostViews(core: ComputeCore, db: Db | Tx): Promise<HostVie
     return {
       row,
       aggregates: mine,
-      zone: mine.find((one) => one.zone !== null)?.zone ?? core.settings.zone,
+      zone:
+        mine.find((one) => one.zone !== null)?.zone ??
+        reportedFacts(row).zone ??
+        core.settings.zone,
       used: sums.get(row.id) ?? {},
       inventories,
       capacity: Object.fromEntries(

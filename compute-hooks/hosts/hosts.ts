@@ -1,9 +1,11 @@
 /** The hosts as rows: what each has to give, and when it was last heard of. And what guests do by themselves, brought to their servers. */
 import { findRow, type State } from '#cloud/state';
 import { messageOf, reportFailure, reportSuccess, type Timer } from '#common';
+import { restartLostGuest } from '../availability/restarts.ts';
 import type { ComputeCore, ComputeHost } from '../core.ts';
 import type { GuestState } from '../drivers/driver.ts';
 import { guestSpec } from '../guests/guest-spec.ts';
+import { findServer } from '../rows.ts';
 import { changeServers } from '../server-rows.ts';
 import type { ComputeTables } from '../tables.ts';
 import { reportedFacts } from './host-views.ts';
@@ -43,7 +45,9 @@ export class HostKeeper {
     const { hosts } = this.core;
     await this.take(host);
     hosts.set(host.name, host);
-    await this.look(host);
+    this.core.fenced.delete(host.name);
+    // It may wait for the network, which may wait for other hosts to join.
+    void this.look(host);
     return () => {
       if (hosts.get(host.name) !== host) return;
       hosts.delete(host.name);
@@ -115,6 +119,8 @@ export class HostKeeper {
   private async hear(host: ComputeHost, { id, power }: GuestState): Promise<void> {
     if (power !== 'off' || this.closed) return;
     try {
+      // A member reports it with a delay, in which the server may have been started again.
+      if (host.hasShutDown && (await host.hypervisor.power(id)) !== 'off') return;
       await ended(this.core, host, id);
     } catch (error) {
       this.core.log.warn(
@@ -152,12 +158,15 @@ async function ended(core: ComputeCore, host: ComputeHost, id: string): Promise<
 async function reconcileHost(core: ComputeCore, host: ComputeHost): Promise<void> {
   const servers = await serversAt(core, host.name);
   const guests = new Map((await host.hypervisor.list()).map(({ id, power }) => [id, power]));
-  for (const server of servers) {
+  for (const listed of servers) {
+    // Earlier servers may have taken long enough for this one to move.
+    const server = listed.operation_id === null ? await findServer(core.db, listed.id) : undefined;
+    if (server === undefined || server.deleted_at_us !== null) continue;
     if (server.operation_id !== null || server.made === 0 || server.host !== host.name) continue;
     const isOn = server.power === 'running' || server.power === 'paused';
     if ((guests.get(server.id) ?? 'off') === 'off') {
-      if (isOn && (await host.hypervisor.power(server.id)) === 'off')
-        await ended(core, host, server.id);
+      if (!isOn || (await host.hypervisor.power(server.id)) !== 'off') continue;
+      if (!(await restartLostGuest(core, host, server))) await ended(core, host, server.id);
     }
     // Disks of guests that lived on are let in again, should this host's gateway have forgotten.
     else await guestSpec(core, server);
@@ -202,6 +211,7 @@ async function register(core: ComputeCore, host: ComputeHost): Promise<void> {
     memory_mib: facts.memoryMib,
     disk_gib: Math.floor(space.totalBytes / 2 ** 30),
     facts_json: JSON.stringify({
+      zone: host.zone,
       cpu: facts.cpu,
       capabilities: facts.capabilities,
       problem: facts.problem ?? null,

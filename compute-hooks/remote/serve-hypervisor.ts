@@ -113,17 +113,21 @@ function streams(driver: Hypervisor): Readonly<Record<string, CallHandler>> {
       await Promise.race([pipeline(body, inner), pipeline(inner, body)]);
       inner.destroy();
     },
-    /** Ends of guests, until the asker lets go. */
-    watch: (_args, { tell, signal }) =>
-      new Promise((resolve) => {
-        const stop = driver.watch(tell);
-        signal.addEventListener('abort', () => {
-          stop();
-          resolve(undefined);
-        });
-        if (!signal.aborted) return;
-        stop();
-        resolve(undefined);
-      }),
+    watch: watchCall(driver),
   };
 }
+
+/** Ends of guests, until the asker lets go. */
+export const watchCall =
+  (driver: Pick<Hypervisor, 'watch'>): CallHandler =>
+  (_args, { tell, signal }) =>
+    new Promise((resolve) => {
+      const stop = driver.watch(tell);
+      signal.addEventListener('abort', () => {
+        stop();
+        resolve(undefined);
+      });
+      if (!signal.aborted) return;
+      stop();
+      resolve(undefined);
+    });

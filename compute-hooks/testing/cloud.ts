@@ -26,6 +26,7 @@ export const imageId = '70696c65-7573-4775-8573-740000000002';
 
 export interface ComputeCloud {
   readonly url: string;
+  readonly compute: Compute;
   readonly disks: MemoryDisks;
   readonly hypervisors: ReadonlyMap<string, FakeHypervisor>;
   readonly state: State;
@@ -136,6 +137,7 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
   const { compute } = made;
   return {
     url: server.url,
+    compute,
     disks,
     hypervisors,
     state,

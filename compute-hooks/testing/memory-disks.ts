@@ -5,6 +5,7 @@ import type { DiskEngine } from '../neighbours.ts';
 interface Kept {
   readonly from: object | undefined;
   sizeBytes: number;
+  durability?: 'local';
   readonly snapshots: Set<string>;
   readonly attachments: Set<string>;
 }
@@ -35,6 +36,7 @@ export function memoryDisks(): MemoryDisks {
       kept.set(id, made);
       return { id, sizeBytes };
     },
+    get: async (id) => ({ durability: the(id).durability ?? 'replicated' }),
     delete: async (id) => {
       the(id);
       kept.delete(id);

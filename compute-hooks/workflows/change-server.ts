@@ -17,6 +17,7 @@ import { endMove } from '../moves.ts';
 import { change, failureOf, finish } from '../operations.ts';
 import type { ComputeTables, ServerRow } from '../tables.ts';
 import { deviceChanges } from './changes/devices.ts';
+import { evacuationChanges } from './changes/evacuate.ts';
 import { imageChanges } from './changes/images.ts';
 import { liveChanges } from './changes/live-migrate.ts';
 import { moveChanges } from './changes/moves.ts';
@@ -70,6 +71,7 @@ const changes: Readonly<Record<string, Change>> = {
   ...powerChanges,
   ...rebuildChanges,
   ...moveChanges,
+  ...evacuationChanges,
   ...liveChanges,
   ...shelveChanges,
   ...retireChanges,

@@ -10,7 +10,14 @@ import { issueCertificate } from '#wire';
 import type { HostAdded, HostLine } from '../cloud-types.ts';
 import type { Handlers } from '../control/call-table.ts';
 import type { GatewayCalls } from '../planes/storage-calls.ts';
-import { freeTunnel, hostNames, tunnelAddress, uplinkOf } from './registry.ts';
+import {
+  clusterTag,
+  freeTunnel,
+  hostNames,
+  memberIdOf,
+  tunnelAddress,
+  uplinkOf,
+} from './registry.ts';
 
 export interface HostCallsParts {
   readonly folder: DataFolder;
@@ -47,6 +54,7 @@ export function hostCalls(parts: HostCallsParts): Handlers<'host-'> {
         };
       }),
     'host-remove': async ({ name }) => {
+      await refuseMember(members(), name);
       if (!(await members().remove(name)))
         throw new Failure(
           'missing',
@@ -57,6 +65,16 @@ export function hostCalls(parts: HostCallsParts): Handlers<'host-'> {
       return {};
     },
   };
+}
+
+async function refuseMember(members: Members, name: string): Promise<void> {
+  const known = (await members.list()).find((host) => host.name === name);
+  if (known === undefined || memberIdOf(known.fingerprint) === undefined) return;
+  throw new Failure(
+    'conflict',
+    'host-exists',
+    `Compute host ${name} is a member of the cluster. Manage it with pileus join and pileus node remove`,
+  );
 }
 
 async function add(parts: HostCallsParts, name: string): Promise<HostAdded> {
@@ -75,6 +93,7 @@ async function add(parts: HostCallsParts, name: string): Promise<HostAdded> {
       'host-exists',
       `The host name ${name} belongs to this machine (${os.hostname()}). Choose another name`,
     );
+  await refuseMember(members, name);
   const authority = await ensureClusterCa(folder, random, clusterId);
   const issued = await issueCertificate({
     authority,
@@ -82,7 +101,7 @@ async function add(parts: HostCallsParts, name: string): Promise<HostAdded> {
     clock: systemClock,
     name: `compute ${name}`,
   });
-  const tag = clusterId.replaceAll('-', '').slice(0, 6);
+  const tag = clusterTag(clusterId);
   await networks.hosts.expectOthers(uplinkOf(tunnelAddress(tunnelRange, 1), tag, tunnelNic));
   const { tunnel } = await members.put(systemClock.nowUs(), (known) => ({
     name,

@@ -36,4 +36,6 @@ export interface KnownHost {
 export interface HostConnection {
   readonly host: KnownHost;
   readonly protocol: string;
+  /** Set for a member. The controller then looks its host up. */
+  readonly memberId?: string;
 }

@@ -83,3 +83,11 @@ export function hostTag(clusterId: string, name: string): string {
 /** The same of the two hosts that the controller's own machine may play. An id could end in any digit, so the second one's ends in none. */
 export const playedTag = (clusterTag: string, at: number): string =>
   at === 0 ? clusterTag : `${clusterTag.slice(0, 5)}x`;
+
+/** In the names of the cloud's bridges, and of the first machine's devices. */
+export const clusterTag = (clusterId: string): string => clusterId.replaceAll('-', '').slice(0, 6);
+
+/** Stands in the registry where other hosts have a fingerprint. No certificate matches it. */
+export const memberMark = (memberId: string): string => `member ${memberId}`;
+export const memberIdOf = (fingerprint: string): string | undefined =>
+  /^member (.+)/.exec(fingerprint)?.[1];

@@ -1,6 +1,6 @@
 /** The control plane's end of compute hosts' connections: their hypervisors and networks, OVN, and their guests' metadata requests. */
 import { createServer as createHttpServer, type Server as HttpServer } from 'node:http';
-import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Networks } from '#cloud/network';
@@ -9,6 +9,7 @@ import type { Compute, ComputeHost } from '#compute-hooks';
 import { PeerWork } from '#membership/peer-work';
 import { Asking } from '#wire';
 import type { RoleContext } from '../roles/context.ts';
+import type { MemberHost, MemberHosts } from './members/member-hosts.ts';
 import { alpn, type HostConnection, type KnownHost, metadataPath } from './protocols.ts';
 import { hostTag } from './registry.ts';
 
@@ -17,17 +18,28 @@ export interface SessionParts {
   /** These two fail while their service is not running. */
   networks(): Networks;
   compute(): Compute;
+  /** Undefined outside a cluster. */
+  readonly members: MemberHosts | undefined;
   readonly space: ComputeHost['space'];
 }
 
 const Hello = Type.Object({ nbdSocketPath: Type.String({ minLength: 1, maxLength: 107 }) });
 
+const membersWaitMs = 3_000;
+
+interface Session {
+  readonly asking: Asking;
+  readonly isMember: boolean;
+  readonly sinceUs: number;
+  leave(): void;
+}
+
 export class HostSessions {
   /** The failing background work of the hosts. */
   readonly work: PeerWork;
   private readonly parts: SessionParts;
-  private readonly joined = new Map<string, { readonly sinceUs: number; leave(): void }>();
-  private readonly hostOf = new WeakMap<Socket, string>();
+  private readonly joined = new Map<string, Session>();
+  private readonly hostOf = new WeakMap<Duplex, string>();
   private readonly metadata: HttpServer;
 
   constructor(parts: SessionParts) {
@@ -51,7 +63,7 @@ export class HostSessions {
     });
   }
 
-  take(connection: HostConnection, socket: Socket): void {
+  take(connection: HostConnection, socket: Duplex): void {
     this.lead(connection, socket).catch((error: unknown) => {
       const host = connection.host.name;
       this.parts.context.log.warn(
@@ -62,11 +74,14 @@ export class HostSessions {
     });
   }
 
-  private async lead({ host, protocol }: HostConnection, socket: Socket): Promise<void> {
-    const { networks, context } = this.parts;
+  private async lead(connection: HostConnection, socket: Duplex): Promise<void> {
+    const { networks, context, members } = this.parts;
+    const { protocol, memberId } = connection;
+    const own = memberId === undefined ? undefined : await members?.ensure(memberId);
+    const host = own ?? connection.host;
     switch (protocol) {
       case alpn.host:
-        return await this.welcome(host, socket);
+        return await this.welcome(host, socket, own);
       case alpn.ovn: {
         const south = await networks().hosts.southAs(hostTag(context.clusterId, host.name));
         return joinStreams(socket, south);
@@ -80,15 +95,22 @@ export class HostSessions {
     }
   }
 
-  private async welcome({ name, tunnel }: KnownHost, socket: Socket): Promise<void> {
-    const { context, space } = this.parts;
+  private async welcome(
+    { name, tunnel }: KnownHost,
+    socket: Duplex,
+    own?: MemberHost,
+  ): Promise<void> {
+    const { context, space, members } = this.parts;
     const [networks, compute] = [this.parts.networks(), this.parts.compute()];
     // Not at the top: this service also runs with `--only storage`.
     const { RemoteHypervisor } = await import('#compute-hooks');
     // One that comes again before it was noticed that it had gone takes its own place.
     this.joined.get(name)?.leave();
     const asking = new Asking(socket, { clock: systemClock });
-    const hello = await asking.call('hello', {});
+    const hello = await asking.call('hello', {
+      ...(await members?.greeting()),
+      ...(own && { identity: { name, tunnel, tag: own.tag } }),
+    });
     if (!Value.Check(Hello, hello))
       throw new Failure(
         'invalid',
@@ -99,17 +121,25 @@ export class HostSessions {
       hostname: name,
       asking,
       address: tunnel.split('/')[0],
+      gateway: own && (() => networks.hostAddress()),
     });
+    void asking.ended.then(leaveNetwork);
     const hypervisor = new RemoteHypervisor(asking, { clock: systemClock, log: context.log });
     const network = networks.hosts.get(name);
     const leaveCompute = await compute.join({
       name,
       hypervisor,
       space,
+      zone: own?.member?.availabilityZone,
+      ...(own && {
+        hasShutDown: async (id) => (await asking.call('has-shut-down', { id })) === true,
+      }),
       nbdSocketPath: hello.nbdSocketPath,
       ...(network === undefined ? {} : { network }),
     });
     const member = {
+      asking,
+      isMember: own !== undefined,
       sinceUs: systemClock.nowUs(),
       leave: () => {
         if (this.joined.get(name) === member) this.joined.delete(name);
@@ -119,12 +149,41 @@ export class HostSessions {
       },
     };
     this.joined.set(name, member);
-    void this.work.follow(name, asking);
+    // A member reports its background work as a node.
+    if (own === undefined) void this.work.follow(name, asking);
+    else void this.announceMembers();
     context.log.info({ host: name }, 'a compute host has joined');
     void asking.ended.then(() => {
       context.log.warn({ host: name }, 'a compute host is unreachable');
       member.leave();
     });
+  }
+
+  /** Compute-only hosts must know a new member before the others fail. */
+  private async announceMembers(): Promise<void> {
+    const { members, context } = this.parts;
+    for (const [host, { asking, isMember }] of this.joined)
+      try {
+        if (!isMember) await asking.call('hello', await members?.greeting());
+      } catch (error) {
+        context.log.warn(
+          { host },
+          `could not send a host the list of members: ${messageOf(error)}`,
+        );
+      }
+  }
+
+  /** After a failover, operations and requests would otherwise fail for want of hosts. */
+  async awaitMembers(): Promise<void> {
+    const { members } = this.parts;
+    const reachable = (await members?.controller.hosts?.reachable()) ?? [];
+    const expected = ((await members?.list()) ?? []).filter(({ id }) => reachable.includes(id));
+    const untilMs = systemClock.monotonicMs() + membersWaitMs;
+    while (
+      expected.some(({ name }) => !this.joined.has(name)) &&
+      systemClock.monotonicMs() < untilMs
+    )
+      await systemClock.sleep(50);
   }
 
   dismiss(name: string): void {

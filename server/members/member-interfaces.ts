@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream';
 import type { Cluster } from '#cluster';
 import type { Undo } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
+import type { HostLeases } from '#compute-hooks';
 import type { DataFolder } from '#membership/data-folder';
 import type { Membership } from '#membership/membership';
 import type { ObjectService } from '#objects';
@@ -110,6 +111,8 @@ export interface ControllerMember {
   readonly self: Member;
   readonly term: number;
   members(): Promise<readonly Member[]>;
+  /** The leases of the members' compute hosts, and the IDs of the members that respond. */
+  readonly hosts?: { readonly leases: HostLeases; reachable(): Promise<readonly string[]> };
   readonly sharedAddress: string | undefined;
   /** Empty for SQLite. */
   readonly databaseUrl?: string;

@@ -3,30 +3,30 @@
 import { authenticatorFor } from '#cloud/identity';
 import type { Images } from '#cloud/image';
 import type { Networks } from '#cloud/network';
-import { systemClock, systemNet, type Undo } from '#common';
+import { systemClock, type Undo } from '#common';
 import {
   type Compute,
   type ComputeHost,
   createCompute,
-  FakeHypervisor,
   type Hypervisor,
-  loadQemu,
   type ServerVolumes,
   type ServiceCalls,
 } from '#compute-hooks';
 import { type DataFolder, guestsFolder } from '#membership/data-folder';
 import type { CloudStatus } from '../cloud-types.ts';
-import { hostNames } from '../hosts/registry.ts';
 import type { GatewayCalls } from '../planes/storage-calls.ts';
 import { usableSpace } from '../usable-space.ts';
 import type { RoleContext } from './context.ts';
 import type { Controller } from './controller.ts';
+import { openHypervisor } from './hosts/hypervisor.ts';
 
 export interface ComputeParts
   extends Pick<
     Controller,
     'state' | 'operations' | 'quotas' | 'identity' | 'takeSignal' | 'deploymentsFor'
   > {
+  /** The hosts that run in this process. */
+  readonly localHosts: readonly string[];
   readonly folder: DataFolder;
   readonly gateway: GatewayCalls;
   readonly images: Images;
@@ -47,7 +47,7 @@ export async function openCompute(
   const { settings, random } = context;
   const { networks } = parts;
   const hosts: ComputeHost[] = [];
-  for (const [at, name] of hostNames(settings.compute.hosts).entries()) {
+  for (const [at, name] of parts.localHosts.entries()) {
     const hypervisor = await openHypervisor(guestsFolder(parts.folder, at), context);
     opened.add(() => hypervisor.close());
     // Both modules know a host by the same name.
@@ -71,7 +71,7 @@ export async function openCompute(
     volumes: parts.volumes,
     services: parts.services,
     // Without hosts that can be plugged into, ports would never come up.
-    ...(networks.hosts.names().length === 0 ? {} : { ports: networks.servers }),
+    ...(settings.network.backend === 'none' ? {} : { ports: networks.servers }),
     hosts,
     settings: settings.compute,
     consoleUrl: `${parts.api}/compute-console`,
@@ -87,23 +87,4 @@ export async function openCompute(
   });
   opened.add(() => compute.close());
   return { ...compute, localHypervisors: hosts.map(({ hypervisor }) => hypervisor) };
-}
-
-export async function openHypervisor(
-  folder: string,
-  context: Pick<RoleContext, 'settings' | 'log'>,
-): Promise<Hypervisor> {
-  const { hypervisor, accelerator, consoleLogMib } = context.settings.compute;
-  if (hypervisor === 'fake') return new FakeHypervisor({ clock: systemClock });
-  const { Qemu } = await loadQemu();
-  return new Qemu({
-    folder,
-    accelerator,
-    cpu: context.settings.compute,
-    program: context.settings.compute.qemuProgram,
-    consoleBytesMax: consoleLogMib * 2 ** 20,
-    net: systemNet,
-    clock: systemClock,
-    log: context.log.child({ room: 'qemu' }),
-  });
 }

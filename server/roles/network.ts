@@ -1,45 +1,40 @@
 /** The network service, and the external network `public` that a new cloud begins with. */
 import { execFile } from 'node:child_process';
-import * as os from 'node:os';
 import { promisify } from 'node:util';
 import { authenticatorFor, type Identity } from '#cloud/identity';
 import {
   createNetworks,
   ensureNamespace,
   firstFreeRange,
+  meshOverhead,
   type Networks,
   physicalNetworksOf,
 } from '#cloud/network';
-import { Failure, systemClock, systemNet, type Undo } from '#common';
+import { systemClock, systemNet, type Undo } from '#common';
 import type { Members } from '#compute-hooks';
 import type { DataFolder } from '#membership/data-folder';
-import { hostNames, playedTag, tunnelAddress, uplinkOf } from '../hosts/registry.ts';
-import { portOf } from '../ports.ts';
+import { ipOf } from '../hosts/members/member-addresses.ts';
+import type { MemberHosts } from '../hosts/members/member-hosts.ts';
+import { clusterTag, hostNames, playedTag, tunnelAddress, uplinkOf } from '../hosts/registry.ts';
 import type { Place } from '../start-check.ts';
 import { meterNetworks } from './calls/network-calls.ts';
 import type { RoleContext } from './context.ts';
 import type { Controller } from './controller.ts';
+import {
+  addressesOfMachine,
+  guestPortsOf,
+  rangeTaken,
+  refuseTakenRange,
+} from './hosts/external-range.ts';
 import { networkBar, prepareNetworkHost } from './hosts/network-host.ts';
 import { claimRange } from './hosts/range-claims.ts';
 
 export interface NetworkParts extends Pick<Controller, 'state' | 'quotas' | 'events'> {
   readonly members: Members;
+  readonly memberHosts: MemberHosts | undefined;
   readonly folder: DataFolder;
   readonly identity: Identity;
   readonly place: Place;
-}
-
-/** What the cloud serves to everybody who has credentials: `api` in the setting. */
-const publicServices = ['swift', 's3', 'identity'] as const;
-
-function portsOf(setting: string, portBase: number): readonly number[] | 'all' {
-  if (setting === 'all') return setting;
-  return setting
-    .split(',')
-    .filter((part) => part !== '')
-    .flatMap((part) =>
-      part === 'api' ? publicServices.map((service) => portOf(portBase, service)) : Number(part),
-    );
 }
 
 export async function openNetworks(
@@ -47,12 +42,16 @@ export async function openNetworks(
   context: RoleContext,
   opened: Undo,
 ): Promise<Networks> {
-  const { state, quotas, events } = parts;
+  const { state, quotas, events, memberHosts } = parts;
   const settings = context.settings.network;
   const networks = await createNetworks({
     state,
     quotas,
     settings,
+    meshOverhead:
+      memberHosts && settings.tunnelNic === ''
+        ? meshOverhead(await ipOf(memberHosts.controller.self.host))
+        : 0,
     authenticate: authenticatorFor(parts.identity, 'network'),
     clock: systemClock,
     random: context.random,
@@ -71,8 +70,32 @@ export async function openNetworks(
     else if (claims !== undefined)
       await claimRange(systemNet, { range: firstFreeRange(leg, []), kind: 'chosen' }, claims);
   }
-  if (settings.backend === 'auto') await connect(networks, parts, context, opened);
+  if (settings.backend === 'none') return networks;
+  if (memberHosts === undefined) await connect(networks, parts, context, opened);
+  else await connectMembers(networks, memberHosts, parts.folder.path('run', 'net'));
   return networks;
+}
+
+/** In a cluster the switches and OVN's daemons belong to the members' data planes. */
+async function connectMembers(
+  networks: Networks,
+  hosts: MemberHosts,
+  folder: string,
+): Promise<void> {
+  const { self, term } = hosts.controller;
+  const members = async () => {
+    const found = [];
+    for (const { name, member } of await hosts.list())
+      if (member) found.push({ name, ip: await ipOf(member.host), portBase: member.portBase });
+    return found;
+  };
+  await networks.connect({
+    folder,
+    net: systemNet,
+    hosts: [],
+    cluster: { term, members, self: (await hosts.ensure(self.id)).name },
+    prepare: () => prepareNetworkHost(folder),
+  });
 }
 
 /** The next range that neither an interface of this machine nor another cloud on it has. */
@@ -93,7 +116,7 @@ async function connect(
   context: RoleContext,
   opened: Undo,
 ): Promise<void> {
-  const tag = context.clusterId.replaceAll('-', '').slice(0, 6);
+  const tag = clusterTag(context.clusterId);
   const root = folder.path('run', 'net');
   let leg = await networks.hostAddress();
   const external = () => leg;
@@ -102,7 +125,7 @@ async function connect(
   // Others than those that this machine plays.
   const others = (await members.list()).length > 0;
   const { tunnelRange, tunnelNic } = context.settings.network;
-  const guestPorts = portsOf(context.settings.network.guestPorts, portBase);
+  const guestPorts = guestPortsOf(context.settings.network.guestPorts, portBase);
   const physical = physicalNetworksOf(context.settings.network.physicalNetworks);
   let carried: string | undefined;
   await networks.connect({
@@ -126,10 +149,10 @@ async function connect(
     prepare: async () => {
       // By now `public` may have another subnet: that is what whoever was refused is told to do.
       leg = await networks.hostAddress();
-      refuseTakenRange(leg, `px-${tag}`);
+      refuseTakenRange(leg, [`px-${tag}`]);
       await prepareNetworkHost(root);
       // Installing may have taken minutes, in which another cloud did the same.
-      refuseTakenRange(leg, `px-${tag}`);
+      refuseTakenRange(leg, [`px-${tag}`]);
       const range = leg === undefined ? undefined : firstFreeRange(leg, []);
       if (range !== undefined && range !== carried) {
         if (!(await claimRange(systemNet, { range, kind: 'carried' }, opened)))
@@ -158,30 +181,4 @@ async function joinHosts(tags: readonly [string, string]): Promise<void> {
     [two, 'up1'],
   ] as const)
     await execFileAsync('ip', ['netns', 'exec', namespace, 'ethtool', '-K', device, 'tx', 'off']);
-}
-
-/** Two clouds with one range would answer for each other's floating addresses: the second is told, and carries no networks. */
-function refuseTakenRange(leg: string | undefined, own: string): void {
-  if (leg === undefined) return;
-  const range = firstFreeRange(leg, []);
-  if (firstFreeRange(leg, addressesOfMachine(own)) !== range) throw rangeTaken(range);
-}
-
-const rangeTaken = (range: string): Failure =>
-  new Failure(
-    'conflict',
-    'external-range-taken',
-    `The range ${range} of the network \`public\` is already in use on this machine, possibly by another cloud`,
-    {
-      facts: {
-        advice:
-          'stop the other cloud, or replace the subnet of `public` with another range (network.externalRange sets it at the first start)',
-      },
-    },
-  );
-
-function addressesOfMachine(except?: string): string[] {
-  return Object.entries(os.networkInterfaces()).flatMap(([device, addresses]) =>
-    device === except ? [] : (addresses ?? []).flatMap(({ cidr }) => (cidr === null ? [] : [cidr])),
-  );
 }

@@ -3,7 +3,7 @@
  * `planes/link/link.ts` says what a member may take and return.
  */
 
-import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import type { VolumeExportsOptions } from '#block-gateway';
 import type { RawHandler } from '#cloud/api';
 import type { IdentitySource } from '#cloud/identity/follower';
@@ -60,7 +60,7 @@ export interface ControlPlane extends IdentitySource {
   call(name: string, ...call: Parameters<ControlHandler>): Promise<unknown>;
   /** The compute host that was last given the certificate with this fingerprint. */
   findHost(fingerprint: string): Promise<KnownHost | undefined>;
-  takeHost(connection: HostConnection, socket: Socket): void;
+  takeHost(connection: HostConnection, socket: Duplex): void;
   /** As Prometheus text; empty when the planes share a process, and so a registry. */
   metrics(): Promise<string>;
   /** Of its compute hosts, and its own when it is a separate process. */

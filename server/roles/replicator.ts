@@ -4,6 +4,7 @@ import { volumeReferrers } from '#block-gateway';
 import { measureReferrers } from '#cloud/metering/referrers';
 import { type Cluster, joinReferrers } from '#cluster';
 import { replaceWhole, systemClock, systemDisk, type Undo } from '#common';
+import { computeReferrers } from '#compute-hooks/referrers';
 import type { DataFolder } from '#membership/data-folder';
 import type { Membership } from '#membership/membership';
 import { lentBlobs, OrphanUploads, objectReferrers } from '#objects';
@@ -39,6 +40,7 @@ export async function openReplicator(
     referrers: joinReferrers(
       objectReferrers,
       volumeReferrers(cluster),
+      computeReferrers,
       measureReferrers,
       controlReferrers,
     ),

@@ -2,6 +2,7 @@
 import { beginUsage } from '#cloud/usage';
 import { systemClock } from '#common';
 import { serversNow } from '#compute-hooks';
+import { startRecovery } from '../hosts/members/recovery-work.ts';
 import { openCompute } from '../roles/compute.ts';
 import { prepareHost } from '../roles/hosts/host-packages.ts';
 import { hostStatus, missingRequirementsOf } from '../roles/hosts/server-requirements.ts';
@@ -17,11 +18,13 @@ export const open: OpenService<'compute'> = async (parts) => {
   const images = services.get('image');
   const volumes = services.get('volume');
   const { networks } = services.get('network');
+  const { localHosts, memberHosts: hosts, members: registry } = services.get('host-registry');
   await beginUsage(controller.state, 'server', systemClock.nowUs(), serversNow);
   const compute = await openCompute(
     {
       ...controller,
       folder,
+      localHosts,
       gateway,
       images,
       networks,
@@ -55,6 +58,13 @@ export const open: OpenService<'compute'> = async (parts) => {
       ...(await hostStatus(controller.state)),
     }),
     startWork: async () => {
+      const leases = parts.member?.hosts?.leases;
+      // Each member installs its own packages, and is reconciled when it connects.
+      if (hosts !== undefined && leases !== undefined)
+        return startRecovery(
+          { hosts, leases, registry, compute, networks, log: context.log },
+          opened,
+        );
       await compute.reconcile();
       if (parts.preparesMachine) await prepareHost(operations, settings);
     },

@@ -1,12 +1,17 @@
 /** The known compute hosts and the disks of their guests. It is separate from compute, so that guests keep their disks while compute is not running. */
 import { membersOf, serverDisksOf } from '#compute-hooks';
+import { MemberHosts } from '../hosts/members/member-hosts.ts';
 import { hostNames, takeOverList } from '../hosts/registry.ts';
 import type { OpenService } from './service.ts';
 
-export const open: OpenService<'host-registry'> = async ({ controller, data, folder, context }) => {
+export const open: OpenService<'host-registry'> = async (parts) => {
+  const { controller, data, folder, context, member } = parts;
   const members = membersOf(controller.state);
-  for (const name of hostNames(context.settings.compute.hosts)) await data.gateway.admit(name);
+  const localHosts = member === undefined ? hostNames(context.settings.compute.hosts) : [];
+  for (const name of localHosts) await data.gateway.admit(name);
   await takeOverList(folder, members);
-  for (const { name } of await members.list()) await data.gateway.admit(name);
-  return { provides: { members, disks: serverDisksOf(controller.state) } };
+  const memberHosts = member && new MemberHosts(member, members, context);
+  if (member !== undefined) await memberHosts?.ensure(member.self.id);
+  else for (const { name } of await members.list()) await data.gateway.admit(name);
+  return { provides: { members, localHosts, memberHosts, disks: serverDisksOf(controller.state) } };
 };

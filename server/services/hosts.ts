@@ -1,5 +1,6 @@
 /** The sessions of compute hosts, and the `pileus host` commands. Their port is the data plane's. */
 import { hostCalls } from '../hosts/host-calls.ts';
+import { watchHosts } from '../hosts/host-status.ts';
 import { HostSessions } from '../hosts/sessions.ts';
 import { addressOf } from '../ports.ts';
 import { usableSpace } from '../usable-space.ts';
@@ -9,7 +10,10 @@ export const open: OpenService<'hosts'> = async (parts) => {
   const { data, folder, services, context, opened } = parts;
   const { settings, random, clusterId } = context;
   const networks = () => services.get('network').networks;
+  const registry = services.find('host-registry');
+  const members = registry?.memberHosts;
   const sessions = new HostSessions({
+    members,
     context,
     networks,
     compute: () => services.get('compute'),
@@ -17,6 +21,7 @@ export const open: OpenService<'hosts'> = async (parts) => {
   });
   opened.add(() => sessions.close());
   const { tunnelRange, tunnelNic } = settings.network;
+  const compute = services.find('compute');
   return {
     provides: sessions,
     calls: hostCalls({
@@ -36,6 +41,13 @@ export const open: OpenService<'hosts'> = async (parts) => {
         await data.hosts.dismiss(name);
       },
     }),
-    listen: { beforeApi: () => data.hosts.listen() },
+    ...(registry &&
+      compute && { status: watchHosts({ ...registry, compute, sessions, log: context.log }) }),
+    listen: {
+      beforeApi: async () => {
+        await data.hosts.listen();
+        if (compute !== undefined) await sessions.awaitMembers();
+      },
+    },
   };
 };

@@ -12,9 +12,13 @@ import type { OpenService } from './service.ts';
 export const open: OpenService<'network'> = async (parts) => {
   const { controller, folder, place, context, opened } = parts;
   const { settings, log } = context;
-  const { members } = parts.services.get('host-registry');
+  const { members, memberHosts } = parts.services.get('host-registry');
   await beginUsage(controller.state, 'floating-ip', systemClock.nowUs(), floatingNow);
-  const networks = await openNetworks({ ...controller, folder, place, members }, context, opened);
+  const networks = await openNetworks(
+    { ...controller, folder, place, members, memberHosts },
+    context,
+    opened,
+  );
   const outside = new OutsideWatch({
     state: controller.state,
     clock: systemClock,

@@ -8,6 +8,7 @@ import type { Secrets } from '#cloud/secret';
 import type { BlockStorage } from '#cloud/volume';
 import type { DoubtfulSource, Undo } from '#common';
 import type { Compute, Members, ServerDisks } from '#compute-hooks';
+import type { MemberHosts } from '../hosts/members/member-hosts.ts';
 import type { HostSessions } from '../hosts/sessions.ts';
 import type { StoredKeys } from '../recovery/stored-keys.ts';
 import type { RoleContext } from '../roles/context.ts';
@@ -22,7 +23,13 @@ import type { ControlCalls, ControlStatus, DataPlane } from '../roles/plane-inte
 export interface Provided {
   readonly 'key-manager': Secrets & { readonly keyCopies: StoredKeys };
   readonly image: Images;
-  readonly 'host-registry': { readonly members: Members; readonly disks: ServerDisks };
+  readonly 'host-registry': {
+    readonly members: Members;
+    /** The hosts that run in the control plane: none in a cluster. */
+    readonly localHosts: readonly string[];
+    readonly memberHosts: MemberHosts | undefined;
+    readonly disks: ServerDisks;
+  };
   readonly network: { readonly networks: Networks; readonly outside: OutsideWatch };
   readonly volume: BlockStorage;
   readonly compute: Compute;

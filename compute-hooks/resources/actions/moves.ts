@@ -219,20 +219,7 @@ export const moveActions: Readonly<Record<string, Action>> = {
           avoidHosts: now.host === null ? [] : [now.host],
           ...(argument.host === undefined ? {} : { forcedHost: argument.host }),
         });
-        const id = await begin(core, transaction, request, {
-          server: now,
-          kind: 'server.evacuate',
-          action: 'evacuate',
-          workflow: 'server.change',
-          input: { serverId: now.id, change: 'evacuate', input: { host } },
-          // Whatever was at work on the lost host is at an end.
-          takesOver: true,
-        });
-        await recordMove(core, transaction, {
-          id,
-          kind: 'evacuation',
-          ...sidesOf(now, host, parseFlavor(now.flavor_json)),
-        });
+        await beginEvacuation(core, transaction, request, { server: now, host });
       });
       if (request.minor < 14 && sharesDisks) return { status: 200, body: { adminPass: null } };
       const password = told(core, row, argument);
@@ -240,6 +227,28 @@ export const moveActions: Readonly<Record<string, Action>> = {
     },
   },
 };
+
+export async function beginEvacuation(
+  core: ComputeCore,
+  transaction: Tx,
+  asker: Asker,
+  {
+    server,
+    ...target
+  }: { readonly server: ServerRow; readonly host: string; readonly zone?: string },
+): Promise<void> {
+  const id = await begin(core, transaction, asker, {
+    server,
+    kind: 'server.evacuate',
+    action: 'evacuate',
+    workflow: 'server.change',
+    input: { serverId: server.id, change: 'evacuate', input: target },
+    // Whatever was at work on the lost host is at an end.
+    takesOver: true,
+  });
+  const sides = sidesOf(server, target.host, parseFlavor(server.flavor_json));
+  await recordMove(core, transaction, { id, kind: 'evacuation', ...sides });
+}
 
 async function refuseTarget(
   core: ComputeCore,

@@ -48,11 +48,12 @@ export const liveChanges: Readonly<Record<string, Change>> = {
       core.moving.delete(operation.id);
       const [from, to] = [String(input.from), String(input.host)];
       if (server.host === to) return finishThere(core, server, { from, write });
-      await core.host(to).hypervisor.remove(server.id);
+      if (!core.fenced.has(to)) await core.host(to).hypervisor.remove(server.id);
       await settle(core, server, 'present');
       await unplugPortsAt(core, server, to);
       for (const port of await portsOf(core.db, server.id))
         await core.ports?.bindNext(port.port_id, undefined);
+      if (core.fenced.has(from)) return;
       const { hypervisor } = core.host(server.host);
       if ((await hypervisor.power(server.id)) === 'off') await write({ power: 'stopped' });
       else if (server.power === 'running') await hypervisor.resume(server.id);
@@ -109,6 +110,9 @@ async function finishThere(
   server: ServerRow,
   { from, write }: Pick<ChangeStep, 'write'> & { readonly from: string },
 ): Promise<void> {
+  // The server is evacuated from there.
+  if (core.fenced.has(server.host ?? ''))
+    return handOver(core, { ...server, power: 'stopped' }, from);
   const isLost = (await core.host(server.host).hypervisor.power(server.id)) === 'off';
   if (isLost) await write({ power: 'stopped' });
   await handOver(core, isLost ? { ...server, power: 'stopped' } : server, from);
@@ -124,8 +128,7 @@ async function handOver(core: ComputeCore, server: ServerRow, from: string): Pro
         host: server.host,
         mountpoint: `/dev/${disk.device}`,
       });
-  const { hypervisor } = core.host(server.host);
-  if (server.power === 'running') await hypervisor.resume(server.id);
+  if (server.power === 'running') await core.host(server.host).hypervisor.resume(server.id);
   for (const port of await portsOf(core.db, server.id))
     await core.ports?.bind(port.port_id, server.host ?? '');
   await leaving(core, server, from, () => unplugPortsAt(core, server, from));

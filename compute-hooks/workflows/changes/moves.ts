@@ -9,7 +9,7 @@ import type { ComputeCore, Tx } from '../../core.ts';
 import { type FlavorFacts, quotaAmounts } from '../../guests/flavor-facts.ts';
 import { settleMove } from '../../moves.ts';
 import { hold } from '../../quotas.ts';
-import { attachmentOf, disksOf } from '../../rows.ts';
+import { disksOf } from '../../rows.ts';
 import { claim } from '../../scheduler.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
 import type { Change, ChangeStep } from '../change-server.ts';
@@ -122,28 +122,6 @@ export const moveChanges: Readonly<Record<string, Change>> = {
     },
     failed: async (core, transaction, { serverId, input }) => {
       await claimWhereItIs(core, transaction, { serverId, host: String(input.host) });
-    },
-  },
-  /** After its host was lost: whoever may still run there can write nothing from now on. */
-  evacuate: {
-    run: async (core, { server, input, signal, write }) => {
-      for (const disk of await disksOf(core.db, server.id)) {
-        if (disk.kind === 'volume')
-          await core.volumes?.release(attachmentOf(disk), { force: true });
-        else await core.engine.detach(disk.volume_id, disk.id, { force: true });
-        if (disk.kind === 'volume')
-          await core.volumes?.reserve({
-            attachmentId: attachmentOf(disk),
-            volumeId: disk.volume_id,
-            projectId: server.project_id,
-            serverId: server.id,
-          });
-      }
-      const host = String(input.host);
-      await write({ host });
-      if (server.power === 'stopped') return { row: { host } };
-      await startGuest(core, { ...server, host }, signal);
-      return { row: { host, power: 'running' } };
     },
   },
 };

@@ -3,24 +3,15 @@
  *
  *  1. Its hypervisor finds the guests that lived on; a socket for their disks and one for its ovn-controller lead to the controller.
  *  2. It connects to the controller, which asks from then on: guests and ports are made and removed by calls.
- *  3. A connection that ends is recreated, for ever. Guests do not notice: they run on, and their disks wait.
+ *  3. A connection that ends is recreated, for ever, and in a cluster to the next member. Guests do not notice: they run on, and their disks wait.
  */
 import * as fs from 'node:fs';
-import { Agent, request as httpsRequest } from 'node:https';
 import { connect as connectSocket, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import { type NetworkHost, openNetworkHost, physicalNetworksOf } from '#cloud/network';
-import {
-  createLogger,
-  Failure,
-  listenPrivately,
-  messageOf,
-  systemClock,
-  Undo,
-  WorkHealth,
-} from '#common';
+import { createLogger, Failure, listenPrivately, systemClock, Undo, WorkHealth } from '#common';
 import { hypervisorCalls } from '#compute-hooks';
 import { claimRunning, dataFolder, releaseRunning } from '#membership/data-folder';
 import { Outage } from '#membership/outage';
@@ -29,15 +20,18 @@ import { type CallHandler, nodeServerName, serveCalls } from '#wire';
 import { serveControl } from '../../control/server.ts';
 import { firstSignal } from '../../first-signal.ts';
 import type { HostConfig } from '../../hosts/host-config.ts';
-import { alpn, metadataPath } from '../../hosts/protocols.ts';
+import { KnownMembers } from '../../hosts/known-members.ts';
+import { metadataRelay } from '../../hosts/metadata-relay.ts';
+import { alpn } from '../../hosts/protocols.ts';
 import { hostTag, uplinkOf } from '../../hosts/registry.ts';
 import { tellReady } from '../../start-steps.ts';
-import { openHypervisor } from '../compute.ts';
 import { guestSockets, letGuestsIn } from './guest-sockets.ts';
+import { openHypervisor } from './hypervisor.ts';
 import { prepareNetworkHost } from './network-host.ts';
 import { stopGuests } from './stop-guests.ts';
 
 const againMs = 1_000;
+const connectMs = 5_000;
 
 export async function runComputeHost(
   config: HostConfig,
@@ -65,7 +59,8 @@ class ComputeRole {
   private readonly log;
   private readonly run: string;
   private readonly tls: ConnectionOptions;
-  private readonly agent: Agent;
+  private readonly members: KnownMembers;
+  private readonly sockets = new Set<TLSSocket>();
   private closed = false;
 
   constructor(config: HostConfig) {
@@ -76,14 +71,13 @@ class ComputeRole {
     this.log = createLogger({ level, file }).child({ node: config.name });
     const secret = (name: string) => fs.readFileSync(join(config.secrets, name), 'utf8');
     this.tls = {
-      ...config.controller,
       ca: secret('authority.pem'),
       cert: secret('host.pem'),
       key: secret('host.key'),
       servername: nodeServerName,
       minVersion: 'TLSv1.3',
     };
-    this.agent = new Agent({ ...this.tls, ALPNProtocols: [alpn.http], keepAlive: true });
+    this.members = new KnownMembers(config.controller, join(config.data, 'members.json'));
   }
 
   async open(opened: Undo): Promise<void> {
@@ -148,41 +142,19 @@ class ComputeRole {
       },
       physical: physicalNetworksOf(physicalNetworks),
       prepare: () => prepareNetworkHost(root),
-      answer: ({ networkId, address }, request, response) => {
-        const asked = httpsRequest({
-          agent: this.agent,
-          host: config.controller.host,
-          port: config.controller.port,
-          method: request.method,
-          path: `${metadataPath}${request.url ?? '/'}`,
-          headers: {
-            ...request.headers,
-            'pileus-network': networkId,
-            'pileus-address': address,
-          },
-        });
-        asked.once('response', (answer) => {
-          response.writeHead(answer.statusCode ?? 502, answer.headers);
-          pipeline(answer, response).catch(() => response.destroy());
-        });
-        asked.on('error', (error) => {
-          log.warn(`metadata: ${messageOf(error)}`);
-          if (!response.headersSent) response.writeHead(503);
-          response.end();
-        });
-        // Who hangs up in the middle of a question gets no answer: `asked` says so.
-        pipeline(request, asked).catch(() => asked.destroy());
-      },
+      answer: metadataRelay(() => joined(this.to(alpn.http)), log),
     });
   }
 
   private to(protocol: string): TLSSocket {
-    return connectTls({ ...this.tls, ALPNProtocols: [protocol] });
+    const socket = connectTls({ ...this.tls, ...this.members.current, ALPNProtocols: [protocol] });
+    this.sockets.add(socket);
+    return socket.once('close', () => this.sockets.delete(socket));
   }
 
   private toGateway(): Socket {
     const { gateway } = this.config;
-    return gateway !== undefined && fs.existsSync(gateway)
+    return gateway !== undefined && !this.members.isCluster && fs.existsSync(gateway)
       ? connectSocket({ path: gateway })
       : this.to(alpn.nbd);
   }
@@ -212,23 +184,37 @@ class ComputeRole {
   private async stayJoined(calls: Readonly<Record<string, CallHandler>>): Promise<void> {
     const outage = new Outage('the controller', this.log);
     while (!this.closed) {
+      let isGreeted = false;
+      const hello: CallHandler = async (...call) => {
+        this.members.greeted(call[0]);
+        if (!isGreeted) this.log.info('joined');
+        isGreeted = true;
+        outage.over();
+        // Only a controller whose term was accepted gets the other calls.
+        Object.assign(offered, calls, { hello });
+        return await calls.hello?.(...call);
+      };
+      const offered = { hello };
       try {
         const socket = await joined(this.to(alpn.host));
-        outage.over();
-        const serving = serveCalls(socket, calls, { clock: systemClock, log: this.log });
-        this.log.info('joined');
-        await serving.ended;
+        await serveCalls(socket, offered, { clock: systemClock, log: this.log }).ended;
       } catch (error) {
         outage.failed(error);
       }
+      // That member may be frozen or cut off, and would then never close the connections of disks.
+      if (!isGreeted && this.members.next()) for (const other of this.sockets) other.destroy();
       await systemClock.sleep(againMs);
     }
   }
 }
 
 function joined(socket: TLSSocket): Promise<TLSSocket> {
-  return new Promise((resolve, reject) => {
+  const late = systemClock.after(connectMs, () =>
+    socket.destroy(new Error('connection timed out')),
+  );
+  return new Promise<TLSSocket>((resolve, reject) => {
     socket.once('secureConnect', () => resolve(socket));
-    socket.once('error', reject);
-  });
+    socket.on('error', reject);
+    socket.once('close', () => reject(new Error('connection closed')));
+  }).finally(() => late.cancel());
 }

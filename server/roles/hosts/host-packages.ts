@@ -3,7 +3,8 @@ import Type from 'typebox';
 import { declareWorkflow, hasEnded, type Operations, type Workflow } from '#cloud/operations';
 import { installPackages, mayInstall, packagesFor } from '../../packages.ts';
 import type { Settings } from '../../settings.ts';
-import { isQemuMissing, packagesResource } from './server-requirements.ts';
+import { isQemuMissing } from './hypervisor.ts';
+import { packagesResource } from './server-requirements.ts';
 
 export const hostPackagesWorkflow: Workflow = declareWorkflow({
   name: 'host.packages',

@@ -4,7 +4,7 @@ import type { LocalImages } from '#cloud/image';
 import type { Networks } from '#cloud/network';
 import type { Operation, Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
-import { distribution, findProgram, installAdvice } from '#common/system/distribution';
+import { installAdvice } from '#common/system/distribution';
 import { hostSummaries } from '#compute-hooks';
 import type { MissingRequirement } from '../../cloud-types.ts';
 import { mayInstall } from '../../packages.ts';
@@ -18,6 +18,7 @@ import {
   isGuestBuilt,
 } from '../images/guest-image.ts';
 import type { ControlStatus } from '../plane-interfaces.ts';
+import { isQemuMissing } from './hypervisor.ts';
 import { hasNetworkPrograms, networkBar } from './network-host.ts';
 
 export interface RequirementParts {
@@ -131,7 +132,3 @@ export function preparation({
     ? { reason, advice: `it is being ${verb}: pileus operation list`, coming: true }
     : { reason, advice: byHand, coming: false };
 }
-
-export const isQemuMissing = ({ compute }: RequirementParts['settings']): boolean =>
-  compute.hypervisor === 'qemu' &&
-  findProgram(compute.qemuProgram || distribution.qemu, process.env.PATH) === undefined;

@@ -1,0 +1,13 @@
+/** What a member's data plane loads of the compute module. It leaves out the API and the database. */
+export type { Hypervisor } from '../drivers/driver.ts';
+export { FakeHypervisor } from '../drivers/fake.ts';
+export { hypervisorCalls } from '../remote/serve-hypervisor.ts';
+export type { HostLeases } from './host-recovery.ts';
+export { LeaseHolder, type Readmission } from './lease-holder.ts';
+export { LeaseMonitor } from './lease-monitor.ts';
+export { leaseStore } from './lease-store.ts';
+export { ProcessGuard } from './process-guard.ts';
+export { shutdownCalls } from './shutdowns.ts';
+
+/** QEMU's driver is loaded only where guests run. */
+export const loadQemu = () => import('../drivers/qemu/qemu.ts');

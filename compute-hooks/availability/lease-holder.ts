@@ -1,0 +1,131 @@
+/**
+ * A host's side of its lease.
+ *
+ *  1. It renews the lease every `renewMs`. Its guests may run until `pauseMs` after the start of the last renewal that succeeded.
+ *  2. Nobody fences it before `fenceMs` without a renewal, so its guests are paused by then. Only the rates of the clocks matter.
+ *  3. A fenced host renews too, to show that it is back, but its guests stay paused.
+ *  4. The controller readmits it: it removes the guests that have left, and lifts the fence unless that was raised again meanwhile.
+ */
+import { type Clock, type Logger, messageOf, type Timer } from '#common';
+import { type Lease, type LeaseStore, leaseTimes } from './lease-store.ts';
+
+/** Pauses a host's guests at a deadline on the monotonic clock, even if this process is dead by then. */
+export interface GuestGuard {
+  /** Sets a deadline unless an earlier process left one. */
+  arm(untilMs: number): void;
+  /** Moves the deadline, and resumes paused guests. */
+  extend(untilMs: number): void;
+  pause(): void;
+  /** Removes the deadline. */
+  disarm(): void;
+  removeAllBut(kept: readonly string[]): Promise<void>;
+}
+
+export interface Readmission {
+  readonly fence: number;
+  readonly term: number;
+  /** The servers that are still this host's. */
+  readonly kept: readonly string[];
+}
+
+export interface LeaseHolderParts {
+  readonly id: string;
+  readonly store: LeaseStore;
+  readonly guard: GuestGuard;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** Called after each write that succeeded. */
+  renewed(): Promise<void>;
+}
+
+const { renewMs, pauseMs } = leaseTimes;
+/** A renewal that waits for a dead device must not hold up the next. */
+const renewalsInFlightMax = 4;
+const none: Lease = { state: 'alive', renewals: 0, fence: 0, term: 0 };
+
+export class LeaseHolder {
+  private readonly parts: LeaseHolderParts;
+  private heldUntilMs = Number.NEGATIVE_INFINITY;
+  private newestMs = Number.NEGATIVE_INFINITY;
+  private inFlight = 0;
+  private timer: Timer | undefined;
+  private readmitting: Promise<void> | undefined;
+  private isClosed = false;
+
+  constructor(parts: LeaseHolderParts) {
+    this.parts = parts;
+    parts.guard.arm(parts.clock.monotonicMs() + pauseMs);
+    this.tick();
+  }
+
+  get isHeld(): boolean {
+    return this.parts.clock.monotonicMs() < this.heldUntilMs;
+  }
+
+  private tick(): void {
+    const { clock, log } = this.parts;
+    this.timer = clock.after(renewMs, () => this.tick());
+    if (this.inFlight >= renewalsInFlightMax) return;
+    this.inFlight++;
+    this.renew()
+      // The guard reports the consequence, if there is one.
+      .catch((error: unknown) => log.debug(`a lease renewal failed: ${messageOf(error)}`))
+      .finally(() => this.inFlight--);
+  }
+
+  private async renew(): Promise<void> {
+    const { id, store, guard, clock } = this.parts;
+    const startMs = clock.monotonicMs();
+    const lease = await store.change(id, (present = none) => {
+      if (this.isClosed) return undefined;
+      const state = present.state === 'fenced' ? 'fenced' : 'alive';
+      return { ...present, state, renewals: present.renewals + 1 };
+    });
+    if (lease === undefined || this.isClosed || startMs < this.newestMs) return;
+    this.newestMs = startMs;
+    if (lease.state === 'fenced') {
+      // The clock of a suspended machine may not have counted the time.
+      this.heldUntilMs = Number.NEGATIVE_INFINITY;
+      guard.pause();
+    } else {
+      this.heldUntilMs = startMs + pauseMs;
+      if (this.isHeld) guard.extend(this.heldUntilMs);
+    }
+    await this.parts.renewed();
+  }
+
+  /** Does nothing if the request is out of date; the controller repeats it while the host is fenced. */
+  readmit(readmission: Readmission): Promise<void> {
+    this.readmitting ??= this.liftFence(readmission).finally(() => {
+      this.readmitting = undefined;
+    });
+    return this.readmitting;
+  }
+
+  private async liftFence({ fence, term, kept }: Readmission): Promise<void> {
+    const { id, store, guard } = this.parts;
+    const applies = (lease: Lease = none): boolean =>
+      lease.state === 'fenced' && lease.fence === fence && lease.term <= term;
+    if (!applies((await store.list()).get(id))) return;
+    await guard.removeAllBut(kept);
+    await store.change(id, (present = none) =>
+      applies(present) ? { ...present, state: 'alive', renewals: present.renewals + 1 } : undefined,
+    );
+  }
+
+  /** Stops renewing, as a crash would. */
+  close(): void {
+    this.isClosed = true;
+    this.timer?.cancel();
+  }
+
+  /** A planned stop: the guests run on, and are not evacuated. If this fails, the lease expires as usual. */
+  async release(): Promise<void> {
+    const { id, store, guard } = this.parts;
+    this.close();
+    const released = await store.change(id, (present = none) =>
+      present.state === 'fenced' ? undefined : { ...present, state: 'stopped' },
+    );
+    if (released !== undefined) guard.disarm();
+  }
+}

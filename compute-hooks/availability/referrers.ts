@@ -1,0 +1,6 @@
+/** The compute service's table in the ring, for garbage collection. */
+import type { Referrers } from '#cluster';
+
+export const leaseTable = 'host-lease';
+
+export const computeReferrers: Referrers = { [leaseTable]: 'nothing' };

@@ -1,0 +1,31 @@
+/** Restarts the guests that a member lost with its power, if it is back before they were evacuated. */
+import type { ComputeCore, ComputeHost } from '../core.ts';
+import { begin } from '../operations.ts';
+import { findServer } from '../rows.ts';
+import { isBroken } from '../status.ts';
+import type { ServerRow } from '../tables.ts';
+import { isOptedOut, ownerOf } from './eligibility.ts';
+
+/** For a server that should be running and has no guest. False if it is to be recorded as shut off. */
+export async function restartLostGuest(
+  core: ComputeCore,
+  host: ComputeHost,
+  server: ServerRow,
+): Promise<boolean> {
+  if (host.hasShutDown === undefined || isOptedOut(server) || isBroken(server)) return false;
+  // A restored database may not know that the server runs elsewhere.
+  if (await core.operations.restore.holdsDeletions()) return false;
+  if (await host.hasShutDown(server.id)) return false;
+  await core.change(async (transaction) => {
+    const now = await findServer(transaction, server.id);
+    if (now?.operation_id !== null || now.updated_at_us !== server.updated_at_us) return;
+    await begin(core, transaction, ownerOf(core, now), {
+      server: now,
+      kind: 'server.reboot-hard',
+      action: 'reboot',
+      workflow: 'server.change',
+      input: { serverId: now.id, change: 'restart', input: {} },
+    });
+  });
+  return true;
+}

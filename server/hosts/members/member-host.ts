@@ -1,0 +1,70 @@
+/** The compute host of a member. It runs in the data plane, so its guests and its switch do not depend on the control plane. */
+import assert from 'node:assert/strict';
+import type { NetworkHost } from '#cloud/network/member';
+import { Failure, messageOf, systemClock } from '#common';
+import { hypervisorCalls, shutdownCalls } from '#compute-hooks/member';
+import { guestsFolder } from '#membership/data-folder';
+import type { MemberContext, MemberRole } from '../../members/member-interfaces.ts';
+import { installPackages, mayInstall, packagesFor } from '../../packages.ts';
+import { isQemuMissing, openHypervisor } from '../../roles/hosts/hypervisor.ts';
+import { stopGuests } from '../../roles/hosts/stop-guests.ts';
+import { ControllerSession } from './controller-session.ts';
+import { openLease } from './member-lease.ts';
+import { openNetworkOf } from './member-network.ts';
+
+/** How long after `stop-guests` the host waits for the stop of its process, before it serves again. */
+const stoppingMs = 60_000;
+
+export const openMemberHost: MemberRole = async (member, opened) => {
+  const { folder, context, gateway } = member;
+  const hypervisor = await openHypervisor(guestsFolder(folder, 0), context);
+  opened.add(() => hypervisor.close());
+  let network: NetworkHost | undefined;
+  opened.add(async () => await network?.close());
+  // A member that fails at each start must not pass for one that was stopped.
+  const lease = openLease(member, { hypervisor, isStopPlanned: () => session.hasJoined }, opened);
+  const calls = { ...hypervisorCalls(hypervisor), ...shutdownCalls(hypervisor, systemClock) };
+  let isInstalling = true;
+  let stoppingUntilMs = 0;
+  void installQemu(member).finally(() => {
+    isInstalling = false;
+  });
+  const session: ControllerSession = new ControllerSession(member, {
+    isAvailable: () =>
+      lease.isHeld && !isInstalling && systemClock.monotonicMs() >= stoppingUntilMs,
+    greeted: async ({ identity }) => {
+      assert(identity !== undefined, 'The controller names the host of a member');
+      await gateway.admit(identity.name);
+      network ??= openNetworkOf(member, identity, () => session.connect('compute-metadata'));
+      const answer = { nbdSocketPath: gateway.socketOf(identity.name) };
+      return { answer, calls: { ...calls, ...network.calls } };
+    },
+  });
+  opened.add(() => session.close());
+  member.addJoinStep(async () => {
+    if (isInstalling) return 'installing QEMU';
+    return session.hasJoined ? undefined : 'registering as a compute host';
+  });
+  member.addCalls({
+    'stop-guests': async ({ graceMs }) => {
+      // The controller does not hear of it, and so restarts these servers when the member is back.
+      stoppingUntilMs = systemClock.monotonicMs() + graceMs + stoppingMs;
+      session.drop();
+      // Paused guests cannot shut down; the command powers them off.
+      if (lease.isHeld) await stopGuests(hypervisor, graceMs);
+      return {};
+    },
+  });
+  member.onJoin(async () => {
+    if (context.settings.compute.hosts === 1) return;
+    const message =
+      'A machine that simulates several compute hosts cannot form a cluster. Move the servers to its first host, set compute.hosts to 1 and restart';
+    throw new Failure('conflict', 'hosts-played', message);
+  });
+};
+
+/** After a failure the host joins all the same, and reports that it cannot start servers. */
+async function installQemu({ context: { settings, log } }: MemberContext): Promise<void> {
+  if (!mayInstall() || !isQemuMissing(settings) || settings.compute.qemuProgram !== '') return;
+  await installPackages(packagesFor.servers).catch((error: unknown) => log.error(messageOf(error)));
+}

@@ -1,0 +1,69 @@
+/** The controller's periodic work on the hosts of members: fencing, evacuation, readmission, and the cleanup after a member's removal. */
+import type { Networks } from '#cloud/network';
+import {
+  type Logger,
+  reportFailure,
+  reportSuccess,
+  systemClock,
+  type Timer,
+  type Undo,
+} from '#common';
+import { type Compute, type HostLeases, type Members, recoverHost } from '#compute-hooks';
+import type { MemberHosts } from './member-hosts.ts';
+
+export interface RecoveryParts {
+  readonly hosts: MemberHosts;
+  readonly leases: HostLeases;
+  readonly registry: Members;
+  readonly compute: Compute;
+  readonly networks: Networks;
+  readonly log: Logger;
+}
+
+const passMs = 1_000;
+const work = { name: 'automatic evacuation', remedy: 'check the machines with pileus status' };
+
+export function startRecovery(parts: RecoveryParts, opened: Undo): void {
+  let timer: Timer | undefined;
+  let isClosed = false;
+  const run = async (): Promise<void> => {
+    await pass(parts).then(
+      () => reportSuccess(parts.log, work),
+      (error: unknown) => reportFailure(parts.log, work, error),
+    );
+    if (isClosed) return;
+    timer = systemClock.after(passMs, () => {
+      running = run();
+    });
+  };
+  let running = run();
+  opened.add(async () => {
+    isClosed = true;
+    timer?.cancel();
+    await running;
+  });
+}
+
+async function pass({ hosts, leases, registry, compute, networks }: RecoveryParts): Promise<void> {
+  const due = (await leases.list()).filter(
+    ({ state, isExpired }) => isExpired || state === 'fenced',
+  );
+  if (due.length === 0) return;
+  const known = await hosts.list();
+  const members = await hosts.controller.members();
+  const servers = compute.evacuations;
+  const passes = due.map(async (lease) => {
+    const name = known.find(({ id }) => id === lease.id)?.name;
+    const isRemoved = members.every(({ id }) => id !== lease.id);
+    if (name !== undefined) {
+      const { term } = hosts.controller;
+      await recoverHost({ name, lease, isRemoved }, { leases, servers, term });
+      if (!isRemoved || !(await servers.isEmpty(name))) return;
+      await networks.hosts.remove(name);
+      await registry.remove(name);
+    }
+    if (isRemoved) await leases.delete(lease.id);
+  });
+  for (const result of await Promise.allSettled(passes))
+    if (result.status === 'rejected') throw result.reason;
+}

@@ -1,0 +1,43 @@
+/** Passes a guest's metadata request to the controller, which identifies the guest by its network and address. */
+import { request as httpRequest, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import type { MetadataQuestion } from '#cloud/network';
+import { type Logger, messageOf } from '#common';
+import { metadataPath } from './protocols.ts';
+
+export function metadataRelay(connect: () => Promise<Duplex>, log: Logger) {
+  return (guest: MetadataQuestion, request: IncomingMessage, response: ServerResponse): void => {
+    const fail = (error: unknown): void => {
+      log.warn(`metadata: ${messageOf(error)}`);
+      if (!response.headersSent) response.writeHead(503);
+      response.end();
+    };
+    const forward = (socket: Duplex): void => {
+      const asked = httpRequest({
+        createConnection: () => socket,
+        method: request.method,
+        path: `${metadataPath}${request.url ?? '/'}`,
+        headers: {
+          ...request.headers,
+          connection: 'close',
+          'pileus-network': guest.networkId,
+          'pileus-address': guest.address,
+        },
+      });
+      asked.once('response', (answer) => {
+        response.writeHead(answer.statusCode ?? 502, answer.headers);
+        pipeline(answer, response).catch(() => response.destroy());
+      });
+      asked.on('error', fail);
+      // If the guest hangs up, `asked` reports it.
+      pipeline(request, asked).catch(() => asked.destroy());
+    };
+    connect()
+      .then((socket) => {
+        response.once('close', () => socket.destroy());
+        forward(socket);
+      })
+      .catch(fail);
+  };
+}
