@@ -1,5 +1,6 @@
 /** Bugs that `planted-bugs.ts` puts into a copy of the sources, to see whether the simulation finds them. Each was there once, or might have been. */
 import { failoverBugs } from './failover/known-bugs.ts';
+import { leaseBugs } from './leases/known-bugs.ts';
 
 interface Edit {
   readonly file: string;
@@ -10,13 +11,14 @@ interface Edit {
 export interface Bug extends Edit {
   readonly name: string;
   /** What is simulated to find it; rows and blobs unless said. */
-  readonly only?: 'failover' | 'quorums' | 'objects' | 'volumes';
+  readonly only?: 'failover' | 'quorums' | 'leases' | 'objects' | 'volumes';
   /** What has to be wrong besides. */
   readonly also?: readonly Edit[];
 }
 
 export const bugs: readonly Bug[] = [
   ...failoverBugs,
+  ...leaseBugs,
   {
     name: 'skipped sync of the log',
     file: 'storage-node/log/log.ts',

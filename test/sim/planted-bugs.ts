@@ -10,7 +10,7 @@ const help = `node test/sim/planted-bugs.ts [--at-once 1] [--processor-minutes 2
 
 Prints which seed found each planted bug, by which check, after how much processor time; exits 1 when one was not found within its budget.
 
-  name                 part of a bug's name, or cluster, quorums, objects or volumes; every bug when left out
+  name                 part of a bug's name, or cluster, quorums, leases, objects or volumes; every bug when left out
   --at-once            how many bugs are looked for side by side
   --processor-minutes  the budget of each bug: ten minutes of two cores by default. It is the searching process's own time on processors,
                        so other work on the machine makes the search longer and takes nothing from it.`;
@@ -19,7 +19,7 @@ const root = join(import.meta.dirname, '../..');
 /** What the simulators do not need. */
 const left = new Set(['node_modules', 'data', 'docs', 'dashboard', 'bench', 'tools']);
 /** An hour of the object service costs as much as many of rows, and a minute of volumes as an hour of objects. */
-const days = { cluster: '1', failover: '0.05', quorums: '0.2', objects: '0.1', volumes: '0.003' };
+const days = { cluster: '1', failover: '0.05', quorums: '0.2', leases: '0.1', objects: '0.1', volumes: '0.003' };
 
 function plant(bug: Bug, folder: string): void {
   for (const name of fs.readdirSync(root))

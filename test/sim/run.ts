@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { decodeRingFile } from '#ring';
 import { simulateFailover } from './failover/simulation.ts';
+import { simulateLeases } from './leases/simulation.ts';
 import { simulateObjects } from './objects/simulation.ts';
 import { simulate, simulateMachineLoss } from './simulation/simulation.ts';
 import { Verdicts } from './simulation/verdicts.ts';
@@ -16,6 +17,7 @@ const worlds = {
   cluster: simulate,
   failover: simulateFailover,
   quorums: simulateMachineLoss,
+  leases: simulateLeases,
   objects: simulateObjects,
   volumes: simulateVolumes,
 };

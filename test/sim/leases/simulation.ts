@@ -1,0 +1,170 @@
+/** Host leases and fencing under faults. No server may ever run on two machines, and each episode checks one further promise. */
+import { createHash } from 'node:crypto';
+import { seededRandom, VirtualClock } from '#common';
+import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
+import { Verdicts } from '../simulation/verdicts.ts';
+import { type Cloud, runController, unlessLost } from './controller.ts';
+import { delayMsMax, Machine } from './machine.ts';
+
+const dayMs = 86_400_000;
+
+export async function simulateLeases(options: SimulationOptions): Promise<SimulationReport> {
+  const run = new Simulation(options);
+  const { clock, violations } = run;
+  await run.heal();
+  while (clock.monotonicMs() < options.days * dayMs && violations.size === 0) await run.episode();
+  return {
+    seed: options.seed,
+    violations: [...violations],
+    days: clock.monotonicMs() / dayMs,
+    operations: run.evacuations,
+    messages: run.messages,
+    faults: run.faults,
+    reclaimedBlobs: 0,
+    verdicts: new Verdicts(),
+    trace: run.trace.digest('hex').slice(0, 16),
+  };
+}
+
+class Simulation implements Cloud {
+  readonly clock = new VirtualClock();
+  readonly random: Cloud['random'];
+  readonly rows: Cloud['rows'] = new Map();
+  readonly machines: readonly Machine[];
+  readonly violations = new Set<string>();
+  readonly trace = createHash('sha256');
+  hosts = new Map<string, string>();
+  term = 0;
+  messages = 0;
+  faults = 0;
+  evacuations = 0;
+  private readonly options: SimulationOptions;
+  /** Set while nothing may be evacuated. */
+  private calm: string | undefined;
+
+  constructor(options: SimulationOptions) {
+    this.options = options;
+    this.random = seededRandom(options.seed);
+    this.machines = ['a', 'b', 'c'].map((name) => new Machine(name, this));
+    for (let at = 0; at < 12; at++) {
+      const machine = this.pick(this.machines);
+      machine.guests.add(`server ${at}`);
+      this.hosts.set(`server ${at}`, machine.name);
+    }
+  }
+
+  check(): void {
+    for (const server of this.hosts.keys())
+      if (this.machines.filter((machine) => machine.runs(server)).length > 1)
+        this.violations.add(`${server} runs on two machines`);
+  }
+
+  evacuated(server: string, from: string): void {
+    this.note(`${server} is evacuated from ${from}`);
+    this.evacuations++;
+    if (this.calm !== undefined) this.violations.add(`an evacuation followed ${this.calm}`);
+    this.check();
+  }
+
+  async episode(): Promise<void> {
+    const kind = this.pick([
+      'storm',
+      'storm',
+      'storm',
+      'death',
+      'plannedStop',
+      'totalCut',
+    ] as const);
+    this.note(kind);
+    this.faults++;
+    await this[kind]();
+    await this.heal();
+    this.calm = undefined;
+  }
+
+  private async storm(): Promise<void> {
+    for (let step = 0; step < 60; step++) {
+      const machine = this.pick(this.machines);
+      const links = ['fine', 'fine', 'fine', 'slow', 'slow', 'cut', 'deaf'] as const;
+      const fault = this.pick([...links, 'kill', 'stop', 'freeze', 'elect', 'elect'] as const);
+      if (this.options.without?.includes(fault)) continue;
+      this.note(`${machine.name}: ${fault}`);
+      this.faults++;
+      if (machine.process === undefined) machine.start();
+      else if (fault === 'kill') machine.kill();
+      else if (fault === 'stop') await this.stop(machine);
+      else if (fault === 'elect') void runController(machine, this);
+      else if (fault !== 'freeze') machine.link = fault;
+      else machine.frozenUntilMs = this.clock.monotonicMs() + this.random.below(60_000);
+      await this.clock.advance(this.random.below(15_000));
+    }
+  }
+
+  /** A new controller fences at once, because it has been observing. */
+  private async death(): Promise<void> {
+    const victim = this.pick(this.machines);
+    victim.kill();
+    await this.clock.advance(30_000);
+    this.elect();
+    await this.clock.advance(12_000);
+    if (this.rows.get(victim.name)?.state !== 'fenced')
+      this.violations.add('a dead machine was not fenced within 42 s');
+  }
+
+  private async plannedStop(): Promise<void> {
+    this.calm = 'a planned stop';
+    const machine = this.pick(this.machines);
+    await this.stop(machine);
+    this.elect();
+    await this.clock.advance(90_000);
+    this.expectRunning();
+  }
+
+  private async totalCut(): Promise<void> {
+    this.calm = 'a total cut';
+    for (const machine of this.machines) machine.link = 'cut';
+    await this.clock.advance(this.random.below(150_000));
+    for (const machine of this.machines) {
+      machine.link = 'fine';
+      await this.clock.advance(this.random.below(5_000));
+    }
+  }
+
+  private async stop(machine: Machine): Promise<void> {
+    void machine.process?.holder.release().catch(unlessLost);
+    await this.clock.advance(5_000);
+    machine.kill();
+  }
+
+  private elect(): void {
+    void runController(this.pick(this.machines.filter(({ process }) => process)), this);
+  }
+
+  async heal(): Promise<void> {
+    for (const machine of this.machines) {
+      machine.link = 'fine';
+      if (machine.process === undefined) machine.start();
+    }
+    this.elect();
+    await this.clock.advance(2 * delayMsMax);
+    this.expectRunning();
+  }
+
+  private expectRunning(): void {
+    for (const [server, host] of this.hosts)
+      if (!this.machines.some((machine) => machine.name === host && machine.runs(server)))
+        this.violations.add(`${server} does not run on its host ${host}`);
+  }
+
+  private pick<T>(choices: readonly T[]): T {
+    const choice = choices[this.random.below(choices.length)];
+    if (choice === undefined) throw new RangeError('nothing to choose from');
+    return choice;
+  }
+
+  private note(event: string): void {
+    const line = `${Math.round(this.clock.monotonicMs())} ${event}`;
+    this.trace.update(line);
+    this.options.onEvent?.(line);
+  }
+}
