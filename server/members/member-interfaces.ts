@@ -2,8 +2,8 @@
 import type { Duplex } from 'node:stream';
 import type { Cluster } from '#cluster';
 import type { Undo } from '#common';
-import type { ClusterMap } from '#membership/cluster-map';
 import type { HostLeases } from '#compute-hooks';
+import type { ClusterMap } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/data-folder';
 import type { Membership } from '#membership/membership';
 import type { ObjectService } from '#objects';

@@ -19,7 +19,14 @@ const root = join(import.meta.dirname, '../..');
 /** What the simulators do not need. */
 const left = new Set(['node_modules', 'data', 'docs', 'dashboard', 'bench', 'tools']);
 /** An hour of the object service costs as much as many of rows, and a minute of volumes as an hour of objects. */
-const days = { cluster: '1', failover: '0.05', quorums: '0.2', leases: '0.1', objects: '0.1', volumes: '0.003' };
+const days = {
+  cluster: '1',
+  failover: '0.05',
+  quorums: '0.2',
+  leases: '0.1',
+  objects: '0.1',
+  volumes: '0.003',
+};
 
 function plant(bug: Bug, folder: string): void {
   for (const name of fs.readdirSync(root))
