@@ -46,6 +46,8 @@ export interface CoreOptions {
   readonly notify?: (transaction: Tx, event: IdentityEvent) => Promise<void>;
   /** Where the data plane's copy is kept; absent if there is no data plane. */
   readonly copy?: CopyTarget;
+  /** With several API nodes and no common address: the origin that the catalog names to a client that asked at this one. */
+  readonly catalogOrigin?: ((asked: URL) => Promise<string>) | undefined;
   readonly state: State;
   readonly sealingKey: Uint8Array;
   readonly settings: IdentitySettings;
@@ -57,6 +59,9 @@ export interface CoreOptions {
 export class IdentityCore {
   readonly db: Db;
   readonly facts: Facts;
+  readonly catalogOrigin: CoreOptions['catalogOrigin'];
+  /** The URLs of this program's own services, by service type. */
+  ownUrls: ReadonlyMap<string, string> = new Map();
   readonly publisher: Publisher | undefined;
   readonly settings: IdentitySettings;
   readonly clock: Clock;
@@ -86,6 +91,7 @@ export class IdentityCore {
     };
     this.state = options.state;
     this.db = options.state.db.$extendTables<IdentityTables>();
+    this.catalogOrigin = options.catalogOrigin;
     this.facts = factsIn(this.db);
     this.publisher = options.copy && new Publisher({ ...options, copy: options.copy });
     this.settings = options.settings;

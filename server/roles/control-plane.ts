@@ -19,7 +19,7 @@ import { operationCalls } from './calls/operation-calls.ts';
 import { userCalls } from './calls/user-calls.ts';
 import type { RoleContext } from './context.ts';
 import { type Controller, openController } from './controller.ts';
-import { catalogAt, publishedEndpoints } from './endpoints.ts';
+import { catalogAt, catalogOriginOf, publishedEndpoints } from './endpoints.ts';
 import { ObjectTraffic } from './metering/traffic.ts';
 import { followStoredBytes } from './metering/usage.ts';
 import type { ControlCalls, ControlPlane, DataPlane } from './plane-interfaces.ts';
@@ -77,6 +77,7 @@ export async function openControlPlane(
     {
       catalog: catalogAt(published),
       database,
+      catalogOrigin: catalogOriginOf(endpoints, settings, parts.member),
       firstKey,
       identityChanged: () => data.identityChanged(),
       replicateIdentity: data.replicateIdentity,

@@ -88,6 +88,7 @@ export interface ControllerParts {
   readonly database?: Partial<StateOptions> | undefined;
   readonly firstKey?: FirstStart['key'];
   readonly catalog: readonly CatalogEntry[];
+  readonly catalogOrigin?: ((asked: URL) => Promise<string>) | undefined;
   /** Tells the data plane that its copy of identity has changed. */
   readonly identityChanged: () => Promise<void>;
   readonly replicateIdentity?: (() => Promise<void>) | undefined;
@@ -96,7 +97,14 @@ export interface ControllerParts {
 export async function openController(
   folder: DataFolder,
   context: RoleContext,
-  { catalog, database, firstKey, identityChanged, replicateIdentity }: ControllerParts,
+  {
+    catalog,
+    catalogOrigin,
+    database,
+    firstKey,
+    identityChanged,
+    replicateIdentity,
+  }: ControllerParts,
   opened: Undo,
 ): Promise<Controller> {
   const { settings, random, metrics } = context;
@@ -119,6 +127,7 @@ export async function openController(
     state,
     notify: (transaction, event) => events.emit(transaction, event),
     sealingKey,
+    catalogOrigin,
     copy: {
       disk: systemDisk,
       path: copyPath,

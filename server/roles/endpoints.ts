@@ -3,7 +3,9 @@
 import type { ApiSettings } from '#cloud/api/settings';
 import type { CatalogEntry } from '#cloud/identity';
 import type { BeyondStorage, Endpoints, Only, PublishedEndpoints } from '../cloud-types.ts';
+import type { ControllerMember } from '../members/member-interfaces.ts';
 import { portOf, type Service } from '../ports.ts';
+import type { Settings } from '../settings.ts';
 import type { Place } from '../start-check.ts';
 
 const publicOrigin = (setting: string): string | undefined => URL.parse(setting)?.origin;
@@ -67,6 +69,21 @@ export const catalogAt = (endpoints: PublishedEndpoints): readonly CatalogEntry[
   fullCatalog(endpoints.api).filter(
     ({ type }) => !beyondStorage.includes(type) || type in endpoints,
   );
+
+/** Without a common address, a client is sent back to the API node that it asked, which is known to be alive. */
+export function catalogOriginOf(
+  own: Endpoints,
+  { api, state }: Pick<Settings, 'api' | 'state'>,
+  member: ControllerMember | undefined,
+): ((asked: URL) => Promise<string>) | undefined {
+  if (api.publicUrl !== '' || api.publicHost !== '' || member?.sharedAddress !== undefined)
+    return undefined;
+  if (member === undefined) return state.url === '' ? undefined : async () => own.api;
+  return async ({ port, origin }) => {
+    const ports = (await member.members()).map(({ portBase }) => portOf(portBase, 'identity'));
+    return ports.includes(Number(port)) ? origin : own.api;
+  };
+}
 
 function fullCatalog(api: string): readonly CatalogEntry[] {
   return [

@@ -9,8 +9,9 @@ import { endpointsOfProject } from './endpoint-filters.ts';
 
 /** The catalog of a token; endpoints that need a project are left out without one, as upstream does. */
 export async function catalogFor(
-  { db, formerNames }: IdentityCore,
+  { db, formerNames, catalogOrigin, ownUrls }: IdentityCore,
   projectId: string | undefined,
+  askedAt: string,
 ): Promise<View[]> {
   const services = await db
     .selectFrom('identity_service')
@@ -20,12 +21,20 @@ export async function catalogFor(
     .orderBy('name')
     .execute();
   const endpoints = localFirst(await visibleEndpoints(db, projectId), formerNames.region);
+  const asked = URL.parse(askedAt);
+  const origin = asked === null ? undefined : await catalogOrigin?.(asked);
+  const urlOf = ({ url, region_id }: EndpointRow, type: string) => {
+    const own = ownUrls.get(type);
+    const isLocal = region_id === formerNames.region || region_id === regionId;
+    const isOwn = isLocal && own !== undefined && pathOf(url) === pathOf(own);
+    return origin !== undefined && isOwn ? origin + pathOf(url) : url;
+  };
   return services.map((service) => ({
     ...service,
     endpoints: endpoints
       .filter((endpoint) => endpoint.service_id === service.id)
       .flatMap((endpoint) => {
-        const url = fillUrl(endpoint.url, projectId);
+        const url = fillUrl(urlOf(endpoint, service.type), projectId);
         if (url === undefined) return [];
         const { id, interface: face, region_id } = endpoint;
         return [{ id, interface: face, region_id, region: region_id, url }];
@@ -52,6 +61,8 @@ async function visibleEndpoints(db: Db, projectId: string | undefined): Promise<
   const ids = new Set(chosen.map((endpoint) => endpoint.id));
   return enabled.filter((endpoint) => ids.has(endpoint.id));
 }
+
+const pathOf = (url: string): string => url.replace(/^https?:\/\/[^/]*/, '');
 
 const placeholder = /[%$]\((?:project_id|tenant_id)\)s/g;
 

@@ -38,7 +38,7 @@ export function signatureTokenRoutes(
   tokens: Tokens,
   contexts: Contexts,
 ): Route<IdentityCaller>[] {
-  const issueFor = async (key: S3Access | undefined, genuine: boolean) => {
+  const issueFor = async (key: S3Access | undefined, genuine: boolean, askedAt: string) => {
     if (key === undefined || !genuine || key.scope.kind !== 'project')
       throw identityFailure('unauthorized');
     const issued = await tokens.issue({
@@ -50,7 +50,7 @@ export function signatureTokenRoutes(
         : { applicationCredentialId: key.applicationCredential.id }),
     });
     if (issued === undefined) throw identityFailure('unauthorized');
-    return { ...issued, view: await tokenView(core, issued.info, true) };
+    return { ...issued, view: await tokenView(core, issued.info, askedAt) };
   };
   return [
     route.post('/v3/s3tokens', {
@@ -63,7 +63,7 @@ export function signatureTokenRoutes(
         const expected = key === undefined ? undefined : signatureOf(text, key.secretKey);
         const genuine = expected !== undefined && sameSecret(credentials.signature, expected);
         // Without the token itself: the service learns who signed, and cannot act as that user.
-        return { body: { token: (await issueFor(key, genuine)).view } };
+        return { body: { token: (await issueFor(key, genuine, request.baseUrl)).view } };
       },
     }),
     route.post('/v3/ec2tokens', {
@@ -81,7 +81,7 @@ export function signatureTokenRoutes(
         refuseOld(core, credentials);
         const key = await findS3Access(core, contexts, credentials.access);
         const genuine = key !== undefined && isGenuine(credentials, key.secretKey);
-        const { token, view } = await issueFor(key, genuine);
+        const { token, view } = await issueFor(key, genuine, request.baseUrl);
         return { body: { token: view }, headers: { 'X-Subject-Token': token } };
       },
     }),

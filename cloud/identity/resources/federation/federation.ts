@@ -141,7 +141,7 @@ function authRoutes(core: IdentityCore, logIns: FederatedLogIns): Route<Identity
           parameter(request, 'protocol_id'),
           bearer,
         );
-        const view = await tokenView(core, info, true);
+        const view = await tokenView(core, info, request.baseUrl);
         return { status: 201, body: { token: view }, headers: { 'X-Subject-Token': token } };
       },
     }),

@@ -16,7 +16,8 @@ const domainView = (ref: DomainRef) => ({ id: ref.id, name: ref.name });
 export async function tokenView(
   core: IdentityCore,
   info: TokenInfo,
-  catalog: boolean,
+  /** Where the client asked; undefined leaves the catalog out. */
+  askedAt: string | undefined,
 ): Promise<View> {
   const { scope: at } = info;
   const providers = await enabledServiceProviders(core.db);
@@ -28,8 +29,8 @@ export async function tokenView(
     issued_at: isoMicros(info.issuedAtUs),
     ...scopeView(info),
     ...(at.kind === 'unscoped' ? {} : { roles: info.roles }),
-    ...(at.kind !== 'unscoped' && catalog
-      ? { catalog: await catalogFor(core, projectIdOf(info)) }
+    ...(at.kind !== 'unscoped' && askedAt !== undefined
+      ? { catalog: await catalogFor(core, projectIdOf(info), askedAt) }
       : {}),
     ...(providers.length === 0 ? {} : { service_providers: providers }),
     ...delegationView(info),

@@ -38,7 +38,8 @@ export function tokenRoutes(
   const target = async (request: Request) => ({
     target: { token: { user_id: (await subjectOf(request)).user.id } },
   });
-  const withCatalog = (request: Request) => !request.query.has('nocatalog');
+  const withCatalog = (request: Request) =>
+    request.query.has('nocatalog') ? undefined : request.baseUrl;
 
   return [
     route.post('/v3/auth/tokens', {
@@ -92,7 +93,7 @@ export function tokenRoutes(
           throw identityFailure('forbidden', {
             why: 'A project-scoped token is required to produce a service catalog.',
           });
-        const catalog = await catalogFor(core, info.scope.id);
+        const catalog = await catalogFor(core, info.scope.id, request.baseUrl);
         return { body: { catalog, links: { self: `${request.baseUrl}${request.url}` } } };
       },
     }),
