@@ -29,6 +29,7 @@ export type RingChangeRequest = Static<typeof RingChangeRequest>;
 export interface PlannedDevice {
   readonly device: string;
   readonly node: string;
+  readonly region: number;
   readonly zone: number;
   readonly weight: number;
   readonly share_before: number;
@@ -124,6 +125,7 @@ export async function planRing(parts: PlanParts): Promise<RingPlan> {
     devices: moves.devices.map(({ id, device, shareBefore, shareAfter }) => ({
       device: device.device,
       node: parts.nodeOf(id),
+      region: device.region,
       zone: device.zone,
       weight: target.devices[id]?.weight ?? 0,
       share_before: shareBefore,

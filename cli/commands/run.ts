@@ -46,17 +46,31 @@ export function prepareCommand(): Command {
     .description('write settings files and certificates for a cluster of separate processes')
     .argument('<folder>', 'output directory')
     .option('--nodes <n>', 'storage processes, one device and zone each', integerArgument(1, 64), 4)
+    .option(
+      '--region <n>',
+      'region number of the storage processes (repeatable: they take the regions in turn; default: 1)',
+      (text: string, before: readonly number[] = []) => [
+        ...before,
+        integerArgument(0, 65_535)(text),
+      ],
+    )
     .option('--replicas <n>', 'number of replicas', integerArgument(1, 16), 3)
     .option('--port-base <n>', 'first port', integerArgument(1024, 60_000), 18_080)
     .option('--host <address>', 'address of all processes', '127.0.0.1')
     .action(
       async (
         folder: string,
-        options: { nodes: number; replicas: number; portBase: number; host: string },
+        options: {
+          nodes: number;
+          replicas: number;
+          portBase: number;
+          host: string;
+          region?: number[];
+        },
       ) => {
         const { machinesAt, prepareCluster } = await import('#server/roles/prepare');
         const { nodes, replicas, portBase, host } = options;
-        const machines = machinesAt(host, portBase, nodes);
+        const machines = machinesAt(host, portBase, nodes, options.region);
         const front = { host, port: portBase };
         const files = await prepareCluster(
           { folder, machines, replicas, front, partPower: 10, sockets: true },

@@ -5,7 +5,7 @@ import { stringify } from 'yaml';
 import { Failure, type Random, randomUuid, systemClock } from '#common';
 import { randomSecret, writePrivate } from '#membership/data-folder';
 import { deviceName } from '#membership/device-ids';
-import { buildRing, encodeRingFile, parseRingSpec } from '#ring';
+import { buildClusterRing, encodeRingFile, parseRingSpec } from '#ring';
 import { createAuthority, issueCertificate } from '#wire';
 import { portOf } from '../ports.ts';
 import { nodeSocketName } from './node-socket.ts';
@@ -15,6 +15,7 @@ export interface PreparedMachine {
   readonly host: string;
   readonly port: number;
   readonly zone: number;
+  readonly region?: number;
   readonly devices: number;
 }
 
@@ -39,13 +40,19 @@ export interface PreparedFile {
 /** Storage processes listen from here above the port base, so that the API node's own ports stay free. */
 const storageOffset = 10;
 
-/** One device and one zone each, all at one address. */
-export function machinesAt(host: string, portBase: number, nodes: number): PreparedMachine[] {
+/** One device and one zone each, all at one address. They are dealt to the regions in turn. */
+export function machinesAt(
+  host: string,
+  portBase: number,
+  nodes: number,
+  regions: readonly number[] = [],
+): PreparedMachine[] {
   return Array.from({ length: nodes }, (_, at) => ({
     name: `storage-${at + 1}`,
     host,
     port: portBase + storageOffset + at,
     zone: at + 1,
+    region: regions[at % regions.length] ?? 1,
     devices: 1,
   }));
 }
@@ -67,11 +74,12 @@ export async function prepareCluster(
   }
   fs.mkdirSync(join(folder, 'secrets'), { recursive: true, mode: 0o700 });
   let id = 0;
-  const nodes = options.machines.map(({ name, host, port, zone, devices }) => ({
+  const nodes = options.machines.map(({ name, host, port, zone, region = 1, devices }) => ({
     name,
     host,
     port,
     zone,
+    region,
     // Where a node runs on another machine, its socket is not found and TCP is used.
     ...(options.sockets ? { socket: `./${name}/run/${nodeSocketName}` } : {}),
     devices: Array.from({ length: devices }, () => id++),
@@ -89,15 +97,16 @@ interface StorageNode {
   readonly host: string;
   readonly port: number;
   readonly zone: number;
+  readonly region: number;
   readonly socket?: string;
   readonly devices: readonly number[];
 }
 
 function writeRingOf(options: PrepareOptions, nodes: readonly StorageNode[], folder: string): void {
-  const devices = nodes.flatMap(({ host, port, zone, devices: ids }) =>
+  const devices = nodes.flatMap(({ host, port, zone, region, devices: ids }) =>
     ids.map((id) => ({
       id,
-      region: 1,
+      region,
       zone,
       ip: host,
       port,
@@ -109,7 +118,7 @@ function writeRingOf(options: PrepareOptions, nodes: readonly StorageNode[], fol
   const spec = { part_power: options.partPower, replicas, overload: 0, devices };
   writePrivate(
     join(folder, 'storage.ring.gz'),
-    encodeRingFile(buildRing(parseRingSpec(spec)).ring),
+    encodeRingFile(buildClusterRing(parseRingSpec(spec))),
   );
 }
 
@@ -154,7 +163,7 @@ function writeFiles(
     secrets: './secrets',
     ...(settings === undefined ? {} : { settings }),
   };
-  const nodes = prepared.map(({ zone: _, ...node }) => node);
+  const nodes = prepared.map(({ zone: _zone, region: _region, ...node }) => node);
   const files: PreparedFile[] = [];
   const write = (name: string, roles: readonly string[], own: object): void => {
     const file = join(folder, `${name}.yaml`);

@@ -25,12 +25,17 @@ export function renderRingPlan(plan: RingPlan): string {
     lines.push(
       `storage policy ${policy} needs more devices than remain: its containers will store replicas`,
     );
-  lines.push('', 'device  node          zone  weight  share before  after    arriving    leaving');
+  lines.push(
+    '',
+    'device  node          region  zone  weight  share before  after    arriving    leaving',
+  );
   for (const one of plan.devices)
     lines.push(
       [
         one.device.padEnd(7),
         one.node.padEnd(13),
+        // An earlier release has one region, and does not send it.
+        String(one.region ?? 1).padEnd(7),
         String(one.zone).padEnd(5),
         String(one.weight).padEnd(7),
         percent(one.share_before).padEnd(13),
