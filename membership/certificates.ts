@@ -1,62 +1,113 @@
-/** The certificate of the NBD server, signed by the cluster's CA; both are made at first start and kept in `secrets`. */
+/** The cluster CA and the certificates in `secrets` that this machine signs for itself. They are made when first needed, and renewed with the same key. */
 import { createHash, X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
-import type { NbdCertificates } from '#block-gateway';
-import { type Random, systemClock } from '#common';
-import { type CertificateAndKey, createAuthority, issueCertificate } from '#wire';
+import { type Logger, type Random, startWorker, systemClock, type Undo } from '#common';
+import {
+  type CertificateAndKey,
+  createAuthority,
+  issueCertificate,
+  renewCertificate,
+  type TlsIdentity,
+} from '#wire';
 import { type DataFolder, writePrivate } from './data-folder.ts';
 
-/** A certificate that ends sooner is replaced. */
-const renewBeforeMs = 30 * 86_400_000;
-
-export async function nbdCertificates(
-  folder: DataFolder,
-  random: Random,
-  cluster: string,
-): Promise<NbdCertificates> {
-  const shared = { clock: systemClock, random };
-  fs.mkdirSync(folder.path('secrets'), { recursive: true, mode: 0o700 });
-  const authority = await ensureClusterCa(folder, random, cluster);
-  const hosts = ['localhost', '127.0.0.1', '::1'];
-  const server = await ensureCertificate(folder, 'nbd', () =>
-    issueCertificate({ authority, name: 'nbd', hosts, ...shared }),
-  );
-  return { ...server, authority: authority.certificate };
+export interface OwnCertificate {
+  /** Of its two files. */
+  readonly file: string;
+  readonly name: string;
+  readonly hosts?: readonly string[];
 }
 
-/** The cluster's own CA, made when it is first wanted. */
-export function ensureClusterCa(
+/** A machine may be off for this long and still renew its certificate. */
+const renewDays = 365;
+/** Longer than a certificate lasts, so every machine gets the renewed CA with its next certificate. */
+const authorityRenewDays = 3 * 365;
+const checkEveryMs = 3_600_000;
+
+export const isDue = (certificate: string, days = renewDays): boolean =>
+  new X509Certificate(certificate).validToDate.getTime() - systemClock.nowUs() / 1000 <
+  days * 86_400_000;
+
+export const isAuthorityDue = (certificate: string): boolean =>
+  isDue(certificate, authorityRenewDays);
+
+/** Of the NBD server and the cluster port. */
+export function nbdCertificates(
+  folder: DataFolder,
+  random: Random,
+  clusterId: string,
+): Promise<TlsIdentity> {
+  const hosts = ['localhost', '127.0.0.1', '::1'];
+  return ensureCertificate(folder, { file: 'nbd', name: 'nbd', hosts }, { random, clusterId });
+}
+
+export async function ensureClusterCa(
   folder: DataFolder,
   random: Random,
   cluster: string,
 ): Promise<CertificateAndKey> {
-  return ensureCertificate(folder, 'authority', () =>
-    createAuthority({ cluster, clock: systemClock, random }),
-  );
+  const common = { clock: systemClock, random };
+  const known = findPair(folder, 'authority');
+  if (known === undefined)
+    return writePair(folder, 'authority', await createAuthority({ cluster, ...common }));
+  if (!isAuthorityDue(known.certificate)) return known;
+  const certificate = await renewCertificate(known.certificate, { authority: known, ...common });
+  return writePair(folder, 'authority', { ...known, certificate });
 }
 
 export async function ensureCertificate(
   folder: DataFolder,
-  name: string,
-  make: () => Promise<CertificateAndKey>,
-  isSuitable: (certificate: string) => boolean = () => true,
-): Promise<CertificateAndKey> {
-  const paths = [folder.path('secrets', `${name}.pem`), folder.path('secrets', `${name}.key`)];
-  const [certificatePath = '', keyPath = ''] = paths;
-  if (paths.every((path) => fs.existsSync(path))) {
-    const certificate = fs.readFileSync(certificatePath, 'utf8');
-    const endsMs = Date.parse(new X509Certificate(certificate).validTo);
-    const isFresh = endsMs - systemClock.nowUs() / 1000 > renewBeforeMs;
-    if (isFresh && isSuitable(certificate))
-      return { certificate, key: fs.readFileSync(keyPath, 'utf8') };
+  { file, ...subject }: OwnCertificate,
+  { random, clusterId }: { readonly random: Random; readonly clusterId: string },
+): Promise<TlsIdentity> {
+  const authority = await ensureClusterCa(folder, random, clusterId);
+  const signer = { authority, clock: systemClock, random };
+  let pair =
+    findPair(folder, file) ??
+    writePair(folder, file, await issueCertificate({ ...signer, ...subject }));
+  if (isDue(pair.certificate)) {
+    const certificate = await renewCertificate(pair.certificate, signer);
+    pair = writePair(folder, file, { ...pair, certificate });
   }
-  const made = await make();
-  // The key first: a certificate without one would be believed to be whole.
-  writePrivate(keyPath, made.key);
-  writePrivate(certificatePath, made.certificate);
-  return made;
+  return { ...pair, authority: authority.certificate };
 }
 
+/** Updates `tls` in place, now and every hour. Listeners and clients read it for each new connection. */
+export function keepRenewed(
+  tls: TlsIdentity,
+  { renew, log }: { renew(): Promise<TlsIdentity>; readonly log: Logger },
+  opened: Undo,
+): TlsIdentity {
+  const step = async () => {
+    Object.assign(tls, await renew());
+    return 'idle' as const;
+  };
+  const options = { clock: systemClock, log, restRatio: 0, idleMs: checkEveryMs };
+  const worker = startWorker({ name: 'certificate renewal', step }, options);
+  opened.add(() => worker.stop());
+  return tls;
+}
+
+export function findPair(folder: DataFolder, name: string): CertificateAndKey | undefined {
+  const pathOf = (ending: string) => folder.path('secrets', `${name}.${ending}`);
+  if (!fs.existsSync(pathOf('pem')) || !fs.existsSync(pathOf('key'))) return undefined;
+  const read = (ending: string) => fs.readFileSync(pathOf(ending), 'utf8');
+  return { certificate: read('pem'), key: read('key') };
+}
+
+/** The key first: a certificate without its key would be of no use. */
+export function writePair(
+  folder: DataFolder,
+  name: string,
+  pair: CertificateAndKey,
+): CertificateAndKey {
+  fs.mkdirSync(folder.path('secrets'), { recursive: true, mode: 0o700 });
+  writePrivate(folder.path('secrets', `${name}.key`), pair.key);
+  writePrivate(folder.path('secrets', `${name}.pem`), pair.certificate);
+  return pair;
+}
+
+/** Of this very certificate. `lastingFingerprint` also holds for its renewals. */
 export function fingerprintOf(certificate: string | Buffer): string {
   return createHash('sha256').update(new X509Certificate(certificate).raw).digest('hex');
 }

@@ -3,19 +3,23 @@
  *
  *   pileus-node/1   a process of the cluster, with its certificate
  *   pileus-join/1   a machine with a token, which gets a certificate for it
+ *   pileus-renew/1  a storage node or compute host, whose certificate is renewed
  */
-import type { TLSSocket } from 'node:tls';
+import type { PeerCertificate, TLSSocket } from 'node:tls';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Logger, messageOf, systemClock } from '#common';
-import { Asking } from '#wire';
-import { fingerprintOf } from './certificates.ts';
+import { Asking, lastingFingerprint } from '#wire';
 import { type ClusterMap, encodeMap } from './cluster-map.ts';
 import type { Membership, Told } from './membership.ts';
 import { PeerWork } from './peer-work.ts';
 import { abilities, version, worksWith } from './version.ts';
 
-export const nodeAlpn = { node: 'pileus-node/1', join: 'pileus-join/1' } as const;
+export const nodeAlpn = {
+  node: 'pileus-node/1',
+  join: 'pileus-join/1',
+  renew: 'pileus-renew/1',
+} as const;
 
 const Hello = Type.Object({
   name: Type.String({ minLength: 1, maxLength: 63 }),
@@ -126,6 +130,16 @@ export class Links implements Told {
     return older.length > 0 || isKnown ? older : undefined;
   }
 
+  /** Whether the map still has the node of this verified certificate. Those of `prepare` are known by name. */
+  isNode({ raw, subject }: PeerCertificate): boolean {
+    const { nodes, members = [] } = this.membership.map;
+    const node = nodes.find(({ name }) => name === subject.CN);
+    if (node?.fingerprint !== undefined) return node.fingerprint === lastingFingerprint(raw);
+    const isPrepared =
+      members.length === 0 && nodes.some(({ fingerprint }) => fingerprint === undefined);
+    return isPrepared && (node !== undefined || subject.CN === 'front');
+  }
+
   whyRefused(name: string): string | undefined {
     return this.refused.get(name);
   }
@@ -179,12 +193,14 @@ export class Links implements Told {
     socket: TLSSocket,
   ): void {
     const certificate = socket.getPeerCertificate();
-    const isNamed = certificate.subject?.CN === name;
     const node = this.membership.map.nodes.find((one) => one.name === name);
+    // Further API nodes of a prepared cluster have a copy of the first one's certificate.
+    const isCopy = role === 'front' && node === undefined && certificate.subject?.CN === 'front';
+    const isNamed = isCopy || certificate.subject?.CN === name;
     const isMember = this.membership.map.members?.some((one) => one.name === name) === true;
     const isKnown = !isMember && (role === 'front' || node !== undefined);
     const isLast =
-      node?.fingerprint === undefined || node.fingerprint === fingerprintOf(certificate.raw);
+      node?.fingerprint === undefined || node.fingerprint === lastingFingerprint(certificate.raw);
     if (!isNamed || !isKnown || !isLast) {
       const message = `${name} is not a node of this cluster. Add it with \`pileus node add\``;
       throw new Failure('denied', 'not-a-node', message);

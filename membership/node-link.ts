@@ -8,10 +8,16 @@ import { Outage } from './outage.ts';
 import { workCalls } from './peer-work.ts';
 import { abilities, version } from './version.ts';
 
+export interface ClusterPort {
+  readonly host: string;
+  readonly port: number;
+}
+
 export interface NodeLinkParts {
   readonly name: string;
   readonly role: 'storage' | 'front';
-  readonly controller: { readonly host: string; readonly port: number };
+  /** Tried in turn: a member that is not the controller closes the connection. */
+  controllers(): readonly ClusterPort[];
   readonly tls: TlsIdentity;
   readonly log: Logger;
   readonly work: WorkHealth;
@@ -24,6 +30,7 @@ export interface NodeLinkParts {
 }
 
 const againMs = 1000;
+const connectMsMax = 5000;
 
 export function stayLinked(parts: NodeLinkParts, opened: Undo): void {
   const closing = new AbortController();
@@ -39,6 +46,7 @@ async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
   const calls = {
     hello: async (args: unknown) => {
       const { abilities: theirs } = args as { readonly abilities?: unknown };
+      outage.over();
       parts.greeted?.(Array.isArray(theirs) ? theirs : []);
       return { name, role, version, abilities };
     },
@@ -50,10 +58,12 @@ async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
     },
   };
   const outage = new Outage('the controller', log);
-  while (!signal.aborted) {
+  for (let turn = 0; !signal.aborted; turn++) {
+    const controllers = parts.controllers();
+    const controller = controllers[turn % controllers.length];
+    if (controller === undefined) return;
     try {
-      const socket = await joined(parts, signal);
-      outage.over();
+      const socket = await joined(controller, parts.tls, signal);
       const serving = serveCalls(socket, calls, { clock: systemClock, log });
       const end = () => serving.close();
       signal.addEventListener('abort', end, { once: true });
@@ -67,14 +77,15 @@ async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
   }
 }
 
-export function tlsTo(
-  controller: { readonly host: string; readonly port: number },
-  authority: string,
-): ConnectionOptions {
-  return { ...controller, ca: authority, servername: nodeServerName, minVersion: 'TLSv1.3' };
+export function tlsTo({ host, port }: ClusterPort, authority: string): ConnectionOptions {
+  return { host, port, ca: authority, servername: nodeServerName, minVersion: 'TLSv1.3' };
 }
 
-function joined({ controller, tls }: NodeLinkParts, signal: AbortSignal): Promise<TLSSocket> {
+function joined(
+  controller: ClusterPort,
+  tls: TlsIdentity,
+  signal: AbortSignal,
+): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
     const socket = connectTls({
       ...tlsTo(controller, tls.authority),
@@ -84,10 +95,12 @@ function joined({ controller, tls }: NodeLinkParts, signal: AbortSignal): Promis
     });
     const giveUp = () => socket.destroy(new Error('closing'));
     signal.addEventListener('abort', giveUp, { once: true });
-    socket.once('secureConnect', () => {
+    const limit = systemClock.after(connectMsMax, () => socket.destroy(new Error('timed out')));
+    const settled = () => {
+      limit.cancel();
       signal.removeEventListener('abort', giveUp);
-      resolve(socket);
-    });
-    socket.once('error', reject);
+    };
+    socket.once('secureConnect', () => resolve(socket)).once('error', reject);
+    socket.once('secureConnect', settled).once('close', settled);
   });
 }

@@ -54,6 +54,8 @@ export interface ObjectListenerOptions {
 
 export interface S3ListenerOptions extends ObjectListenerOptions {
   readonly s3: S3Settings;
+  /** While true, another API node applies lifecycle rules and writes inventories. */
+  readonly isPaused?: () => boolean;
   /** The cluster's secret: seals session tokens and users' keys. Without it there are no sessions and no users. */
   readonly secret?: Buffer;
 }

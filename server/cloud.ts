@@ -64,7 +64,7 @@ export async function openCloud(
     remember(folder, cluster, found ?? place, only);
     const isMember = findMemberId(folder) !== undefined;
     const self = isMember
-      ? (await import('./members/member-core.ts')).loadOwnEntry(folder)
+      ? (await import('./members/member-core.ts')).prepareMember(folder, log)
       : undefined;
     const context: RoleContext = {
       clusterId: cluster.clusterId,
@@ -85,7 +85,7 @@ export async function openCloud(
     if (loadMap(folder) === undefined && paths.length > 0)
       linkDevices(folder, paths, [...paths.keys()]);
     const cloud = { ...settings.cloud, devices: paths.length || settings.cloud.devices };
-    const map = await ensureMap(folder, cluster.clusterId, { ...settings, cloud }, choice.replicas);
+    const map = await ensureMap(folder, cluster.clusterId, { ...settings, cloud }, choice);
     const own = self?.devices.map(({ id }) => id) ?? ownDevices(map);
     onStep(`opening ${own.length} storage devices`);
     const devices = await openDevices(folder, own, context);
@@ -100,7 +100,7 @@ export async function openCloud(
         saveMap(folder, next);
         void copyMap(folder, next, log);
       },
-      connect: await nodeConnections(folder, context),
+      connect: await nodeConnections(folder, context, opened),
     });
     opened.add(() => membership.close());
     const openDevice = async (id: number) => {

@@ -94,7 +94,15 @@ function refuseStrangers(folder: DataFolder): undefined {
     const message = `The join of ${folder.root} did not finish. Repeat \`pileus join\`, or empty the folder`;
     throw new Failure('invalid', 'not-a-data-folder', message);
   }
-  const own = ['run', 'log', 'settings.yaml', 'policy.yaml', 'lost+found', 'member-id.new'];
+  const own = [
+    'run',
+    'log',
+    'settings.yaml',
+    'settings.local.yaml',
+    'policy.yaml',
+    'lost+found',
+    'member-id.new',
+  ];
   const foreign = entriesOf(folder.root).find((name) =>
     name === 'devices' ? !areNew(folder.path(name)) : !own.includes(name),
   );

@@ -161,10 +161,30 @@ export const firstSettings: readonly string[] = [
 
 export type Settings = ReturnType<typeof parseSettings<typeof settingsSections>>;
 
+/** Members share `settings.yaml`. A value in `settings.local.yaml` replaces it on this machine. */
 export function readSettings(folder: DataFolder): Settings {
-  const path = folder.path('settings.yaml');
-  if (!fs.existsSync(path)) return parseSettings(settingsSections, {});
-  return readYamlFile(path, { code: 'bad-settings', read: settingsOf });
+  let merged: unknown = {};
+  let settings = parseSettings(settingsSections, {});
+  for (const path of [folder.path('settings.yaml'), folder.path('settings.local.yaml')]) {
+    const read = (document: unknown) => {
+      merged = overlaid(merged, document ?? {});
+      return settingsOf(merged);
+    };
+    if (fs.existsSync(path)) settings = readYamlFile(path, { code: 'bad-settings', read });
+  }
+  return settings;
+}
+
+function overlaid(below: unknown, above: unknown): unknown {
+  const isMap = (value: unknown): value is Record<string, unknown> =>
+    typeof value === 'object' && value !== null && !Array.isArray(value);
+  if (!isMap(below)) return above;
+  if (!isMap(above)) return above ?? below;
+  const entries = Object.entries(above).map(([name, value]) => [
+    name,
+    overlaid(below[name], value),
+  ]);
+  return { ...below, ...Object.fromEntries(entries) };
 }
 
 /** Every default filled in, and nothing that contradicts itself. */

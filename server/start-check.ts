@@ -23,6 +23,8 @@ export interface StartChoice {
   readonly only?: Only;
   /** Of a new folder, in place of the setting `cloud.replicas`. */
   readonly replicas?: number;
+  /** Of a new folder's devices. */
+  readonly region?: number | undefined;
   /** Of a new folder: where its disks are mounted. */
   readonly devices?: readonly string[];
 }
@@ -75,8 +77,17 @@ export async function checkStart(folder: DataFolder, choice: StartChoice): Promi
     throw new Failure('conflict', 'member-address', message);
   }
   checkDevices(folder, choice);
+  if (choice.region !== undefined) await checkRegion(folder, choice.region);
   await checkMachine(folder, place, cluster);
   return only;
+}
+
+async function checkRegion(folder: DataFolder, region: number): Promise<void> {
+  const devices = (await import('#membership/cluster-map')).loadMap(folder)?.ring.devices ?? [];
+  const own = devices.find((one) => one && fs.existsSync(folder.path('devices', one.device)));
+  if (own === undefined || own.region === region) return;
+  const message = `--region applies only to the first start, and this machine is in region ${own.region}. Leave it out`;
+  throw new Failure('invalid', 'bad-arguments', message);
 }
 
 /** The same command may be repeated, as a service unit does. */

@@ -1,5 +1,5 @@
 /** The cluster CA and the certificates that it issues: ECDSA on P-256, in PEM. The caller stores them. */
-import { webcrypto } from 'node:crypto';
+import { webcrypto, X509Certificate } from 'node:crypto';
 import { type Clock, type Random, randomHex } from '#common';
 import { nodeServerName } from './tls.ts';
 
@@ -90,6 +90,44 @@ export async function issueCertificate(parts: IssueParts): Promise<CertificateAn
     ],
   });
   return { certificate: certificate.toString('pem'), key: await pemOf(keys.privateKey) };
+}
+
+const firstCertificate = 'urn:pileus:first-certificate:';
+
+/** The same subject and key for another period; also for the CA itself. */
+export async function renewCertificate(
+  certificate: string,
+  { authority, clock, random, validDays }: Omit<IssueParts, 'name' | 'hosts'>,
+): Promise<string> {
+  const x509 = await loadX509();
+  const old = new x509.X509Certificate(certificate);
+  const first = { type: 'url', value: firstCertificate + lastingFingerprint(certificate) } as const;
+  const extensions = old.extensions.map((extension) => {
+    if (!(extension instanceof x509.SubjectAlternativeNameExtension)) return extension;
+    const names = extension.names.toJSON().filter(({ type }) => type !== 'url');
+    return new x509.SubjectAlternativeNameExtension([...names, first]);
+  });
+  const days = new X509Certificate(certificate).ca ? authorityDays : certificateDays;
+  const renewed = await x509.X509CertificateGenerator.create({
+    serialNumber: serialNumber(random),
+    subject: old.subjectName,
+    issuer: old.issuerName,
+    ...validity(clock, validDays ?? days),
+    signingAlgorithm: algorithm,
+    publicKey: old.publicKey,
+    signingKey: await keyOf(authority.key),
+    extensions,
+  });
+  return renewed.toString('pem');
+}
+
+/** The SHA-256 of a machine's first certificate, by which the cluster knows it. Renewals carry it, so it counts only for a verified certificate. */
+export function lastingFingerprint(certificate: string | Buffer): string {
+  const { subjectAltName = '', fingerprint256 } = new X509Certificate(certificate);
+  const prefix = `URI:${firstCertificate}`;
+  // Node escapes commas within a name.
+  const named = subjectAltName.split(', ').find((name) => name.startsWith(prefix));
+  return named?.slice(prefix.length) ?? fingerprint256.replaceAll(':', '').toLowerCase();
 }
 
 /** A certificate signing request (DER) for an external CA, and its key. */

@@ -9,6 +9,7 @@ export interface NbdCertificates {
 }
 
 export interface NbdTlsOptions {
+  /** May be renewed in place. */
   readonly certificates?: NbdCertificates;
   /** The key of an identity; whether it is still worth anything is asked when it names an export. */
   readonly pskOf?: (identity: string) => Buffer | undefined;
@@ -42,20 +43,26 @@ export function createNbdTls(options: NbdTlsOptions): NbdTls {
     ...(certificates === undefined ? [] : certificateCiphers),
     ...(pskOf === undefined ? [] : pskCiphers),
   ].join(':');
-  const pem =
+  const pem = () =>
     certificates === undefined
       ? {}
       : { cert: certificates.certificate, key: certificates.key, ca: certificates.authority };
-  const context = createSecureContext({
-    ...pem,
-    ciphers,
-    minVersion: 'TLSv1.2',
-    // Under 1.3 OpenSSL answers a client that has nothing but a pre-shared key (GnuTLS: libnbd, QEMU) with a certificate.
-    ...(pskOf === undefined ? {} : { maxVersion: 'TLSv1.2' }),
-    dhparam: 'auto',
-  });
+  const create = () =>
+    createSecureContext({
+      ...pem(),
+      ciphers,
+      minVersion: 'TLSv1.2',
+      // Under 1.3 OpenSSL answers a client that has nothing but a pre-shared key (GnuTLS: libnbd, QEMU) with a certificate.
+      ...(pskOf === undefined ? {} : { maxVersion: 'TLSv1.2' }),
+      dhparam: 'auto',
+    });
+  let made = { context: create(), of: certificates?.certificate };
   return {
-    context,
+    get context() {
+      if (made.of !== certificates?.certificate)
+        made = { context: create(), of: certificates?.certificate };
+      return made.context;
+    },
     certified: certificates !== undefined,
     ...(pskOf === undefined ? {} : { pskOf }),
   };

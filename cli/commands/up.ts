@@ -35,6 +35,7 @@ import {
   integerArgument,
   jsonOption,
   print,
+  regionOption,
 } from './options.ts';
 
 const startMsMax = 120_000;
@@ -44,6 +45,7 @@ interface UpOptions extends DataOptions {
   readonly host?: string;
   readonly only?: Only;
   readonly replicas?: number;
+  readonly region?: number;
   readonly device?: readonly string[];
   readonly foreground?: boolean;
   readonly json?: boolean;
@@ -82,6 +84,7 @@ export function upCommand(): Command {
         integerArgument(1, 16),
       )
       .addOption(deviceOption('four devices in the data folder; first start only'))
+      .addOption(regionOption('1; first start only'))
       // What other tools call it, and the beginning of the long name.
       .addOption(new Option('--port <n>').argParser(portArgument).hideHelp())
       .option('--foreground', 'run in the foreground, and log to standard output')
@@ -95,6 +98,7 @@ export function upCommand(): Command {
           ...(options.host === undefined ? {} : { host: options.host }),
           ...(options.only === undefined ? {} : { only: options.only }),
           ...(options.replicas === undefined ? {} : { replicas: options.replicas }),
+          region: options.region,
           devices: options.device ?? [],
         };
         // First of all: a bad variable is refused before anything is created.
@@ -182,6 +186,7 @@ export async function startDetached(
   if (options.host !== undefined) args.push('--host', options.host);
   if (options.only !== undefined) args.push('--only', options.only);
   if (options.replicas !== undefined) args.push('--replicas', String(options.replicas));
+  if (options.region !== undefined) args.push('--region', String(options.region));
   for (const path of options.device ?? []) args.push('--device', path);
   const child = runDetached(supervised(args, only), output);
   fs.closeSync(output);

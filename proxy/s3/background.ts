@@ -1,5 +1,5 @@
 /** What the S3 dialect does by itself: lifecycle rules and inventories, each a paced worker. */
-import { type RunningWorker, startWorker } from '#common';
+import { type RunningWorker, startWorker, type WorkerOptions } from '#common';
 import type { ReportContext } from './inventory/report.ts';
 import { inventoryWork } from './inventory/worker.ts';
 import type { LifecycleParts } from './lifecycle/context.ts';
@@ -10,11 +10,13 @@ const restRatio = 3;
 const inventoryIdleMs = 60_000;
 
 /** Returns how to stop. */
-export function startS3Work(context: LifecycleParts & ReportContext): () => Promise<void> {
+export function startS3Work(
+  context: LifecycleParts & ReportContext & Pick<WorkerOptions, 'isPaused'>,
+): () => Promise<void> {
   const { clock, log, settings } = context;
   // Shortened days are for trying rules, and nobody tries for an hour.
   const restS = Math.min(settings.lifecycleRestS, Math.max(1, settings.lifecycleDayS / 2));
-  const pace = { clock, log, restRatio };
+  const pace = { clock, log, restRatio, isPaused: context.isPaused };
   const workers: readonly RunningWorker[] = [
     startWorker(lifecycleWork(context), { ...pace, idleMs: restS * 1000 }),
     startWorker(inventoryWork(context), {

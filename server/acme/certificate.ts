@@ -22,9 +22,9 @@ import {
   reportSuccess,
   systemNet,
 } from '#common';
+import { findPair, writePair } from '#membership/certificates';
 import { type DataFolder, ensureSecret, writePrivate } from '#membership/data-folder';
 import { type CertificateAndKey, requestCertificate } from '#wire';
-import { findPair, writePair } from '../certificate-files.ts';
 import type { Place } from '../start-check.ts';
 import { AcmeClient, parseAs, type ServeChallenge } from './client.ts';
 

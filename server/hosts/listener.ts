@@ -3,11 +3,17 @@
  * stay connected while the control plane is down. A host is who its certificate says, and gets what belongs to it: one that was taken over
  * reaches nothing of servers that are elsewhere.
  */
+import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { createServer, type Server, type TLSSocket } from 'node:tls';
+import {
+  createServer,
+  type PeerCertificate,
+  type SecureContextOptions,
+  type Server,
+  type TLSSocket,
+} from 'node:tls';
 import { type Address, type Logger, messageOf, systemNet } from '#common';
-import { fingerprintOf } from '#membership/certificates';
-import type { CertificateAndKey } from '#wire';
+import { lastingFingerprint, type TlsIdentity } from '#wire';
 import type { MemberSlot } from '../members/member-hooks.ts';
 import type { Gateway } from '../roles/gateway.ts';
 import type { ControlPlane } from '../roles/plane-interfaces.ts';
@@ -16,7 +22,10 @@ import { alpn, memberServerName } from './protocols.ts';
 export interface ListenerParts {
   readonly address: Address;
   readonly log: Logger;
-  certificates(): Promise<CertificateAndKey & { readonly authority: string }>;
+  /** Renewed in place. */
+  readonly tls: TlsIdentity;
+  /** The answer to a node or host whose certificate is due. */
+  renew(certificate: string): Promise<string>;
   readonly gateway: Pick<Gateway, 'serveHost'>;
   control(): Pick<ControlPlane, 'findHost' | 'takeHost'>;
   readonly members?: MemberSlot | undefined;
@@ -24,6 +33,7 @@ export interface ListenerParts {
   readonly nodes: {
     welcome(socket: TLSSocket): Promise<void>;
     admit(socket: TLSSocket): Promise<void>;
+    isNode(certificate: PeerCertificate): boolean;
   };
 }
 
@@ -60,14 +70,18 @@ export class HostsListener {
   }
 
   private async open(): Promise<Server> {
-    const certificates = await this.parts.certificates();
+    const { tls } = this.parts;
+    const material = (): SecureContextOptions => ({
+      key: tls.key,
+      // With the CA's, so that who joins can look at it before it believes it.
+      cert: `${tls.certificate}\n${tls.authority}`,
+      ca: tls.authority,
+      minVersion: 'TLSv1.3',
+    });
+    let shown = material().cert;
     const server = createServer(
       {
-        key: certificates.key,
-        // With the CA's, so that who joins can look at it before it believes it.
-        cert: `${certificates.certificate}\n${certificates.authority}`,
-        ca: certificates.authority,
-        minVersion: 'TLSv1.3',
+        ...material(),
         requestCert: true,
         // Only a machine with a token has no certificate: `lead` sends all others away.
         rejectUnauthorized: false,
@@ -81,6 +95,10 @@ export class HostsListener {
       },
       (socket) => this.take(socket),
     );
+    server.prependListener('connection', () => {
+      if (shown !== material().cert) server.setSecureContext(material());
+      shown = material().cert;
+    });
     server.maxConnections = connectionsMax;
     server.on('tlsClientError', (error) =>
       this.parts.log.debug({ err: error }, 'a TLS handshake on the cluster listener failed'),
@@ -117,12 +135,18 @@ export class HostsListener {
       return;
     }
     if (socket.alpnProtocol === alpn.node) return await nodes.welcome(socket);
-    const { raw } = socket.getPeerCertificate();
-    const host = raw === undefined ? undefined : await control().findHost(fingerprintOf(raw));
+    const certificate = socket.getPeerCertificate();
+    const { raw } = certificate;
+    const isRenewal = socket.alpnProtocol === alpn.renew;
+    const renew = async () =>
+      void socket.resume().end(await this.parts.renew(new X509Certificate(raw).toString()));
+    if (isRenewal && nodes.isNode(certificate)) return await renew();
+    const host = raw === undefined ? undefined : await control().findHost(lastingFingerprint(raw));
     if (host === undefined || socket.destroyed) {
       socket.destroy();
       return;
     }
+    if (isRenewal) return await renew();
     this.sockets.set(socket, host.name);
     const protocol = String(socket.alpnProtocol);
     if (protocol !== alpn.nbd) return control().takeHost({ host, protocol }, socket);

@@ -1,6 +1,6 @@
 /** What a member has before any role opens: its record, the connections to the others, and the heartbeats that keep record and identity current. */
 import * as fs from 'node:fs';
-import { Failure, systemClock } from '#common';
+import { Failure, type Logger, systemClock } from '#common';
 import { type DataFolder, writePrivate } from '#membership/data-folder';
 import type { Membership } from '#membership/membership';
 import {
@@ -45,6 +45,15 @@ export function loadOwnEntry(folder: DataFolder): MemberEntry {
   const entry = loadRecord(folder).committed.value.members.find((one) => one.id === id);
   if (entry !== undefined && !fs.existsSync(removedMark(folder))) return entry;
   throw new Failure('conflict', 'member-removed', removedText);
+}
+
+/** Before a start reads any key: one that is missing comes from the record, and is not made anew. */
+export function prepareMember(folder: DataFolder, log: Logger): MemberEntry {
+  const entry = loadOwnEntry(folder);
+  new SharedFiles(folder, log).scan(loadRecord(folder).committed.value.files, {
+    isController: false,
+  });
+  return entry;
 }
 
 export class MemberCore {
@@ -159,11 +168,16 @@ export class MemberCore {
   }
 
   private heard(member: string, heartbeat: Heartbeat, sentMs: number): void {
-    const { committed } = this.record.state;
+    const { committed, accepted } = this.record.state;
     if (isNewer(committed, heartbeat.record))
       void this.mesh.of<RecordCalls<ClusterRecord>>(member, 'record').learn(committed);
-    if (heartbeat.isMember) void this.identity.replica.heard(member, heartbeat.identity, sentMs);
-    else if (isNewer(heartbeat.record, committed) && !this.wasExpelled) this.expel();
+    if (!heartbeat.isMember) {
+      if (isNewer(heartbeat.record, committed) && !this.wasExpelled) this.expel();
+      return;
+    }
+    // A record that is behind may name too small a quorum.
+    if (!isNewer(heartbeat.record, accepted))
+      void this.identity.replica.heard(member, heartbeat.identity, sentMs);
   }
 
   private expel(): void {
@@ -171,6 +185,10 @@ export class MemberCore {
     this.context.log.error(removedText);
     this.record.resign();
     this.mesh.close();
-    writePrivate(removedMark(this.folder), '');
+    try {
+      writePrivate(removedMark(this.folder), '');
+    } catch (err) {
+      this.context.log.error({ err }, 'cannot mark the data folder as removed');
+    }
   }
 }

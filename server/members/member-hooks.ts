@@ -1,5 +1,7 @@
 /** What the data plane and the member's code know of each other. A cloud of one machine loads none of the latter. */
+
 import type { SecureContext, TLSSocket } from 'node:tls';
+import type { ObjectIdentity } from '#cloud/identity/follower';
 import type { Cluster } from '#cluster';
 import type { DeviceIds } from '#membership/device-ids';
 import type { Links } from '#membership/links';
@@ -13,6 +15,7 @@ import type { ListenersTls } from '../roles/public-tls.ts';
 export interface DataPlaneInternals {
   readonly cluster: Cluster;
   readonly objects: ObjectService;
+  readonly identity: ObjectIdentity;
   readonly gateway: Gateway;
   readonly replicator: Replicator;
   readonly links: Links;

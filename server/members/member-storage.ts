@@ -10,7 +10,7 @@ import { deviceName } from '#membership/device-ids';
 import type { Told } from '#membership/membership';
 import type { MemberDevice } from '#membership/record/cluster-record';
 import { notTheController } from '#membership/record/replicated-record';
-import { type DeviceServer, serveDevices } from '#wire';
+import { serveDevices } from '#wire';
 import { unlessLate } from '../planes/unless-late.ts';
 import { addressOf } from '../ports.ts';
 import type { MemberCore } from './member-core.ts';
@@ -24,33 +24,25 @@ interface MapCalls {
 /** Adopting a map waits for the requests that use the previous one. */
 const adoptMsMax = 60_000;
 
-export interface MemberStorage {
-  /** Listens again if the certificate has changed. */
-  useCertificate(): Promise<void>;
-}
-
 export async function openMemberStorage(
   core: MemberCore,
   nodes: Told,
   opened: Undo,
-): Promise<MemberStorage> {
+): Promise<void> {
   const { membership, mesh, record } = core;
   const { clusterId, settings, random, log } = core.context;
   const epochs = { current: membership.map.epoch, least: membership.map.epoch };
-  const listen = (): Promise<DeviceServer> =>
-    serveDevices({
-      devices: membership.local,
-      address: addressOf(mesh.self, 'storage'),
-      tls: core.certificate.tls,
-      cluster: clusterId,
-      ringEpochs: epochs,
-      settings: settings.wire,
-      clock: systemClock,
-      random,
-      log,
-    });
-  let served = core.certificate.tls.certificate;
-  let server = await listen();
+  const server = await serveDevices({
+    devices: membership.local,
+    address: addressOf(mesh.self, 'storage'),
+    tls: core.certificate.tls,
+    cluster: clusterId,
+    ringEpochs: epochs,
+    settings: settings.wire,
+    clock: systemClock,
+    random,
+    log,
+  });
   opened.add(() => server.close());
   const adopt = async () => {
     const { map } = record.value;
@@ -91,14 +83,6 @@ export async function openMemberStorage(
   };
   membership.tells([members, nodes]);
   await adopt();
-  return {
-    useCertificate: async () => {
-      if (served === core.certificate.tls.certificate) return;
-      await server.close();
-      server = await listen();
-      served = core.certificate.tls.certificate;
-    },
-  };
 }
 
 /** Folders on one file system share its size. One that is missing has none. */

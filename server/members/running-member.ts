@@ -38,7 +38,7 @@ import type {
 } from './member-interfaces.ts';
 import { memberRoles } from './member-roles.ts';
 import { MemberStatus } from './member-status.ts';
-import { type MemberStorage, openMemberStorage } from './member-storage.ts';
+import { openMemberStorage } from './member-storage.ts';
 import { ensureMemberCertificate } from './mesh/member-tls.ts';
 import { openSharedState, sharedAddress } from './shared-state.ts';
 
@@ -65,8 +65,8 @@ export async function openMember(parts: MemberParts, below: Undo): Promise<Runni
   const { identityChanged } = dataPlane.data;
   const core = new MemberCore({ folder, context, membership, certificate, identityChanged });
   below.add(() => core.mesh.close());
-  const storage = await openMemberStorage(core, dataPlane.internals.links, below);
-  return new RunningMember(parts, core, storage);
+  await openMemberStorage(core, dataPlane.internals.links, below);
+  return new RunningMember(parts, core);
 }
 
 export class RunningMember {
@@ -77,7 +77,6 @@ export class RunningMember {
   readonly status: MemberStatus;
   private readonly parts: MemberParts;
   private readonly core: MemberCore;
-  private readonly storage: MemberStorage;
   private readonly leadership: MemberLeadership;
   private readonly reconciler: Reconciler;
   private readonly router: CallRouter;
@@ -97,12 +96,11 @@ export class RunningMember {
   /** The shared address that the running control plane has in its catalog. */
   private publishedAddress: string | undefined;
 
-  constructor(parts: MemberParts, core: MemberCore, storage: MemberStorage) {
+  constructor(parts: MemberParts, core: MemberCore) {
     const { process, local, only, pid, supervisor } = parts;
     const { data, internals } = parts.dataPlane;
     this.parts = parts;
     this.core = core;
-    this.storage = storage;
     this.renewals = new Listeners(parts.context.log);
     this.reconciler = new Reconciler(core, internals);
     this.leadership = new MemberLeadership({
@@ -136,7 +134,7 @@ export class RunningMember {
     this.router = new CallRouter({ core, controller, local, dataCalls: data.calls });
     this.data = controllerData(data, { core, router: this.router, access: this.access });
     this.control = {
-      ...memberControl(core, controller, local),
+      ...memberControl(core, controller, { local, key: parts.salt, identity: internals.identity }),
       call: (...call) => this.router.call(...call),
       status: () => this.status.control(),
       failingWork: () => this.status.failingWork(),
@@ -174,9 +172,7 @@ export class RunningMember {
         await this.leadership.whileStopped(async () => undefined);
       await access.follow();
     });
-    // At different times on each member, since the devices' listener reopens.
-    const renewalMs = dayMs * (0.5 + parts.context.random.unit());
-    this.repeat('certificate renewal', renewalMs, () => this.renew());
+    this.repeat('certificate renewal', dayMs, () => this.renew());
   }
 
   /** For `up`: waits briefly for the others, and for the control plane if it starts here. */
@@ -310,8 +306,9 @@ export class RunningMember {
   private async renew(): Promise<void> {
     const { core } = this;
     const before = core.certificate.tls.certificate;
-    core.certificate = await ensureMemberCertificate(core.folder, core.mesh.self, core.context);
-    await this.storage.useCertificate();
+    const now = await ensureMemberCertificate(core.folder, core.mesh.self, core.context);
+    // In place, for the devices' listener.
+    core.certificate = { ...now, tls: Object.assign(core.certificate.tls, now.tls) };
     if (core.certificate.tls.certificate !== before) this.renewals.notify();
   }
 

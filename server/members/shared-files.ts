@@ -1,8 +1,10 @@
 /** Keeps the files of `shared-paths.ts` equal to those in the cluster record, and finds the local edits that the record should get. */
+import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { Failure, ifThere, isFailure, type Logger } from '#common';
 import { type DataFolder, writePrivate } from '#membership/data-folder';
+import { keepFiles } from '#membership/kept-files';
 import type { ClusterRecord } from '#membership/record/cluster-record';
 import { readSettings } from '../settings.ts';
 import { readYamlFile } from '../yaml-file.ts';
@@ -62,6 +64,8 @@ export class SharedFiles {
     for (const path of new Set([...Object.keys(files), ...this.list()].filter(isShared))) {
       const edit = { path, before: files[path], after: this.read(path) };
       if (edit.before === edit.after) continue;
+      // A file that rotted is not an edit.
+      if (path.startsWith('secrets/') && keepFiles(this.folder).includes(path)) continue;
       if (!isAllowed(edit, isController)) {
         this.setAside(path, edit.after);
         this.write(path, edit.before);
@@ -121,7 +125,19 @@ export class SharedFiles {
 function isAllowed({ path, before, after }: FileEdit, isController: boolean): boolean {
   if (controllerFiles.test(path)) return isController;
   if (matches(sharedKeys, path)) return before === undefined;
+  if (path === 'secrets/authority.pem' && before !== undefined) return isRenewal(before, after);
   return after !== undefined || !path.startsWith('secrets/');
+}
+
+function isRenewal(before: string, after = ''): boolean {
+  const parse = (content: string) => new X509Certificate(Buffer.from(content, 'base64'));
+  try {
+    const [old, renewed] = [parse(before), parse(after)];
+    return renewed.ca && renewed.verify(old.publicKey);
+  } catch {
+    // It is not a certificate.
+    return false;
+  }
 }
 
 /** An edit of a file that has changed since is dropped. Returns the same record if nothing changes. */

@@ -1,6 +1,5 @@
 /** `SharedState` and `SharedAddress`, over the cluster record. */
 import { acceptAlsoAt, Failure, Undo } from '#common';
-import { keepFiles } from '#membership/kept-files';
 import { addressOf, type Service } from '../ports.ts';
 import { isWildcard, type Place } from '../start-check.ts';
 import type { ControllerClient } from './controller/controller-client.ts';
@@ -18,7 +17,7 @@ const addressKey = 'shared-address';
 const publicServices: readonly Service[] = ['swift', 's3', 'identity', 'dashboard', 'nbd', 'admin'];
 
 export function openSharedState(core: MemberCore, controller: ControllerClient): SharedState {
-  const { record, files, folder } = core;
+  const { record, files } = core;
   core.mesh.offer<SharedCalls>('shared', {
     edit: (edits) => core.commit((known) => withEdits(known, edits)),
     set: (key, json) =>
@@ -29,7 +28,6 @@ export function openSharedState(core: MemberCore, controller: ControllerClient):
         return { ...known, values };
       }),
   });
-  const scan = () => files.scan(record.value.files, { isController: false });
   return {
     get: (key) => record.value.values[key],
     follow: (listener) => core.changes.add(listener),
@@ -41,11 +39,8 @@ export function openSharedState(core: MemberCore, controller: ControllerClient):
     },
     shareFiles: async () => {
       if (record.isLeading) return core.commit();
-      if (scan().length === 0) return;
-      // A file that rotted is not an edit.
-      keepFiles(folder);
-      const edits = scan();
-      await (await controller.of<SharedCalls>('shared')).edit(edits);
+      const edits = files.scan(record.value.files, { isController: false });
+      if (edits.length > 0) await (await controller.of<SharedCalls>('shared')).edit(edits);
     },
   };
 }

@@ -28,7 +28,11 @@ export function followIdentity(
   source: () => IdentitySource,
   { settings, random, log }: RoleContext,
   opened: Undo,
-): { readonly authenticator: Authenticator; changed(): Promise<void> } {
+): {
+  readonly authenticator: Authenticator;
+  readonly identity: ObjectIdentity;
+  changed(): Promise<void>;
+} {
   const follower = new IdentityFollower({
     ...identityFiles(folder),
     source,
@@ -43,6 +47,7 @@ export function followIdentity(
   opened.add(() => follower.close());
   return {
     authenticator: { ...adaptIdentity(follower), isCurrent: () => follower.isCurrent() },
+    identity: follower,
     changed: () => follower.changed(),
   };
 }

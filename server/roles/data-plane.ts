@@ -8,7 +8,7 @@ import { availableParallelism } from 'node:os';
 import { trustedProxiesOf } from '#cloud/api/settings';
 import { type Cluster, createCluster } from '#cluster';
 import { isFailure, systemClock, type Undo } from '#common';
-import { nbdCertificates } from '#membership/certificates';
+import { ensureClusterCa, keepRenewed, nbdCertificates } from '#membership/certificates';
 import { changeIn } from '#membership/change-file';
 import { weightedDevices } from '#membership/code-width';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/data-folder';
@@ -16,6 +16,7 @@ import { DeviceIds } from '#membership/device-ids';
 import { restoredFiles } from '#membership/kept-files';
 import { Links } from '#membership/links';
 import type { Membership } from '#membership/membership';
+import { renewalOf } from '#membership/node-certificate';
 import { RingChange } from '#membership/ring-change';
 import { createObjectService, type ObjectService, parseCodingPolicies } from '#objects';
 import {
@@ -223,20 +224,25 @@ export async function openDataPlane(
       openDevice: parts.openDevice,
     }),
   };
+  const renew = () => nbdCertificates(folder, random, context.clusterId);
+  const certificates = keepRenewed(await renew(), { renew, log }, opened);
   const hosts = new HostsListener({
     log,
     gateway,
     control,
     address: nodeParts.address,
-    certificates: () => nbdCertificates(folder, random, context.clusterId),
+    tls: certificates,
+    renew: async (old) =>
+      renewalOf(old, await ensureClusterCa(folder, random, context.clusterId), random),
     members: parts.members,
     nodes: {
+      isNode: (certificate) => links.isNode(certificate),
       welcome: (socket) => links.welcome(socket),
       admit: (socket) => admit(socket, nodeParts),
     },
   });
   const traffic = new TrafficCounts();
-  const { authenticator, changed } = followIdentity(parts, control, context, opened);
+  const { authenticator, identity, changed } = followIdentity(parts, control, context, opened);
   let listeners: Pick<DataPlane, 'swift' | 's3'> | undefined;
   const listening = () => {
     assert(listeners !== undefined, 'S3 and Swift listen before the API port does');
@@ -252,6 +258,7 @@ export async function openDataPlane(
       links,
       change,
       tls,
+      identity,
       deviceIds: nodeParts.deviceIds,
     },
     data: {
@@ -271,11 +278,11 @@ export async function openDataPlane(
     },
     listenForObjects: async () => {
       const stored = (account: string) => control().stored(account);
-      const served = { objects, authenticator, stored, traffic };
+      const served = { objects, authenticator, stored, traffic, isPaused };
       listeners = await listenForObjects({ place, salt, tls, served }, context, opened);
     },
     listenForVolumes: async () => {
-      keep(await gateway.listen(addressOf(place, 'nbd')));
+      keep(await gateway.listen(addressOf(place, 'nbd'), certificates));
       keep(hosts);
       // The control plane tries again, and reports a failure as that of its service `hosts`.
       await hosts.listen().catch((error: unknown) => {
@@ -366,7 +373,7 @@ interface ObjectListenerParts extends Pick<DataPlaneParts, 'place' | 'salt'> {
   readonly tls: DataPlane['tls'];
   readonly served: Pick<
     Parameters<typeof createS3Server>[0],
-    'objects' | 'authenticator' | 'stored' | 'traffic'
+    'objects' | 'authenticator' | 'stored' | 'traffic' | 'isPaused'
   >;
 }
 

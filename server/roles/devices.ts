@@ -1,4 +1,5 @@
 /** The devices of one machine and the ring over all devices. */
+
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { absentDevice } from '#cluster';
@@ -22,13 +23,17 @@ import { buildRing, decodeRingFile, parseRingSpec, type RingSpec } from '#ring';
 import { type DeviceStore, openDevice } from '#storage-node';
 import type { DeviceService } from '#wire';
 import type { Settings } from '../settings.ts';
+import type { StartChoice } from '../start-check.ts';
 
 /** A cluster on one machine: each device a zone of its own, so that replicas never share one. */
-function embeddedSpec(settings: Settings, chosenReplicas: number | undefined): RingSpec {
+function embeddedSpec(
+  settings: Settings,
+  { replicas: chosenReplicas, region = 1 }: StartChoice,
+): RingSpec {
   const length = Math.max(settings.cloud.devices, chosenReplicas ?? 0);
   const devices = Array.from({ length }, (_, at) => ({
     id: at,
-    region: 1,
+    region,
     zone: at + 1,
     ip: '127.0.0.1',
     port: 6200,
@@ -44,14 +49,14 @@ export async function ensureMap(
   folder: DataFolder,
   clusterId: string,
   settings: Settings,
-  chosenReplicas?: number,
+  choice: StartChoice = {},
 ): Promise<ClusterMap> {
   const known = loadMap(folder);
   if (known !== undefined) return known;
   const path = folder.path('ring', 'storage.ring.gz');
   const ring = fs.existsSync(path)
     ? decodeRingFile(fs.readFileSync(path))
-    : buildRing(embeddedSpec(settings, chosenReplicas)).ring;
+    : buildRing(embeddedSpec(settings, choice)).ring;
   const map = { clusterId, epoch: 1, ring, nodes: [] };
   saveMap(folder, map);
   return map;

@@ -23,8 +23,8 @@ import {
   systemNet,
   type Undo,
 } from '#common';
-import { nbdCertificates } from '#membership/certificates';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/data-folder';
+import type { TlsIdentity } from '#wire';
 import type { RoleContext } from './context.ts';
 import { hostSocketOf, letGuestsIn } from './hosts/guest-sockets.ts';
 import { type FileKeys, type KeySources, volumeKeys } from './volumes/volume-keys.ts';
@@ -54,7 +54,7 @@ export interface Gateway extends Pick<NbdServer, 'accept'> {
   serveHost(host: string, stream: Duplex): void;
   /** The ring has changed, and with it perhaps the default durability. */
   follow(): Promise<void>;
-  listen(address: Address): Promise<{ close(): Promise<void> }>;
+  listen(address: Address, certificates: TlsIdentity): Promise<{ close(): Promise<void> }>;
 }
 
 /** As in head rows. */
@@ -133,8 +133,7 @@ export async function openGateway(
     },
     // A ring change must not wait for uploads.
     follow: async () => void volumes.defaultDurability.apply(),
-    async listen(address) {
-      const certificates = await nbdCertificates(folder, random, context.clusterId);
+    async listen(address, certificates) {
       const pskOf = (identity: string) => volumes.attachments.pskOf(identity);
       const { openExports } = settings;
       server = createNbdServer({

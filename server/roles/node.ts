@@ -12,6 +12,8 @@ import type { NodeConfig } from './node-config.ts';
 export interface OpenNode {
   readonly devices: ReadonlyMap<number, OwnDevice>;
   readonly epochs: RingEpochs;
+  /** The newest that it was told of. */
+  map(): ClusterMap | undefined;
   /** Whoever goes by an older map is refused from here on; devices that are new are opened. */
   takeUp(map: ClusterMap): Promise<void>;
 }
@@ -23,7 +25,7 @@ export async function openNode(
 ): Promise<OpenNode> {
   keepFiles(folder);
   await takeNewerMap(folder, config.clusterId, context.log);
-  const known = loadMap(folder);
+  let known = loadMap(folder);
   const own = (map: ClusterMap | undefined) =>
     map?.nodes.find(({ name }) => name === config.name)?.devices ?? [];
   const ids = new Set([...config.devices, ...own(known)]);
@@ -32,11 +34,14 @@ export async function openNode(
   return {
     devices,
     epochs,
+    map: () => known,
     takeUp: async (map) => {
+      if (map.term !== undefined && map.term < (known?.term ?? 0)) return;
       if (map.epoch < epochs.current) return;
       const added = own(map).filter((id) => !devices.has(id));
       for (const [id, device] of await openDevices(folder, added, context)) devices.set(id, device);
       saveMap(folder, map);
+      known = map;
       void copyMap(folder, map, context.log);
       epochs.current = map.epoch;
       epochs.least = map.epoch;

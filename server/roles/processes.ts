@@ -1,4 +1,5 @@
 /** Roles as processes of their own: a storage process serves its devices, the API node reaches them over the wire. */
+import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -15,12 +16,14 @@ import { ApiNodeStartup } from '#membership/api-node-startup';
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
 import { claimRunning, dataFolder, releaseRunning } from '#membership/data-folder';
 import { Membership } from '#membership/membership';
-import { stayLinked } from '#membership/node-link';
+import { openNodeCertificate, readNodeCertificate } from '#membership/node-certificate';
+import { type ClusterPort, stayLinked } from '#membership/node-link';
 import { decodeRingFile } from '#ring';
 import { dropAlignedMemory } from '#storage-node';
-import { connectNode, type DeviceServer, serveDevices } from '#wire';
+import { connectNode, type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
 import { firstSignal } from '../first-signal.ts';
 import { watchIdleMemory } from '../idle-memory.ts';
+import { addressOf, portOf } from '../ports.ts';
 import { tellReady } from '../start-steps.ts';
 import type { RoleContext } from './context.ts';
 import { closeDevices } from './devices.ts';
@@ -40,13 +43,16 @@ function read(path: string): Buffer {
   }
 }
 
-function tlsOf(config: NodeConfig) {
-  const file = (name: string) => read(join(config.secrets, name)).toString('utf8');
-  return {
-    authority: file('authority.pem'),
-    certificate: file(`${config.name}.pem`),
-    key: file(`${config.name}.key`),
-  };
+/** An API node with a copy of the first one's certificate follows that one, at the address that `prepare` gave it. */
+function controllerOf(config: NodeConfig): ClusterPort | undefined {
+  if (config.controller !== undefined || config.name === 'front') return config.controller;
+  const { subject, subjectAltName = '' } = new X509Certificate(
+    readNodeCertificate(config).certificate,
+  );
+  const host = subjectAltName.split(', ')[1]?.replace(/^(DNS|IP Address):/, '');
+  const [first] = config.nodes;
+  if (!subject.endsWith('CN=front') || host === undefined || first === undefined) return undefined;
+  return addressOf({ host, portBase: first.port - portOf(0, 'storage') }, 'hosts');
 }
 
 function saltOf(config: NodeConfig): Buffer {
@@ -122,19 +128,20 @@ export function runStorage(config: NodeConfig, say: Say): Promise<void> {
       opened.add(() => nearby.close());
     }
     const address = { host: config.host, port: config.port };
-    const server = await serveDevices({ ...shared, address, tls: tlsOf(config) });
+    const { controller, name, secrets } = config;
+    const controllers = () => [...(controller ? [controller] : []), ...(node.map()?.members ?? [])];
+    const tls = openNodeCertificate({ ...context, secrets, controllers }, opened);
+    const server = await serveDevices({ ...shared, address, tls });
     servers.push(server);
     opened.add(() => server.close());
-    const { controller } = config;
     if (controller === undefined) return;
     const takeUp = async (map: ClusterMap) => {
       await node.takeUp(map);
       for (const one of servers) one.endStale();
       return epochs.current;
     };
-    const { name } = config;
     stayLinked(
-      { name, role: 'storage', controller, tls: tlsOf(config), log, takeUp, work: context.work },
+      { name, role: 'storage', controllers, tls, log, takeUp, work: context.work },
       opened,
     );
   });
@@ -146,16 +153,19 @@ export function runApiNode(config: NodeConfig, say: Say): Promise<void> {
     const { openApiNode } = await import('./api-node.ts');
     const context = contextOf(config);
     const salt = saltOf(config);
-    const membership = membershipOf(config, context);
-    opened.add(() => membership.close());
     const place = { host: config.host, portBase: config.port };
+    const controller = controllerOf(config);
+    const controllers = () => [controller ?? addressOf(place, 'hosts')];
+    const tls = openNodeCertificate({ ...context, secrets: config.secrets, controllers }, opened);
+    const membership = membershipOf(config, context, { tls, isFollower: controller !== undefined });
+    opened.add(() => membership.close());
     const link = new Undo();
     opened.add(() => link.run());
     const opening = new ApiNodeStartup(async (map) => {
       await membership.adopt(map);
       return membership.map.epoch;
     });
-    const { controller, name } = config;
+    const { name } = config;
     let controllerAbilities: readonly unknown[] | undefined;
     if (controller !== undefined) {
       const greeted = (abilities: readonly unknown[]) => {
@@ -163,8 +173,8 @@ export function runApiNode(config: NodeConfig, say: Say): Promise<void> {
       };
       const takeUp = (map: ClusterMap) => opening.takeUp(map);
       const unheard = () => opening.unheard();
-      const parts = { name, role: 'front', controller, takeUp, unheard, greeted } as const;
-      stayLinked({ ...parts, tls: tlsOf(config), log: context.log, work: context.work }, link);
+      const parts = { name, role: 'front', controllers, takeUp, unheard, greeted } as const;
+      stayLinked({ ...parts, tls, log: context.log, work: context.work }, link);
       await opening.begin(systemClock);
     }
     await openApiNode(
@@ -178,7 +188,7 @@ export function runApiNode(config: NodeConfig, say: Say): Promise<void> {
         pid: process.pid,
         only: 'all',
         controllerLacks: (ability) => controllerAbilities?.includes(ability) === false,
-        tls: tlsOf(config),
+        tls,
       },
       context,
       opened,
@@ -189,7 +199,11 @@ export function runApiNode(config: NodeConfig, say: Say): Promise<void> {
   });
 }
 
-function membershipOf(config: NodeConfig, context: RoleContext): Membership {
+function membershipOf(
+  config: NodeConfig,
+  context: RoleContext,
+  { tls, isFollower }: { readonly tls: TlsIdentity; readonly isFollower: boolean },
+): Membership {
   const folder = dataFolder(config.data);
   const { clusterId } = config;
   const known = loadMap(folder);
@@ -206,13 +220,13 @@ function membershipOf(config: NodeConfig, context: RoleContext): Membership {
     local: new Map(),
     clock: systemClock,
     log: context.log,
-    isFollower: config.controller !== undefined,
+    isFollower,
     keep: (next) => saveMap(folder, next),
     connect: ({ socket, host, port }, ringEpoch) =>
       connectNode({
         ...(socket !== undefined && fitsSocket(socket) ? { nearby: nearbyAt(socket, salt) } : {}),
         address: { host, port },
-        tls: tlsOf(config),
+        tls,
         ringEpoch,
         cluster: clusterId,
         client: config.name,

@@ -18,10 +18,9 @@ import {
   type Timer,
   type Undo,
 } from '#common';
-import { ensureClusterCa } from '#membership/certificates';
+import { ensureClusterCa, findPair, writePair } from '#membership/certificates';
 import { type DataFolder, writePrivate } from '#membership/data-folder';
 import { type CertificateAndKey, issueCertificate } from '#wire';
-import { findPair, writePair } from '../certificate-files.ts';
 import type { Place } from '../start-check.ts';
 import type { RoleContext } from './context.ts';
 

@@ -97,6 +97,13 @@ function createServer(
     link.attach(socket);
     socket.on('data', (bytes: Buffer) => link.receive(bytes));
   });
+  let { cert } = material;
+  // Its owner renews `tls` in place.
+  server.prependListener('connection', () => {
+    const now = tlsMaterial(parts.tls) ?? material;
+    if (now.cert !== cert) server.setSecureContext(now);
+    cert = now.cert;
+  });
   server.on('tlsClientError', (error, socket) => {
     const from = socket.remoteAddress;
     parts.log.warn({ err: error, from }, 'rejected a connection from an unauthenticated peer');

@@ -1,7 +1,9 @@
 /** `ControlPlane` on a member: its calls go to the controller's. */
+
 import { Failure, isFailure, joinStreams } from '#common';
 import { batched } from '../../planes/remote-control-plane.ts';
 import type { ControlPlane } from '../../roles/plane-interfaces.ts';
+import { type Login, type LoginParts, RememberedLogins } from '../identity/remembered-logins.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { ControllerClient } from './controller-client.ts';
 
@@ -10,7 +12,7 @@ const service = 'control-plane';
 export function memberControl(
   core: MemberCore,
   controller: ControllerClient,
-  local: ControlPlane,
+  { local, ...forLogins }: { readonly local: ControlPlane } & Pick<LoginParts, 'key' | 'identity'>,
 ): ControlPlane {
   const { mesh, record, identity } = core;
   mesh.offer(service, local);
@@ -20,10 +22,12 @@ export function memberControl(
     method,
     async (...args: unknown[]) => Reflect.get(await soon(), method)(...args),
   ]);
+  const logins = shareLogins(core, { ...forLogins, now, soon });
   let serviceProject: string | undefined;
   return {
     // Unless listed below, a call waits for a controller.
     ...(Object.fromEntries(held) as ControlPlane),
+    logIn: (user, password) => logins.logIn(user, password),
     metrics: local.metrics,
     serviceProject: async () => (serviceProject ??= await (await soon()).serviceProject()),
     validateLentToken: async (token) => (await now()).validateLentToken(token),
@@ -57,4 +61,24 @@ export function memberControl(
       );
     },
   };
+}
+
+interface LoginCalls {
+  remember(logins: readonly Login[]): Promise<void>;
+}
+
+/** A member that joins or returns gets the controller's. */
+function shareLogins({ mesh, record }: MemberCore, parts: Omit<LoginParts, 'tellOthers'>) {
+  const tell = (told: readonly Login[]) =>
+    void mesh.gather('logins', (peer: LoginCalls) => peer.remember(told));
+  const logins = new RememberedLogins({ ...parts, tellOthers: (login) => tell([login]) });
+  mesh.offer<LoginCalls>('logins', {
+    remember: async (told) => {
+      for (const login of told) logins.remember(login);
+    },
+  });
+  mesh.follow(() => {
+    if (record.isLeading) tell(logins.all());
+  });
+  return logins;
 }

@@ -7,6 +7,7 @@
  *
  * A join that was interrupted before the last step starts over, and the controller replaces the earlier attempt.
  */
+
 import * as fs from 'node:fs';
 import { hostname } from 'node:os';
 import { Value } from 'typebox/value';
@@ -24,6 +25,7 @@ import { Asking } from '#wire';
 import { dataFormatVersion, findCluster } from '../../cluster-file.ts';
 import { alpn } from '../../hosts/protocols.ts';
 import { portOf } from '../../ports.ts';
+import { readSettings } from '../../settings.ts';
 import { checkMachine, isWildcard } from '../../start-check.ts';
 import { joinFacts } from '../join-facts.ts';
 import { sizesOf } from '../member-storage.ts';
@@ -46,6 +48,7 @@ export async function writeMemberFolder(
 ): Promise<void> {
   const invitation = parseToken(token);
   if (hasJoined(folder, invitation)) return;
+  if (findMemberId(folder) === undefined) keepOwnSettings(folder);
   checkPlaces(choice.devices);
   const host = choice.host ?? (await ownAddress(invitation));
   if (isWildcard(host)) {
@@ -78,6 +81,15 @@ export async function writeMemberFolder(
   const cluster = { formatVersion: dataFormatVersion, clusterId: map.clusterId, ...place };
   const file = only === 'all' ? cluster : { ...cluster, only };
   writePrivate(folder.path('pileus.json'), `${JSON.stringify(file, null, 2)}\n`);
+}
+
+/** Settings that were prepared for this machine apply to it alone. */
+function keepOwnSettings(folder: DataFolder): void {
+  readSettings(folder);
+  const [shared, local] = [folder.path('settings.yaml'), folder.path('settings.local.yaml')];
+  if (!fs.existsSync(shared) || fs.existsSync(local)) return;
+  fs.renameSync(shared, local);
+  process.stderr.write(`note: ${shared} is now ${local}, which overrides the cluster's settings\n`);
 }
 
 function hasJoined(folder: DataFolder, { authority }: Invitation): boolean {

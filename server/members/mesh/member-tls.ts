@@ -1,10 +1,9 @@
 /** A member's certificate, which it issues and renews itself, and the TLS connections that it opens with it. */
-import { X509Certificate } from 'node:crypto';
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import { Failure, messageOf, systemClock } from '#common';
 import { ensureCertificate, ensureClusterCa } from '#membership/certificates';
 import type { DataFolder } from '#membership/data-folder';
-import { type CertificateAndKey, issueCertificate, type TlsIdentity } from '#wire';
+import type { CertificateAndKey, TlsIdentity } from '#wire';
 import { alpn, memberServerName } from '../../hosts/protocols.ts';
 import { readLine } from '../../planes/host-connections.ts';
 import { addressOf } from '../../ports.ts';
@@ -25,12 +24,8 @@ export async function ensureMemberCertificate(
   const authority = await ensureClusterCa(folder, random, clusterId);
   const name = `${self.id}.member`;
   const hosts = [memberServerName, self.host];
-  const { certificate, key } = await ensureCertificate(
-    folder,
-    'member',
-    () => issueCertificate({ authority, name, hosts, random, clock: systemClock }),
-    (known) => new X509Certificate(known).subject.includes(name),
-  );
+  const subject = { file: 'member', name, hosts };
+  const { certificate, key } = await ensureCertificate(folder, subject, { random, clusterId });
   const ca = authority.certificate;
   const secureContext = createSecureContext({ ca, key, cert: certificate, minVersion: 'TLSv1.3' });
   return { authority, secureContext, tls: { authority: ca, certificate, key } };

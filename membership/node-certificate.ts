@@ -1,0 +1,117 @@
+/** The certificate of a process of `pileus run`. A machine without the CA's key has it renewed at the cluster port, where the old one is its proof. */
+import { X509Certificate } from 'node:crypto';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { connect } from 'node:tls';
+import {
+  Failure,
+  ifThere,
+  type Logger,
+  messageOf,
+  type Random,
+  systemClock,
+  type Undo,
+} from '#common';
+import { type CertificateAndKey, renewCertificate, type TlsIdentity } from '#wire';
+import { isAuthorityDue, isDue, keepRenewed } from './certificates.ts';
+import { writePrivate } from './data-folder.ts';
+import { nodeAlpn } from './links.ts';
+import { type ClusterPort, tlsTo } from './node-link.ts';
+
+export interface NodeCertificateParts {
+  /** The folder with `authority.pem`, `NAME.pem` and `NAME.key`. */
+  readonly secrets: string;
+  readonly name: string;
+  readonly random: Random;
+  readonly log: Logger;
+  controllers(): readonly ClusterPort[];
+}
+
+const answerMsMax = 10_000;
+
+export function readNodeCertificate({
+  secrets,
+  name,
+}: Pick<NodeCertificateParts, 'secrets' | 'name'>): TlsIdentity {
+  const read = (file: string) => {
+    const path = join(secrets, file);
+    try {
+      return fs.readFileSync(path, 'utf8');
+    } catch (cause) {
+      throw new Failure(
+        'missing',
+        'file-unreadable',
+        `${path} cannot be read: ${messageOf(cause)}`,
+        { cause },
+      );
+    }
+  };
+  return {
+    authority: read('authority.pem'),
+    certificate: read(`${name}.pem`),
+    key: read(`${name}.key`),
+  };
+}
+
+export function openNodeCertificate(parts: NodeCertificateParts, opened: Undo): TlsIdentity {
+  const { secrets, name, log } = parts;
+  const tls = readNodeCertificate(parts);
+  const renew = async () => {
+    if (!isDue(tls.certificate)) return tls;
+    const { certificate, authority } = JSON.parse(await renewalFor(tls, parts));
+    if (authority !== tls.authority) writePrivate(join(secrets, 'authority.pem'), authority);
+    writePrivate(join(secrets, `${name}.pem`), certificate);
+    log.info({ until: new X509Certificate(certificate).validTo }, 'renewed the certificate');
+    return readNodeCertificate(parts);
+  };
+  return keepRenewed(tls, { renew, log }, opened);
+}
+
+/** The cluster port's answer. */
+export async function renewalOf(
+  old: string,
+  authority: CertificateAndKey,
+  random: Random,
+): Promise<string> {
+  const certificate = await renewCertificate(old, { authority, random, clock: systemClock });
+  return JSON.stringify({ certificate, authority: authority.certificate });
+}
+
+async function renewalFor(tls: TlsIdentity, parts: NodeCertificateParts): Promise<string> {
+  const { secrets, random } = parts;
+  // `prepare` gives every process the CA's key.
+  const key = ifThere(() => fs.readFileSync(join(secrets, 'authority.key'), 'utf8'));
+  if (key !== undefined && !isAuthorityDue(tls.authority))
+    return renewalOf(tls.certificate, { certificate: tls.authority, key }, random);
+  let why = 'no controller is known';
+  for (const controller of parts.controllers()) {
+    try {
+      return await ask(controller, tls);
+    } catch (error) {
+      why = messageOf(error);
+    }
+  }
+  const { validTo } = new X509Certificate(tls.certificate);
+  const message = `The certificate of ${parts.name} expires on ${validTo} and was not renewed: ${why}. Check that the controller is running and upgraded`;
+  throw new Failure('unreachable', 'no-controller', message);
+}
+
+async function ask(controller: ClusterPort, tls: TlsIdentity): Promise<string> {
+  const socket = connect({
+    ...tlsTo(controller, tls.authority),
+    cert: tls.certificate,
+    key: tls.key,
+    ALPNProtocols: [nodeAlpn.renew],
+  });
+  socket.setTimeout(answerMsMax, () => socket.destroy(new Error('the controller did not answer')));
+  const answer = await text(socket);
+  if (answer === '') throw new Error('the controller does not know this certificate');
+  // Any node could pose as the controller, but only the CA's key signs these two.
+  const { publicKey } = new X509Certificate(tls.authority);
+  const { certificate, authority } = JSON.parse(answer);
+  const [own, ca] = [new X509Certificate(certificate), new X509Certificate(authority)];
+  const isOwn = own.publicKey.equals(new X509Certificate(tls.certificate).publicKey);
+  if (isOwn && own.verify(publicKey) && ca.ca && ca.verify(publicKey)) return answer;
+  throw new Error("the answer was not signed by the cluster's CA");
+}

@@ -1,0 +1,83 @@
+/**
+ * Swift logins while there is no controller. Members have no password hashes, so they remember recent logins in memory, and answer the same password with
+ * the same token, as TempAuth does. A change of the password revokes that token, and a few wrong guesses end the memory, so lockouts cannot be bypassed.
+ */
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import type { IdentitySource, ObjectIdentity } from '#cloud/identity/follower';
+import { isFailure } from '#common';
+
+export interface Login {
+  readonly user: string;
+  /** A keyed hash of the password. */
+  readonly proof: Buffer;
+  readonly token: string;
+}
+
+export interface LoginParts {
+  readonly key: Buffer;
+  readonly identity: Pick<ObjectIdentity, 'validateToken'>;
+  /** The controller; only `soon` waits for one. */
+  now(): Promise<Pick<IdentitySource, 'logIn'>>;
+  soon(): Promise<Pick<IdentitySource, 'logIn'>>;
+  tellOthers(login: Login): void;
+}
+
+type Answer = ReturnType<IdentitySource['logIn']>;
+
+const loginsMax = 5_000;
+const wrongGuessesMax = 3;
+
+export class RememberedLogins {
+  private readonly parts: LoginParts;
+  /** The oldest first. */
+  private readonly logins = new Map<string, Login & { wrongGuesses: number }>();
+
+  constructor(parts: LoginParts) {
+    this.parts = parts;
+  }
+
+  async logIn(user: string, password: string): Answer {
+    const { key, now, soon } = this.parts;
+    const proof = createHmac('sha256', key)
+      .update(JSON.stringify(['login', user, password]))
+      .digest();
+    const ask = async (controller: LoginParts['now']): Answer => {
+      const issued = await (await controller()).logIn(user, password);
+      if (issued === undefined) return undefined;
+      const login = { user, proof, token: issued.token };
+      this.remember(login);
+      this.parts.tellOthers(login);
+      return issued;
+    };
+    try {
+      return await ask(now);
+    } catch (error) {
+      const isAway =
+        isFailure(error) && (error.kind === 'unreachable' || error.code === 'services-starting');
+      if (!isAway) throw error;
+      return (await this.recall(user, proof)) ?? ask(soon);
+    }
+  }
+
+  remember(login: Login): void {
+    this.logins.delete(login.user);
+    this.logins.set(login.user, { ...login, wrongGuesses: 0 });
+    const [oldest = ''] = this.logins.keys();
+    if (this.logins.size > loginsMax) this.logins.delete(oldest);
+  }
+
+  all(): readonly Login[] {
+    return [...this.logins.values()];
+  }
+
+  private async recall(user: string, proof: Buffer): Answer {
+    const login = this.logins.get(user);
+    if (login === undefined) return undefined;
+    if (!timingSafeEqual(login.proof, proof)) {
+      if (++login.wrongGuesses >= wrongGuessesMax) this.logins.delete(user);
+      return undefined;
+    }
+    const info = await this.parts.identity.validateToken(login.token);
+    return info && { token: login.token, info };
+  }
+}
