@@ -1,0 +1,46 @@
+import { X509Certificate } from 'node:crypto';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { systemClock as clock, systemRandom as random } from '#common';
+import { createAuthority, issueCertificate, lastingFingerprint, renewCertificate } from '#wire';
+import {
+  ensureCertificate,
+  fingerprintOf,
+  isAuthorityDue,
+  isDue,
+  writePair,
+} from './certificates.ts';
+import { dataFolder } from './data-folder.ts';
+
+const cluster = 'some-cluster';
+
+test('an expiring CA and certificate are renewed, and old and new ones accept each other', async () => {
+  const folder = dataFolder(fs.mkdtempSync(join(tmpdir(), 'pileus-certificates-')));
+  onTestFinished(() => fs.rmSync(folder.root, { recursive: true }));
+  const soon = { clock, random, validDays: 10 };
+  const authority = writePair(folder, 'authority', await createAuthority({ cluster, ...soon }));
+  const old = await issueCertificate({ authority, name: 'n', hosts: ['10.0.0.1', '::1'], ...soon });
+  writePair(folder, 'own', old);
+  const ensure = () =>
+    ensureCertificate(folder, { file: 'own', name: 'n' }, { random, clusterId: cluster });
+  const renewed = await ensure();
+  expect([isDue(renewed.certificate), isAuthorityDue(renewed.authority)]).toEqual([false, false]);
+  for (const own of [old, renewed].map(({ certificate }) => new X509Certificate(certificate)))
+    for (const ca of [authority.certificate, renewed.authority].map(
+      (pem) => new X509Certificate(pem),
+    )) {
+      expect(own.checkIssued(ca) && own.verify(ca.publicKey)).toBe(true);
+      expect([own.checkIP('10.0.0.1'), own.checkIP('::1')]).toEqual(['10.0.0.1', '::1']);
+    }
+  expect(await ensure()).toEqual(renewed);
+});
+
+test('a machine keeps its first fingerprint through renewals', async () => {
+  const signer = { authority: await createAuthority({ cluster, clock, random }), clock, random };
+  const { certificate } = await issueCertificate({ ...signer, name: 'n' });
+  const twice = await renewCertificate(await renewCertificate(certificate, signer), signer);
+  for (const one of [certificate, twice])
+    expect(lastingFingerprint(one)).toBe(fingerprintOf(certificate));
+});

@@ -1,0 +1,100 @@
+/** One cloud grows to three members on the loopback. The tests run in order, on the same cluster. */
+import * as fs from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { loadMap } from '#membership/cluster-map';
+import { TestCloud } from '../support/cloud.ts';
+import { LoopbackMember } from '../support/loopback-member.ts';
+
+let cloud: TestCloud;
+let a: LoopbackMember;
+let b: LoopbackMember;
+let c: LoopbackMember;
+let written = 0;
+
+beforeAll(async () => {
+  const settings = 'cloud: {partPower: 4, memberTimeoutMs: 60000}\nreplicator: {settleMs: 50}';
+  cloud = await TestCloud.start('members', settings, ['--only', 'storage']);
+  a = new LoopbackMember(cloud);
+  [b, c] = [await a.sibling('b'), await a.sibling('c')];
+});
+
+afterAll(async () => {
+  await Promise.all([a, b, c].map((member) => member.kill()));
+  await cloud.remove();
+});
+
+function logIn(member: LoopbackMember): Promise<Response> {
+  const { username: name, password, project } = cloud.info.admin;
+  const domain = { id: 'default' };
+  const identity = { methods: ['password'], password: { user: { name, password, domain } } };
+  return fetch(member.url('identity', '/v3/auth/tokens'), {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ auth: { identity, scope: { project: { name: project, domain } } } }),
+  });
+}
+
+test('two machines join at once, and no request to the first fails', async () => {
+  const { s3 } = cloud.info;
+  await a.s3(s3, { method: 'PUT', path: '/papers' });
+  const statuses = new Set<number>();
+  let isJoining = true;
+  const repeat = async (request: () => Promise<{ status: number }>) => {
+    for (; isJoining; await sleep(100)) statuses.add((await request()).status);
+  };
+  const put = (at: number) => a.s3(s3, { method: 'PUT', path: `/papers/${at}`, body: `${at}` });
+  const load = Promise.all([repeat(() => put(written++)), repeat(() => logIn(a))]);
+  const { token } = await a.call('member-invite');
+  await Promise.all([b.join(token), c.join(token)]).finally(() => {
+    isJoining = false;
+  });
+  await load;
+  expect([...statuses].sort()).toEqual([200, 201]);
+  expect(new Set((await b.call('node-list')).map(({ name }) => name)).size).toBe(3);
+  const ring = loadMap(c.folder)?.ring;
+  for (let partition = 0; partition < 16; partition++)
+    expect(new Set(ring?.primaries(partition).map(({ zone }) => zone)).size).toBe(3);
+  await expect((await a.sibling('d')).join(token)).rejects.toThrow('used up');
+});
+
+test('a member serves the APIs and the dashboard, and its catalog names it', async () => {
+  const catalog = await (await logIn(b)).text();
+  expect(catalog).toContain(b.url('identity', '/object-store'));
+  expect(catalog).not.toContain(a.url('identity'));
+  expect((await fetch(c.url('dashboard', '/session'))).headers.has('content-security-policy')).toBe(
+    true,
+  );
+  expect(c.read('openrc')).toContain(c.url('identity'));
+});
+
+test('a command brings its file to the controller, and the key that it makes reaches all', async () => {
+  const file = b.folder.path('..', 'disk.raw');
+  fs.writeFileSync(file, Buffer.alloc(1024 * 1024, 7));
+  expect((await b.call('volume-create', { name: 'disk', file, encrypt: 'later' })).size).toBe(
+    1024 * 1024,
+  );
+  expect(c.read('secrets/volume-key-later')).toMatch(/^[0-9a-f]{64}/);
+});
+
+test('without the controller, a member that was down refuses a revoked key and serves all objects', async () => {
+  const user = { project: 'p', name: 'u', password: 'a long password', role: 'member', s3: true };
+  const { id, s3: keys = cloud.info.s3 } = await b.call('user-create', user);
+  expect((await c.s3(keys, { method: 'GET', path: '/' })).status).toBe(200);
+  const { token } = await cloud.session();
+  await c.kill();
+  const deletion = { method: 'DELETE', headers: { 'x-auth-token': token } };
+  expect((await fetch(b.url('identity', `/v3/users/${id}`), deletion)).status).toBe(204);
+  await a.kill();
+  const health = async () => (await fetch(b.url('admin', '/health'))).status;
+  await expect.poll(health).toBe(503);
+  await c.pileus('up');
+  expect((await c.s3(keys, { method: 'GET', path: '/' })).status).toBe(403);
+  await expect.poll(health).toBe(200);
+  for (let at = 0; at < written; at++)
+    expect(`${(await c.s3(cloud.info.s3, { method: 'GET', path: `/papers/${at}` })).body}`).toBe(
+      `${at}`,
+    );
+  const headers = { 'x-auth-user': 'admin:admin', 'x-auth-key': cloud.info.admin.password };
+  expect((await fetch(b.url('swift', '/auth/v1.0'), { headers })).status).toBe(200);
+});
