@@ -13,7 +13,6 @@ export const abilities: readonly string[] = [
   'container-shards',
   'version-heads',
   'container-epochs',
-  'change-feed',
   'volume-journal',
 ];
 

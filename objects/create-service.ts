@@ -1,4 +1,5 @@
 /** Puts the object service together. */
+
 import type { Blobs, Tables } from '#cluster';
 import { type Clock, KeyedLocks, type Logger, type Random, randomHex, Shares } from '#common';
 import { createAccounts } from './accounts/accounts.ts';
@@ -17,6 +18,8 @@ import { EpochSupport } from './epochs/epoch-support.ts';
 import type { ObjectService } from './object-service.ts';
 import { createObjects } from './objects.ts';
 import { createRecords } from './records.ts';
+import { type FeedOptions, LazyReplication } from './replication/start-replication.ts';
+import { VersionCopies } from './replication/version-copies.ts';
 import type { ObjectSettings } from './settings.ts';
 import { createContainerShards } from './shards/container-shards.ts';
 import { mapLifeMs, ShardMaps } from './shards/shard-maps.ts';
@@ -32,6 +35,8 @@ export interface ObjectServiceOptions {
   readonly random: Random;
   readonly log: Logger;
   readonly settings: ObjectSettings;
+  /** Without it, this process replicates nothing. */
+  readonly feed?: FeedOptions;
   /** This process alone writes and reads these tables; see `blob-garbage.ts`. */
   readonly soleCoordinator?: boolean;
   /** The cluster secret, which wraps the keys of encrypted objects. Without it, only this process can decrypt them. */
@@ -111,6 +116,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     invalidations,
   };
   const containers = createContainers(context);
+  const replication = new LazyReplication(context, given.feed);
   return {
     accounts: createAccounts(context),
     containers,
@@ -125,7 +131,10 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     invalidations,
     usesEpochs: () => epochs.wasEnabled,
     endSoleCoordination: () => sole.end(),
+    replication,
+    versions: new VersionCopies(context),
     close: async () => {
+      await replication.close();
       await Promise.all([garbage.close(), unfinished.close()]);
     },
   };

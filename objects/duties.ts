@@ -30,6 +30,15 @@ export function placeOf({ account, name }: Container): DutyPlace {
   return { account, name };
 }
 
+export async function* allPlaces(duties: Duties, kind: string): AsyncIterable<DutyPlace> {
+  for (let after: DutyPlace | undefined; ; ) {
+    const { entries, more } = await duties.list(kind, after, 1_000);
+    yield* entries;
+    if (!more) return;
+    after = entries.at(-1);
+  }
+}
+
 function dutyRef(kind: string, { account, name }: DutyPlace): RowRef {
   return { table: dutyTable, partition: kind, sort: `${account}/${name}` };
 }

@@ -14,6 +14,8 @@ export * from './fields.ts';
 export * from './large-objects.ts';
 export * from './object-service.ts';
 export * from './records.ts';
+export * from './replication/replication-service.ts';
+export { type ListedVersion, receiptPrefix, versionTimeUs } from './replication/version-copies.ts';
 export { ownerField } from './rows/owner.ts';
 export { storageClassField } from './rows/storage-class.ts';
 export * from './settings.ts';

@@ -35,7 +35,7 @@ export async function moveObject(
   await checkUpload(context, ref, row);
   const release = context.garbage.hold(row.blobs);
   try {
-    const info = await rewrite(context, row.blobs, code, (blobs) =>
+    const info = await rewriteBlobs(context, row.blobs, code, (blobs) =>
       updateObject(context, ref, change, { ...options, blobs: { from: row.blobs, to: blobs } }),
     );
     await drop(context, ref, row);
@@ -72,7 +72,7 @@ async function checkUpload(context: ObjectContext, ref: ObjectRef, row: ObjectRo
 }
 
 /** All of them, so that none belongs to both rows. */
-async function rewrite<T>(
+export async function rewriteBlobs<T>(
   context: ObjectContext,
   blobs: readonly BodyBlob[],
   code: Code,

@@ -10,6 +10,8 @@ import type { ObjectEncryption, WriteKey } from './encryption/object-encryption.
 import type { CacheInvalidations } from './epochs/cache-invalidations.ts';
 import type { Fields } from './fields.ts';
 import type { Records } from './records.ts';
+import type { Replication } from './replication/replication-service.ts';
+import type { VersionCopies } from './replication/version-copies.ts';
 import type { ContainerShards } from './shards/container-shards.ts';
 import type { UploadService } from './uploads/upload-service.ts';
 
@@ -276,6 +278,8 @@ export interface ObjectService {
   readonly codingPolicies: readonly CodingPolicy[];
   readonly records: Records;
   readonly shards: ContainerShards;
+  readonly replication: Replication;
+  readonly versions: VersionCopies;
   readonly invalidations: Pick<CacheInvalidations, 'sendWith' | 'receive'>;
   /** Devices may hold row epochs, which a storage node of an earlier release would drop. */
   usesEpochs(): boolean;

@@ -4,6 +4,7 @@ export type { ListeningServer } from './http-server.ts';
 export { HttpWorkers } from './http-workers/http-workers.ts';
 export { httpWorkersMax } from './http-workers/load.ts';
 export { doubtfulS3Documents, type S3Settings, s3Settings } from './s3/index.ts';
+export type { ForeignStores } from './s3/replication/foreign-stores.ts';
 export * from './server.ts';
 export * from './settings.ts';
 export {

@@ -1,4 +1,5 @@
 /** The Swift and S3 listeners. */
+
 import {
   type Address,
   type Clock,
@@ -26,6 +27,7 @@ import {
   type S3Settings,
   startS3Work,
 } from './s3/index.ts';
+import type { ForeignStores } from './s3/replication/foreign-stores.ts';
 import type { ProxySettings } from './settings.ts';
 import { createSwiftHandler, type SwiftSettings, startSwiftWorkers } from './swift/index.ts';
 import { counted, type TrafficCounts } from './traffic.ts';
@@ -54,6 +56,7 @@ export interface ObjectListenerOptions {
 
 export interface S3ListenerOptions extends ObjectListenerOptions {
   readonly s3: S3Settings;
+  readonly foreignStores?: ForeignStores | undefined;
   /** While true, another API node applies lifecycle rules and writes inventories. */
   readonly isPaused?: () => boolean;
   /** The cluster's secret: seals session tokens and users' keys. Without it there are no sessions and no users. */

@@ -29,6 +29,7 @@ export const objectReferrers: Referrers = {
   'container-fence': 'nothing',
   'container-shards': 'nothing',
   'object-duty': 'nothing',
+  'object-feed': 'nothing',
   'object-key': 'nothing',
   'dialect-record': 'nothing',
 };

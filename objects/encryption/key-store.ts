@@ -74,9 +74,12 @@ export class KeyStore {
   }
 
   /** A data key for one body, in plaintext and wrapped with the newest version of the master key. */
-  async makeKey(name: string): Promise<{ readonly key: Buffer; readonly sealed: string }> {
+  async makeKey(
+    name: string,
+    given?: Buffer,
+  ): Promise<{ readonly key: Buffer; readonly sealed: string }> {
     const master = await this.newestOf(name);
-    const key = this.options.random.bytes(32);
+    const key = given ?? this.options.random.bytes(32);
     const sealed = seal(master.key, key, this.options.random);
     return { key, sealed: `${master.version}.${sealed}` };
   }

@@ -87,6 +87,19 @@ export class ObjectEncryption {
     return key === undefined ? undefined : { key, iv: this.random.bytes(ivBytes) };
   }
 
+  /** The fields with the body's key in plaintext. They are for `wrap`, here or in another region, and are never stored. */
+  async unwrap(system: Fields): Promise<Fields> {
+    const key = system[sealedField] === undefined ? undefined : await this.keyOf(system, undefined);
+    return key === undefined ? system : { ...system, [sealedField]: key.toString('base64') };
+  }
+
+  async wrap(system: Fields, name = system[keyNameField] ?? defaultKeyName): Promise<Fields> {
+    const key = system[sealedField];
+    if (key === undefined) return system;
+    const { sealed } = await this.keys.makeKey(name, Buffer.from(key, 'base64'));
+    return { ...system, [keyNameField]: name, [sealedField]: sealed };
+  }
+
   /** An object's stored fields, with its metadata encrypted. */
   seal<T extends Pick<ObjectInfo, 'metadata' | 'system'>>(fields: T, key: Buffer): T {
     return encryptMetadata(fields, key, this.random.bytes(metadataNonceBytes));

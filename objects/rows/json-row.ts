@@ -3,7 +3,21 @@ import { Buffer } from 'node:buffer';
 import { objectFailure } from '../failures.ts';
 import { type Fields, noFields } from '../fields.ts';
 
-export type RowLetter = 'a' | 'b' | 'c' | 'd' | 'f' | 'k' | 'm' | 'p' | 'r' | 's' | 'u';
+export type RowLetter =
+  | 'a'
+  | 'b'
+  | 'c'
+  | 'd'
+  | 'f'
+  | 'j'
+  | 'k'
+  | 'l'
+  | 'm'
+  | 'p'
+  | 'r'
+  | 's'
+  | 'u'
+  | 'w';
 
 const version = 1;
 
@@ -18,7 +32,7 @@ export function encodeJsonRow(letter: RowLetter, value: unknown): Buffer {
 
 /** Typed reads of a decoded row's values: anything else than expected is a `row-malformed` failure. */
 export class JsonRow {
-  private readonly values: Readonly<Record<string, unknown>>;
+  readonly values: Readonly<Record<string, unknown>>;
   private readonly letter: RowLetter;
 
   constructor(letter: RowLetter, meta: Buffer) {

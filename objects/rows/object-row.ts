@@ -45,6 +45,8 @@ export interface Pending {
   readonly deleted: readonly string[];
   /** The encoded new fields of a noncurrent version. It has blobs only if they change, and never parts. */
   readonly replaced?: Buffer | undefined;
+  /** If present, `replaced` is a whole new noncurrent version, and this is its inline body. */
+  readonly insertedBody?: Buffer | undefined;
 }
 
 const magic = 0x6f;
@@ -78,6 +80,7 @@ interface Tail {
   readonly u?: string;
   readonly d?: readonly string[];
   readonly r?: string;
+  readonly i?: string;
 }
 
 function isEmpty(fields: Fields): boolean {
@@ -104,6 +107,7 @@ function tailOf(row: ObjectRow): string {
     ...(row.uploadId === undefined ? {} : { u: row.uploadId }),
     ...(row.pending === undefined ? {} : { d: row.pending.deleted }),
     ...(row.pending?.replaced === undefined ? {} : { r: row.pending.replaced.toString('base64') }),
+    ...(row.pending?.insertedBody && { i: row.pending.insertedBody.toString('base64') }),
   };
   return JSON.stringify(tail);
 }
@@ -381,14 +385,14 @@ export function decodeObjectRow(row: StoredRow): ObjectRow {
     blobs,
     ...(tail.u === undefined ? {} : { uploadId: tail.u }),
     ...(version === undefined ? {} : { version }),
-    ...(tail.d === undefined ? {} : { pending: pendingOf(tail.d, tail.r) }),
+    ...(tail.d === undefined ? {} : { pending: pendingOf(tail.d, tail) }),
   };
 }
 
-function pendingOf(deleted: readonly string[], replaced: string | undefined): Pending {
-  return replaced === undefined
-    ? { deleted }
-    : { deleted, replaced: Buffer.from(replaced, 'base64') };
+function pendingOf(deleted: readonly string[], { r, i }: Tail): Pending {
+  if (r === undefined) return { deleted };
+  const pending = { deleted, replaced: Buffer.from(r, 'base64') };
+  return i === undefined ? pending : { ...pending, insertedBody: Buffer.from(i, 'base64') };
 }
 
 const noTail: Tail = Object.freeze({});
@@ -405,7 +409,7 @@ function parseTail(row: StoredRow, text: string): Tail {
     });
   }
   if (typeof tail !== 'object' || tail === null) throw malformed(row, 'tail');
-  const { m, h, s, c, u, d, r }: { readonly [Name in keyof Tail]?: unknown } = tail;
+  const { m, h, s, c, u, d, r, i }: { readonly [Name in keyof Tail]?: unknown } = tail;
   const fields = {
     m: fieldsOf(row, m),
     h: fieldsOf(row, h),
@@ -416,7 +420,8 @@ function parseTail(row: StoredRow, text: string): Tail {
   if (d === undefined) return known;
   if (!Array.isArray(d) || !d.every((order) => typeof order === 'string' && isOrder(order)))
     throw malformed(row, 'pending deletions');
-  return typeof r === 'string' ? { ...known, d, r } : { ...known, d };
+  if (typeof r !== 'string') return { ...known, d };
+  return typeof i === 'string' ? { ...known, d, r, i } : { ...known, d, r };
 }
 
 function isFields(value: object): value is Fields {

@@ -1,4 +1,5 @@
 /** A twin of the cluster in plain memory, one copy of everything: for tests of what stands on rows and blobs. */
+
 import { Buffer } from 'node:buffer';
 import type {
   BlobRef,
@@ -14,10 +15,12 @@ import type {
 } from '#cluster';
 import { type Clock, compareUtf8, Failure, type Random, randomHex, systemRandom } from '#common';
 import { compareVersions, epochOf, type Fence, inEpoch, type Version } from '#wire';
+import { MemoryFeed } from './memory-feed.ts';
 
 export interface MemoryCluster {
   readonly tables: Tables;
   readonly blobs: Blobs;
+  readonly openFeed: MemoryFeed['open'];
   readonly rows: ReadonlyMap<string, ReadonlyMap<string, StoredRow>>;
   readonly stored: ReadonlyMap<string, Buffer>;
   /** Called before each operation; throws to make it fail. */
@@ -30,8 +33,15 @@ type Partition = Map<string, StoredRow>;
 export function createMemoryCluster(random: Random = systemRandom, clock?: Clock): MemoryCluster {
   const partitions = new Map<string, Partition>();
   const stored = new Map<string, Buffer>();
+  const feed = new MemoryFeed();
   const cluster: MemoryCluster = {
-    tables: createTables(partitions, (operation, what) => cluster.fault(operation, what), clock),
+    openFeed: feed.open,
+    tables: createTables(
+      partitions,
+      (operation, what) => cluster.fault(operation, what),
+      feed,
+      clock,
+    ),
     blobs: createBlobs(stored, random, (operation, what) => cluster.fault(operation, what)),
     rows: partitions,
     stored,
@@ -42,7 +52,12 @@ export function createMemoryCluster(random: Random = systemRandom, clock?: Clock
 
 type Fault = (operation: string, what: string) => void;
 
-function createTables(partitions: Map<string, Partition>, fault: Fault, clock?: Clock): Tables {
+function createTables(
+  partitions: Map<string, Partition>,
+  fault: Fault,
+  feed: MemoryFeed,
+  clock?: Clock,
+): Tables {
   let clockUs = clock === undefined ? 1_700_000_000_000_000 : 0;
   const fences = new Map<string, number>();
   const checkFence = (fence: Fence | undefined): void => {
@@ -70,6 +85,7 @@ function createTables(partitions: Map<string, Partition>, fault: Fault, clock?: 
     return rest;
   };
   const write = (ref: RowRef, value: RowValue, version: Version): StoredRow => {
+    feed.add(ref);
     const row: StoredRow = {
       sort: ref.sort,
       version,
@@ -83,6 +99,7 @@ function createTables(partitions: Map<string, Partition>, fault: Fault, clock?: 
   };
   const tombstones = new Map<string, StoredRow['version']>();
   const remove = (ref: RowRef, version: Version) => {
+    feed.add(ref);
     partitionOf(ref.table, ref.partition).delete(ref.sort);
     tombstones.set(describe(ref), version);
     return version;

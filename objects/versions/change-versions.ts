@@ -23,6 +23,7 @@ import { isUnsettled, settleHead } from './settle-head.ts';
 import {
   bytelessEntry,
   type Entry,
+  noncurrentValue,
   nullOrderOf,
   rowValue,
   type VersionRow,
@@ -41,6 +42,8 @@ export interface Change {
   readonly deleted?: readonly Entry[];
   /** See `asReplacement`. */
   readonly replaced?: Buffer;
+  /** A new noncurrent version, instead of `replaced`. Readers see it after step 4. */
+  readonly inserted?: Entry;
   /** It is part of a deletion, so full devices accept it. */
   readonly frees?: boolean;
   /** Of a change that adds a version: the container whose versioning state it follows, and a last check that throws to refuse. */
@@ -81,6 +84,7 @@ export async function changeVersions<T>(
       const versions = await NameVersions.read(context, ref, true);
       // A write from before versioning must not replace the head once its entry is in the table.
       if (versions.head?.version.legacy === true && !(await holds(versions))) continue;
+      if (versions.head?.pending?.insertedBody !== undefined) await writePending(versions);
       const top = await migrate(versions);
       const decision = await decide(versions, top).catch(async (error: unknown) => {
         if (!isRefusal(error) || (await holds(versions))) throw error;
@@ -122,6 +126,8 @@ async function commit(
 ): Promise<boolean> {
   const { context, ref } = versions;
   const { replaced, frees = false, under } = change;
+  const inserted = change.inserted && noncurrentValue(change.inserted);
+  const nullAt = nullOrderOf(change.inserted) ?? nullOrderOf(top);
   const leaving = top?.version.order === change.top?.version.order ? undefined : top;
   const deleted = [
     ...(change.deleted ?? []),
@@ -135,9 +141,11 @@ async function commit(
   const { legacy: _, ...version } = next.version;
   const value = rowValue({
     ...next,
-    version: { ...version, nullAt: version.isNull ? undefined : nullOrderOf(top) },
+    version: { ...version, nullAt: version.isNull ? undefined : nullAt },
     pending:
-      orders.length > 0 || replaced !== undefined ? { deleted: orders, replaced } : undefined,
+      orders.length > 0 || (inserted ?? replaced) !== undefined
+        ? { deleted: orders, replaced: inserted?.meta ?? replaced, insertedBody: inserted?.body }
+        : undefined,
   });
   await Promise.all([
     writePending(versions),
@@ -157,7 +165,7 @@ async function commit(
   await finish(
     new NameVersions(context, ref, { row, deletedAs: undefined }, versions.readMs),
   ).catch((error: unknown) => {
-    if (!isFailure(error)) throw error;
+    if (!isFailure(error) || inserted !== undefined) throw error;
     context.log.info(
       { object: ref.name, reason: messageOf(error) },
       'a version change will be completed later',

@@ -18,7 +18,7 @@ import { type VersionedRef, versionMissing } from './find-version.ts';
 import type { NameVersions } from './name-versions.ts';
 import { checkUnlocked } from './version-lock.ts';
 import { bytelessEntry, type Entry, nullOrderOf } from './version-rows.ts';
-import { versioningOf } from './versioning.ts';
+import { byRuleField, versioningOf } from './versioning.ts';
 
 export interface Adding
   extends ObjectRef,
@@ -65,7 +65,11 @@ export function putMarker(context: ObjectContext, request: Adding): Promise<Dele
         versionId: publicVersionId(version),
         deleteMarker: true,
       },
-      change: { ...change, top: bytelessEntry(request.name, version), frees },
+      change: {
+        ...change,
+        top: bytelessEntry(request.name, version, request.onlyIf && { [byRuleField]: '1' }),
+        frees,
+      },
     };
   });
 }

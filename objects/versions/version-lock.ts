@@ -8,6 +8,7 @@ export const lockModeField = 'lock-mode';
 /** Seconds since 1970. */
 export const lockUntilField = 'lock-until';
 export const legalHoldField = 'legal-hold';
+export const lockFields: readonly string[] = [lockModeField, lockUntilField, legalHoldField];
 
 /** Of a container's `system`: its versions can be locked, so it never stops keeping them. */
 export const containerLockField = 's3-object-lock';

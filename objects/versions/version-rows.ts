@@ -69,7 +69,7 @@ export function noncurrentValue(entry: Entry): RowValue {
 }
 
 /** A delete marker, an absence, or the head of a name without versions. */
-export function bytelessEntry(name: string, version: RowVersion): Entry {
+export function bytelessEntry(name: string, version: RowVersion, system = noFields): Entry {
   const info: ObjectInfo = {
     name,
     kind: 'plain',
@@ -78,7 +78,7 @@ export function bytelessEntry(name: string, version: RowVersion): Entry {
     contentType: '',
     metadata: noFields,
     headers: noFields,
-    system: noFields,
+    system,
     checksums: noFields,
     modifiedUs: orderTimeUs(version.order),
     versionId: publicVersionId(version),

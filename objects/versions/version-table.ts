@@ -25,10 +25,11 @@ export function checkRecent({ context, ref, readMs }: NameVersions): void {
 export async function writePending(versions: NameVersions): Promise<void> {
   const { head } = versions;
   if (head?.pending === undefined) return;
-  const { deleted, replaced } = head.pending;
+  const { deleted, replaced, insertedBody } = head.pending;
   const replace = async (meta: Buffer) => {
-    const { order } = toVersionRow({ ...head.stored, meta }).version;
-    const row = await versions.at(order);
+    const given = toVersionRow({ ...head.stored, meta });
+    const { order } = given.version;
+    const row = insertedBody ? { ...given, body: insertedBody } : await versions.at(order);
     if (row !== undefined) await store(versions, order, noncurrentValue(row), { frees: true });
   };
   await Promise.all([

@@ -3,6 +3,8 @@ import type { Container, Versioning } from '../containers/container-service.ts';
 import type { Fields } from '../fields.ts';
 
 export const versioningField = 'versioning';
+/** A system field of a delete marker that a lifecycle rule made. */
+export const byRuleField = 'by-rule';
 
 /** The transition from `off`: still unversioned, but writers reread the container and check what they replace. Unaware writers thus never overlap with versioned ones. */
 const starting = 'starting';

@@ -1,9 +1,11 @@
-/** What the S3 dialect does by itself: lifecycle rules and inventories, each a paced worker. */
+/** What the S3 dialect does by itself: lifecycle rules, inventories and replication. */
 import { type RunningWorker, startWorker, type WorkerOptions } from '#common';
 import type { ReportContext } from './inventory/report.ts';
 import { inventoryWork } from './inventory/worker.ts';
 import type { LifecycleParts } from './lifecycle/context.ts';
 import { lifecycleWork } from './lifecycle/worker.ts';
+import { replicationConsumer } from './replication/consumer.ts';
+import type { ReplicationParts } from './replication/replica-source.ts';
 
 // Requests come first: at most a quarter of the time is spent here while there is work.
 const restRatio = 3;
@@ -11,13 +13,17 @@ const inventoryIdleMs = 60_000;
 
 /** Returns how to stop. */
 export function startS3Work(
-  context: LifecycleParts & ReportContext & Pick<WorkerOptions, 'isPaused'>,
+  context: LifecycleParts &
+    ReportContext &
+    Omit<ReplicationParts, 'quotas'> &
+    Pick<WorkerOptions, 'isPaused'>,
 ): () => Promise<void> {
   const { clock, log, settings } = context;
   // Shortened days are for trying rules, and nobody tries for an hour.
   const restS = Math.min(settings.lifecycleRestS, Math.max(1, settings.lifecycleDayS / 2));
   const pace = { clock, log, restRatio, isPaused: context.isPaused };
   const workers: readonly RunningWorker[] = [
+    { stop: context.objects.replication.register(replicationConsumer(context)) },
     startWorker(lifecycleWork(context), { ...pace, idleMs: restS * 1000 }),
     startWorker(inventoryWork(context), {
       ...pace,

@@ -169,7 +169,6 @@ describe('what is not served says so', () => {
   test.each([
     ['GET', '/plain-bucket?abac'],
     ['PUT', '/plain-bucket?metrics'],
-    ['PUT', '/plain-bucket?replication'],
     ['GET', '/plain-bucket?session'],
     ['PUT', '/plain-bucket?intelligent-tiering'],
     ['GET', '/plain-bucket/key?torrent'],

@@ -1,10 +1,12 @@
 /** What operations are given besides the request. */
+
 import type { Random } from '#common';
 import type { ObjectService } from '#objects';
 import type { Owner, OwnerQuery } from '../authenticator.ts';
 import type { Quotas } from './access/quota.ts';
 import type { Accounts } from './iam/accounts.ts';
 import type { Notifier } from './notify/notifier.ts';
+import type { ForeignStores } from './replication/foreign-stores.ts';
 import type { S3Reply, S3Request } from './request/request.ts';
 import type { S3Settings } from './settings.ts';
 import type { AuthenticateOptions } from './sigv4/authenticate.ts';
@@ -17,6 +19,7 @@ export interface S3Services {
   readonly proving: AuthenticateOptions;
   readonly notifier: Notifier;
   readonly quotas: Quotas;
+  readonly foreignStores?: ForeignStores | undefined;
   /** Users and sessions; undefined where there are none. */
   readonly accounts: Accounts | undefined;
   /** The project of a canonical id. */

@@ -54,7 +54,6 @@ describe('the route table', () => {
       'PutBucketAnalyticsConfiguration',
       'PutBucketIntelligentTieringConfiguration',
       'PutBucketMetricsConfiguration',
-      'PutBucketReplication',
       'PutObjectAnnotation',
       'RenameObject',
       'SelectObjectContent',

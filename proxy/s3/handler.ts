@@ -6,6 +6,7 @@
  * 3. Find the operation in the route table and run it.
  * 4. Whatever was thrown on the way becomes an error document.
  */
+
 import { hash } from 'node:crypto';
 import {
   type Clock,
@@ -38,6 +39,7 @@ import {
   isHealthProbe,
   refuseEventStream,
 } from './operations/service/minio.ts';
+import type { ForeignStores } from './replication/foreign-stores.ts';
 import { asksAcross, crossOrigin, preflight } from './reply/cross-origin.ts';
 import { errorDocument, renderedError } from './reply/render-error.ts';
 import { S3Failure } from './reply/s3-failure.ts';
@@ -73,6 +75,7 @@ export interface S3Options {
   /** Users and sessions of this API's own; without them there are none. */
   readonly accounts?: Accounts;
   readonly accessLog?: AccessLog;
+  readonly foreignStores?: ForeignStores | undefined;
 }
 
 export function createS3Handler(options: S3Options): Handler {
@@ -94,6 +97,7 @@ export function createS3Handler(options: S3Options): Handler {
     proving,
     notifier: options.notifier ?? silentNotifier,
     quotas: new Quotas(objects),
+    foreignStores: options.foreignStores,
     accounts: options.accounts,
     // Without a directory of projects, every ID counts as one.
     findOwner: async (query) =>

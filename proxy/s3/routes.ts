@@ -2,12 +2,14 @@
  * Every operation of the S3 API: how a request names it, and what serves it. An operation without `run` is answered
  * 501 NotImplemented. The first route that fits counts, so those with a query or header stand before those without.
  */
+
 import { deleteDocument, getDocument, putDocument } from './config/bucket-document.ts';
 import { corsDocument } from './config/cors.ts';
 import { lifecycleDocument } from './config/lifecycle.ts';
 import { loggingDocument } from './config/logging.ts';
 import { notificationDocument } from './config/notification.ts';
 import { objectLockDocument } from './config/object-lock.ts';
+import { replicationDocument } from './config/replication.ts';
 import {
   accelerateDocument,
   encryptionDocument,
@@ -49,7 +51,6 @@ import { listBuckets } from './operations/service/list-buckets.ts';
 import {
   analytics,
   deleteNone,
-  deleteReplication,
   getNone,
   listNone,
   metrics,
@@ -76,7 +77,7 @@ import {
   putOwnershipControls,
   putPublicAccessBlock,
 } from './operations/settings/public-access.ts';
-import { getReplication } from './operations/settings/replication.ts';
+import { putReplication } from './operations/settings/replication.ts';
 import { getBucketVersioning, putBucketVersioning } from './operations/settings/versioning.ts';
 import { abortMultipartUpload } from './operations/upload/abort-multipart-upload.ts';
 import { completeMultipartUpload } from './operations/upload/complete-multipart-upload.ts';
@@ -144,7 +145,7 @@ export const routes: readonly Route[] = [
     ['GetBucketPolicy', 'policy', getBucketPolicy],
     ['GetBucketPolicyStatus', 'policyStatus', getBucketPolicyStatus],
     ['GetPublicAccessBlock', 'publicAccessBlock', getPublicAccessBlock],
-    ['GetBucketReplication', 'replication', getReplication],
+    ['GetBucketReplication', 'replication', getDocument(replicationDocument)],
     ['GetBucketRequestPayment', 'requestPayment', getDocument(requestPaymentDocument)],
     ['CreateSession', 'session'],
     ['GetBucketTagging', 'tagging', getDocument(taggingDocument)],
@@ -176,7 +177,7 @@ export const routes: readonly Route[] = [
     ['PutBucketOwnershipControls', 'ownershipControls', putOwnershipControls],
     ['PutBucketPolicy', 'policy', putBucketPolicy],
     ['PutPublicAccessBlock', 'publicAccessBlock', putPublicAccessBlock],
-    ['PutBucketReplication', 'replication'],
+    ['PutBucketReplication', 'replication', putReplication],
     ['PutBucketRequestPayment', 'requestPayment', putDocument(requestPaymentDocument)],
     ['PutBucketTagging', 'tagging', putDocument(taggingDocument)],
     ['PutBucketVersioning', 'versioning', putBucketVersioning],
@@ -197,7 +198,7 @@ export const routes: readonly Route[] = [
     ['DeleteBucketOwnershipControls', 'ownershipControls', deleteOwnershipControls],
     ['DeleteBucketPolicy', 'policy', deleteBucketPolicy],
     ['DeletePublicAccessBlock', 'publicAccessBlock', deletePublicAccessBlock],
-    ['DeleteBucketReplication', 'replication', deleteReplication],
+    ['DeleteBucketReplication', 'replication', deleteDocument(replicationDocument)],
     ['DeleteBucketTagging', 'tagging', deleteDocument(taggingDocument)],
     ['DeleteBucketWebsite', 'website', deleteDocument(websiteDocument)],
     ['DeleteBucket', '', deleteBucket],

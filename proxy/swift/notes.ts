@@ -42,6 +42,27 @@ export async function finishNote({ records }: Records, set: string, note: Note):
   );
 }
 
+/** The same, but gives it another value. */
+export async function replaceNote(
+  { records }: Records,
+  set: string,
+  note: Note,
+  next: string,
+): Promise<void> {
+  await records.update({ kind, owner: set, name: note.key }, (present) =>
+    present === note.value ? next : present,
+  );
+}
+
+export async function* allNotes(objects: Records, set: string): AsyncIterable<Note> {
+  for (let after = ''; ; ) {
+    const { entries, more } = await listNotes(objects, set, { after, limit: 1_000 });
+    yield* entries;
+    if (!more) return;
+    after = entries.at(-1)?.key ?? '';
+  }
+}
+
 export async function listNotes(
   { records }: Records,
   set: string,

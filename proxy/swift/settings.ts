@@ -323,7 +323,7 @@ export const swiftSettings = declareSettings({
     default: 60_000,
     min: 100,
     max: 86_400_000,
-    about: 'Interval between container sync passes.',
+    about: 'Longest wait before container sync retries a failed object. Changes are sent at once.',
   },
 });
 

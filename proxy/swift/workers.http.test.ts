@@ -1,5 +1,6 @@
 /** What goes on beside requests: container sync between two clusters, accounts that are emptied; and encryption. */
 
+import * as http from 'node:http';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { systemClock } from '#common';
 import { SwiftClient } from '../testing/swift-client.ts';
@@ -106,6 +107,33 @@ describe('container sync', () => {
       expect((await there.ask('GET', `/copy/${name}`)).text).toBe('newest');
     },
   );
+
+  test('waits as long as Retry-After says, and one refused object holds up no other', async () => {
+    const heard: { name: string; atMs: number }[] = [];
+    const target = http.createServer((request, response) => {
+      const name = request.url?.split('/').at(-1) ?? '';
+      const isFirst = heard.push({ name, atMs: performance.now() }) === 1;
+      response.writeHead(
+        isFirst ? 429 : name === 'bad' ? 400 : 201,
+        isFirst ? { 'retry-after': '1' } : {},
+      );
+      response.end();
+    });
+    await new Promise<void>((resolve) => target.listen(0, '127.0.0.1', resolve));
+    const { port } = target.address() as { port: number };
+    const source = await SwiftClient.open({
+      syncRealms: `r=k r/c=http://127.0.0.1:${port}/v1`,
+      syncIntervalMs: 30,
+    });
+    await source.put('/c', '', { 'X-Container-Sync-To': '//r/c/a/c', 'X-Container-Sync-Key': 'k' });
+    await source.put('/c/bad', 'x');
+    await until(async () => heard.length > 1);
+    expect((heard[1]?.atMs ?? 0) - (heard[0]?.atMs ?? 0)).toBeGreaterThanOrEqual(1_000);
+    await source.put('/c/good', 'x');
+    await until(async () => heard.some(({ name }) => name === 'good'));
+    await source.close();
+    target.close();
+  });
 
   test('lets nobody in without both keys', async () => {
     for (const auth of ['', 'realm', 'realm nonce 00', 'other nonce 00', 'realm nonce 00 more']) {

@@ -86,11 +86,12 @@ export async function startSwiftServer(
   swift: Partial<SwiftSettings> = {},
 ): Promise<TestSwiftServer> {
   const settings = { ...defaultsOf(proxySettings), ...changes };
-  const cluster = createMemoryCluster(seededRandom(7));
+  const cluster = createMemoryCluster(seededRandom(7), systemClock);
   const shared = { clock: systemClock, random: seededRandom(8), log, settings };
   const objects = createObjectService({
     tables: cluster.tables,
     blobs: cluster.blobs,
+    feed: { open: cluster.openFeed, pollMs: 10 },
     ...shared,
   });
   const workers = testWorkers({ ...shared });

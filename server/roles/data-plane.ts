@@ -57,6 +57,7 @@ import { openPublicTls, type PublicTls } from './public-tls.ts';
 import { openReplicator } from './replicator.ts';
 import { blobHolds } from './volumes/blob-holds.ts';
 import { clusterTraits } from './volumes/cluster-traits.ts';
+import { replicationTargets } from './volumes/replication-targets.ts';
 import type { KeySources } from './volumes/volume-keys.ts';
 
 export interface DataPlaneParts {
@@ -278,7 +279,8 @@ export async function openDataPlane(
     },
     listenForObjects: async () => {
       const stored = (account: string) => control().stored(account);
-      const served = { objects, authenticator, stored, traffic, isPaused };
+      const foreignStores = replicationTargets(folder.path('replication-targets.yaml'));
+      const served = { objects, foreignStores, authenticator, stored, traffic, isPaused };
       listeners = await listenForObjects({ place, salt, tls, served }, context, opened);
     },
     listenForVolumes: async () => {
@@ -345,6 +347,7 @@ function openObjects(
   const objects = createObjectService({
     tables: cluster.tables,
     blobs: cluster.blobs,
+    feed: { open: cluster.openFeed },
     settings: settings.proxy,
     soleCoordinator: parts.soleCoordinator,
     secret: parts.salt,
@@ -373,7 +376,7 @@ interface ObjectListenerParts extends Pick<DataPlaneParts, 'place' | 'salt'> {
   readonly tls: DataPlane['tls'];
   readonly served: Pick<
     Parameters<typeof createS3Server>[0],
-    'objects' | 'authenticator' | 'stored' | 'traffic' | 'isPaused'
+    'objects' | 'foreignStores' | 'authenticator' | 'stored' | 'traffic' | 'isPaused'
   >;
 }
 

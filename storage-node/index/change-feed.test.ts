@@ -60,7 +60,7 @@ test('the index holds entries only from the first read until they are trimmed', 
   const { cursor } = await read(device, '');
   await write(device, 2);
   expect(await stored()).toEqual([
-    [expect.stringMatching(/^u[0-9a-f]{16}$/), '2 1 r00000001object\u00000003c/0name 2'],
+    [expect.stringMatching(/^u[0-9a-f]{16}$/), '0 2 1 r00000001object\u00000003c/0name 2'],
   ]);
   await read(device, (await read(device, cursor)).cursor);
   expect(await stored()).toEqual([]);

@@ -52,7 +52,8 @@ export class DeviceFeed {
     if (this.id === '' || !isFeedTable(key.table)) return;
     this.newest = feedEntryKey(row);
     this.untrimmed += 1;
-    batch.set(this.newest, `${row.version.timeUs} ${row.version.coordinator} ${name}`);
+    const { epoch = 0, timeUs, coordinator } = row.version;
+    batch.set(this.newest, `${epoch} ${timeUs} ${coordinator} ${name}`);
   }
 
   async read(request: FeedRequest): Promise<SurveyReply> {
@@ -128,9 +129,10 @@ export class DeviceFeed {
 }
 
 function changeOf([, text]: IndexEntry): { key: RowKey; version: Version } {
-  const [time = '', coordinator = ''] = text.split(' ', 2);
+  const numbers = text.split(' ', 3);
+  const [epoch = 0, timeUs = 0, coordinator = 0] = numbers.map(Number);
   return {
-    key: rowKeyOf(text.slice(time.length + coordinator.length + 2)),
-    version: { timeUs: Number(time), coordinator: Number(coordinator) },
+    key: rowKeyOf(text.slice(numbers.join(' ').length + 1)),
+    version: { timeUs, coordinator, ...(epoch > 0 && { epoch }) },
   };
 }

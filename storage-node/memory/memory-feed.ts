@@ -6,7 +6,7 @@ export class MemoryFeed {
   private trimmed = 0;
   private changes: ChangedRow[] = [];
 
-  add({ key, version }: ChangedRow): void {
+  add({ key: { fence: _, ...key }, version }: ChangedRow): void {
     if (this.id !== '' && isFeedTable(key.table)) this.changes.push({ key, version });
   }
 

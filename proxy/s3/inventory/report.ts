@@ -7,6 +7,7 @@ import { type Clock, type Random, randomUuid } from '#common';
 import type { Container, ObjectService, VersionSummary } from '#objects';
 import type { Inventory, InventoryField } from '../config/inventory.ts';
 import { untilDate } from '../config/object-lock.ts';
+import { replicationStatus } from '../replication/status.ts';
 import { listedEtag } from '../reply/manifest-etag.ts';
 import { standardClass } from '../storage-class.ts';
 
@@ -21,6 +22,7 @@ const pageMax = 1_000;
 /** Fields that the listing's rows do not show. */
 const ofTheRow: ReadonlySet<InventoryField> = new Set([
   'EncryptionStatus',
+  'ReplicationStatus',
   'ObjectLockRetainUntilDate',
   'ObjectLockMode',
   'ObjectLockLegalHoldStatus',
@@ -125,7 +127,7 @@ async function csvRow(
     StorageClass: entry.isDeleteMarker ? '' : (entry.storageClass ?? standardClass),
     ETag: entry.isDeleteMarker ? '' : listedEtag(entry),
     IsMultipartUploaded: String(entry.etag.includes('-')),
-    ReplicationStatus: '',
+    ReplicationStatus: (info && replicationStatus(source, { info, isDeleteMarker: false })) ?? '',
     EncryptionStatus:
       system.sse === undefined
         ? 'NOT-SSE'

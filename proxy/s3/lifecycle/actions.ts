@@ -2,6 +2,7 @@
  * What lifecycle rules do to one object or version. A listing only nominates it: each action is decided again, atomically, by the object and the
  * rules as they are then.
  */
+
 import { isFailure } from '#common';
 import {
   type Container,
@@ -11,6 +12,7 @@ import {
   storageClassField,
 } from '#objects';
 import { lifecycleDocument } from '../config/lifecycle.ts';
+import { replicationStatus } from '../replication/status.ts';
 import type { LifecycleContext } from './context.ts';
 
 export interface Nominee {
@@ -31,6 +33,11 @@ export function isOvertaken(error: unknown): boolean {
   return isFailure(error) && ['missing', 'conflict', 'denied'].includes(error.kind);
 }
 
+function awaitsReplication(facts: DeletionFacts): boolean {
+  const status = replicationStatus(facts.container, facts);
+  return status === 'PENDING' || status === 'FAILED';
+}
+
 /** False when it is no longer due. */
 export async function expire(
   { objects, notifier }: LifecycleContext,
@@ -38,7 +45,8 @@ export async function expire(
   isDue: (facts: DeletionFacts) => boolean,
   newerCountedMax = 0,
 ): Promise<boolean> {
-  const onlyIf = (facts: DeletionFacts) => hasSameRules(container, facts.container) && isDue(facts);
+  const onlyIf = (facts: DeletionFacts) =>
+    hasSameRules(container, facts.container) && isDue(facts) && !awaitsReplication(facts);
   try {
     const done = await objects.objects.delete(
       { container, name },

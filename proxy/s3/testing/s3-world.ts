@@ -1,4 +1,5 @@
 /** The dialect on a real listening server over the object service in memory, with two projects that have keys. */
+
 import {
   createMetrics,
   defaultsOf,
@@ -19,6 +20,7 @@ import { type ProxySettings, proxySettings } from '../../settings.ts';
 import { swiftSettings } from '../../swift/index.ts';
 import { isNodeOnly, portThrough, testWorkers } from '../../testing/through-worker.ts';
 import { TrafficCounts } from '../../traffic.ts';
+import type { ForeignStores } from '../replication/foreign-stores.ts';
 import { type S3Settings, s3Settings } from '../settings.ts';
 
 export interface TestKey {
@@ -89,6 +91,7 @@ export interface WorldOptions {
   /** Instead of `S3World.cluster`. */
   readonly store?: Pick<MemoryCluster, 'tables' | 'blobs'>;
   readonly random?: Random;
+  readonly foreignStores?: ForeignStores;
   readonly log?: Logger;
   /** What identity answers otherwise than in every test. */
   readonly authenticator?: Partial<Authenticator>;
@@ -104,6 +107,7 @@ export async function startS3World(options: WorldOptions = {}): Promise<S3World>
   const objects = createObjectService({
     tables,
     blobs,
+    ...(options.store === undefined && { feed: { open: cluster.openFeed, pollMs: 10 } }),
     settings,
     ...shared,
   });
@@ -115,6 +119,7 @@ export async function startS3World(options: WorldOptions = {}): Promise<S3World>
     workers,
     traffic,
     isNodeOnly,
+    foreignStores: options.foreignStores,
     authenticator,
     settings,
     s3: { ...defaultsOf(s3Settings), ...options.s3 },

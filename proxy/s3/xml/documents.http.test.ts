@@ -107,6 +107,12 @@ const samples: Readonly<Record<keyof typeof xmlSchemas, Sample>> = {
     'Days(1) GlacierJobParameters(Tier(Bulk))',
     403,
   ],
+  replication: [
+    'PutBucketReplication',
+    'PUT /docs?replication',
+    'Role(r) Rule(Prefix(a) Status(Enabled) Destination(Bucket(arn:aws:s3:::none)))',
+    400,
+  ],
   retention: [
     'PutObjectRetention',
     'PUT /docs/key?retention',
@@ -140,7 +146,8 @@ test.each(kinds)('%s: each element is refused when it is mistyped', async (kind)
   const code = kind === 'acl' ? 'MalformedACLError' : 'MalformedXML';
   for (const [, name = ''] of [...document.matchAll(/<(\w+)>/g)].slice(1)) {
     const whole = new RegExp(`<${name}>(.*?)</${name}>`, 's');
-    const isOnce = !repeatable.test(name) && !(kind === 'lifecycle' && name === 'Rule');
+    const isOnce =
+      !repeatable.test(name) && !(/lifecycle|replication/.test(kind) && name === 'Rule');
     const mistakes = [
       [`<${name.toLowerCase()}>$1</${name.toLowerCase()}>`, `element ${name.toLowerCase()} in`],
       [`<${name}>$1<Extra/></${name}>`, 'element Extra in'],

@@ -57,6 +57,36 @@ const lifecycleRule = group({
   NoncurrentVersionCompression: notImplemented(),
 });
 
+const status = group({ Status: required(text) });
+const disabled = { Status: notImplemented('disabled') };
+const minutes = group({ Minutes: text });
+const replicationRule = group({
+  ID: text,
+  Priority: text,
+  Status: required(text),
+  Prefix: text,
+  Filter: group({ Prefix: text, Tag: tag, And: group({ Prefix: text, Tag: repeated(tag) }) }),
+  SourceSelectionCriteria: group({
+    SseKmsEncryptedObjects: status,
+    ReplicaModifications: group(disabled),
+  }),
+  ExistingObjectReplication: status,
+  DeleteMarkerReplication: status,
+  Destination: required(
+    group({
+      Bucket: required(text),
+      Account: text,
+      StorageClass: text,
+      AccessControlTranslation: group({ Owner: required(text) }),
+      EncryptionConfiguration: group({ ReplicaKmsKeyID: text }),
+      ReplicationTime: group({ ...disabled, Time: minutes }),
+      Metrics: group({ ...disabled, EventThreshold: minutes }),
+    }),
+  ),
+  // MinIO.
+  DeleteReplication: group(disabled),
+});
+
 const grants = group({
   Grant: repeated(
     group({
@@ -242,6 +272,10 @@ export const xmlSchemas = {
     EventHoldDuration: notImplemented(''),
   }),
   tagging: schema('Tagging', 500, { TagSet: required(tagSet) }),
+  replication: schema('ReplicationConfiguration', 40_000, {
+    Role: text,
+    Rule: required(repeated(replicationRule)),
+  }),
   versioning: schema('VersioningConfiguration', 20, {
     Status: text,
     MfaDelete: notImplemented('disabled', ''),

@@ -9,6 +9,7 @@ import { checkSchema, malformedXml, shortened, type XmlElement, type XmlSchema }
 /** An element: its text and its children by name, in order. */
 export interface XmlNode {
   readonly text: string;
+  readonly elements: readonly XmlElement[];
   children(name: string): readonly XmlNode[];
   /** The first child of that name. */
   child(name: string): XmlNode | undefined;
@@ -103,6 +104,7 @@ function nodeOf({ text, elements }: XmlElement): XmlNode {
   const first = (name: string) => elements.find((each) => each.name === name);
   return {
     text,
+    elements,
     children: (name) => elements.filter((each) => each.name === name).map(nodeOf),
     child: (name) => {
       const found = first(name);

@@ -38,6 +38,12 @@ export function applyVersioning(
       'The container has an Object Lock configuration, so its versioning cannot be suspended.',
       html,
     );
+  if (!on && fields.has('s3-replication'))
+    throw refusal(
+      'conflict',
+      'The container has a replication configuration, so its versioning cannot be suspended.',
+      html,
+    );
   return new Map([...fields, [versioningField, on ? 'enabled' : 'suspended']]);
 }
 

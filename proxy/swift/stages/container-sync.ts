@@ -87,22 +87,26 @@ async function noteContainer(
   next: SwiftHandler,
   { objects }: SwiftServices,
 ): Promise<Reply> {
-  const reply = await next(request);
   const { exchange, path } = request;
+  const reply = await next(request);
   const isNamed =
     exchange.headers['x-container-sync-to'] !== undefined ||
+    exchange.headers['x-container-sync-key'] !== undefined ||
     exchange.headers['x-remove-container-sync-to'] !== undefined;
   const key = `${path.account}/${path.container}`;
   if (exchange.method === 'DELETE' && isSuccess(reply)) await removeNote(objects, syncedSet, key);
   else if (isNamed && isSuccess(reply)) {
     const container = await objects.containers.open(path.account, path.container);
     if (container.system[syncToField] === undefined) await removeNote(objects, syncedSet, key);
-    else await writeNote(objects, syncedSet, { key: key, value: '0' });
+    else {
+      await writeNote(objects, syncedSet, { key, value: '0' });
+      await objects.replication.follow(container);
+    }
   }
   return reply;
 }
 
-/** An object that is gone leaves nothing in the listing, so its deletion is noted first. */
+/** The note keeps the time of the deletion until it has been sent, however long the tombstone lasts. */
 async function noteDeletion(
   request: ObjectRequest,
   next: SwiftHandler,
@@ -111,15 +115,18 @@ async function noteDeletion(
   const { path } = request;
   const container = await openIfThere(request, objects);
   if (container?.system[syncToField] === undefined) return await next(request);
-  const reply = await next(request);
-  const timeUs = writtenUs(request) ?? clock.nowUs();
-  if (isSuccess(reply))
-    await writeNote(
+  const note = (timeUs: number) =>
+    writeNote(
       objects,
       deletionSet(container),
       { key: path.object, value: `${timeUs}` },
       { frees: true },
     );
+  const syncedUs = writtenUs(request);
+  // The feed may report the deletion at once, and it must go on with its original time. A note of that very time would refuse this request.
+  if (syncedUs !== undefined) await note(syncedUs - 1);
+  const reply = await next(request);
+  if (isSuccess(reply)) await note(syncedUs ?? clock.nowUs());
   return reply;
 }
 

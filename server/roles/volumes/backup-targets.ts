@@ -65,19 +65,25 @@ export function findPlace(targets: BackupTargets, container: string): TargetPlac
 export function checkPlace(targets: BackupTargets, project: string, container: string): void {
   const place = findPlace(targets, container);
   if (place === undefined) return;
-  const { projects, buckets } = place.target;
+  const { projects } = place.target;
   // The same words as for a target that is not there: whom it serves is the operator's affair.
   if (!projects.includes(anyone) && !projects.includes(project))
     throw noPlace(
       `there is no backup target ${container.slice(0, container.indexOf(':'))}; ask the operator for the configured targets`,
     );
-  const allowed = buckets.some(
-    (bucket) => bucket === anyone || bucket.replaceAll(projectWord, project) === place.bucket,
-  );
-  if (!allowed)
+  if (!allows(place, project))
     throw noPlace(
       `this project may not use bucket ${place.bucket} of that target; ask the operator for the allowed buckets`,
     );
+}
+
+export function allows({ target, bucket }: TargetPlace, project: string): boolean {
+  return (
+    (target.projects.includes(anyone) || target.projects.includes(project)) &&
+    target.buckets.some(
+      (name) => name === anyone || name.replaceAll(projectWord, project) === bucket,
+    )
+  );
 }
 
 function noPlace(why: string): Failure {

@@ -23,9 +23,13 @@ export interface S3Endpoint {
 }
 
 export interface S3Request {
-  readonly method: 'GET' | 'HEAD' | 'PUT' | 'DELETE';
+  readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
   readonly path: string;
   readonly body?: Buffer | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Instead of `body`; `headers` give its length and MD5. It can be sent only once. */
+  readonly stream?: AsyncIterable<Buffer>;
+  readonly signal?: AbortSignal;
 }
 
 export interface S3Response {
@@ -51,7 +55,7 @@ export async function requestS3(
   for (let attempt = 1; ; attempt++) {
     let pauseMs = firstPauseMs * 2 ** (attempt - 1);
     try {
-      const response = await send(target, request);
+      const response = await sendS3(target, request);
       if (!isTransient(response)) return response;
       pauseMs = Math.max(pauseMs, parseRetryAfterMs(response.headers) ?? 0);
       if (attempt >= attemptsMax.throttled || pauseMs > pauseMsMax) return response;
@@ -109,15 +113,17 @@ const isTransient = (response: S3Response): boolean =>
   (response.status >= 400 &&
     ['RequestTimeout', 'OperationAborted'].includes(errorField(response, 'Code') ?? ''));
 
-async function send(target: S3Endpoint, request: S3Request): Promise<S3Response> {
-  const { method, path, body } = request;
+/** One attempt. */
+export async function sendS3(target: S3Endpoint, request: S3Request): Promise<S3Response> {
+  const { method, path, body, stream = body && inPieces(body), signal = null } = request;
   const timeoutMs = (target.timeoutSeconds ?? 120) * 1_000;
   const undici = await import('undici');
   const response = await undici.request(`${new URL(target.endpoint).origin}${path}`, {
     dispatcher: await dispatcherOf(target),
     method,
     headers: signedHeaders(target, request),
-    body: body === undefined ? null : Readable.from(inPieces(body), { objectMode: false }),
+    signal,
+    body: stream === undefined ? null : Readable.from(stream, { objectMode: false }),
     headersTimeout: timeoutMs,
     bodyTimeout: timeoutMs,
   });
@@ -138,7 +144,7 @@ async function send(target: S3Endpoint, request: S3Request): Promise<S3Response>
 
 function signedHeaders(
   target: S3Endpoint,
-  { method, path, body }: S3Request,
+  { method, path, body, stream, headers: given }: S3Request,
 ): Record<string, string> {
   // Buckets with Object Lock require a checksum.
   const headers =
@@ -157,7 +163,11 @@ function signedHeaders(
       service: 's3',
       region,
       body: body ?? '',
-      headers,
+      headers: {
+        ...given,
+        ...headers,
+        ...(stream && { 'X-Amz-Content-Sha256': 'UNSIGNED-PAYLOAD' }),
+      },
     },
     { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken },
   );

@@ -3,7 +3,7 @@
 import { openBucket } from '../../access/access.ts';
 import type { Action } from '../../access/actions.ts';
 import type { Operation } from '../../context.ts';
-import { emptyReply, xmlReply } from '../../reply/reply.ts';
+import { xmlReply } from '../../reply/reply.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
 import { element, s3Document } from '../../xml/write.ts';
 
@@ -51,9 +51,3 @@ export function deleteNone({ actions }: Absent): Operation {
     throw new S3Failure('NoSuchConfiguration');
   };
 }
-
-/** Replication is no error to delete where there is none. */
-export const deleteReplication: Operation = async (request, services) => {
-  await openBucket(request, services, 's3:PutReplicationConfiguration');
-  return emptyReply(204);
-};

@@ -1,11 +1,66 @@
-/** GetBucketReplication: no bucket is replicated by rules, and says so. */
-import { openBucket } from '../../access/access.ts';
-import type { Operation } from '../../context.ts';
+/** PutBucketReplication. */
+import { type Container, placeOf, versioningOf } from '#objects';
+import { mayDo, openBucket } from '../../access/access.ts';
+import { readDocument } from '../../body/read-document.ts';
+import {
+  invalidRequest,
+  type ReplicationRule,
+  replicationDocument,
+} from '../../config/replication.ts';
+import type { Operation, S3Services } from '../../context.ts';
+import { checkMayReplicate, getDestination } from '../../replication/destination-bucket.ts';
+import { startTimes } from '../../replication/status.ts';
+import { emptyReply } from '../../reply/reply.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
+import type { S3Request } from '../../request/request.ts';
+import { checkStorageClass } from '../../storage-class.ts';
+import { parseXml } from '../../xml/parse.ts';
 
-export const getReplication: Operation = async (request, services) => {
-  await openBucket(request, services, 's3:GetReplicationConfiguration');
-  throw new S3Failure('ReplicationConfigurationNotFoundError', {
-    details: { BucketName: request.bucket },
+export const putReplication: Operation = async (request, services) => {
+  const { field, actions, schema, parse, render } = replicationDocument;
+  const { objects, settings } = services;
+  const container = await openBucket(request, services, actions.put);
+  const bytes = await readDocument(request, settings.documentBytesMax);
+  if (bytes.length === 0) throw new S3Failure('MissingRequestBodyError');
+  const document = parse(parseXml(bytes, schema));
+  checkVersioned(container);
+  for (const rule of document.rules) await checkRule(rule, container, request, services);
+  await objects.replication.follow(placeOf(container));
+  await objects.containers.update(container.account, container.name, (present) => {
+    checkVersioned(present);
+    const since = startTimes(present, document.rules, request.nowMs * 1000);
+    return { system: { ...present.system, ...since, [field]: render(document) } };
   });
+  return emptyReply(200);
 };
+
+function checkVersioned(container: Container): void {
+  if (versioningOf(container) !== 'enabled')
+    throw invalidRequest(
+      "Versioning must be 'Enabled' on the bucket to apply a replication configuration",
+    );
+}
+
+/** Replication runs with the rights of the bucket's project. The caller needs them too, or a rule would let it read and write what it may not. */
+async function checkRule(
+  rule: ReplicationRule,
+  source: Container,
+  request: S3Request,
+  { objects, settings, foreignStores }: S3Services,
+): Promise<void> {
+  const key = `${rule.prefix}*`;
+  if (!mayDo(request, source, 's3:GetObjectVersionForReplication', { key }))
+    throw new S3Failure('AccessDenied', {
+      message: `Replicating ${source.name} requires s3:GetObjectVersionForReplication on its objects.`,
+    });
+  if (rule.destination.target !== '') {
+    if ((await foreignStores?.find(source.account, rule.destination)) !== undefined) return;
+    throw invalidRequest(
+      `This project may not replicate to ${rule.destination.arn}. Ask the operator for the configured targets and their buckets.`,
+    );
+  }
+  if (rule.storageClass !== undefined) checkStorageClass(rule.storageClass, settings);
+  const target = await getDestination(objects, { source, rule, key, nowMs: request.nowMs });
+  checkMayReplicate(request, target, 's3:ReplicateObject', key);
+  if (rule.takesMarkers) checkMayReplicate(request, target, 's3:ReplicateDelete', key);
+}

@@ -5,6 +5,7 @@ import { openBucket } from '../../access/access.ts';
 import { readDocument } from '../../body/read-document.ts';
 import { wordOf } from '../../config/bucket-document.ts';
 import { hasLock } from '../../config/object-lock.ts';
+import { replicationDocument } from '../../config/replication.ts';
 import type { Operation } from '../../context.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
@@ -35,6 +36,11 @@ export const putBucketVersioning: Operation = async (request, services) => {
     throw new S3Failure('InvalidBucketState', {
       message:
         'An Object Lock configuration is present on this bucket, so the versioning state cannot be changed.',
+    });
+  if (status === 'Suspended' && container.system[replicationDocument.field] !== undefined)
+    throw new S3Failure('InvalidBucketState', {
+      message:
+        'A replication configuration is present on this bucket, so you cannot change the versioning state. To change the versioning state, first delete the replication configuration.',
     });
   const state = status === 'Enabled' ? 'enabled' : 'suspended';
   await services.objects.containers.update(container.account, container.name, ({ system }) => ({

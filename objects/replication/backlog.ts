@@ -1,0 +1,75 @@
+/** The names that wait for one destination. It has one row for each name, so it cannot outgrow the container and its deletions. */
+import type { PartitionTotals, StoredRow } from '#cluster';
+import { sameVersion } from '#wire';
+import type { Container } from '../containers/container-service.ts';
+import type { ObjectContext } from '../context.ts';
+import { listAll } from '../rows/list-all.ts';
+import { objectRef } from '../rows/tables.ts';
+import { backlogOf, backlogRow } from './feed-rows.ts';
+
+const never = Number.POSITIVE_INFINITY;
+
+export class Backlog {
+  /** No row has waited since before this time; infinite when there is none. */
+  sinceUs: number;
+  totals: PartitionTotals = { rows: 0, bytes: 0 };
+  private readonly context: ObjectContext;
+  private readonly container: Container;
+  private readonly place: { readonly table: string; readonly partition: string };
+  /** The same, of the rows that were added during the present pass. */
+  private addedSinceUs = never;
+
+  constructor(
+    context: ObjectContext,
+    job: { readonly id: string; readonly container: Container; readonly throughUs: number },
+  ) {
+    this.context = context;
+    this.container = job.container;
+    this.place = backlogOf(job.id);
+    this.sinceUs = job.throughUs;
+  }
+
+  get isEmpty(): boolean {
+    return this.sinceUs === never;
+  }
+
+  async add(name: string, sinceUs: number): Promise<void> {
+    const { tables } = this.context;
+    const object = await tables.get(objectRef(this.container, name));
+    const merge = (row: StoredRow | undefined) => {
+      const earlierUs = row === undefined ? never : backlogRow.decode(row).sinceUs;
+      return backlogRow.encode({ sinceUs: Math.min(sinceUs, earlierUs) }, object?.bytes);
+    };
+    await tables.update({ ...this.place, sort: name }, merge, { wasRead: true });
+    this.sinceUs = Math.min(this.sinceUs, sinceUs);
+    this.addedSinceUs = Math.min(this.addedSinceUs, sinceUs);
+  }
+
+  /** For a name that was sent after `row` was read. The row stays if the name has been added again, but no longer counts from its old time. */
+  async remove(row: StoredRow, sentThroughUs: number): Promise<void> {
+    const change = (present: StoredRow | undefined) =>
+      present === undefined || sameVersion(present.version, row.version)
+        ? 'delete'
+        : backlogRow.encode({ sinceUs: sentThroughUs }, present.bytes);
+    await this.context.tables.update({ ...this.place, sort: row.sort }, change, {
+      wasRead: true,
+      frees: true,
+    });
+  }
+
+  async count(): Promise<void> {
+    this.totals = await this.context.tables.totals(this.place.table, this.place.partition);
+  }
+
+  /** A pass that reaches the end determines `sinceUs`. Rows that it has yielded count until the next pass no longer finds them. */
+  async *pass(): AsyncIterable<StoredRow> {
+    this.addedSinceUs = never;
+    let foundSinceUs = never;
+    for await (const row of listAll(this.context.tables, this.place)) {
+      foundSinceUs = Math.min(foundSinceUs, backlogRow.decode(row).sinceUs);
+      yield row;
+    }
+    this.sinceUs = Math.min(foundSinceUs, this.addedSinceUs);
+    if (this.isEmpty) this.totals = { rows: 0, bytes: 0 };
+  }
+}

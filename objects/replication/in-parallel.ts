@@ -1,0 +1,17 @@
+/** Runs `work` for each item, so many at a time. After a failure no item is begun, and those that run are waited for. */
+export async function inParallel<T>(
+  items: readonly T[],
+  inFlightMax: number,
+  work: (item: T) => Promise<unknown>,
+): Promise<void> {
+  const waiting = items.values();
+  const errors: unknown[] = [];
+  const lane = async () => {
+    for (const item of waiting) {
+      if (errors.length > 0) return;
+      await work(item).catch((error: unknown) => errors.push(error));
+    }
+  };
+  await Promise.all(Array.from({ length: Math.min(inFlightMax, items.length) }, lane));
+  if (errors.length > 0) throw errors[0];
+}

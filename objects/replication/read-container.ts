@@ -1,0 +1,14 @@
+import type { Container } from '../containers/container-service.ts';
+import type { ObjectContext } from '../context.ts';
+import type { DutyPlace } from '../duties.ts';
+import { decodeContainer } from '../rows/container-row.ts';
+import { containerRef } from '../rows/tables.ts';
+
+/** Reads a container's row, past the cache. */
+export async function readContainer(
+  { tables }: ObjectContext,
+  { account, name }: DutyPlace,
+): Promise<Container | undefined> {
+  const row = await tables.get(containerRef(account, name));
+  return row && decodeContainer(account, row);
+}

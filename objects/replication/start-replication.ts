@@ -1,0 +1,92 @@
+/** Loads the feed's follower once a container has a destination. Until then the feed is off. */
+import type { OpenFeed } from '#cluster';
+import { KeyedLocks, type RunningWorker, type StepOutcome, startWorker } from '#common';
+import type { ObjectContext } from '../context.ts';
+import { createDuties, type DutyPlace } from '../duties.ts';
+import type { Candidate } from './candidate.ts';
+import {
+  type Consumer,
+  type Progress,
+  type Replication,
+  replicationDuty,
+} from './replication-service.ts';
+
+export interface FeedOptions {
+  readonly open: OpenFeed;
+  /** The time between two reads of the feed. The follower's other intervals are multiples of it. */
+  readonly pollMs?: number;
+}
+
+const defaultPollMs = 200;
+const idlePolls = 15;
+
+export class LazyReplication implements Replication {
+  private readonly context: ObjectContext;
+  private readonly feed: FeedOptions | undefined;
+  private readonly consumers = new Set<Consumer>();
+  private readonly restarts = new KeyedLocks();
+  private candidate: Promise<Candidate> | undefined;
+  private worker: RunningWorker | undefined;
+  private isActive = false;
+
+  constructor(context: ObjectContext, feed: FeedOptions | undefined) {
+    this.context = context;
+    this.feed = feed;
+  }
+
+  register(consumer: Consumer): () => Promise<void> {
+    this.consumers.add(consumer);
+    void this.restart();
+    return async () => {
+      this.consumers.delete(consumer);
+      await this.restart();
+    };
+  }
+
+  async follow(place: DutyPlace): Promise<void> {
+    await createDuties(this.context).ensure(replicationDuty, place);
+    if (!this.isActive) void this.restart();
+  }
+
+  async progress(): Promise<Progress> {
+    return await (await this.load()).progress();
+  }
+
+  close(): Promise<void> {
+    this.consumers.clear();
+    return this.restart();
+  }
+
+  private restart(): Promise<void> {
+    return this.restarts.within('', async () => {
+      await this.worker?.stop();
+      const { feed, context } = this;
+      if (feed === undefined || this.consumers.size === 0) return;
+      const pollMs = feed.pollMs ?? defaultPollMs;
+      this.worker = startWorker(
+        { name: 'change feed', step: (signal) => this.step({ ...feed, pollMs }, signal) },
+        { ...context, restRatio: 0, idleMs: pollMs * idlePolls },
+      );
+    });
+  }
+
+  private async step(
+    feed: FeedOptions & { readonly pollMs: number },
+    signal: AbortSignal,
+  ): Promise<StepOutcome> {
+    const { entries } = await createDuties(this.context).list(replicationDuty, undefined, 1);
+    // Nodes of releases 196d9d5 and 9fb59517 have neither epochs nor a feed.
+    const { sole, epochs } = this.context;
+    this.isActive = entries.length > 0 && (sole.isActive || (await epochs.isEnabled()));
+    if (this.isActive && !signal.aborted)
+      await (await this.load()).run({ ...feed, consumers: [...this.consumers], signal });
+    return 'idle';
+  }
+
+  private load(): Promise<Candidate> {
+    this.candidate ??= import('./candidate.ts').then(
+      ({ Candidate }) => new Candidate(this.context),
+    );
+    return this.candidate;
+  }
+}

@@ -1,0 +1,109 @@
+/** What replication by rules needs of versions: to list those of one name, to note their status, and to copy them under their own IDs. */
+
+import { borrowedField } from '../blobs/blob-shares.ts';
+import type { Container } from '../containers/container-service.ts';
+import { byPresentContainer } from '../containers/present-container.ts';
+import type { ObjectContext } from '../context.ts';
+import type { Fields } from '../fields.ts';
+import { rewriteBlobs } from '../move-object.ts';
+import type { ObjectInfo, ObjectRef } from '../object-service.ts';
+import type { BodyBlob } from '../rows/object-row.ts';
+import { objectRef } from '../rows/tables.ts';
+import { isOrder, orderTimeUs } from '../rows/version-block.ts';
+import { changeVersions } from '../versions/change-versions.ts';
+import { readVersions, type VersionedRef, versionMissing } from '../versions/find-version.ts';
+import { placeVersion, reviseVersion } from '../versions/place-version.ts';
+
+export interface ListedVersion {
+  /** As stored: encrypted metadata is not opened. */
+  readonly info: ObjectInfo;
+  readonly isDeleteMarker: boolean;
+  /** The ID of a copy: the version's own, unless that is `null`. */
+  readonly order: string;
+}
+
+export interface CopyVersion {
+  readonly source: VersionedRef;
+  /** Must keep versions. */
+  readonly target: Container;
+  /** The system fields of the copy; `present` is there if it was copied before. */
+  readonly system: (present: ObjectInfo | undefined) => Fields;
+}
+
+/** Of the system fields in which a version records that it has been replicated. */
+export const receiptPrefix = 'replicated-';
+
+/** When a version was created; 0 for the `null` version. */
+export const versionTimeUs = (versionId: string): number =>
+  isOrder(versionId) ? orderTimeUs(versionId) : 0;
+
+export class VersionCopies {
+  private readonly context: ObjectContext;
+
+  constructor(context: ObjectContext) {
+    this.context = context;
+  }
+
+  /** The oldest first. */
+  async list(ref: ObjectRef): Promise<readonly ListedVersion[]> {
+    const listed: ListedVersion[] = [];
+    for await (const { info, version } of (await readVersions(this.context, ref, false)).all())
+      if (version.kind !== 'absence')
+        listed.push({ info, order: version.order, isDeleteMarker: version.kind === 'marker' });
+    return listed.reverse();
+  }
+
+  /** When the name's row was deleted, for as long as its tombstone is kept. */
+  async findDeletionUs({ container, name }: ObjectRef): Promise<number | undefined> {
+    return (await this.context.tables.lookUp(objectRef(container, name))).deletedAs?.timeUs;
+  }
+
+  /** Adds system fields to a version or a delete marker, if it still exists. */
+  annotate(ref: VersionedRef, fields: Fields): Promise<void> {
+    return this.change(ref, async (versions, top) => {
+      const found = await versions.find(ref.versionId);
+      if (found === undefined) return { answer: undefined };
+      const info = { ...found.info, system: { ...found.info.system, ...fields } };
+      return { answer: undefined, change: { ...reviseVersion(top, found, info), frees: true } };
+    });
+  }
+
+  /** Keeps the version's ID, time, ETag and encryption. May be repeated, and then only changes system fields. */
+  async copy({ source, target, system }: CopyVersion): Promise<void> {
+    const { context } = this;
+    const found = await (await readVersions(context, source, true)).find(source.versionId);
+    if (found === undefined) throw versionMissing(source);
+    const ref = { container: target, name: source.name };
+    const copied = await (await readVersions(context, ref, false)).at(found.version.order);
+    const { [borrowedField]: _, ...fields } = system(undefined);
+    const version = { order: found.version.order, isNull: false, kind: found.version.kind };
+    const write = (blobs?: readonly BodyBlob[]) =>
+      this.change(ref, async (versions, top) => {
+        const present = await versions.at(version.order);
+        if (present !== undefined) {
+          const info = { ...present.info, system: system(present.info) };
+          return { answer: undefined, change: reviseVersion(top, present, info) };
+        }
+        if (blobs === undefined) return { answer: undefined };
+        const add = { info: { ...found.info, system: fields }, blobs, version, body: found.body };
+        const change = await placeVersion(versions, top, { add });
+        return change && { answer: undefined, change };
+      });
+    if (copied !== undefined) return await write();
+    const release = context.garbage.hold(found.blobs);
+    const code = context.coding.codeFor(target.policy, fields);
+    await rewriteBlobs(context, found.blobs, code, write).finally(release);
+  }
+
+  private change(
+    ref: ObjectRef,
+    decide: Parameters<typeof changeVersions<void>>[2],
+  ): Promise<void> {
+    const { context } = this;
+    return byPresentContainer(context, ref, ({ container }) =>
+      context.cache.writing(container, () =>
+        changeVersions(context, { ...ref, container }, decide),
+      ),
+    );
+  }
+}

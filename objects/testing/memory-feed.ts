@@ -1,0 +1,33 @@
+/** The change feed of the cluster in memory. It keeps no cursors, so each reader begins with a gap. */
+import type { OpenFeed, RowRef } from '#cluster';
+import { isFeedTable } from '#wire';
+
+export class MemoryFeed {
+  private changes: RowRef[] | undefined;
+
+  add(row: RowRef): void {
+    if (isFeedTable(row.table)) this.changes?.push(row);
+  }
+
+  readonly open: OpenFeed = async () => {
+    this.changes = undefined;
+    return {
+      read: async (isWanted) => {
+        const changes = this.changes?.filter(isWanted);
+        this.changes = [];
+        return {
+          changes: changes ?? [],
+          hasGap: changes === undefined,
+          isComplete: true,
+          more: false,
+          cursors: {},
+        };
+      },
+      trim: () => undefined,
+      stop: async () => {
+        this.changes = undefined;
+        return true;
+      },
+    };
+  };
+}

@@ -1,0 +1,35 @@
+/** Changes that give a name a version whose order was decided elsewhere. It may belong anywhere among the others. */
+import type { Change } from './change-versions.ts';
+import type { NameVersions } from './name-versions.ts';
+import { asReplacement, type Entry, type VersionRow } from './version-rows.ts';
+
+interface Placing {
+  readonly add?: Entry | undefined;
+  readonly remove?: VersionRow | undefined;
+}
+
+/** Undefined when the name has changed meanwhile. */
+export async function placeVersion(
+  versions: NameVersions,
+  top: VersionRow | undefined,
+  { add, remove }: Placing,
+): Promise<Change | undefined> {
+  const change = { deleted: remove === undefined ? [] : [remove], frees: add === undefined };
+  const gone = remove?.version.order;
+  const staysTop = top === undefined || top.version.order !== gone;
+  const newest = staysTop
+    ? await versions.newest()
+    : await versions.first(({ version }) => version.kind !== 'absence' && version.order !== gone);
+  if (add !== undefined && (newest === undefined || add.version.order < newest.version.order))
+    return { ...change, top: add };
+  const next = staysTop ? top : newest && (await versions.withBody(newest));
+  if (next === undefined && newest !== undefined) return undefined;
+  return { ...change, top: next, ...(add && { inserted: add }) };
+}
+
+/** Gives a version other fields. */
+export function reviseVersion(top: Entry | undefined, found: Entry, info: Entry['info']): Change {
+  const next = { ...found, info };
+  const isTop = found.version.order === top?.version.order;
+  return isTop ? { top: next } : { top, replaced: asReplacement(found, next) };
+}

@@ -1,0 +1,74 @@
+/** S3 bucket replication as a consumer of the change feed. */
+import { hash } from 'node:crypto';
+import { Gate } from '#common';
+import {
+  type Consumer,
+  type Container,
+  type Destination,
+  type ScanPage,
+  versionTimeUs,
+} from '#objects';
+import { Quotas } from '../access/quota.ts';
+import type { ReplicationRule } from '../config/replication.ts';
+import type { ReplicationParts } from './replica-source.ts';
+import { enabledRules, startTimeUs } from './status.ts';
+
+const inFlightMax = 16;
+/** For all buckets that replicate to one store. */
+const storeInFlightMax = 64;
+const scanEntries = 1_000;
+
+export function replicationConsumer(given: Omit<ReplicationParts, 'quotas'>): Consumer {
+  let quotas: Quotas | undefined;
+  const gates = new Map<string, Gate>();
+  const destinationOf = (
+    container: Container,
+    arn: string,
+    rules: readonly ReplicationRule[],
+  ): Destination => {
+    const name = rules[0]?.destination.target ?? '';
+    const gate =
+      gates.get(name) ?? new Gate({ name, inFlightMax: storeInFlightMax, waitingMax: 10_000 });
+    gates.set(name, gate);
+    quotas ??= new Quotas(given.objects);
+    const parts = { ...given, quotas };
+    return {
+      key: hash('md5', rules.map((rule) => `${rule.scope} ${startTimeUs(container, rule)}`).join()),
+      inFlightMax,
+      scan: (after) => scan(parts, { container, rules }, after),
+      send: async (key, signal) => {
+        if (!rules.some(({ prefix }) => key.startsWith(prefix))) return;
+        const { replicateName } = await import('./replicate-name.ts');
+        await gate.within(() => replicateName(parts, { container, name: key }, { arn, signal }));
+      },
+    };
+  };
+  return {
+    name: 'bucket replication',
+    remedy:
+      "correct the bucket's replication rules or the destination's policy, or make the target reachable",
+    destinations: (container) =>
+      [...Map.groupBy(enabledRules(container), ({ destination }) => destination.arn)].map(
+        ([arn, rules]) => destinationOf(container, arn, rules),
+      ),
+  };
+}
+
+async function scan(
+  { objects }: ReplicationParts,
+  {
+    container,
+    rules,
+  }: { readonly container: Container; readonly rules: readonly ReplicationRule[] },
+  nameMarker: string,
+): Promise<ScanPage> {
+  const { entries, more } = await objects.containers.listVersions(container, {
+    nameMarker,
+    limit: scanEntries,
+  });
+  const sinceUs = Math.min(...rules.map((rule) => startTimeUs(container, rule)));
+  const names = entries.flatMap((entry) =>
+    entry.name !== undefined && versionTimeUs(entry.versionId) >= sinceUs ? [entry.name] : [],
+  );
+  return { names: [...new Set(names)], next: more ? entries.at(-1)?.name : undefined };
+}

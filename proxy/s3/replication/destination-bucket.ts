@@ -1,0 +1,91 @@
+/** Finds a rule's destination in this cloud, and checks that the source's project may replicate into it. */
+import { Readable } from 'node:stream';
+import { isFailure } from '#common';
+import { type Container, keepsLocks, type ObjectService, versioningOf } from '#objects';
+import { mayDo, ownerId } from '../access/access.ts';
+import { accountNumber } from '../access/account-number.ts';
+import type { Action } from '../access/actions.ts';
+import { invalidRequest, type ReplicationRule } from '../config/replication.ts';
+import { S3Failure } from '../reply/s3-failure.ts';
+import type { S3Request } from '../request/request.ts';
+
+interface Replicating {
+  readonly source: Container;
+  readonly rule: ReplicationRule;
+  readonly key: string;
+  readonly nowMs: number;
+  readonly isDeleteMarker?: boolean;
+}
+
+export async function getDestination(
+  { containers }: ObjectService,
+  asked: Replicating,
+): Promise<Container> {
+  const { source, rule, key } = asked;
+  const target = await containers
+    .resolve(rule.destination.bucket, source.account)
+    .catch((error: unknown) => {
+      throw isFailure(error, 'missing') ? invalidRequest('Destination bucket must exist.') : error;
+    });
+  const action = asked.isDeleteMarker === true ? 's3:ReplicateDelete' : 's3:ReplicateObject';
+  checkMayReplicate(requestOfOwner(asked), target, action, key);
+  const owner = ownerId(target.account);
+  // Without this, whoever takes the name of a deleted destination would receive the objects.
+  if (![owner, accountNumber(owner)].includes(rule.account ?? ownerId(source.account)))
+    throw invalidRequest(
+      'The destination bucket belongs to another project. Set Destination.Account to the ID of that project.',
+    );
+  if (target.id === source.id)
+    throw invalidRequest('Destination bucket cannot be the same as the source bucket.');
+  if (versioningOf(target) !== 'enabled')
+    throw invalidRequest('Destination bucket must have versioning enabled.');
+  if (keepsLocks(source.system) && !keepsLocks(target.system))
+    throw invalidRequest(
+      'Destination bucket must have Object Lock enabled, as the source bucket has.',
+    );
+  return target;
+}
+
+export function checkMayReplicate(
+  request: S3Request,
+  target: Container,
+  action: Action,
+  key: string,
+): void {
+  if (mayDo(request, target, action, { key })) return;
+  throw new S3Failure('AccessDenied', {
+    message: `Replication to ${target.name} requires ${action}. Allow it in that bucket's policy.`,
+  });
+}
+
+/** As from a member of the source's project whom no policy can name as a user. */
+function requestOfOwner({ source, rule, key, nowMs }: Replicating): S3Request {
+  const identity = {
+    userId: '',
+    userName: '',
+    projectId: ownerId(source.account),
+    projectName: '',
+    domainId: '',
+    domainName: '',
+    roles: ['member'],
+    reseller: false,
+    expiresMs: undefined,
+  };
+  return {
+    head: { method: 'PUT', path: '', query: '', headers: new Map() },
+    query: new Map(),
+    bucket: rule.destination.bucket,
+    key,
+    caller: { accessKey: '', identity, account: source.account },
+    payload: { kind: 'unsigned' },
+    signature: undefined,
+    nowMs,
+    clientIp: '',
+    secure: true,
+    prefix: '',
+    requestId: '',
+    trace: { operation: 'Replicate' },
+    dayMs: 86_400_000,
+    wire: Readable.from([]),
+  };
+}

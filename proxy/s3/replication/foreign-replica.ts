@@ -1,0 +1,179 @@
+/** Replicates a version to a foreign store by ordinary S3 requests. A multipart object is sent in its original parts, and so keeps its ETag. */
+import { Failure, isFailure, messageOf, systemCodeOf } from '#common';
+import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
+import {
+  encryptionField,
+  legalHoldField,
+  lockInForce,
+  lockUntilField,
+  type ObjectInfo,
+  type StoredObject,
+} from '#objects';
+import { renderTagSet, tagsField, tagsOf } from '../config/tags.ts';
+import { renderFields } from '../object-fields.ts';
+import { redirectField } from '../reply/write-fields.ts';
+import { uriEncode } from '../sigv4/uri-encode.ts';
+import { element, s3Document, wrap } from '../xml/write.ts';
+import type { ForeignRequest, ForeignResponse, ForeignStore } from './foreign-stores.ts';
+import type { ReplicaSource, ReplicationParts } from './replica-source.ts';
+
+type Headers = Readonly<Record<string, string>>;
+type Ask = (query: string, request: Omit<ForeignRequest, 'path'>) => Promise<ForeignResponse>;
+
+const pauseMs = 2_000;
+const abortMs = 5_000;
+
+/** Returns the replica's version ID. */
+export async function writeForeignReplica(
+  { objects, clock, foreignStores }: ReplicationParts,
+  source: ReplicaSource,
+): Promise<string> {
+  const { ref, rule, replicaId } = source;
+  const store = await foreignStores?.find(ref.container.account, rule.destination);
+  if (store === undefined)
+    throw new Failure(
+      'denied',
+      'replication-refused',
+      `The project may no longer use ${rule.destination.arn}. Check replication-targets.yaml`,
+    );
+  const ask = asking(store, source);
+  if (replicaId !== '') {
+    await updateReplica(ask, source, clock.nowUs());
+    return replicaId;
+  }
+  const upload = async () => {
+    const stored = await objects.objects.get(ref, ref);
+    const headers = headersOf({ ...source, info: stored.info }, clock.nowUs());
+    if (stored.info.parts !== undefined) return await uploadParts(ask, stored, headers);
+    return await ask('', putRange(stored, { ...stored.info, offset: 0 }, headers));
+  };
+  const { headers } = source.isDeleteMarker ? await ask('', { method: 'DELETE' }) : await upload();
+  return uriEncode(String(headers['x-amz-version-id'] ?? 'null'), false);
+}
+
+const fieldOf = ({ body }: ForeignResponse, name: string): string | undefined =>
+  new RegExp(`<${name}>([^<]{1,1024})<`).exec(body.toString('utf8', 0, 16_384))?.[1];
+
+function asking(store: ForeignStore, { ref, rule, signal }: ReplicaSource): Ask {
+  const { target, bucket } = rule.destination;
+  return async (query, request) => {
+    const path = `/${bucket}/${uriEncode(ref.name, true)}${query}`;
+    const response = await store({ signal, ...request, path }).catch((cause: unknown) => {
+      if (isFailure(cause)) throw cause;
+      const message = `Cannot reach replication target ${target}: ${systemCodeOf(cause) ?? messageOf(cause)}. Check its endpoint and the network`;
+      throw new Failure('unreachable', 'replication-target-away', message, {
+        cause,
+        facts: { retryAfterMs: pauseMs },
+      });
+    });
+    const { status, headers } = response;
+    // CompleteMultipartUpload can fail with status 200.
+    const code = fieldOf(response, 'Code');
+    if (status < 300 && code === undefined) return response;
+    const isTransient = status < 300 || isTransientStatus(status) || code === 'RequestTimeout';
+    const retryAfterMs =
+      status === 503 || status === 429 ? (parseRetryAfterMs(headers) ?? pauseMs) : undefined;
+    const message = `Replication target ${target} refused ${request.method} in bucket ${bucket} (${code ?? `HTTP ${status}`})`;
+    throw new Failure(isTransient ? 'unreachable' : 'denied', 'replication-refused', message, {
+      facts: { retryAfterMs, status },
+    });
+  };
+}
+
+const retainUntil = ({ system }: ObjectInfo) =>
+  new Date(Number(system[lockUntilField]) * 1000).toISOString();
+
+function headersOf({ info, rule }: ReplicaSource, nowUs: number): Headers {
+  const { etag: _, ...fields } = renderFields(info);
+  const { system } = info;
+  const mode = lockInForce(info, nowUs);
+  const optional = {
+    'x-amz-tagging': system[tagsField],
+    'x-amz-storage-class': rule.storageClass,
+    'x-amz-website-redirect-location': system[redirectField],
+    'x-amz-server-side-encryption': system[encryptionField],
+    'x-amz-server-side-encryption-aws-kms-key-id':
+      system[encryptionField] === 'aws:kms' ? rule.kmsKey : undefined,
+    'x-amz-object-lock-mode': mode,
+    'x-amz-object-lock-retain-until-date': mode && retainUntil(info),
+    'x-amz-object-lock-legal-hold': system[legalHoldField],
+  };
+  for (const [name, value] of Object.entries(optional)) if (value) fields[name] = value;
+  // Stores disagree on how to sign bytes beyond ASCII, so those travel as Amazon returns them (RFC 2047).
+  for (const [name, value] of Object.entries(fields))
+    if (/[^ -~]/.test(value)) fields[name] = `=?UTF-8?B?${btoa(value)}?=`;
+  return fields;
+}
+
+function putRange(
+  stored: StoredObject,
+  { offset, size, etag }: { readonly offset: number; readonly size: number; readonly etag: string },
+  headers: Headers = {},
+): Omit<ForeignRequest, 'path'> {
+  const md5 = Buffer.from(etag, 'hex').toString('base64');
+  return {
+    method: 'PUT',
+    headers: { ...headers, 'content-length': String(size), 'content-md5': md5 },
+    stream: stored.read(offset, size),
+  };
+}
+
+async function uploadParts(
+  ask: Ask,
+  stored: StoredObject,
+  headers: Headers,
+): Promise<ForeignResponse> {
+  const created = await ask('?uploads=', { method: 'POST', headers });
+  const upload = `?uploadId=${uriEncode(fieldOf(created, 'UploadId') ?? '', false)}`;
+  try {
+    let offset = 0;
+    let listed = '';
+    for (const part of stored.info.parts ?? []) {
+      const sent = await ask(
+        `${upload}&partNumber=${part.number}`,
+        putRange(stored, { ...part, offset }),
+      );
+      listed += wrap(
+        'Part',
+        element('PartNumber', part.number) + element('ETag', String(sent.headers.etag)),
+      );
+      offset += part.size;
+    }
+    return await ask(upload, { method: 'POST', ...xml('CompleteMultipartUpload', listed) });
+  } catch (error) {
+    // The first failure is the one to report. A store that is away keeps the parts until its own rules abort the upload.
+    await Promise.allSettled([
+      ask(upload, { method: 'DELETE', signal: AbortSignal.timeout(abortMs) }),
+    ]);
+    throw error;
+  }
+}
+
+const xml = (root: string, inner: string) => ({
+  headers: { 'content-type': 'application/xml' },
+  body: Buffer.from(s3Document(root, inner)),
+});
+
+async function updateReplica(
+  ask: Ask,
+  { info, replicaId }: ReplicaSource,
+  nowUs: number,
+): Promise<void> {
+  const put = (resource: string, root: string, inner: string) =>
+    ask(`?${resource}=&versionId=${replicaId}`, { method: 'PUT', ...xml(root, inner) });
+  const [mode, hold] = [lockInForce(info, nowUs), info.system[legalHoldField]];
+  try {
+    await put('tagging', 'Tagging', renderTagSet(tagsOf(info.system)));
+  } catch (error) {
+    // The destination's owner has deleted the replica, which must not hold up newer versions.
+    if (isFailure(error) && error.facts.status === 404) return;
+    throw error;
+  }
+  if (hold !== undefined) await put('legal-hold', 'LegalHold', element('Status', hold));
+  if (mode !== undefined)
+    await put(
+      'retention',
+      'Retention',
+      element('Mode', mode) + element('RetainUntilDate', retainUntil(info)),
+    );
+}

@@ -1,0 +1,84 @@
+/** Replicates a version to a bucket of this cloud. The replica keeps its version ID, and belongs to the destination's project. */
+import {
+  type Container,
+  encryptionField,
+  type Fields,
+  keepsLocks,
+  legalHoldField,
+  lockFields,
+  lockInForce,
+  lockModeField,
+  lockUntilField,
+  type ObjectInfo,
+  ownerField,
+  receiptPrefix,
+  storageClassField,
+} from '#objects';
+import { aclField } from '../access/acl.ts';
+import { withChanges } from '../config/bucket-document.ts';
+import { defaultLock } from '../config/object-lock.ts';
+import { tagsField } from '../config/tags.ts';
+import { standardClass, storageClassOf } from '../storage-class.ts';
+import { getDestination } from './destination-bucket.ts';
+import type { ReplicaSource, ReplicationParts } from './replica-source.ts';
+import { replicaField } from './status.ts';
+
+/** Returns the replica's version ID. */
+export async function writeLocalReplica(
+  parts: ReplicationParts,
+  source: ReplicaSource,
+): Promise<string> {
+  const { objects, clock, quotas } = parts;
+  const { ref, rule, info, isDeleteMarker, order } = source;
+  const nowUs = clock.nowUs();
+  const asked = { source: ref.container, rule, key: ref.name, nowMs: nowUs / 1000, isDeleteMarker };
+  const target = await getDestination(objects, asked);
+  if (source.replicaId === '' && !isDeleteMarker) await quotas.check(target, info.size);
+  const fields = await fieldsOfReplica(parts, source, target);
+  await objects.versions.copy({
+    source: ref,
+    target,
+    system: (present) => (present === undefined ? fields : updated(present, info.system, nowUs)),
+  });
+  parts.stored?.(target.account);
+  return order;
+}
+
+async function fieldsOfReplica(
+  { objects: { encryption }, clock }: ReplicationParts,
+  { info, rule, order, isDeleteMarker }: ReplicaSource,
+  target: Container,
+): Promise<Fields> {
+  if (isDeleteMarker) return { [replicaField]: order };
+  const dropped = [aclField, ownerField, ...(keepsLocks(target.system) ? [] : lockFields)];
+  const kept = Object.entries(info.system).filter(
+    ([name]) => !dropped.includes(name) && !name.startsWith(receiptPrefix),
+  );
+  const storageClass = rule.storageClass ?? storageClassOf(info.system);
+  const fields = withChanges(
+    { ...defaultLock(target, clock.nowUs() / 1000), ...Object.fromEntries(kept) },
+    {
+      [replicaField]: order,
+      [storageClassField]: storageClass === standardClass ? undefined : storageClass,
+    },
+  );
+  if (fields[encryptionField] !== 'aws:kms') return fields;
+  return await encryption.wrap(await encryption.unwrap(fields), rule.kmsKey);
+}
+
+/** The source cannot shorten or weaken a retention that is in force at the destination. */
+function updated(present: ObjectInfo, source: Fields, nowUs: number): Fields {
+  if (present.system[replicaField] !== present.versionId) return present.system;
+  const mode = lockInForce(present, nowUs);
+  const isLonger =
+    Number(source[lockUntilField] ?? 0) >= Number(present.system[lockUntilField] ?? 1);
+  const retention = {
+    [lockUntilField]: source[lockUntilField],
+    [lockModeField]: mode === 'COMPLIANCE' ? mode : source[lockModeField],
+  };
+  return withChanges(present.system, {
+    [tagsField]: source[tagsField],
+    [legalHoldField]: source[legalHoldField] ?? present.system[legalHoldField],
+    ...(isLonger ? retention : {}),
+  });
+}

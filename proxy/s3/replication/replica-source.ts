@@ -1,0 +1,27 @@
+/** What the two kinds of destination are given. */
+import type { Clock } from '#common';
+import type { Container, ListedVersion, ObjectService } from '#objects';
+import type { Quotas } from '../access/quota.ts';
+import type { ReplicationRule } from '../config/replication.ts';
+import type { ForeignStores } from './foreign-stores.ts';
+
+export interface ReplicationParts {
+  readonly objects: ObjectService;
+  readonly clock: Clock;
+  readonly quotas: Quotas;
+  readonly foreignStores?: ForeignStores | undefined;
+  /** Hears of each account that received a replica. */
+  readonly stored?: (account: string) => void;
+}
+
+export interface ReplicaSource extends ListedVersion {
+  readonly ref: {
+    readonly container: Container;
+    readonly name: string;
+    readonly versionId: string;
+  };
+  readonly rule: ReplicationRule;
+  /** Not empty when the version is at the destination, and only its tags or lock have changed. */
+  readonly replicaId: string;
+  readonly signal: AbortSignal;
+}

@@ -1,0 +1,64 @@
+/** Replicates the pending versions of one key to one bucket, oldest first, and gives each a receipt. */
+import { isFailure } from '#common';
+import { encryptionField, type ObjectRef } from '#objects';
+import { writeForeignReplica } from './foreign-replica.ts';
+import { writeLocalReplica } from './local-replica.ts';
+import type { ReplicaSource, ReplicationParts } from './replica-source.ts';
+import { type Receipt, receiptFields, receiptOf, rulesFor } from './status.ts';
+
+export async function replicateName(
+  parts: ReplicationParts,
+  ref: ObjectRef,
+  { arn, signal }: { readonly arn: string; readonly signal: AbortSignal },
+): Promise<void> {
+  const sources = (await parts.objects.versions.list(ref)).flatMap((version) =>
+    rulesFor(ref.container, version)
+      .filter(({ destination }) => destination.arn === arn)
+      .map((rule) => ({
+        ...version,
+        ...receiptOf(version.info, rule.destination),
+        ref: { ...ref, versionId: version.info.versionId ?? 'null' },
+        rule,
+        signal,
+      })),
+  );
+  const newest = sources.findLast(isReplicable);
+  // A foreign store makes current what it receives last. So the newest version follows an older one that a rule has come to select.
+  if (newest?.rule.destination.target && newest.replicaId !== '')
+    if (sources.some((source) => source.replicaId === '' && isReplicable(source))) {
+      await note(parts, newest, { status: 'PENDING', replicaId: '' });
+      [newest.status, newest.replicaId] = ['PENDING', ''];
+    }
+  for (const source of sources) if (source.status !== 'COMPLETED') await replicate(parts, source);
+}
+
+async function replicate(parts: ReplicationParts, source: ReplicaSource & Receipt): Promise<void> {
+  const fail = async () => {
+    if (source.status !== 'FAILED') await note(parts, source, { ...source, status: 'FAILED' });
+  };
+  source.signal.throwIfAborted();
+  if (!isReplicable(source)) return await fail();
+  const write = source.rule.destination.target === '' ? writeLocalReplica : writeForeignReplica;
+  try {
+    await note(parts, source, { status: 'COMPLETED', replicaId: await write(parts, source) });
+  } catch (error) {
+    if (isFailure(error) && error.code === 'version-missing') return;
+    if (isFailure(error, 'denied') || isFailure(error, 'invalid')) await fail();
+    throw error;
+  }
+}
+
+function note(
+  { objects }: ReplicationParts,
+  { ref, info, rule }: ReplicaSource,
+  receipt: Receipt,
+): Promise<void> {
+  return objects.versions.annotate(ref, receiptFields(info, rule.destination, receipt));
+}
+
+/** Swift's manifests and symlinks refer to other containers. In a URL, a key with dot segments could leave the bucket that the operator allows. */
+function isReplicable({ info, rule }: ReplicaSource): boolean {
+  if (info.kind !== 'plain' && info.kind !== 'multipart') return false;
+  if (rule.destination.target === '') return true;
+  return info.system[encryptionField] !== 'SSE-C' && !/(^|\/)\.\.?(\/|$)/.test(info.name);
+}

@@ -1,0 +1,138 @@
+/** Sends one name of a synced container. Times travel along and the other end keeps what is newer, so two containers may sync to each other. */
+import { Readable } from 'node:stream';
+import {
+  dispatcherFor,
+  Failure,
+  isFailure,
+  messageOf,
+  type Random,
+  randomHex,
+  systemCodeOf,
+} from '#common';
+import { parseRetryAfterMs } from '#common/http/retry-after';
+import {
+  type Container,
+  isDynamic,
+  type ObjectInfo,
+  readSegments,
+  type StoredObject,
+} from '#objects';
+import { finishNote, readNote, replaceNote } from '../notes.ts';
+import { objectHeaders } from '../objects/get-object.ts';
+import { rawManifest } from '../objects/slo-manifest.ts';
+import type { SwiftServices } from '../swift-request.ts';
+import { encodePercent, timestamp } from '../text.ts';
+import { type SyncTarget, syncSignature } from './sync-realms.ts';
+import { deletionSet } from './synced-writes.ts';
+
+export interface SyncJob extends Pick<SwiftServices, 'objects'> {
+  readonly random: Random;
+  readonly container: Container;
+  readonly target: SyncTarget;
+  readonly userKey: string;
+  readonly realmKey: string;
+  /** How long to leave a failing cluster alone, unless it sends `Retry-After`. */
+  readonly pauseMs: number;
+  readonly signal: AbortSignal;
+}
+
+interface Sending {
+  readonly method: 'HEAD' | 'PUT' | 'DELETE';
+  readonly timeUs: number;
+  readonly query?: string;
+  readonly headers?: Record<string, string>;
+  readonly body?: Buffer | Readable;
+}
+
+const sendTimeoutMs = 60_000;
+
+export async function syncName(job: SyncJob, name: string): Promise<void> {
+  const { objects, container } = job;
+  const set = deletionSet(container);
+  const value = await readNote(objects, set, name);
+  const stored = await objects.objects.get({ container, name }).catch((error: unknown) => {
+    if (isFailure(error) && error.code === 'object-missing') return undefined;
+    throw error;
+  });
+  const notedUs = value === undefined ? undefined : Number.parseInt(value, 10);
+  if (stored !== undefined) {
+    await sendObject(job, stored);
+    if (value !== undefined && (notedUs ?? 0) <= stored.info.modifiedUs)
+      await finishNote(objects, set, { key: name, value });
+    return;
+  }
+  // A deletion by S3 or by expiry has no note.
+  const timeUs = notedUs ?? (await objects.versions.findDeletionUs({ container, name }));
+  if (timeUs === undefined || value?.endsWith(' sent')) return;
+  await send(job, name, { method: 'DELETE', timeUs });
+  if (value !== undefined) await replaceNote(objects, set, { key: name, value }, `${timeUs} sent`);
+}
+
+async function sendObject(job: SyncJob, stored: StoredObject): Promise<void> {
+  const { info } = stored;
+  const { name, modifiedUs: timeUs } = info;
+  if (stored.inline === undefined) {
+    const there = await send(job, name, { method: 'HEAD', timeUs });
+    if (there !== undefined && there >= Number(timestamp(timeUs))) return;
+  }
+  const isStatic = info.kind === 'slo';
+  const manifest = isStatic ? Buffer.from(rawManifest(await readSegments(stored))) : undefined;
+  await send(job, name, {
+    method: 'PUT',
+    timeUs,
+    query: isStatic ? '?multipart-manifest=put' : '',
+    headers: { ...sentHeaders(info), 'content-length': String(manifest?.length ?? info.size) },
+    body: manifest ?? stored.inline ?? Readable.from(stored.read(0, info.size)),
+  });
+}
+
+/** Returns the answer's `X-Timestamp`. */
+async function send(job: SyncJob, name: string, what: Sending): Promise<number | undefined> {
+  const { target, realmKey, userKey, signal, pauseMs } = job;
+  const { method, query = '', body = null } = what;
+  const path = `${target.path}/${encodePercent(name)}`;
+  const nonce = randomHex(job.random, 16);
+  const time = timestamp(what.timeUs);
+  const signature = syncSignature({ method, path, timestamp: time, nonce, realmKey, userKey });
+  const auth = `${target.realm.toUpperCase()} ${nonce} ${signature}`;
+  const failure = (reason: string, retryAfterMs: number | undefined) =>
+    new Failure('unreachable', 'sync-failed', `${method} in ${target.url} ${reason}`, {
+      facts: { retryAfterMs },
+    });
+  const { request } = await import('undici');
+  const answer = await request(`${target.url}/${encodePercent(name)}${query}`, {
+    method,
+    body,
+    signal,
+    dispatcher: await dispatcherFor(target.url),
+    headersTimeout: sendTimeoutMs,
+    bodyTimeout: sendTimeoutMs,
+    headers: { ...what.headers, 'x-timestamp': time, 'x-container-sync-auth': auth },
+  }).catch((error: unknown) => {
+    throw isFailure(error)
+      ? error
+      : failure(`failed: ${systemCodeOf(error) ?? messageOf(error)}`, pauseMs);
+  });
+  await answer.body.dump();
+  const { statusCode, headers } = answer;
+  if (statusCode < 300) return Number(headers['x-timestamp']);
+  // Swift's rate limiter answers 498 or 529.
+  const isThrottled = [429, 498, 503, 529].includes(statusCode);
+  // What is newer over there (409), or gone already (404), is as it should be.
+  if (statusCode === 409 || (statusCode === 404 && method === 'DELETE')) return undefined;
+  if (method === 'HEAD' && !isThrottled) return undefined;
+  throw failure(
+    `answered ${statusCode}`,
+    parseRetryAfterMs(headers) ?? (isThrottled ? pauseMs : undefined),
+  );
+}
+
+const notSent = new Set(['last-modified', 'x-timestamp', 'accept-ranges', 'x-static-large-object']);
+
+function sentHeaders(info: ObjectInfo): Record<string, string> {
+  const headers: Record<string, string> = {};
+  for (const [name, value] of Object.entries(objectHeaders(info)))
+    if (!notSent.has(name.toLowerCase())) headers[name.toLowerCase()] = String(value);
+  if (info.kind !== 'plain' || isDynamic(info)) delete headers.etag;
+  return headers;
+}
