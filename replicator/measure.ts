@@ -7,21 +7,26 @@ import { partitionPages } from './compare/row-differences.ts';
 import type { Layout } from './layout.ts';
 import type { Peer } from './peer.ts';
 
+/** Each partition takes several round trips, which add up between regions. */
+const partitionsAtOnce = 32;
+
 export async function measureMoves(
   layout: Layout,
   partitions: readonly number[],
   signal: AbortSignal,
 ): Promise<ReadonlyMap<number, number>> {
   const bytes = new Map<number, number>();
-  for (const partition of partitions) {
-    signal.throwIfAborted();
+  const measure = async (partition: number) =>
     bytes.set(partition, await weightOf(layout, partition));
+  for (let at = 0; at < partitions.length; at += partitionsAtOnce) {
+    signal.throwIfAborted();
+    await Promise.all(partitions.slice(at, at + partitionsAtOnce).map(measure));
   }
   return bytes;
 }
 
 async function weightOf(layout: Layout, partition: number): Promise<number> {
-  const owners = layout.peersOf(layout.primariesOf(partition));
+  const owners = layout.peersOf(layout.primariesOf(partition)).filter(({ isSilent }) => !isSilent);
   const range = layout.hashesOf(partition);
   let failed: unknown;
   let rows: number | undefined;

@@ -9,6 +9,8 @@ export interface PeerParts {
   readonly timeoutMs: number;
 }
 
+const distantMs = 10;
+
 export class Peer {
   readonly device: number;
   calls = 0;
@@ -30,6 +32,11 @@ export class Peer {
   /** Its node does not answer heartbeats, so passes skip it. */
   get isSilent(): boolean {
     return this.parts.service.contact?.isResponsive === false;
+  }
+
+  /** Calls to it mostly wait for the network. */
+  get isDistant(): boolean {
+    return (this.parts.service.contact?.roundTripMs ?? 0) > distantMs;
   }
 
   /** Rises whenever its node returns. */

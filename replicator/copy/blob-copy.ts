@@ -13,7 +13,10 @@ export async function copyBlob(
   const key = { id, hash };
   let failed: unknown;
   let corrupt = false;
-  for (const source of sources) {
+  const nearFirst = sources.toSorted(
+    (one, other) => Number(one.isDistant) - Number(other.isDistant),
+  );
+  for (const source of nearFirst) {
     try {
       await stream({ key, length }, source, target, wait);
       return { outcome: 'copied', bytes: length, written: 1 };

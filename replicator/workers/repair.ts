@@ -21,6 +21,7 @@ import { copyFences } from '../copy/fence-copy.ts';
 import type { PartitionRepairer } from '../copy/partition-repairer.ts';
 import type { CursorStore } from '../cursor.ts';
 import type { Layout } from '../layout.ts';
+import type { Peer } from '../peer.ts';
 import type { ReplicatorSettings } from '../settings.ts';
 import type { Moves } from './moves.ts';
 
@@ -163,13 +164,14 @@ export class Repair {
     const returns = this.catchUp.begin();
     const refilling = new Set<number>();
     const away = new Set<number>();
-    for (const peer of this.parts.layout.peers) {
+    const ask = async (peer: Peer) => {
       const status = peer.isSilent
         ? undefined
         : await peer.call((service) => service.status()).catch(ignoreFailure);
       if (status === undefined) away.add(peer.device);
       if (status?.refilling === true) refilling.add(peer.device);
-    }
+    };
+    await Promise.all(this.parts.layout.peers.map(ask));
     this.refillingNow = refilling;
     const { generation, moves } = this.parts.layout;
     const isFilling = refilling.size > 0 || moves.size > 0 || isUrgent;
@@ -207,9 +209,9 @@ export class Repair {
     await this.compare(pass, signal);
   }
 
-  /** One partition; while a device is being filled as many as can be begun within a moment, side by side. */
+  /** One partition, or several between regions; while a device is being filled as many as can be begun within a moment, side by side. */
   private async repairNext(pass: Pass, signal: AbortSignal): Promise<void> {
-    const { clock, repairer, moves } = this.parts;
+    const { clock, layout, repairer, moves } = this.parts;
     const { isFilling } = pass;
     const untilMs = isFilling ? clock.monotonicMs() + fillingStepMs : 0;
     const lane = async () => {
@@ -221,7 +223,8 @@ export class Repair {
         moves.note(difference.partition, { ...pass, behind });
       } while (clock.monotonicMs() < untilMs);
     };
-    const lanes = Array.from({ length: isFilling ? filledAtOnce : 1 }, lane);
+    const isParallel = isFilling || layout.peers.some(({ isDistant }) => isDistant);
+    const lanes = Array.from({ length: isParallel ? filledAtOnce : 1 }, lane);
     // All come to their end, so that nothing is under way after the step.
     for (const end of await Promise.allSettled(lanes))
       if (end.status === 'rejected') throw end.reason;
