@@ -233,6 +233,7 @@ describe('the control service', () => {
   it('hands operators’ calls on for administrators, and for nobody else', async () => {
     const routes: readonly (readonly [Verb, string, object?])[] = [
       ['GET', 'cloud/status'],
+      ['GET', 'cloud/machines'],
       ['GET', 'cloud/devices'],
       ['POST', 'cloud/devices', { zone: 1 }],
       ['GET', 'cloud/ring'],

@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { TestCloud } from '../support/cloud.ts';
+import { pileus, TestCloud } from '../support/cloud.ts';
 
 interface Status {
   readonly devices: readonly { readonly refilled?: object; readonly quarantined: number }[];
@@ -59,10 +59,9 @@ async function expectAllThere(): Promise<void> {
 }
 
 async function status(): Promise<Status> {
-  const ran = await cloud.pileus(['status', '--json']).catch((error: unknown) => error);
-  // Not being healthy is an exit code, and what it says is what we are after.
-  const text = String(ran instanceof Error ? ran.message : ran);
-  return JSON.parse(text.slice(text.indexOf('{'), text.lastIndexOf('}') + 1)) as Status;
+  // It exits 1 when the cloud is not healthy.
+  const { stdout } = await pileus(['status', '--json', '--data', cloud.data]);
+  return JSON.parse(stdout) as Status;
 }
 
 /** Waits until everything is whole again. */
