@@ -24,7 +24,7 @@ export interface BlobOptions {
   readonly frees?: boolean;
   /**
    * `put` only: called once, when all replicas have finished with the chunks, including those beyond the quorum. That may be long after `put` returns,
-   * or never if a device hangs. The chunks' memory must not be reused before.
+   * or never if a local device hangs. The chunks' memory must not be reused before.
    */
   readonly onReleased?: (how: Release) => void;
 }
