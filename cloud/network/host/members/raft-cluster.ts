@@ -88,7 +88,10 @@ export class RaftCluster {
     const hasLeaders = await this.kickStale(plan, current);
     const answering = voters.filter(({ name }) => reachable.has(name));
     if (hasLeaders) this.hasCopied = false;
-    if (this.isBroken(!hasLeaders && answering.length > voters.length / 2))
+    const isLeaderless = !hasLeaders && answering.length > voters.length / 2;
+    const left = newest.voters.filter(({ name }) => members.some((one) => one.name === name));
+    const isMajorityRemoved = left.length <= newest.voters.length / 2;
+    if (this.isBroken(isLeaderless) || (isLeaderless && isMajorityRemoved))
       return await this.create(voters, plan.serial + 1);
     const settled = await Promise.all(
       [...states].map(([name, state]) =>
