@@ -39,7 +39,14 @@ export function watchHosts(parts: HostStatusParts): () => Promise<Partial<Contro
         if (forecast.unplaced > 0) notes.push(`if ${own.member.name} failed, ${lack(forecast)}`);
       }
     }
-    return { machines, notes, outages: waitingLines(parts.compute) };
+    const reachable = (await parts.memberHosts?.controller.hosts?.reachable()) ?? [];
+    const disconnected = memberHosts
+      .filter(({ id, name }) => reachable.includes(id) && !parts.sessions.sinceUs(name))
+      .map(
+        ({ name }) =>
+          `compute host ${name} is not connected to the controller. If this lasts, see its log`,
+      );
+    return { machines, notes, outages: [...disconnected, ...waitingLines(parts.compute)] };
   };
 }
 

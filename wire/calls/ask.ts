@@ -24,7 +24,7 @@ export class Asking {
       settings: sessionSettings,
     });
     this.session.once('connect', () => this.session.setLocalWindowSize(windowBytes));
-    this.ended = alive(this.session, options);
+    this.ended = alive(this.session, socket, options);
   }
 
   async call(name: string, args: unknown, options: AskOptions = {}): Promise<unknown> {

@@ -35,7 +35,7 @@ export function serveCalls(
 ): Serving {
   const session = http2.performServerHandshake(socket, { settings: sessionSettings });
   session.setLocalWindowSize(windowBytes);
-  const ended = alive(session, options);
+  const ended = alive(session, socket, options);
   session.on('stream', (stream, headers) => {
     const name = String(headers[':path']).slice(1);
     const handler = Object.hasOwn(handlers, name) ? handlers[name] : undefined;

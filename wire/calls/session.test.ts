@@ -1,7 +1,8 @@
 import { Duplex } from 'node:stream';
 import { expect, test } from 'vitest';
-import { VirtualClock } from '#common';
+import { silentLogger, VirtualClock } from '#common';
 import { Asking } from './ask.ts';
+import { serveCalls } from './serve.ts';
 
 test('an end that is silent for fifteen seconds is gone, and what was asked of it fails', async () => {
   const clock = new VirtualClock();
@@ -16,3 +17,16 @@ test('an end that is silent for fifteen seconds is gone, and what was asked of i
   await expect.poll(() => outcomes, { timeout: 10_000 }).toMatchObject([{ kind: 'unreachable' }]);
   await asking.ended;
 });
+
+test.each(['before', 'after'])(
+  'a half-open socket that ends %s the start ends the session',
+  async (when) => {
+    const socket = new Duplex({ read: () => {}, write: (_chunk, _encoding, done) => done() });
+    if (when === 'before')
+      await new Promise((resolve) => socket.once('end', resolve).resume().push(null));
+    const { ended } = serveCalls(socket, {}, { clock: new VirtualClock(), log: silentLogger });
+    socket.push(null);
+    await ended;
+    expect(socket.destroyed).toBe(true);
+  },
+);

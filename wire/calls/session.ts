@@ -1,5 +1,6 @@
 /** HTTP/2 session settings and keepalives for both ends of an RPC connection. */
 import type { Http2Session } from 'node:http2';
+import type { Duplex } from 'node:stream';
 import type { Clock } from '#common';
 
 export const windowBytes = 4 * 1024 * 1024;
@@ -19,13 +20,17 @@ const pingMs = 3_000;
 const silentMs = 15_000;
 
 /** Asks the other end for signs of life; resolves when the connection is over. */
-export function alive(session: Http2Session, { clock }: Heartbeat): Promise<void> {
+export function alive(session: Http2Session, socket: Duplex, { clock }: Heartbeat): Promise<void> {
+  // A session ends only when its socket closes, which a half-open one does not do by itself.
+  if (socket.readableEnded) socket.destroy();
+  else socket.once('end', () => socket.destroy());
   let heardMs = clock.monotonicMs();
   let timer = clock.after(pingMs, beat);
   function beat(): void {
     if (session.destroyed) return;
     if (clock.monotonicMs() - heardMs > silentMs) {
       session.destroy();
+      socket.destroy();
       return;
     }
     session.ping((error) => {

@@ -15,6 +15,7 @@ export interface SessionHost {
 }
 
 const checkMs = 500;
+const greetingMs = 10_000;
 const streams = { 'compute-host': alpn.host, 'compute-metadata': alpn.http } as const;
 
 export class ControllerSession {
@@ -72,6 +73,7 @@ export class ControllerSession {
   private async serve(session: NonNullable<ControllerSession['current']>): Promise<void> {
     const { log } = this.member.context;
     this.current = session;
+    const ungreeted = systemClock.after(greetingMs, () => this.current === session && this.drop());
     const calls: Record<string, CallHandler> = {
       hello: async (args) => {
         const greeted = await this.host.greeted(readGreeting(args, this.term));
@@ -81,6 +83,7 @@ export class ControllerSession {
             readGreeting(args, this.term);
             return await handler(...call);
           };
+        ungreeted.cancel();
         this.hasJoined = true;
         return greeted.answer;
       },
@@ -93,6 +96,7 @@ export class ControllerSession {
       // `status` reports a missing controller.
       log.debug(`the compute host cannot reach the controller: ${messageOf(error)}`);
     } finally {
+      ungreeted.cancel();
       session.socket?.destroy();
       if (this.current === session) this.current = undefined;
     }

@@ -60,7 +60,7 @@ class ComputeRole {
   private readonly run: string;
   private readonly tls: ConnectionOptions;
   private readonly members: KnownMembers;
-  private readonly sockets = new Set<TLSSocket>();
+  private readonly sockets = new Map<TLSSocket, KnownMembers['current']>();
   private closed = false;
 
   constructor(config: HostConfig) {
@@ -148,7 +148,7 @@ class ComputeRole {
 
   private to(protocol: string): TLSSocket {
     const socket = connectTls({ ...this.tls, ...this.members.current, ALPNProtocols: [protocol] });
-    this.sockets.add(socket);
+    this.sockets.set(socket, this.members.current);
     return socket.once('close', () => this.sockets.delete(socket));
   }
 
@@ -190,6 +190,9 @@ class ComputeRole {
         if (!isGreeted) this.log.info('joined');
         isGreeted = true;
         outage.over();
+        // The previous member may be frozen or cut off, and would never close the connections of disks.
+        for (const [other, address] of this.sockets)
+          if (address !== this.members.current) other.destroy();
         // Only a controller whose term was accepted gets the other calls.
         Object.assign(offered, calls, { hello });
         return await calls.hello?.(...call);
@@ -201,8 +204,7 @@ class ComputeRole {
       } catch (error) {
         outage.failed(error);
       }
-      // That member may be frozen or cut off, and would then never close the connections of disks.
-      if (!isGreeted && this.members.next()) for (const other of this.sockets) other.destroy();
+      if (!isGreeted) this.members.next();
       await systemClock.sleep(againMs);
     }
   }
