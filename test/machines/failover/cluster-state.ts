@@ -1,0 +1,80 @@
+/** Waiting for a cluster and its probes. */
+import { loadavg } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { messageOf } from '#common';
+import type { TestMachine } from '../../support/machines/test-machine.ts';
+import type { Probe } from './probe.ts';
+
+export function say(line: string): void {
+  const time = new Date().toISOString().slice(11, 19);
+  process.stdout.write(`${time} (load ${loadavg()[0]?.toFixed(1)}) ${line}\n`);
+}
+
+export const secondsSince = (beganMs: number): number =>
+  Math.round((performance.now() - beganMs) / 100) / 10;
+
+/** Waits until nothing is pending, and reports what is every 20 s. */
+export async function untilNone(pending: () => Promise<readonly string[]>): Promise<void> {
+  const beganMs = performance.now();
+  for (let round = 1; ; round++) {
+    const rest = await pending().catch((error: unknown) => [messageOf(error)]);
+    if (rest.length === 0) return;
+    if (secondsSince(beganMs) > 240) throw new Error(`Still pending: ${rest.join('; ')}`);
+    if (round % 20 === 0) say(`pending: ${rest.join('; ')}`);
+    await sleep(1_000);
+  }
+}
+
+/** Each member says that the cloud is healthy and that its ring is at rest. */
+export function untilHealthy(members: readonly TestMachine[]): Promise<void> {
+  return untilNone(async () => {
+    for (const member of members) {
+      const { healthy, problems, ring } = await member.status();
+      if (!healthy) return [`${member.name}: ${problems.join('; ')}`];
+      if (ring.state === 'running') return ['the ring is changing'];
+    }
+    return [];
+  });
+}
+
+/** Each probe has completed a write that began after now. */
+export function untilWorking(probes: readonly Probe[]): Promise<void> {
+  const nowMs = performance.now();
+  return untilNone(async () =>
+    probes
+      .filter((probe) => probe.worksSinceMs < nowMs)
+      .map((probe) => `${probe.name}: ${probe.failures.at(-1)}`),
+  );
+}
+
+export async function controllerOf(member: TestMachine): Promise<string | undefined> {
+  return (await member.status()).machines.find(({ controller }) => controller)?.name;
+}
+
+export async function findLost(probes: readonly Probe[]): Promise<string[]> {
+  await Promise.all(probes.map((probe) => probe.stop()));
+  const counts = probes.map(({ name, acknowledged }) => `${name} ${acknowledged.length}`);
+  const lost = (await Promise.all(probes.map((probe) => probe.findLost()))).flat();
+  say(`acknowledged: ${counts.join(', ')}; lost: ${lost.length}`);
+  return lost;
+}
+
+export const takePauses = (probes: readonly Probe[]): Record<string, number> =>
+  Object.fromEntries(probes.map((probe) => [probe.name, probe.takePauseSeconds()]));
+
+/** Proportional set size of each member without its guests, after V8 has given back what the start used. */
+export async function idleMegabytes(members: readonly TestMachine[]): Promise<number[]> {
+  await sleep(45_000);
+  return members.map((member) => {
+    const processes = member.usage().filter(({ name }) => !name.startsWith('qemu'));
+    const total = (these: typeof processes, field: 'pssMb' | 'rssMb') =>
+      Math.round(these.reduce((sum, one) => sum + one[field], 0));
+    const programs = [...Map.groupBy(processes, ({ name }) => name)].map(
+      ([name, these]) => `${name} ${total(these, 'pssMb')}/${total(these, 'rssMb')}`,
+    );
+    say(
+      `${member.name} idles in ${total(processes, 'pssMb')} MB (PSS/RSS: ${programs.join(', ')})`,
+    );
+    return total(processes, 'pssMb');
+  });
+}
