@@ -51,7 +51,7 @@ function s3Probe({ endpoints, s3 }: CloudInfo) {
   const keys = { accessKeyId: s3.access_key, secretAccessKey: s3.secret_key };
   const { host } = new URL(endpoints.s3);
   return objectProbe('S3', (method, path, body) => {
-    const signed = aws4.sign({ host, service: 's3', method, path, body }, keys);
+    const signed = aws4.sign({ host, service: 's3', method, path, body: body ?? '' }, keys);
     const headers = signed.headers as Record<string, string>;
     return send(endpoints.s3 + path, { method, headers, body });
   });

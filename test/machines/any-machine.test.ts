@@ -1,0 +1,115 @@
+/**
+ * Each of three machines in turn fails in each way, while it is the controller and runs the database guest.
+ * A case takes about two minutes; `PILEUS_FAULTS='m1 frozen,m2 destroyed'` selects some.
+ */
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import type { TestMachine } from '../support/machines/test-machine.ts';
+import type { TestMachines } from '../support/machines/test-machines.ts';
+import {
+  controllerOf,
+  findLost,
+  idleMegabytes,
+  say,
+  secondsSince,
+  takePauses,
+  untilHealthy,
+  untilWorking,
+} from './failover/cluster-state.ts';
+import {
+  formFullCluster,
+  type Load,
+  startLoad,
+  startMachinesForGuests,
+  untilEvacuated,
+  untilRecovered,
+} from './failover/loaded-cluster.ts';
+import { machineFaults } from './failover/machine-faults.ts';
+
+const cases = process.env.PILEUS_FAULTS?.split(',') ?? [
+  ...['m1 power off', 'm2 frozen', 'm3 cut off', 'm1 cannot receive'],
+  ...['m2 killed', 'm3 frozen', 'm1 cut off', 'm2 cannot send'],
+  ...['m3 power off', 'm1 frozen', 'm2 cut off', 'm3 cannot receive'],
+  'm1 destroyed',
+];
+
+let machines: TestMachines;
+let load: Load;
+
+beforeAll(async () => {
+  machines = await startMachinesForGuests('any-machine');
+});
+afterEach(({ task }) => {
+  if (task.result?.state === 'fail') say(`logs are in ${machines.keepLogs()}`);
+});
+afterAll(async () => {
+  await Promise.all((load?.probes ?? []).map((probe) => probe.stop()));
+  await machines?.remove();
+});
+
+test('four commands make a cluster whose idle members take at most 600 MB', async () => {
+  await formFullCluster(machines);
+  const megabytes = await idleMegabytes(machines.all);
+  load = await startLoad(machines);
+  expect(Math.max(...megabytes)).toBeLessThanOrEqual(600);
+});
+
+/** Puts the most on the victim. Returns the machine that has neither guest. */
+async function arrange(victim: TestMachine): Promise<TestMachine> {
+  const others = machines.all.filter((one) => one !== victim).map(({ name }) => name);
+  await load.database.moveTo(victim.name);
+  if ((await load.small.host()) === victim.name) await load.small.moveTo(others[0] ?? '');
+  if ((await controllerOf(victim)) !== victim.name)
+    await victim.pileus(['failover', 'switchover', '--to', victim.name]);
+  await untilRecovered(machines, load);
+  const smallHost = await load.small.host();
+  return machines.get(others.find((name) => name !== smallHost) ?? '');
+}
+
+test.each(cases)('%s', async (name) => {
+  const [victim, fault] = [machines.get(name.slice(0, 2)), machineFaults[name.slice(3)]];
+  if (fault === undefined) throw new Error(`The faults are: ${Object.keys(machineFaults)}`);
+  const observer = await arrange(victim);
+  await load.small.answers(observer);
+  const [smallBefore, floatingGapMs] = [load.small.processes(), load.small.probe(observer)];
+  takePauses(load.probes);
+
+  const beganMs = performance.now();
+  const end = await fault(victim, machines);
+  const places = await untilEvacuated(load, victim);
+  const started = secondsSince(beganMs);
+  await load.database.commitsMore(1);
+  const committing = secondsSince(beganMs);
+  await untilWorking(load.probes);
+  expect.soft(await load.isLoggedIn()).toBe(true);
+  const endedMs = performance.now();
+  await end();
+  await untilRecovered(machines, load);
+
+  const pauses = takePauses(load.probes);
+  const floatingIp = floatingGapMs() / 1000;
+  const healthy = secondsSince(endedMs);
+  say(`${name}: ${JSON.stringify({ ...pauses, floatingIp, started, committing, healthy })}`);
+  expect([places, load.small.processes()]).toEqual([1, smallBefore]);
+  for (const pause of [pauses.S3, pauses.Swift, floatingIp])
+    expect.soft(pause).toBeLessThanOrEqual(5);
+  expect.soft(pauses.API).toBeLessThanOrEqual(40);
+  expect.soft(committing).toBeLessThanOrEqual(90);
+});
+
+test('all machines lose power', async () => {
+  for (const machine of machines.all) machine.freeze();
+  await Promise.all(machines.all.map((machine) => machine.powerOff()));
+  const beganMs = performance.now();
+  await Promise.all(machines.all.map((machine) => machine.boot()));
+  await untilHealthy(machines.all);
+  const healthy = secondsSince(beganMs);
+  await untilRecovered(machines, load);
+  say(`power on: healthy after ${healthy} s, guests serve after ${secondsSince(beganMs)} s`);
+  expect(healthy).toBeLessThanOrEqual(120);
+});
+
+test('nothing that was acknowledged is lost', async () => {
+  expect(await findLost(load.probes)).toEqual([]);
+  await load.database.verify();
+  say(`the database is whole, with ${load.database.committed} commits`);
+});

@@ -1,0 +1,55 @@
+/** Three full members with two disks each and a shared address, two real guests, and the client probes. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { TestMachine } from '../../support/machines/test-machine.ts';
+import { TestMachines } from '../../support/machines/test-machines.ts';
+import { type Guests, guestSettings, prepareGuests, startGuests } from '../guests/guests.ts';
+import { dashboardSession, startClientProbes } from './client-probes.ts';
+import { say, secondsSince, untilHealthy, untilNone, untilWorking } from './cluster-state.ts';
+import type { Probe } from './probe.ts';
+
+export async function formFullCluster(machines: TestMachines, settings = {}): Promise<void> {
+  const beganMs = performance.now();
+  await machines.formCluster({ ...guestSettings, ...settings });
+  await machines.get('m3').pileus(['address', 'set', machines.sharedAddress]);
+  await untilHealthy(machines.all);
+  say(`four commands made the cluster in ${secondsSince(beganMs)} s`);
+}
+
+export async function startMachinesForGuests(name: string): Promise<TestMachines> {
+  await prepareGuests();
+  return TestMachines.start(name, { diskMib: 16_384 });
+}
+
+export interface Load extends Guests {
+  readonly probes: readonly Probe[];
+  isLoggedIn(): Promise<boolean>;
+}
+
+export async function startLoad(machines: TestMachines): Promise<Load> {
+  const info = await machines.get('m1').info();
+  const guests = await startGuests(machines, info);
+  const isLoggedIn = await dashboardSession(info);
+  const probes = await startClientProbes(machines.get('m1'));
+  await untilWorking(probes);
+  return { ...guests, probes, isLoggedIn };
+}
+
+/** Returns on how many machines the guest ran when it started on another than `victim`. */
+export async function untilEvacuated({ database }: Guests, victim: TestMachine): Promise<number> {
+  const isElsewhere = () => database.runningOn().some((name) => name !== victim.name);
+  await untilNone(async () => (isElsewhere() ? [] : ['the evacuation']));
+  return database.runningOn().length;
+}
+
+/** The cluster is healthy, every client works, and each guest has one process. */
+export async function untilRecovered(machines: TestMachines, load: Load): Promise<void> {
+  await sleep(1_000);
+  await untilHealthy(machines.all);
+  await untilWorking(load.probes);
+  await untilNone(async () =>
+    [load.database, load.small]
+      .filter((server) => server.processes().length !== 1)
+      .map((server) => `server ${server.id} has ${JSON.stringify(server.processes())}`),
+  );
+  await load.database.commitsMore();
+}
