@@ -54,9 +54,13 @@ export function readNodeCertificate({
   };
 }
 
-export function openNodeCertificate(parts: NodeCertificateParts, opened: Undo): TlsIdentity {
+/** Renews `tls` in place. */
+export function openNodeCertificate(
+  parts: NodeCertificateParts,
+  opened: Undo,
+  tls = readNodeCertificate(parts),
+): TlsIdentity {
   const { secrets, name, log } = parts;
-  const tls = readNodeCertificate(parts);
   const renew = async () => {
     if (!isDue(tls.certificate)) return tls;
     const { certificate, authority } = JSON.parse(await renewalFor(tls, parts));

@@ -92,7 +92,7 @@ function parseCluster(text: string, path: string): ClusterFile {
 function refuseStrangers(folder: DataFolder): undefined {
   if (findMemberId(folder) !== undefined) {
     const message = `The join of ${folder.root} did not finish. Repeat \`pileus join\`, or empty the folder`;
-    throw new Failure('invalid', 'not-a-data-folder', message);
+    throw new Failure('invalid', 'join-unfinished', message);
   }
   const own = [
     'run',

@@ -28,7 +28,13 @@ export async function writeBundle(
     ['machine.json', json(machine())],
     ['files.txt', listing(folder)],
   ]);
-  for (const name of ['pileus.json', 'settings.yaml', 'policy.yaml', 'ring/map.json'])
+  for (const name of [
+    'pileus.json',
+    'settings.yaml',
+    'settings.local.yaml',
+    'policy.yaml',
+    'ring/map.json',
+  ])
     if (fs.existsSync(folder.path(name)))
       texts.set(name, fs.readFileSync(folder.path(name), 'utf8'));
   if (findRunning(folder) !== undefined)

@@ -99,6 +99,7 @@ function folderFindings(folder: DataFolder): Finding[] {
 const folderAdvice: Readonly<Record<string, string>> = {
   'newer-data': 'install that version again, or a newer one',
   'data-damaged': 'restore a backup: docs/operator/backup.md',
+  'join-unfinished': 'repeat the join command; `pileus invite` on a member prints a new one',
   'not-a-data-folder': 'name the right folder with --data',
 };
 

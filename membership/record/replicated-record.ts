@@ -106,8 +106,8 @@ export class ReplicatedRecord<Value> {
     },
   };
 
-  /** `force` rewrites the newest value that can be found, and only its voters count: for a majority that is lost for good. */
-  lead(term: number, force?: (value: Value) => Value): Promise<void> {
+  /** Returns the position at which the term begins. `force` rewrites the newest value that can be found, and only its voters count: for a majority that is lost for good. */
+  lead(term: number, force?: (value: Value) => Value): Promise<Position> {
     return this.turns.within(async () => {
       const ballot = { term, controller: this.parts.self };
       this.led = undefined;
@@ -126,8 +126,10 @@ export class ReplicatedRecord<Value> {
       checkQuorum(base, ballot, (name) => states.get(name)?.promised);
       await this.commit({ ...base, ...ballot, serial: newest.serial + 1 });
       await this.endTransition(ballot);
+      this.checkPromised(ballot);
       this.led = ballot;
       this.parts.changed();
+      return { term, serial: newest.serial + 1 };
     });
   }
 

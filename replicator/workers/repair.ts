@@ -141,18 +141,17 @@ export class Repair {
       if (nowMs < this.nextPassMs && !this.catchUp.isUrgent) return 'idle';
       this.pass = await this.begin(nowMs);
     }
-    const { isFilling } = this.pass;
+    const { isFilling, generation } = this.pass;
     await this.advance(this.pass, signal);
     const ratio = isFilling ? settings.refillRestRatio : settings.restRatio;
     const workedMs = clock.monotonicMs() - nowMs;
-    if (workedMs * ratio > 1) await this.rest(Math.min(workedMs * ratio, restMsMax), signal);
+    if (workedMs * ratio > 1) await this.rest(Math.min(workedMs * ratio, restMsMax), generation, signal);
     return this.pass === undefined ? 'idle' : 'busy';
   }
 
   /** Ends early when a machine returns or the ring changes. */
-  private async rest(restMs: number, signal: AbortSignal): Promise<void> {
+  private async rest(restMs: number, generation: number, signal: AbortSignal): Promise<void> {
     const { clock, layout } = this.parts;
-    const { generation } = layout;
     for (let leftMs = restMs; leftMs > 0; leftMs -= restStepMs) {
       if (this.isOvertaken || layout.generation !== generation) return;
       await clock.sleep(Math.min(leftMs, restStepMs), signal);

@@ -159,7 +159,7 @@ export class MemberCore {
     return {
       isMember: asker !== undefined,
       record: { term, serial },
-      identity: this.identity.replica.answer(asker ?? ''),
+      identity: this.identity.replica.answer(asker),
       epoch: this.membership.map.epoch,
       isLeading: this.record.isLeading,
       version,
@@ -168,16 +168,11 @@ export class MemberCore {
   }
 
   private heard(member: string, heartbeat: Heartbeat, sentMs: number): void {
-    const { committed, accepted } = this.record.state;
+    const { committed } = this.record.state;
     if (isNewer(committed, heartbeat.record))
       void this.mesh.of<RecordCalls<ClusterRecord>>(member, 'record').learn(committed);
-    if (!heartbeat.isMember) {
-      if (isNewer(heartbeat.record, committed) && !this.wasExpelled) this.expel();
-      return;
-    }
-    // A record that is behind may name too small a quorum.
-    if (!isNewer(heartbeat.record, accepted))
-      void this.identity.replica.heard(member, heartbeat.identity, sentMs);
+    if (heartbeat.isMember) void this.identity.replica.heard(member, heartbeat, sentMs);
+    else if (isNewer(heartbeat.record, committed) && !this.wasExpelled) this.expel();
   }
 
   private expel(): void {

@@ -179,6 +179,7 @@ export class RunningMember {
   async settle(): Promise<void> {
     const { core, parts } = this;
     await core.waitUntil(() => core.isServing() && core.controller !== undefined, 3_000);
+    await core.waitUntil(() => core.isServing() || !core.hasQuorum(), 10_000);
     const isStarting = () => core.record.isLeading && parts.process.failedStarts === 0;
     await core.waitUntil(
       () => !isStarting() || parts.process.find('listening') !== undefined,

@@ -1,6 +1,8 @@
 /** Bugs that `planted-bugs.ts` puts into a copy of the sources, to see whether the simulation finds them. Each was there once, or might have been. */
+
 import { failoverBugs } from './failover/known-bugs.ts';
 import { leaseBugs } from './leases/known-bugs.ts';
+import { memberBugs } from './members/known-bugs.ts';
 
 interface Edit {
   readonly file: string;
@@ -11,7 +13,7 @@ interface Edit {
 export interface Bug extends Edit {
   readonly name: string;
   /** What is simulated to find it; rows and blobs unless said. */
-  readonly only?: 'failover' | 'quorums' | 'leases' | 'objects' | 'volumes';
+  readonly only?: 'failover' | 'quorums' | 'leases' | 'members' | 'objects' | 'volumes';
   /** What has to be wrong besides. */
   readonly also?: readonly Edit[];
 }
@@ -19,6 +21,7 @@ export interface Bug extends Edit {
 export const bugs: readonly Bug[] = [
   ...failoverBugs,
   ...leaseBugs,
+  ...memberBugs,
   {
     name: 'skipped sync of the log',
     file: 'storage-node/log/log.ts',

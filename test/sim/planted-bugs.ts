@@ -24,6 +24,7 @@ const days = {
   failover: '0.05',
   quorums: '0.2',
   leases: '0.1',
+  members: '0.02',
   objects: '0.1',
   volumes: '0.003',
 };

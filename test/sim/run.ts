@@ -1,10 +1,12 @@
 /** `pileus sim`: simulates clusters and what stands on them, seed after seed, and prints what was found and how to see it again. */
+
 import * as fs from 'node:fs';
 import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { decodeRingFile } from '#ring';
 import { simulateFailover } from './failover/simulation.ts';
 import { simulateLeases } from './leases/simulation.ts';
+import { simulateMembers } from './members/simulation.ts';
 import { simulateObjects } from './objects/simulation.ts';
 import { simulate, simulateMachineLoss } from './simulation/simulation.ts';
 import { Verdicts } from './simulation/verdicts.ts';
@@ -18,6 +20,7 @@ const worlds = {
   failover: simulateFailover,
   quorums: simulateMachineLoss,
   leases: simulateLeases,
+  members: simulateMembers,
   objects: simulateObjects,
   volumes: simulateVolumes,
 };

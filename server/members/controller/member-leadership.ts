@@ -2,7 +2,7 @@
 import { Failure, Gate, systemClock, Undo } from '#common';
 import { decodeMap, encodeMap } from '#membership/cluster-map';
 import { type ClusterRecord, withoutMembers } from '#membership/record/cluster-record';
-import { notTheController, requireQuorum } from '#membership/record/replicated-record';
+import { notTheController, type Position, requireQuorum } from '#membership/record/replicated-record';
 import type { ControlProcess } from '../../planes/control-process.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { Controller, Leadership, LeadOptions } from '../member-interfaces.ts';
@@ -92,8 +92,8 @@ export class MemberLeadership implements Leadership {
       core.files.scan(record.value.files, { isController: false });
       const force = (known: ClusterRecord) =>
         withLost(known, { self: mesh.self.name, lost, rewriteMap });
-      await record.lead(term, lost.length === 0 ? undefined : force);
-      await this.start(prepare);
+      const position = await record.lead(term, lost.length === 0 ? undefined : force);
+      await this.start(position, prepare);
     });
   }
 
@@ -152,12 +152,12 @@ export class MemberLeadership implements Leadership {
     this.parts.core.record.resign();
   }
 
-  private async start(prepare: (() => Promise<void>) | undefined): Promise<void> {
+  private async start(position: Position, prepare: (() => Promise<void>) | undefined): Promise<void> {
     const { core, process } = this.parts;
     const { record, identity, mesh } = core;
     const work = new Undo();
     try {
-      const completed = identity.replica.lead(record.state.committed);
+      const completed = identity.replica.lead(position);
       for (const peer of mesh.others.values()) void peer.ask();
       await completed;
       await prepare?.();

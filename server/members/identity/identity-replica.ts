@@ -78,13 +78,20 @@ export class IdentityReplica {
   }
 
   /** Answers a member's heartbeat, which may renew its lease. */
-  answer(member: string): CopyVersion {
-    this.answeredMs.set(member, this.parts.clock.monotonicMs());
+  answer(member: string | undefined): CopyVersion {
+    if (member !== undefined) this.answeredMs.set(member, this.parts.clock.monotonicMs());
     return this.parts.store.version;
   }
 
-  async heard(member: string, version: CopyVersion, sentMs: number): Promise<void> {
+  async heard(
+    member: string,
+    answer: { readonly record: Position; readonly identity: CopyVersion },
+    sentMs: number,
+  ): Promise<void> {
     const { store, log } = this.parts;
+    const { record, identity: version } = answer;
+    // A record that is behind may name the wrong quorum, and a member without a copy vouches for nothing.
+    if (isNewer(record, this.parts.entry()) || version.term === 0) return;
     if (isNewerCopy(version, store.version) && this.turns.waiting === 0)
       await this.catchUp(member, version).then(
         () => reportSuccess(log, work),
@@ -125,8 +132,10 @@ export class IdentityReplica {
     if (version.term !== this.parts.promisedTerm()) throw notTheController();
     stored.set(self, ownAges);
     requireQuorum(this.parts.entry(), (name) => stored.has(name));
-    const behind = this.parts.others().filter((name) => !stored.has(name));
-    const ages = [...stored.values()].flatMap((of) => behind.map((name) => of.get(name) ?? 0));
+    // Also of a member that was removed a moment ago.
+    const ages = [...stored.values()].flatMap((of) =>
+      [...of].flatMap(([name, ageMs]) => (stored.has(name) ? [] : ageMs)),
+    );
     const leftMs = leaseMs + driftMs - Math.min(...ages);
     if (leftMs > 0) await clock.sleep(leftMs);
   }
@@ -156,7 +165,9 @@ export class IdentityReplica {
   private ages(): HeartbeatAges {
     const nowMs = this.parts.clock.monotonicMs();
     const ageOf = (name: string) => nowMs - (this.answeredMs.get(name) ?? this.startedMs);
-    return new Map(this.parts.others().map((name) => [name, ageOf(name)]));
+    return new Map(
+      [...this.parts.others(), ...this.answeredMs.keys()].map((name) => [name, ageOf(name)]),
+    );
   }
 
   private isConfirmedSince(sinceMs: number): boolean {

@@ -5,18 +5,29 @@
  *  2. It connects to the controller, which asks from then on: guests and ports are made and removed by calls.
  *  3. A connection that ends is recreated, for ever, and in a cluster to the next member. Guests do not notice: they run on, and their disks wait.
  */
+
 import * as fs from 'node:fs';
 import { connect as connectSocket, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
+import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { type NetworkHost, openNetworkHost, physicalNetworksOf } from '#cloud/network';
-import { createLogger, Failure, listenPrivately, systemClock, Undo, WorkHealth } from '#common';
+import {
+  createLogger,
+  Failure,
+  listenPrivately,
+  systemClock,
+  systemRandom,
+  Undo,
+  WorkHealth,
+} from '#common';
 import { hypervisorCalls } from '#compute-hooks';
 import { claimRunning, dataFolder, releaseRunning } from '#membership/data-folder';
+import { openNodeCertificate, readNodeCertificate } from '#membership/node-certificate';
+import { tlsTo } from '#membership/node-link';
 import { Outage } from '#membership/outage';
 import { workCalls } from '#membership/peer-work';
-import { type CallHandler, nodeServerName, serveCalls } from '#wire';
+import { type CallHandler, serveCalls, type TlsIdentity } from '#wire';
 import { serveControl } from '../../control/server.ts';
 import { firstSignal } from '../../first-signal.ts';
 import type { HostConfig } from '../../hosts/host-config.ts';
@@ -58,7 +69,7 @@ class ComputeRole {
   private readonly config: HostConfig;
   private readonly log;
   private readonly run: string;
-  private readonly tls: ConnectionOptions;
+  private readonly tls: TlsIdentity;
   private readonly members: KnownMembers;
   private readonly sockets = new Map<TLSSocket, KnownMembers['current']>();
   private closed = false;
@@ -69,20 +80,19 @@ class ComputeRole {
     const file = join(config.data, 'log', 'pileus.log');
     const level = config.settings.cloud.logLevel;
     this.log = createLogger({ level, file }).child({ node: config.name });
-    const secret = (name: string) => fs.readFileSync(join(config.secrets, name), 'utf8');
-    this.tls = {
-      ca: secret('authority.pem'),
-      cert: secret('host.pem'),
-      key: secret('host.key'),
-      servername: nodeServerName,
-      minVersion: 'TLSv1.3',
-    };
+    this.tls = readNodeCertificate({ secrets: config.secrets, name: 'host' });
     this.members = new KnownMembers(config.controller, join(config.data, 'members.json'));
   }
 
   async open(opened: Undo): Promise<void> {
     const { config, log } = this;
     const work = new WorkHealth(log, systemClock);
+    const renewal = { secrets: config.secrets, name: 'host', random: systemRandom, log };
+    openNodeCertificate(
+      { ...renewal, controllers: () => [this.members.current] },
+      opened,
+      this.tls,
+    );
     const hypervisor = await openHypervisor(join(config.data, 'guests'), {
       settings: config.settings,
       log,
@@ -147,7 +157,13 @@ class ComputeRole {
   }
 
   private to(protocol: string): TLSSocket {
-    const socket = connectTls({ ...this.tls, ...this.members.current, ALPNProtocols: [protocol] });
+    const { authority, certificate: cert, key } = this.tls;
+    const socket = connectTls({
+      ...tlsTo(this.members.current, authority),
+      cert,
+      key,
+      ALPNProtocols: [protocol],
+    });
     this.sockets.set(socket, this.members.current);
     return socket.once('close', () => this.sockets.delete(socket));
   }

@@ -1,8 +1,10 @@
-/** What the two parts of the failover simulation share: time, chance, and the record of what happened. */
+/** What the simulations of failover and of members share: time, chance, and the record of what happened. */
+
 import { createHash } from 'node:crypto';
 import { assert, isFailure, type Random, type VirtualClock } from '#common';
 import { World } from '../../../cluster/testing/world.ts';
-import type { SimulationOptions } from '../simulation/simulation.ts';
+import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
+import { Verdicts } from '../simulation/verdicts.ts';
 
 export class Scene {
   readonly world: World;
@@ -28,6 +30,21 @@ export class Scene {
 
   get isOver(): boolean {
     return this.days >= this.options.days || this.violations.size > 0;
+  }
+
+  report(): SimulationReport {
+    const { days, operations, messages, faults } = this;
+    return {
+      seed: this.options.seed,
+      days,
+      operations,
+      messages,
+      faults,
+      violations: [...this.violations],
+      reclaimedBlobs: 0,
+      verdicts: new Verdicts(),
+      trace: this.trace.digest('hex').slice(0, 16),
+    };
   }
 
   pick<T>(choices: readonly T[]): T {

@@ -1,7 +1,6 @@
 /** Controller failover under faults: elections by lease, and the fencing of the SQLite log. */
 import { drive } from '../simulation/drive.ts';
 import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
-import { Verdicts } from '../simulation/verdicts.ts';
 import { runElections } from './elections.ts';
 import { Scene } from './scene.ts';
 import { runTakeovers } from './takeovers.ts';
@@ -13,16 +12,5 @@ export async function simulateFailover(options: SimulationOptions): Promise<Simu
     { failure: undefined },
     Promise.all([runElections(scene), runTakeovers(scene)]),
   );
-  const { days, operations, messages, faults } = scene;
-  return {
-    seed: options.seed,
-    days,
-    operations,
-    messages,
-    faults,
-    violations: [...scene.violations],
-    reclaimedBlobs: 0,
-    verdicts: new Verdicts(),
-    trace: scene.trace.digest('hex').slice(0, 16),
-  };
+  return scene.report();
 }

@@ -1,0 +1,160 @@
+/** The life of a storage cluster's members: interrupted joins, faults, a storage node, replacement and removal. The tests run in order. */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
+import { assert, systemClock as clock, systemRandom as random } from '#common';
+import { findPair, isDue } from '#membership/certificates';
+import { dataFolder } from '#membership/data-folder';
+import type { CloudInfo } from '#server/cloud-types';
+import { call } from '#server/control/client';
+import { renewCertificate } from '#wire';
+import { launcher } from '../../support/cloud.ts';
+import { TestMachines } from '../../support/machines/test-machines.ts';
+import { type S3Call, S3Client } from '../../support/s3-client.ts';
+import { until } from '../../support/until.ts';
+
+let machines: TestMachines;
+let info: CloudInfo;
+let cookie = '';
+const bodies = Array.from({ length: 20 }, (_, at) => random.bytes(1 + at * 5_000));
+const m = (number: number) => machines.get(`m${number}`);
+const folder = (number: number) => dataFolder(m(number).data);
+const invite = async (at: number) => ` join ${(await call(folder(at), 'member-invite')).token}`;
+const settled = (at: number) =>
+  until(
+    () => m(at).status(),
+    ({ healthy, ring }) => healthy && ring.state === 'done',
+  );
+
+function s3(at: number, request: S3Call) {
+  const client = new S3Client(`http://${m(at).address}:8081`, info.s3);
+  return client.send(request).finally(() => client.close());
+}
+
+async function expectObjects(at: number): Promise<void> {
+  for (const [key, body] of bodies.entries())
+    expect((await s3(at, { method: 'GET', path: `/papers/${key}` })).body.equals(body)).toBe(true);
+}
+
+function session(at: number, init: RequestInit = {}): Promise<Response> {
+  const headers = { cookie, 'x-pileus-dashboard': 'active', 'content-type': 'application/json' };
+  return fetch(`http://${m(at).address}:8083/session`, { ...init, headers });
+}
+
+beforeAll(async () => {
+  machines = await TestMachines.start('members', { count: 4 });
+  m(1).writeSettings({ cloud: { partPower: 6 } });
+  const up = ['up', '--json', '--only', 'storage', '--host', m(1).address, ...m(1).deviceOptions];
+  info = JSON.parse(await m(1).pileus(up));
+  await s3(1, { method: 'PUT', path: '/papers' });
+  for (const [key, body] of bodies.entries())
+    await s3(1, { method: 'PUT', path: `/papers/${key}`, body });
+});
+beforeEach(() => onTestFailed(() => console.log(`Logs: ${machines.keepLogs()}`)));
+afterAll(() => machines.remove());
+
+test('a join that loses power at each of its steps can be repeated with the same token', async () => {
+  const invitation = await invite(1);
+  for (const path of ['member-id', 'secrets/salt', 'pileus.json', 'state/identity.version']) {
+    const joining = Promise.allSettled([machines.join(m(2), invitation)]);
+    await expect
+      .poll(() => fs.existsSync(folder(2).path(path)), { interval: 5, timeout: 120_000 })
+      .toBe(true);
+    await m(2).powerOff();
+    await joining;
+    await m(2).powerOn();
+  }
+  await Promise.all([2, 3].map((at) => machines.join(m(at), invitation)));
+  expect((await settled(3)).devices).toHaveLength(6);
+  await expectObjects(2);
+});
+
+test('a member that is cut off one way stops serving within 3 s, and the others go on', async () => {
+  const health = async (at: number) =>
+    (await fetch(`http://${m(at).address}:8089/health/serving`)).status;
+  await m(3).cut('inbound', [m(1), m(2)]);
+  await sleep(2_700);
+  expect([await health(1), await health(2), await health(3)]).toEqual([200, 200, 503]);
+  await call(folder(2), 'user-create', {
+    project: 'p',
+    name: 'u',
+    password: 'a long one',
+    role: 'member',
+  });
+  await m(3).heal();
+  await until(
+    () => health(3),
+    (status) => status === 200,
+  );
+});
+
+test('an edit on any member reaches the others', async () => {
+  fs.writeFileSync(folder(3).path('policy.yaml'), '{}\n');
+  await until(async () => fs.existsSync(folder(2).path('policy.yaml')), Boolean);
+});
+
+test('a storage node renews its certificate', async () => {
+  const { token } = await call(folder(2), 'node-add', { name: 'shelf', zone: 9, region: 2 });
+  await m(4).pileus(['join', token]);
+  const [authority, own] = [findPair(folder(1), 'authority'), findPair(folder(4), 'shelf')];
+  assert(authority !== undefined && own !== undefined, 'both have certificates');
+  const path = folder(4).path('secrets', 'shelf.pem');
+  fs.writeFileSync(
+    path,
+    await renewCertificate(own.certificate, { authority, clock, random, validDays: 9 }),
+  );
+  await m(4).sh(
+    `setsid ${launcher} run storage --config ${join(m(4).data, 'node.yaml')} >/dev/null 2>&1 &`,
+  );
+  await until(
+    async () => isDue(fs.readFileSync(path, 'utf8')),
+    (due) => !due,
+  );
+  const plan = await call(folder(3), 'ring-plan', { weights: {}, remove: [] });
+  expect(plan.replicas_moved).toBe(0);
+});
+
+test('the controller is lost with its disks: tokens, sessions and the storage node follow its successor', async () => {
+  const { username: user, password } = info.admin;
+  const loggedIn = await session(3, {
+    method: 'POST',
+    body: JSON.stringify({ username: user, password }),
+  });
+  expect(loggedIn.ok).toBe(true);
+  cookie = loggedIn.headers.get('set-cookie')?.split(';')[0] ?? '';
+  const { token } = await call(folder(1), 'member-invite', { host: m(3).address });
+  await m(1).powerOff();
+  m(1).wipe();
+  await expectObjects(3);
+  await until(
+    () => m(2).status(),
+    ({ problems }) => problems.join().includes('m1 is unreachable'),
+  );
+  const held = session(3);
+  await m(2).pileus(['recover']);
+  expect(await (await held).text()).toContain(user);
+  await until(
+    () => call(folder(3), 'node-list'),
+    (nodes) => nodes.some(({ name, joined }) => name === 'shelf' && joined),
+  );
+  await m(1).powerOn();
+  await expect(machines.join(m(1), ` join ${token}`)).rejects.toThrow('node remove m1');
+  await m(3).pileus(['node', 'remove', 'm1']);
+  await machines.join(m(1), ` join ${token}`);
+  expect((await settled(1)).devices.map(({ name }) => name)).not.toContain('d1');
+  await expectObjects(1);
+});
+
+test('a member adds a disk, and then removes itself', async () => {
+  const { device } = await call(folder(3), 'ring-add-device');
+  expect((await m(2).status()).devices.find(({ name }) => name === device)).toMatchObject({
+    node: 'm3',
+    state: 'ok',
+  });
+  await m(3).pileus(['node', 'remove', 'm3']);
+  await m(3).powerOff();
+  await settled(2);
+  await expectObjects(1);
+  await expect(m(3).boot()).rejects.toThrow('removed from its cluster');
+});

@@ -1,0 +1,13 @@
+import { expect, test } from 'vitest';
+import { simulateMembers } from './simulation.ts';
+
+test.each([1, 9])(
+  'seed %i: maps form one chain, and no member serves a revoked key',
+  async (seed) => {
+    const { violations, operations } = await simulateMembers({ seed, days: 0.005 });
+    expect(violations, `./pileus sim --only members --seed ${seed} --days 0.005 --events`).toEqual(
+      [],
+    );
+    expect(operations).toBeGreaterThan(20);
+  },
+);
