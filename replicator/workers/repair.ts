@@ -145,7 +145,8 @@ export class Repair {
     await this.advance(this.pass, signal);
     const ratio = isFilling ? settings.refillRestRatio : settings.restRatio;
     const workedMs = clock.monotonicMs() - nowMs;
-    if (workedMs * ratio > 1) await this.rest(Math.min(workedMs * ratio, restMsMax), generation, signal);
+    if (workedMs * ratio > 1)
+      await this.rest(Math.min(workedMs * ratio, restMsMax), generation, signal);
     return this.pass === undefined ? 'idle' : 'busy';
   }
 

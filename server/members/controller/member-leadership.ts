@@ -2,7 +2,11 @@
 import { Failure, Gate, systemClock, Undo } from '#common';
 import { decodeMap, encodeMap } from '#membership/cluster-map';
 import { type ClusterRecord, withoutMembers } from '#membership/record/cluster-record';
-import { notTheController, type Position, requireQuorum } from '#membership/record/replicated-record';
+import {
+  notTheController,
+  type Position,
+  requireQuorum,
+} from '#membership/record/replicated-record';
 import type { ControlProcess } from '../../planes/control-process.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { Controller, Leadership, LeadOptions } from '../member-interfaces.ts';
@@ -152,7 +156,10 @@ export class MemberLeadership implements Leadership {
     this.parts.core.record.resign();
   }
 
-  private async start(position: Position, prepare: (() => Promise<void>) | undefined): Promise<void> {
+  private async start(
+    position: Position,
+    prepare: (() => Promise<void>) | undefined,
+  ): Promise<void> {
     const { core, process } = this.parts;
     const { record, identity, mesh } = core;
     const work = new Undo();
