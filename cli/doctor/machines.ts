@@ -49,10 +49,11 @@ export function singleFailures({ machines = [], regions = [] }: Reported): strin
 }
 
 function renderLoss(what: string, { survives, consequences }: LossForecast): string[] {
-  const texts = consequences
-    .filter(({ severity }) => severity !== 'degraded')
-    .map(({ text, remedy }) => (remedy === undefined ? text : `${text} (${remedy})`));
-  return survives ? [] : [`If ${what} were lost: ${texts.join('; ')}.`];
+  if (survives) return [];
+  const severe = consequences.filter(({ severity }) => severity !== 'degraded');
+  const remedies = [...new Set(severe.flatMap(({ remedy }) => remedy ?? []))];
+  const advice = remedies.length === 0 ? '' : ` Remedy: ${remedies.join('; ')}`;
+  return [`If ${what} were lost: ${severe.map(({ text }) => text).join('; ')}.${advice}`];
 }
 
 function cellsOf(machine: MachineLine): string[] {
