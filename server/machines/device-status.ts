@@ -85,25 +85,20 @@ function adviceOn(device: DeviceLine, all: readonly DeviceLine[]): string {
 
 export function problemsOf(device: DeviceLine, all: readonly DeviceLine[]): string[] {
   const problems: string[] = [];
-  const title = all.every(({ node }) => node === device.node)
-    ? device.name
-    : `${device.name} on ${device.node}`;
+  const where = all.every(({ node }) => node === device.node) ? '' : `on ${device.node}, `;
+  const title = `${where}device ${device.name}`;
   if (device.offline === true)
-    return [
-      `device ${title} does not respond. Remedy: check the load and the kernel log of that machine`,
-    ];
+    return [`${title} does not respond. Remedy: check the load and the kernel log of that machine`];
   const found = device.error ?? device.notice;
   const why = device.outdated === true ? `${found}. Remedy: ${adviceOn(device, all)}` : found;
   if (device.state !== 'ok')
-    problems.push(`device ${title} is ${device.state}${why === undefined ? '' : `: ${why}`}`);
+    problems.push(`${title} is ${device.state}${why === undefined ? '' : `: ${why}`}`);
   if (device.refilled !== undefined) {
     const { done, partitions } = device.refilled;
     const share = Math.floor((100 * done) / partitions);
-    problems.push(
-      `device ${title} was replaced by an empty disk and is being refilled: ${share} %`,
-    );
+    problems.push(`${title} was replaced by an empty disk and is being refilled: ${share} %`);
   }
   if (device.quarantined > 0)
-    problems.push(`device ${title} holds ${device.quarantined} corrupt records awaiting repair`);
+    problems.push(`${title} holds ${device.quarantined} corrupt records awaiting repair`);
   return problems;
 }
