@@ -1,0 +1,127 @@
+/** The processor time of a 4 KiB write with a replicated flush, on three members with TLS, beside Ceph RBD. See `help`. */
+import { execFile } from 'node:child_process';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs, promisify } from 'node:util';
+import { serverRoots, watchMachine } from './processes.ts';
+
+const help = `node bench/replicated-flush.ts [--rounds 5] [--writes 5000] [--port-base 18000] [--rbd POOL/IMAGE --ceph-pids DIR]
+
+Starts three members on this machine, and runs fio with one flush for each 4 KiB write. Prints the processor time of the servers per write, including
+the upload of segments and the trimming of journals. With --rbd, rounds alternate with that image, whose content is overwritten; CEPH_CONF selects the
+cluster, and DIR has the .pid files of its daemons. The exit status is 1 if Pileus needs more than half of Ceph's time.`;
+
+const { values } = parseArgs({
+  options: {
+    rounds: { type: 'string', default: '5' },
+    writes: { type: 'string', default: '5000' },
+    'port-base': { type: 'string', default: '18000' },
+    rbd: { type: 'string' },
+    'ceph-pids': { type: 'string' },
+    help: { type: 'boolean', default: false },
+  },
+});
+
+interface Contender {
+  readonly name: string;
+  readonly fio: readonly string[];
+  readonly pids: number[];
+  readonly cpuMs: number[];
+}
+
+const run = promisify(execFile);
+const ratioMax = 0.5;
+const pileus = async (data: string, ...args: string[]) =>
+  (await run(join(import.meta.dirname, '../pileus'), [...args, '--data', data])).stdout;
+
+async function startPileus(folders: readonly [string, ...string[]]): Promise<Contender> {
+  const [first, ...others] = folders;
+  const place = (at: number) => [
+    '--host',
+    '127.0.0.1',
+    '--port-base',
+    String(Number(values['port-base']) + 100 * at),
+  ];
+  fs.mkdirSync(first);
+  fs.writeFileSync(join(first, 'settings.yaml'), 'cloud: { partPower: 6 }\n');
+  const printed = await pileus(first, 'up', '--only', 'storage', ...place(0));
+  const token = / join (pileus-\S+)/.exec(printed)?.[1] ?? '';
+  for (const [at, data] of others.entries())
+    await pileus(data, 'join', token, '--name', `m${at + 2}`, ...place(at + 1));
+  const volume = [
+    '--name',
+    'bench',
+    '--size',
+    '1GiB',
+    '--durability',
+    'replicated',
+    '--export',
+    '--json',
+  ];
+  const { nbd } = JSON.parse(await pileus(first, 'volume', 'create', ...volume));
+  const pids = folders.flatMap((data) => serverRoots({ pid_folder: join(data, 'run') }));
+  return { name: 'Pileus', fio: ['--ioengine=nbd', `--uri=${nbd}`], pids, cpuMs: [] };
+}
+
+function findCeph(): Contender[] {
+  const { rbd, 'ceph-pids': folder } = values;
+  if (rbd === undefined) return [];
+  if (folder === undefined) throw new Error('--rbd needs --ceph-pids');
+  const [pool, image] = rbd.split('/');
+  const fio = ['--ioengine=rbd', '--clientname=admin', `--pool=${pool}`, `--rbdname=${image}`];
+  return [{ name: 'Ceph RBD', fio, pids: serverRoots({ pid_folder: folder }), cpuMs: [] }];
+}
+
+async function measure({ name, fio, pids }: Contender, round: number): Promise<number> {
+  const job = [
+    '--name=flush',
+    '--rw=randwrite',
+    '--bs=4k',
+    '--fsync=1',
+    '--size=192m',
+    `--randseed=${round + 1}`,
+  ];
+  const used = watchMachine({ pids });
+  const { stdout } = await run('fio', [
+    ...job,
+    ...fio,
+    `--io_size=${4 * Number(values.writes)}k`,
+    '--output-format=json',
+  ]);
+  const { serverCpuS = Number.NaN, generatorCpuS, otherPct } = used();
+  const { total_ios: writes, iops } = JSON.parse(stdout.slice(stdout.indexOf('{'))).jobs[0].write;
+  const perWrite = (seconds: number) => (1000 * seconds) / writes;
+  console.log(
+    `${round === 0 ? 'warm-up' : `round ${round}`}  ${name.padEnd(8)}  servers ${perWrite(serverCpuS).toFixed(2)} ms, client ${perWrite(generatorCpuS).toFixed(2)} ms, ${Math.round(iops)} writes/s, other load ${Math.round(otherPct)} %`,
+  );
+  return perWrite(serverCpuS);
+}
+
+async function compare(contenders: readonly Contender[]): Promise<void> {
+  for (const one of contenders) await measure(one, 0);
+  for (let round = 1; round <= Number(values.rounds); round++)
+    for (const one of contenders) one.cpuMs.push(await measure(one, round));
+  const [ours = Number.NaN, theirs] = contenders.map(
+    ({ cpuMs }) => cpuMs.toSorted((a, b) => a - b)[cpuMs.length >> 1],
+  );
+  console.log(`median: Pileus ${ours.toFixed(2)} ms`);
+  if (theirs === undefined) return;
+  console.log(
+    `median: Ceph RBD ${theirs.toFixed(2)} ms; ratio ${(ours / theirs).toFixed(2)}, limit ${ratioMax}`,
+  );
+  if (!(ours / theirs <= ratioMax)) process.exitCode = 1;
+}
+
+if (values.help) console.log(help);
+else {
+  const ceph = findCeph();
+  const root = fs.mkdtempSync(join(tmpdir(), 'pileus-flush-'));
+  const folders = [join(root, 'm1'), join(root, 'm2'), join(root, 'm3')] as const;
+  try {
+    await compare([await startPileus(folders), ...ceph]);
+  } finally {
+    for (const data of folders) if (fs.existsSync(data)) await pileus(data, 'down');
+    fs.rmSync(root, { recursive: true, force: true });
+  }
+}
