@@ -221,4 +221,4 @@ export const journalHead: VolumeHead = {
   journal: true,
   writeBack: 'root.00112233445566778899aabbccddeeff',
 };
-export const localHead: VolumeHead = { ...head, durability: 'local', staysLocal: true };
+export const localHead: VolumeHead = { ...head, durability: 'local', durabilityChosen: true };

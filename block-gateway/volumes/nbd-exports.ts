@@ -36,6 +36,8 @@ export interface VolumeExportsOptions {
     host: string,
     of: { readonly volume: string; readonly attachment: string },
   ) => Promise<boolean>;
+  /** Clients wait for this. */
+  readonly ready?: Promise<void> | undefined;
   /** Whether the secret suffices for guests on this machine, so that their disks do not depend on `isAt`. */
   readonly trustsLocalGuests?: () => boolean;
 }
@@ -160,6 +162,7 @@ class VolumeExports implements NbdExports {
   }
 
   private async grant(name: string, client: NbdClient): Promise<Granted | undefined> {
+    await this.options.ready;
     const { host } = client;
     if (host === undefined) return await this.grantAnyone(name, client);
     const known = await this.volumes.attachments.authenticate(name);

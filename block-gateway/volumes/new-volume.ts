@@ -50,7 +50,7 @@ export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
     createdUs: nowUs,
     state: filled ? 'creating' : 'ready',
     durability: durability ?? 'local',
-    ...(durability === 'local' ? { staysLocal: true } : {}),
+    ...(durability === undefined ? {} : { durabilityChosen: true }),
     ...(sealed === true ? { sealed } : {}),
     ...(qos === undefined ? {} : { qos }),
     ...(encryption === undefined ? {} : { encryption }),
@@ -108,15 +108,13 @@ export function changedHead(
   change: ChangeVolume,
   { clock, gateway }: { readonly clock: Clock; readonly gateway: string },
 ): VolumeHead {
-  const { sealed, staysLocal, ...changed } = { ...present, ...change };
+  const { sealed, ...changed } = { ...present, ...change };
   const begins = (present.retentionS ?? 0) === 0 && (changed.retentionS ?? 0) > 0;
   // Who has it open would go on writing without times, or flushing to its own disk.
   if (begins || changed.durability !== present.durability) checkOurs(present, gateway);
-  const isLocalChosen =
-    change.durability === undefined ? staysLocal === true : change.durability === 'local';
   return {
     ...changed,
-    ...(isLocalChosen ? { staysLocal: true } : {}),
+    ...(change.durability === undefined ? {} : { durabilityChosen: true }),
     ...((sealed ?? present.sealed) === true ? { sealed: true } : {}),
     ...(begins ? { keptSinceUs: clock.nowUs() } : {}),
   };

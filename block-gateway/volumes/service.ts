@@ -85,6 +85,8 @@ export interface VolumeInfo {
   readonly state: VolumeState;
   readonly sealed: boolean;
   readonly durability: Durability;
+  /** Absent when the durability is the cluster's default. */
+  readonly durabilityChosen?: boolean;
   readonly qos: VolumeQos;
   readonly retentionS: number;
   readonly encryption?: VolumeEncryption;

@@ -18,6 +18,7 @@ export function infoOf(head: VolumeHead, cluster: ClusterTraits): VolumeInfo {
     createdUs,
     state,
     durability,
+    ...(head.durabilityChosen === true ? { durabilityChosen: true } : {}),
     epoch,
     gateway,
     sealed,

@@ -24,6 +24,7 @@ import {
   type Undo,
 } from '#common';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/data-folder';
+import { findMemberId } from '#membership/record/member-id';
 import type { TlsIdentity } from '#wire';
 import type { RoleContext } from './context.ts';
 import { hostSocketOf, letGuestsIn } from './hosts/guest-sockets.ts';
@@ -48,8 +49,8 @@ export interface Gateway extends Pick<NbdServer, 'accept'> {
   admit(host: string): Promise<void>;
   /** Says whose disks are where; before that no host reaches any. */
   askWhere(isAt: NonNullable<VolumeExportsOptions['isAt']>): void;
-  /** On a member, which holds all keys anyway, guests open their disks without asking the controller. */
-  trustLocalGuests(): void;
+  /** This machine is a member, and its gateway now routes to the others. */
+  noteRouting(): void;
   /** Serves NBD to a compute host on another machine. */
   serveHost(host: string, stream: Duplex): void;
   /** The ring has changed, and with it perhaps the default durability. */
@@ -77,7 +78,10 @@ export async function openGateway(
   const log = context.log.child({ room: 'gateway' });
   const common = { clock: systemClock, log };
   await systemDisk.makeDirectory(folder.path('gateway'));
-  const keys = volumeKeys(folder, random, keySources);
+  let isMember = findMemberId(folder) !== undefined;
+  // A member's clients wait until it can reach the holders of their volumes.
+  const routing = isMember ? Promise.withResolvers<void>() : undefined;
+  const keys = volumeKeys(folder, random, { ...keySources, isMember: () => isMember });
   const secret = ensureSecret(folder, 'volume-attachments', () => randomSecret(random, 32));
   const place = { disk: systemDisk, folder: folder.path('gateway') };
   const volumes = await createVolumes({
@@ -101,7 +105,6 @@ export async function openGateway(
   const admitted = new Set<string>();
   let server: NbdServer | undefined;
   let isAt: VolumeExportsOptions['isAt'];
-  let trustsLocalGuests = false;
   const accept: Gateway['accept'] = (stream, ...rest) => {
     if (server === undefined) stream.destroy();
     else server.accept(stream, ...rest);
@@ -125,8 +128,9 @@ export async function openGateway(
     },
     accept,
     serveHost: (host, stream) => accept(stream, { local: false, remote: true, host }),
-    trustLocalGuests: () => {
-      trustsLocalGuests = true;
+    noteRouting: () => {
+      isMember = true;
+      routing?.resolve();
     },
     askWhere: (ask) => {
       isAt = ask;
@@ -139,7 +143,9 @@ export async function openGateway(
       server = createNbdServer({
         exports: volumeExports(volumes, {
           openExports,
-          trustsLocalGuests: () => trustsLocalGuests,
+          ready: routing?.promise,
+          // A member holds all keys anyway, and its guests must not depend on the controller.
+          trustsLocalGuests: () => isMember,
           isAt: async (host, of) => (await isAt?.(host, of)) === true,
         }),
         tls: createNbdTls({ certificates, pskOf }),

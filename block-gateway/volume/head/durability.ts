@@ -14,7 +14,9 @@ export const singleMachine: ClusterTraits = {
 };
 
 export function needsReplication(head: VolumeHead, cluster: ClusterTraits): boolean {
-  return head.durability === 'local' && head.staysLocal !== true && cluster.hasSeveralMachines();
+  return (
+    head.durability === 'local' && head.durabilityChosen !== true && cluster.hasSeveralMachines()
+  );
 }
 
 /** Store the result only when no flushed write is left in a local log: a `replicated` volume can be taken over. */

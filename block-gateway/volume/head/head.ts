@@ -78,8 +78,8 @@ export interface VolumeHead extends Manifest, Lent {
   readonly createdUs: number;
   readonly state: HeadState;
   readonly durability: Durability;
-  /** `local` was chosen, so the volume keeps it on several machines. */
-  readonly staysLocal?: boolean;
+  /** Otherwise `local` becomes `replicated` on several machines. */
+  readonly durabilityChosen?: boolean;
   /** Never written again. */
   readonly sealed?: boolean;
   readonly qos?: VolumeQos;
@@ -188,7 +188,7 @@ function decodeNewer(fields: Fields): Partial<VolumeHead> {
   return {
     ...(writeBack === undefined ? {} : { writeBack }),
     ...(fields.flag('journal') ? { journal: true } : {}),
-    ...(fields.flag('staysLocal') ? { staysLocal: true } : {}),
+    ...(fields.flag('durabilityChosen') ? { durabilityChosen: true } : {}),
     ...(contentOf === undefined ? {} : { contentOf }),
     ...(fields.flag('sealed') ? { sealed: true } : {}),
     ...(qos === undefined ? {} : { qos: decodeQos(qos) }),

@@ -24,7 +24,7 @@ export const gatewayRouting: MemberRole = async (member, opened) => {
     context.metrics,
   );
   opened.add(async () => router.close());
-  gateway.trustLocalGuests();
+  gateway.noteRouting();
   peers.offer(service, volumes.routerParts.local);
   peers.accept(relayProtocol, (stream, from) => acceptRelay(gateway, stream, from.name));
   member.addStatus(async () => ({

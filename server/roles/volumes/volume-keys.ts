@@ -30,6 +30,8 @@ export interface KeySources {
   readonly secrets: SecretKeys;
   /** The copies of key files. */
   readonly copies: StoredKeys;
+  /** A new key file takes seconds to reach the other members, so they use its copy meanwhile. */
+  readonly isMember?: () => boolean;
 }
 
 const filePrefix = 'volume-key-';
@@ -37,7 +39,7 @@ const filePrefix = 'volume-key-';
 export function volumeKeys(
   folder: DataFolder,
   random: Random,
-  { secrets, copies }: KeySources,
+  { secrets, copies, isMember }: KeySources,
 ): FileKeys {
   const nameOf = (keyId: string) => `${filePrefix}${keyId}`;
   const hasFile = (keyId: string) => fs.existsSync(folder.path('secrets', nameOf(keyId)));
@@ -60,7 +62,8 @@ export function volumeKeys(
           ensureSecret(folder, nameOf(keyId), () => ''),
           'hex',
         );
-      const secret = await secrets.find(keyId);
+      const copy = isMember?.() === true ? await copies.find(keyId) : undefined;
+      const secret = copy?.key ?? (await secrets.find(keyId));
       if (secret !== undefined) return secret;
     }
     throw new Failure(
