@@ -75,6 +75,6 @@ export interface FencedBlobs {
   readJournal(journal: string, fence: Fence): Promise<Buffer[]>;
   /** The blob IDs of that prefix, for garbage collection. */
   journalBlobs(journal: string): Promise<string[]>;
-  /** Deletes all records. */
-  trim(journal: string): Promise<void>;
+  /** Deletes all records. The writer passes their number, since a listing would miss those that a slow replica has not committed yet. */
+  trim(journal: string, count?: number): Promise<void>;
 }

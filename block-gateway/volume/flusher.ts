@@ -230,7 +230,7 @@ export class Flusher implements SegmentListener {
     pending.logBatches = 0;
     const { number, blobId } = pending.segment;
     const deleted = this.usesJournal
-      ? context.blobs.fenced.trim(blobId)
+      ? context.blobs.fenced.trim(blobId, count)
       : deleteTail(context.blobs, { volume: volumeId, number, epoch }, count);
     deleted.catch((error: unknown) => {
       if (!isFailure(error) || error.kind === 'bug') throw error;

@@ -5,7 +5,7 @@ import type { Core } from '../core.ts';
 import { gather } from '../gather.ts';
 import { Quorum, quorumFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
-import { listRecords, recordsAtOnce } from './journal-records.ts';
+import { listRecords, recordKey, recordsAtOnce } from './journal-records.ts';
 
 const retryMs = 10_000;
 /** The oldest are kept: a device has records only of journals from before its failure. Garbage collection deletes any others. */
@@ -22,11 +22,11 @@ export class JournalTrimmer {
     this.core = core;
   }
 
-  async trim(journal: BlobKey): Promise<void> {
+  async trim(journal: BlobKey, count: number | undefined): Promise<void> {
     const replicas = this.core.primariesOf(journal.hash);
     const quorum = new Quorum<void>(replicas.length);
     const send = (replica: Replica) =>
-      trimOn(replica, journal).catch((error: unknown) => {
+      trimOn(replica, journal, count).catch((error: unknown) => {
         this.retryLater(replica.device, journal);
         throw error;
       });
@@ -73,8 +73,11 @@ export class JournalTrimmer {
   }
 }
 
-async function trimOn(replica: Replica, journal: BlobKey): Promise<void> {
-  const records = await replica.call('scan', 0, (device) => listRecords(device, journal));
+async function trimOn(replica: Replica, journal: BlobKey, count?: number): Promise<void> {
+  const records =
+    count === undefined
+      ? await replica.call('scan', 0, (device) => listRecords(device, journal))
+      : Array.from({ length: count }, (_, index) => recordKey(journal, index));
   while (records.length > 0) {
     const keys = records.splice(0, recordsAtOnce);
     await replica.call('blob', 0, (device) =>

@@ -27,9 +27,7 @@ export class ReplicatedBlobs implements Blobs {
     this.repair = new BlobRepair(core);
     this.reader = new BlobReader(core, this.repair);
     this.fences = new Fences(core);
-    this.fenced = new ReplicatedFencedBlobs(core, (key, content, fence) =>
-      this.store(key, [content], content.length, { fence }),
-    );
+    this.fenced = new ReplicatedFencedBlobs(core, this.repair);
   }
 
   async put(chunks: readonly Buffer[], options: BlobOptions = {}): Promise<BlobRef> {

@@ -50,6 +50,25 @@ describe('a journal', () => {
     expect(world.devices.map(({ calls }) => [...calls])).toEqual([one, one, one, [], [], []]);
   });
 
+  it('sends a burst to the slowest replica in one batch', async () => {
+    const { world, append, copies } = start();
+    for (let index = 0; index < 5; index++) await append(index);
+    expect(await copies()).toEqual([5, 5, 1, 0, 0, 0]);
+    await world.run(world.clock.sleep(20));
+    expect(await copies()).toEqual([5, 5, 5, 0, 0, 0]);
+  });
+
+  it.each([
+    ['down', 0],
+    ['hanging', 10],
+  ] as const)('replaces a fast replica that is %s within %i ms', async (fault, ms) => {
+    const { world, append } = start();
+    await append(0);
+    world.device(0).faults[fault] = true;
+    for (let index = 1; index < 5; index++) await append(index);
+    expect(world.clock.monotonicMs()).toBeLessThanOrEqual(ms);
+  });
+
   it('has the layout of its format page', () => {
     const id = '8123456789abcdef012345678900001b';
     expect(recordKey({ id: journal, hash: 7 }, 26)).toEqual({ id, hash: 7 });
@@ -94,6 +113,7 @@ describe('a journal', () => {
   it('is trimmed on a device that was down, when that returns', async () => {
     const { world, blobs, append, down, copies } = start();
     for (let index = 0; index < 200; index++) await append(index);
+    await world.run(world.clock.sleep(20));
     down(1);
     await world.run(blobs.fenced.trim(journal));
     await world.run(world.clock.sleep(25_000));

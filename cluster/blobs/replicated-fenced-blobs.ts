@@ -3,24 +3,25 @@ import { giveBack } from '#common';
 import { type BlobInfo, type BlobKey, blobReadBytesMax, type Fence } from '#wire';
 import type { FencedBlobs } from '../blobs.ts';
 import type { Core } from '../core.ts';
-import { askHedged, readOrder } from '../gather.ts';
-import { quorumFailure } from '../quorum.ts';
+import { askHedged, gather, readOrder } from '../gather.ts';
+import { Quorum, quorumFailure } from '../quorum.ts';
+import type { Replica } from '../replica.ts';
+import { AppendWindow, appendWindowMs } from './append-window.ts';
 import { blobKeyOf } from './blob-key.ts';
+import type { BlobRepair } from './blob-repair.ts';
 import { type Lookup, lookUpFenced } from './fenced-lookup.ts';
 import { listAllRecords, recordKey, recordsAtOnce } from './journal-records.ts';
 import { JournalTrimmer } from './journal-trimmer.ts';
 
-/** Resolves when a majority of the key's primaries has the blob. */
-type Store = (key: BlobKey, content: Buffer, fence: Fence) => Promise<void>;
-
 export class ReplicatedFencedBlobs implements FencedBlobs {
   private readonly core: Core;
-  private readonly store: Store;
+  private readonly repair: BlobRepair;
+  private readonly windows = new Map<string, AppendWindow>();
   private readonly trimmer: JournalTrimmer;
 
-  constructor(core: Core, store: Store) {
+  constructor(core: Core, repair: BlobRepair) {
     this.core = core;
-    this.store = store;
+    this.repair = repair;
     this.trimmer = new JournalTrimmer(core);
   }
 
@@ -31,9 +32,27 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
   }
 
   append(journal: string, index: number, record: Buffer, fence: Fence): Promise<void> {
-    return this.core.epochs.within(() =>
-      this.store(recordKey(this.keyOf(journal), index), record, fence),
-    );
+    const { core } = this;
+    return core.epochs.within(async () => {
+      const { placement } = core;
+      const key = recordKey(this.keyOf(journal), index);
+      const window = this.windows.get(journal);
+      const replicas = core.primariesOf(key.hash);
+      const quorum = new Quorum<Replica>(replicas.length);
+      const [chunks, options] = [[record], { fence }];
+      const send = (replica: Replica) => {
+        const put = () =>
+          replica.call('blob', record.length, (device) => device.putBlob(key, chunks, options));
+        return window === undefined ? put() : window.send(replica, record.length, put);
+      };
+      const sort = (replica: Replica) => quorum.yes(replica.device, replica);
+      if ((await gather<void>({ quorum, replicas, send, sort })) !== 'enough')
+        throw quorumFailure('blob', quorum.failures);
+      const holders = quorum.answers.map(({ value }) => value);
+      if (core.placement !== placement) await this.repair.settle(key, record.length, holders);
+      else if (window === undefined)
+        this.openWindow(journal, holders.slice(0, quorum.thresholds.majority));
+    });
   }
 
   async readJournal(journal: string, fence: Fence): Promise<Buffer[]> {
@@ -50,12 +69,22 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
     return (await this.longestPrefix(this.keyOf(journal), undefined)).map(({ id }) => id);
   }
 
-  async trim(journal: string): Promise<void> {
-    await this.trimmer.trim(this.keyOf(journal));
+  async trim(journal: string, count?: number): Promise<void> {
+    this.windows.get(journal)?.close();
+    await this.trimmer.trim(this.keyOf(journal), count);
   }
 
   close(): void {
     this.trimmer.close();
+  }
+
+  private openWindow(journal: string, fastest: readonly Replica[]): void {
+    const window = new AppendWindow(fastest);
+    this.windows.set(journal, window);
+    this.core.wheel.add(appendWindowMs, () => {
+      this.windows.delete(journal);
+      window.close();
+    });
   }
 
   /** Each record may be on a different majority, so no single device need have the whole prefix. */
