@@ -94,6 +94,8 @@ export interface VolumeInfo {
   readonly epoch: number;
   /** Which gateway has it open; empty when none does. */
   readonly gateway: string;
+  /** The cluster member that runs that gateway. */
+  readonly holder?: string;
   /** The oldest instant that it can be read as of, in milliseconds since 1970; absent when it keeps no past. */
   readonly oldestMs?: number;
   /** It was made over blobs that something else stored, and shares them. */

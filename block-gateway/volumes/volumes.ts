@@ -53,6 +53,7 @@ export interface VolumesOptions extends EngineOptions {
   readonly secret?: Buffer;
   /** Needed for volumes over what others have stored. */
   readonly holds?: BlobHolds;
+  readonly findMember?: (gateway: string) => string | undefined;
 }
 
 export type Volumes = VolumeService;
@@ -166,7 +167,8 @@ export class VolumesOfGateway implements Volumes {
   }
 
   private infoOf(head: VolumeHead): VolumeInfo {
-    return infoOf(head, this.engine.context.cluster);
+    const holder = this.options.findMember?.(head.gateway);
+    return { ...infoOf(head, this.engine.context.cluster), ...(holder && { holder }) };
   }
 
   private contentOf(id: string): Promise<string> {

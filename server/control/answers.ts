@@ -20,6 +20,9 @@ export interface VolumeLine {
   readonly created?: string;
   /** It shares the blobs of the object that it was made of. */
   readonly shares?: boolean;
+  readonly durability?: 'local' | 'replicated';
+  /** The cluster member that has it open. */
+  readonly holder?: string;
   readonly nbd?: string;
   readonly nbd_unix?: string;
 }

@@ -30,6 +30,8 @@ import type { RoleContext } from './context.ts';
 import { hostSocketOf, letGuestsIn } from './hosts/guest-sockets.ts';
 import { type FileKeys, type KeySources, volumeKeys } from './volumes/volume-keys.ts';
 
+type FindMember = (gateway: string) => string | undefined;
+
 export interface GatewayParts {
   readonly folder: DataFolder;
   readonly cluster: Cluster;
@@ -50,7 +52,7 @@ export interface Gateway extends Pick<NbdServer, 'accept'> {
   /** Says whose disks are where; before that no host reaches any. */
   askWhere(isAt: NonNullable<VolumeExportsOptions['isAt']>): void;
   /** This machine is a member, and its gateway now routes to the others. */
-  noteRouting(): void;
+  noteRouting(findMember: FindMember): void;
   /** Serves NBD to a compute host on another machine. */
   serveHost(host: string, stream: Duplex): void;
   /** The ring has changed, and with it perhaps the default durability. */
@@ -78,6 +80,7 @@ export async function openGateway(
   const log = context.log.child({ room: 'gateway' });
   const common = { clock: systemClock, log };
   await systemDisk.makeDirectory(folder.path('gateway'));
+  let findMember: FindMember | undefined;
   let isMember = findMemberId(folder) !== undefined;
   // A member's clients wait until it can reach the holders of their volumes.
   const routing = isMember ? Promise.withResolvers<void>() : undefined;
@@ -88,6 +91,7 @@ export async function openGateway(
     tables: cluster.tables,
     blobs: cluster.blobs,
     cluster: traits,
+    findMember: (gateway) => findMember?.(gateway),
     ...place,
     memory: await openKeptMemory({ ...place, clock: systemClock, random, log }),
     gateway: gatewayName(context.clusterId, context.name),
@@ -128,7 +132,8 @@ export async function openGateway(
     },
     accept,
     serveHost: (host, stream) => accept(stream, { local: false, remote: true, host }),
-    noteRouting: () => {
+    noteRouting: (find) => {
+      findMember = find;
       isMember = true;
       routing?.resolve();
     },

@@ -29,7 +29,7 @@ async function createVolume(name: string, ...options: string[]): Promise<(machin
   return addressesOf(JSON.parse(await machines.get('m1').pileus([...create, ...options])));
 }
 
-function addressesOf({ nbd }: { readonly nbd: string }): (machine: string) => URL {
+function addressesOf({ nbd = '' }: { readonly nbd?: string }): (machine: string) => URL {
   return (machine) => Object.assign(new URL(nbd), { hostname: machines.get(machine).address });
 }
 
@@ -62,6 +62,10 @@ test('calls and clients at other members reach the holder', async () => {
   const at = await createVolume(volume);
   const holder = connect(at('m2'));
   await holder('write -P 1 0 20M');
+  expect(await call(controller(), 'volume-show', { volume })).toMatchObject({
+    durability: 'replicated',
+    holder: 'm2',
+  });
   const { id } = await call(controller(), 'volume-snapshot', { volume });
   await holder('write -P 2 1M 4k');
   await call(controller(), 'volume-extend', { volume, size: 128 * mib });

@@ -39,6 +39,8 @@ export async function lineOf(parts: VolumeCallParts, info: VolumeInfo): Promise<
     size: info.sizeBytes,
     ...(info.shares === true ? { shares: true } : {}),
     created: new Date(Math.floor(info.createdUs / 1000)).toISOString(),
+    durability: info.durability,
+    ...(info.holder === undefined ? {} : { holder: info.holder }),
     nbd: `${parts.endpoints.nbd}/${exportName}`,
     nbd_unix: `nbd+unix:///${volume}?socket=${socketPath}`,
   };

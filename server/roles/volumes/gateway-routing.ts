@@ -24,7 +24,7 @@ export const gatewayRouting: MemberRole = async (member, opened) => {
     context.metrics,
   );
   opened.add(async () => router.close());
-  gateway.noteRouting();
+  gateway.noteRouting((name) => findMember(peers, context.clusterId, name));
   peers.offer(service, volumes.routerParts.local);
   peers.accept(relayProtocol, (stream, from) => acceptRelay(gateway, stream, from.name));
   member.addStatus(async () => ({
@@ -32,11 +32,16 @@ export const gatewayRouting: MemberRole = async (member, opened) => {
   }));
 };
 
+function findMember(peers: Peers, clusterId: string, gateway: string): string | undefined {
+  return peers.list().find(({ processName }) => gatewayName(clusterId, processName) === gateway)
+    ?.name;
+}
+
 function gatewayPeers(peers: Peers, clusterId: string): GatewayPeers {
   const nameOf = ({ processName }: Member) => gatewayName(clusterId, processName);
   const memberOf = (gateway: string): string => {
-    const member = peers.list().find((one) => nameOf(one) === gateway);
-    if (member !== undefined) return member.name;
+    const member = findMember(peers, clusterId, gateway);
+    if (member !== undefined) return member;
     const message = "The volume's gateway is not a member of the cluster. Check `pileus status`";
     throw new Failure('unreachable', 'gateway-unknown', message, { facts: { gateway } });
   };
