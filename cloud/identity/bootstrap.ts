@@ -180,7 +180,6 @@ export async function publishCatalog(
   core: IdentityCore,
   entries: readonly CatalogEntry[],
 ): Promise<void> {
-  core.ownUrls = new Map(entries.map(({ type, url }) => [type, url]));
   if (await isPublished(core, entries)) return;
   await core.change(async (transaction) => {
     await transaction

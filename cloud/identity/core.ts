@@ -76,6 +76,8 @@ export class IdentityCore {
   readonly state: State;
   /** Set in a joined region, where identity's home decides each change. */
   replicate: IdentityCore['commit'] | undefined;
+  /** Identity's home has not stored `ownUrls` yet, so they take the place of the stored ones. */
+  isCatalogPending = false;
   private readonly collected = new WeakMap<Tx, IdentityEvent[]>();
   private readonly listeners = new Set<() => void>();
   private knownEpoch = 0;

@@ -132,8 +132,10 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
     bootstrap: async (admin, endpoints) => {
       const first = await bootstrap(core, admin);
       catalog = endpoints;
+      core.ownUrls = new Map(endpoints.map(({ type, url }) => [type, url]));
       // A joined region must start without identity's home, so it publishes in the background.
       if (!core.formerNames.isJoined) await publishCatalog(core, endpoints);
+      else core.isCatalogPending = true;
       return first;
     },
     authenticatePassword: (projectUser, password) => accounts.logIn(projectUser, password),

@@ -125,6 +125,11 @@ test('a region that is cut off restarts, logs users in and out, and refuses othe
   await regions.restart('oslo');
   expect(await oslo.cloud.identity.validateToken(token)).toBeUndefined();
   expect(await paris.cloud.identity.validateToken(token)).toBeDefined();
+  // It listens on another port now.
+  const catalog = await call(oslo.cloud, 'GET', '/v3/auth/catalog', {
+    token: await adminToken(oslo.cloud),
+  });
+  expect(catalog.text).toContain(`"region":"RegionOne","url":"${oslo.cloud.server.url}/v3"`);
   const refused = await call(oslo.cloud, 'POST', '/v3/projects', {
     token: await adminToken(oslo.cloud),
     body: { project: { name: 'p' } },

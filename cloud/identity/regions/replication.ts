@@ -267,6 +267,7 @@ export class IdentityReplication {
     const entries = this.catalog();
     await publishCatalog(core, entries);
     this.published = entries;
+    core.isCatalogPending = false;
     return 'idle';
   }
 

@@ -9,7 +9,7 @@ import { endpointsOfProject } from './endpoint-filters.ts';
 
 /** The catalog of a token; endpoints that need a project are left out without one, as upstream does. */
 export async function catalogFor(
-  { db, formerNames, catalogOrigin, ownUrls }: IdentityCore,
+  { db, formerNames, catalogOrigin, ownUrls, isCatalogPending }: IdentityCore,
   projectId: string | undefined,
   askedAt: string,
 ): Promise<View[]> {
@@ -27,7 +27,9 @@ export async function catalogFor(
     const own = ownUrls.get(type);
     const isLocal = region_id === formerNames.region || region_id === regionId;
     const isOwn = isLocal && own !== undefined && pathOf(url) === pathOf(own);
-    return origin !== undefined && isOwn ? origin + pathOf(url) : url;
+    if (!isOwn) return url;
+    if (origin !== undefined) return origin + pathOf(url);
+    return isCatalogPending ? own : url;
   };
   return services.map((service) => ({
     ...service,
