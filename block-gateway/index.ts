@@ -45,3 +45,4 @@ export {
 
 /** Only cluster members need it. */
 export const loadRouting = () => import('./routing/index.ts');
+export { type MirrorCalls, mirrorCalls } from './volumes/backups/mirror-calls.ts';

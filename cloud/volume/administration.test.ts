@@ -675,7 +675,7 @@ describe('services', () => {
       host: 'there',
       binary: 'cinder-volume',
     });
-    await ok(501, 'admin', 'PUT', '/os-services/failover_host', { host: 'here@pileus' });
+    await ok(400, 'admin', 'PUT', '/os-services/failover_host', { host: 'here@pileus' });
     const frozen = await makeVolume();
     await ok(202, 'admin', 'PUT', '/os-services/freeze', { host: 'here@pileus' });
     await ok(400, 'member', 'POST', '/volumes', { volume: { size: 1 } });

@@ -9,6 +9,7 @@ import type { Tx, VolumeCore } from './core.ts';
 import type { EngineCredentials } from './engine.ts';
 import { volumeFailure } from './failures.ts';
 import { parseMap } from './fields.ts';
+import { refuseMirror, refuseMirrorById } from './mirrors/mirror-rules.ts';
 import type { AttachmentRow, VolumeRow } from './tables.ts';
 import { factsOf } from './volume-facts.ts';
 import { missingIsDone } from './workflows/missing.ts';
@@ -36,6 +37,7 @@ export async function reserve(
   volume: VolumeRow,
   wanted: Reservation,
 ): Promise<AttachmentRow> {
+  refuseMirror(volume);
   const { status, attachments } = await factsOf(transaction, volume);
   const shared =
     volume.multiattach === 1 &&
@@ -79,6 +81,7 @@ export async function connect(
   row: AttachmentRow,
   connector: Connector,
 ): Promise<AttachmentRow> {
+  if (core.regions?.isJoined()) await refuseMirrorById(core.db, row.volume_id);
   const mode = connector.mode === 'ro' || row.mode === 'ro' ? 'ro' : 'rw';
   const host = typeof connector.host === 'string' ? connector.host.slice(0, 255) : row.host;
   await core.engine.attach({

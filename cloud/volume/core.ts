@@ -11,6 +11,7 @@ import type {
   VolumeKeys,
   VolumeObjects,
 } from './engine.ts';
+import type { MirrorLink, VolumeMirrors } from './mirrors/mirror-link.ts';
 import { quotaDeclarations, resourceOf } from './quotas.ts';
 import type { BackupCatalog } from './recovery/backup-catalog.ts';
 import type { VolumeSettings } from './settings.ts';
@@ -30,6 +31,8 @@ export interface VolumeCoreOptions extends ServiceParts {
   /** Without it, a restored database cannot find the backups that were made after its own. */
   readonly backupCatalog?: BackupCatalog;
   readonly projects: Projects;
+  /** Without it, no volume can be replicated. */
+  readonly regions?: MirrorLink | undefined;
   readonly settings: VolumeSettings;
   /** The host that serves volumes, as administrators see it. */
   readonly host: string;
@@ -57,10 +60,15 @@ export class VolumeCore extends ServiceCore<VolumeTables> {
   readonly space: VolumeCoreOptions['space'];
   /** Told of each volume that has grown, before its growing counts as done: whoever has it attached is to see it. */
   readonly onGrown: OnGrown[] = [];
+  readonly regions: MirrorLink | undefined;
+  /** Starts the mirrors at its first call. */
+  readonly mirrors: () => Promise<VolumeMirrors>;
   private readonly declared = new Set<string>();
 
-  constructor(options: VolumeCoreOptions) {
+  constructor(options: VolumeCoreOptions, mirrors: VolumeCore['mirrors']) {
     super(options);
+    this.regions = options.regions;
+    this.mirrors = mirrors;
     this.operations = options.operations;
     this.quotas = options.quotas;
     this.engine = options.engine;

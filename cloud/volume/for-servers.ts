@@ -150,7 +150,8 @@ function isUnused(row: VolumeRow, { projectId, unusedSinceUs }: Termination): bo
 
 async function whyNeeded(transaction: Tx, row: VolumeRow): Promise<string | undefined> {
   const { attachments, status } = await factsOf(transaction, row);
-  if (row.operation_id !== null || status === 'awaiting-transfer') return `it is ${status}`;
+  if (row.operation_id !== null || row.mirror_of || status === 'awaiting-transfer')
+    return `it is ${status}`;
   if (attachments.length > 0) return 'it has other attachments';
   const snapshot = await transaction
     .selectFrom('volume_snapshot')

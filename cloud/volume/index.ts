@@ -13,6 +13,7 @@ export type {
   VolumeObjects,
 } from './engine.ts';
 export { volumeMigrations } from './migrations/index.ts';
+export type { MirrorLink, MirrorPeer, VolumeMirrors } from './mirrors/mirror-link.ts';
 export { type BackupCatalog, cataloguedBackup } from './recovery/backup-catalog.ts';
 export type { VolumeRecovery } from './recovery/volume-recovery.ts';
 export { type VolumeSettings, volumeSettings } from './settings.ts';

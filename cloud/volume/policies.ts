@@ -84,6 +84,8 @@ export const volumeRules: PolicyRules = {
   ...named('group', 'get get_all get_group_snapshot get_all_group_snapshots', reader),
   ...named('group', 'create update delete', member),
   ...named('group', 'create_group_snapshot update_group_snapshot delete_group_snapshot', member),
+  ...named('group', 'enable_replication disable_replication failover_replication', member),
+  ...named('group', 'list_replication_targets', member),
   ...named('group', 'group_types:get', ''),
   ...named('group', 'group_types:create group_types:update group_types:delete', admin),
   ...named('group', 'group_types_specs:get', admin),

@@ -95,6 +95,13 @@ export const volumeSettings = declareSettings({
     max: 1_000_000,
     about: 'Default quota: volume groups; -1 is no limit.',
   },
+  mirrorIntervalMs: {
+    type: 'integer',
+    default: 10_000,
+    min: 100,
+    max: 86_400_000,
+    about: 'Time between two updates of a volume mirror in another region.',
+  },
   volumeGigabytesMax: {
     type: 'integer',
     default: -1,

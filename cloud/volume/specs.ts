@@ -43,6 +43,8 @@ export function engineQos(qos: QosRow | undefined): EngineQos {
 /** Extra specs that the gateway keeps to: for how long any instant is kept (`3600`, `90m`, `12h`, `7d`), and what a flush waits for. */
 export const retentionSpec = 'pileus:retention';
 export const durabilitySpec = 'pileus:durability';
+/** The region that a replicated type's volumes are mirrored to; by default the first other one. */
+export const regionSpec = 'pileus:replication_region';
 
 const unitS: Readonly<Record<string, number>> = { '': 1, s: 1, m: 60, h: 3_600, d: 86_400 };
 const retentionSMax = 366 * 86_400;
@@ -64,8 +66,8 @@ function badSpec(name: string, value: string): string | undefined {
     return `${retentionSpec} must be a time of at most 366 days such as 90m, 12h or 7d.`;
   if (name === durabilitySpec && !isDurability(value))
     return `${durabilitySpec} must be local or replicated.`;
-  if (name.startsWith('pileus:') && name !== retentionSpec && name !== durabilitySpec)
-    return `Unknown extra spec ${name}. Use ${retentionSpec} or ${durabilitySpec}.`;
+  if (name.startsWith('pileus:') && ![retentionSpec, durabilitySpec, regionSpec].includes(name))
+    return `Unknown extra spec ${name}. Use ${retentionSpec}, ${durabilitySpec} or ${regionSpec}.`;
   return undefined;
 }
 
@@ -102,12 +104,13 @@ export const capabilities: Readonly<Record<string, string>> = {
   replication_enabled: 'False',
 };
 
-/** The first extra spec that the back end does not meet. */
-export function unfitSpec(specsJson: string): string | undefined {
+/** The first extra spec that the back end does not meet. With a region to replicate to, it meets the replication specs either way. */
+export function unfitSpec(specsJson: string, canReplicate = false): string | undefined {
   for (const [name, wanted] of Object.entries(parseMap(specsJson))) {
     const key = name.startsWith('capabilities:') ? name.slice('capabilities:'.length) : name;
     if (key.includes(':') || !Object.hasOwn(capabilities, key)) continue;
     const word = wanted.replace(/^(<is>|s==|==|=)\s*/i, '').trim();
+    if (canReplicate && key.endsWith('replication_enabled') && isTrue(wanted)) continue;
     if (word.toLowerCase() !== capabilities[key]?.toLowerCase()) return name;
   }
   return undefined;

@@ -37,6 +37,10 @@ export type VolumeRow = Worked & {
   readonly source_volid: string | null;
   readonly group_id: string | null;
   readonly encryption_key_id: string | null;
+  /** Follows the volume's row in `volume_mirror`, so that listings need no further query. */
+  readonly replication_status?: string | null | undefined;
+  /** Likewise: the region that has the primary, or is about to. Such a volume cannot be used here. */
+  readonly mirror_of?: string | null | undefined;
   readonly created_at_us: number;
   readonly updated_at_us: number;
 };
@@ -162,6 +166,8 @@ export type GroupRow = Worked & {
   readonly zone: string;
   readonly group_snapshot_id: string | null;
   readonly source_group_id: string | null;
+  /** Null until a replication action is called: each volume then follows its own type. */
+  readonly replication?: 'enabled' | 'disabled' | null | undefined;
   readonly created_at_us: number;
 };
 
@@ -195,7 +201,29 @@ export type DisabledServiceRow = {
   readonly since_us: number;
 };
 
+/** One end of a volume's mirror, with the volume's ID. DESIGN.md has the roles. */
+export type MirrorRow = {
+  readonly id: string;
+  readonly role: 'primary' | 'demoting' | 'yielding' | 'secondary' | 'promoting' | 'ended';
+  /** The region of the other end. */
+  readonly peer: string;
+  /** The volume was created in this region. */
+  readonly is_origin: number;
+  /** Raised by each failover. */
+  readonly term: number;
+  /** The volume's type when the mirror began; a retype may end it. */
+  readonly type_id: string;
+  /** The newest snapshot that is known to be in both regions, and its time at the primary. */
+  readonly pin: string | null;
+  readonly pin_at_us: number;
+  /** The snapshot that is being transferred, its time, and the offset up to which the secondary has it. */
+  readonly next_pin: string | null;
+  readonly next_at_us: number;
+  readonly next_offset: number;
+};
+
 export type VolumeTables = {
+  volume_mirror: MirrorRow;
   volume: VolumeRow;
   volume_snapshot: SnapshotRow;
   volume_attachment: AttachmentRow;

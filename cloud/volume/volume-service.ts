@@ -1,7 +1,9 @@
 /** The volume service as the rest of the program sees it. */
 import type { MountableService } from '#cloud/api';
 import { type OnGrown, VolumeCore, type VolumeCoreOptions } from './core.ts';
+import { volumeFailure } from './failures.ts';
 import { type VolumesForServers, volumesForServers } from './for-servers.ts';
+import type { VolumeMirrors } from './mirrors/mirror-link.ts';
 import { type VolumeRecovery, volumeRecovery } from './recovery/volume-recovery.ts';
 import { type Authenticate, volumeService } from './service.ts';
 import { consistentType } from './volume-facts.ts';
@@ -28,11 +30,23 @@ export interface BlockStorage {
   readonly recovery: VolumeRecovery;
   /** Calls for each volume that has grown, before its growing counts as done. */
   onGrown(tell: OnGrown): void;
+  /** Starts the mirrors at its first call. Fails in a cloud that has joined no region. */
+  mirrors(): Promise<VolumeMirrors>;
+  close(): Promise<void>;
 }
 
 /** Adds its workflows and quotas to what it was handed, and makes the types that are always there. */
 export async function createBlockStorage(options: BlockStorageOptions): Promise<BlockStorage> {
-  const core = new VolumeCore(options);
+  const { regions } = options;
+  let mirrors: Promise<VolumeMirrors> | undefined;
+  const core: VolumeCore = new VolumeCore(options, async () => {
+    if (regions?.isJoined() !== true)
+      throw volumeFailure('refused', {
+        why: 'Invalid Replication Target: this cloud has no other region. Join one with "pileus region invite".',
+      });
+    mirrors ??= import('./mirrors/mirrors.ts').then(({ Mirrors }) => new Mirrors(core, regions));
+    return mirrors;
+  });
   options.operations.add([
     createVolumeWorkflow(core),
     ...volumeWorkflows(core),
@@ -53,6 +67,8 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
     forServers: volumesForServers(core),
     recovery: volumeRecovery(core),
     onGrown: (tell) => core.onGrown.push(tell),
+    mirrors: core.mirrors,
+    close: async () => (await mirrors)?.close(),
   };
 }
 

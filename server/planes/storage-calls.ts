@@ -1,6 +1,11 @@
 /** The parts of objects, volumes and rows that the control plane may use, as plain objects of async functions: these can cross to another process. */
 
-import type { StoredBytes, VolumeService } from '#block-gateway';
+import {
+  type MirrorCalls,
+  mirrorCalls,
+  type StoredBytes,
+  type VolumeService,
+} from '#block-gateway';
 import type { Rows, Tables } from '#cluster';
 import type { SparseBytes } from '#common/system/sparse';
 import type { Container, ObjectService } from '#objects';
@@ -10,7 +15,9 @@ import { type ReadPart, readVolume, snapshotBytes } from '../roles/volumes/volum
 
 export type ObjectStore = ReturnType<typeof objectCalls>;
 
-export interface VolumeCalls extends Omit<VolumeService, 'open' | 'openReadOnly' | 'close'> {
+export interface VolumeCalls
+  extends MirrorCalls,
+    Omit<VolumeService, 'open' | 'openReadOnly' | 'close'> {
   /** Of a read-only volume or a snapshot. */
   read(id: string, part: ReadPart): SparseBytes;
   contents(id: string, snapshot: string): Promise<StoredBytes>;
@@ -52,6 +59,7 @@ export function gatewayCalls(gateway: Gateway): GatewayCalls {
       ...methodsOf(volumes, ['snapshot', 'snapshotTogether', 'findSnapshot', 'listSnapshots']),
       ...methodsOf(volumes, ['deleteSnapshot', 'backup', 'restore', 'attach', 'credentials']),
       ...methodsOf(volumes, ['listAttachments', 'detach', 'offerAttachment', 'settleAttachment']),
+      ...mirrorCalls(volumes),
       read: (id, part) => readVolume(volumes, id, part),
       contents: (id, snapshot) => snapshotBytes(volumes, id, snapshot),
     },

@@ -1,5 +1,6 @@
 /** The control plane's entry to joined regions. It answers the data plane, and through it the other regions' control planes. */
 import type { Identity, IdentityReplication } from '#cloud/identity';
+import type { VolumeMirrors } from '#cloud/volume';
 import type { Undo } from '#common';
 import type { Handlers } from '../control/call-table.ts';
 import { dispatch } from '../control/dispatch.ts';
@@ -11,32 +12,49 @@ import type { LinkCalls, PeerCalls } from './plane-calls.ts';
 export interface ControlSideParts {
   readonly identity: Identity;
   readonly data: Pick<DataPlane, 'calls'>;
+  mirrors(): Promise<VolumeMirrors>;
+}
+
+interface ServiceLink<Calls> extends Omit<LinkCalls, 'callPeer'> {
+  peer(region: string, isUrgent: boolean): Calls;
+}
+
+/** The link as one service of the control plane uses it. */
+export function serviceLink<Calls extends object>(
+  data: ControlSideParts['data'],
+  service: 'identity' | 'mirrors',
+): ServiceLink<Calls> {
+  const { view, moveHome, callPeer } = remoteCalls<LinkCalls>('link', (call) =>
+    dispatch(data.calls, 'to-regions', call),
+  );
+  return {
+    view,
+    moveHome,
+    peer: (region, isUrgent) => remoteCalls(service, (call) => callPeer(region, call, isUrgent)),
+  };
 }
 
 export async function openControlSide(
-  { identity, data }: ControlSideParts,
+  { identity, data, mirrors }: ControlSideParts,
   opened: Undo,
 ): Promise<Handlers<'to-control-plane'>> {
-  const link = remoteCalls<LinkCalls>('link', (call) => dispatch(data.calls, 'to-regions', call));
   const replication = onceSuccessful(async (): Promise<IdentityReplication> => {
-    const started = await identity.replicate({
-      view: link.view,
-      moveHome: link.moveHome,
-      peer: (region, isUrgent) =>
-        remoteCalls('identity', (call) => link.callPeer(region, call, isUrgent)),
-    });
+    const started = await identity.replicate(serviceLink(data, 'identity'));
     opened.add(() => started.close());
     return started;
   });
   if (identity.isJoined()) await replication();
   const peer: PeerCalls = {
-    answer: async (from, call) => invoke((await replication()).peer(from), call),
-    lag: async () =>
+    answer: async (from, call) =>
+      invoke((call.service === 'mirrors' ? await mirrors() : await replication()).peer(from), call),
+    identityLag: async () =>
       (await (await replication()).lag()).map((lag) => ({
         ...lag,
         kind: 'identity',
         name: 'keystone',
       })),
+    volumeLag: async () =>
+      (await (await mirrors()).lag()).map((lag) => ({ ...lag, kind: 'volume' })),
   };
   return {
     'to-control-plane': async (call) =>

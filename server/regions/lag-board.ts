@@ -57,6 +57,7 @@ interface Source {
 
 const takeoverMs = 8_000;
 const leaseMs = 7_000;
+const claimMs = 3_000;
 const pollMsMax = 500;
 const storedResourcesMax = 48;
 const errorLengthMax = 300;
@@ -68,6 +69,7 @@ export class LagBoard {
   private readonly heard = new Map<string, { atUs: number; receivedUntilUs: number }>();
   private stored: Static<typeof SenderRecord> | undefined;
   private changedAtMs = 0;
+  private claimedUntilMs = Number.NEGATIVE_INFINITY;
   private heldUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: LagBoardParts) {
@@ -83,6 +85,11 @@ export class LagBoard {
     this.sources.push({ poll });
   }
 
+  /** Called on the controller. It sends the volumes, so it takes the lease too: then one member keeps the bandwidth limit. */
+  claim(): void {
+    this.claimedUntilMs = this.parts.clock.monotonicMs() + claimMs;
+  }
+
   noteHeartbeat(id: string, receivedUntilUs: number): void {
     this.heard.set(id, { atUs: this.parts.clock.nowUs(), receivedUntilUs });
   }
@@ -95,8 +102,10 @@ export class LagBoard {
     const nowMs = clock.monotonicMs();
     if (seen?.renewals !== this.stored?.renewals) this.changedAtMs = nowMs;
     this.stored = seen;
-    if (seen !== undefined && seen.holder !== member && nowMs - this.changedAtMs < takeoverMs)
-      return;
+    if (seen !== undefined && seen.holder !== member) {
+      this.heldUntilMs = Number.NEGATIVE_INFINITY;
+      if (nowMs - this.changedAtMs < takeoverMs && nowMs > this.claimedUntilMs) return;
+    }
     const reports = peers().map((peer, _at, all) => {
       const report = this.reportOf(peer);
       return { ...report, resources: report.resources.slice(0, storedResourcesMax / all.length) };
@@ -171,11 +180,12 @@ export class LagBoard {
 
 /** A source that does not know its position yet reports 0, and gets the time that was last stored. */
 function resourcesOf(source: Source, peer: string, storedUs: number): PeerReport['resources'] {
-  return (source.last?.lags ?? [])
-    .filter(({ region }) => region === peer)
-    .map(({ region: _region, error = source.error, ...lag }) => ({
-      ...lag,
-      syncedUntilUs: lag.syncedUntilUs || storedUs,
-      ...(error !== undefined && { error: error.slice(0, errorLengthMax) }),
-    }));
+  const lags = (source.last?.lags ?? []).filter(({ region }) => region === peer);
+  if (lags.length === 0 && source.error !== undefined)
+    lags.push({ region: peer, kind: 'unknown', name: '', syncedUntilUs: source.last?.atUs ?? 0 });
+  return lags.map(({ region: _region, error = source.error, ...lag }) => ({
+    ...lag,
+    syncedUntilUs: lag.syncedUntilUs || storedUs,
+    ...(error !== undefined && { error: error.slice(0, errorLengthMax) }),
+  }));
 }

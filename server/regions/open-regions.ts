@@ -58,10 +58,12 @@ export async function openRegions(given: RegionParts, opened: Undo): Promise<Ope
   });
   const identity = controlService<IdentityControl>(control, 'identity');
   const parts = { ...common, store, regions, identity };
+  const controlPlane = controlService<PeerCalls>(control, 'peer');
   regions.offer<ControlRelay>('control-plane', (from) => ({
-    relay: (invocation) => controlService<PeerCalls>(control, 'peer').answer(from.name, invocation),
+    relay: (invocation) => controlPlane.answer(from.name, invocation),
   }));
-  regions.addLag(() => controlService<PeerCalls>(control, 'peer').lag());
+  regions.addLag(controlPlane.identityLag);
+  regions.addLag(controlPlane.volumeLag);
   meterRegions(parts, metrics);
 
   // Roles see the region's name, which can change until it has a peer.
@@ -123,6 +125,7 @@ export async function openRegions(given: RegionParts, opened: Undo): Promise<Ope
 function linkCalls({ store, regions }: JoiningParts): LinkCalls {
   return {
     view: async (fresh) => {
+      regions.lag.claim();
       if (fresh === true) await store.refresh();
       const { home, removed, regions: all } = store.directory;
       return {

@@ -22,7 +22,9 @@ export interface LinkCalls {
 /** The control plane's service `peer`, which answers `callPeer`. */
 export interface PeerCalls {
   answer(from: string, invocation: Invocation): Promise<unknown>;
-  lag(): Promise<readonly Lag[]>;
+  identityLag(): Promise<readonly Lag[]>;
+  /** The first call starts the mirrors. */
+  volumeLag(): Promise<readonly Lag[]>;
 }
 
 export const controlService = <Calls extends object>(

@@ -106,13 +106,14 @@ export async function openControlPlane(
     },
   });
   const services = new Services({ ...parts, controller, data, traffic, context }, opened);
+  const mirrors = () => services.get('volume').mirrors();
   const calls: ControlCalls = {
     info: () => access.info(),
     ...userCalls(identity, access),
     ...operationCalls(controller),
     ...firstBucketCalls({ identity, admin, objects }),
     ...services.calls(),
-    ...(await openControlSide({ identity, data }, opened)),
+    ...(await openControlSide({ identity, data, mirrors }, opened)),
   };
   // Refused while orchestration is not running, so that the sender tries again: a stack may be waiting for it.
   controller.onSignal(async (signal) => services.get('orchestration').takeSignal(signal));

@@ -1,8 +1,9 @@
 /** The volume service (Cinder), and the `pileus volume` commands. */
 import { beginUsage } from '#cloud/usage';
-import { type VolumeImages, type VolumeKeys, volumesNow } from '#cloud/volume';
+import { type MirrorPeer, type VolumeImages, type VolumeKeys, volumesNow } from '#cloud/volume';
 import { systemClock } from '#common';
 import { backupCatalog } from '../recovery/backup-catalog.ts';
+import { serviceLink } from '../regions/control-side.ts';
 import { volumeCalls } from '../roles/calls/volume-calls.ts';
 import { readBackupTargets } from '../roles/volumes/backup-targets.ts';
 import { openBlockStorage } from '../roles/volumes/block-storage.ts';
@@ -25,9 +26,15 @@ export const open: OpenService<'volume'> = async (parts) => {
       keys: keysOf(services),
       backupTargets: readBackupTargets(folder.path('backup-targets.yaml')),
       backupCatalog: backupCatalog(data.tables),
+      regions: {
+        ...serviceLink<MirrorPeer>(data, 'mirrors'),
+        engine: gateway.volumes,
+        isJoined: controller.identity.isJoined,
+      },
     },
     context,
   );
+  parts.opened.add(() => blockStorage.close());
   blockStorage.onGrown(async (volumeId, sizeGib) => {
     if (await services.find('host-registry')?.disks.hasVolume(volumeId))
       await services.get('compute').diskGrown(volumeId, sizeGib);

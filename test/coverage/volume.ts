@@ -40,7 +40,14 @@ const actions: Readonly<Record<string, readonly string[]>> = {
     'os-update_snapshot_status',
   ],
   'POST /backups/:backup_id/action': ['os-reset_status', 'os-force_delete'],
-  'POST /groups/:group_id/action': ['delete', 'reset_status'],
+  'POST /groups/:group_id/action': [
+    'delete',
+    'reset_status',
+    'enable_replication',
+    'disable_replication',
+    'failover_replication',
+    'list_replication_targets',
+  ],
 };
 
 const notes: Readonly<Record<string, string>> = {
@@ -49,16 +56,12 @@ const notes: Readonly<Record<string, string>> = {
     'Pileus extension: rotates the key of an encrypted volume without rewriting its data',
   'os-migrate_volume': '400: there is only one pool',
   'os-update_snapshot_status': '400: hypervisor-assisted snapshots are not used',
+  failover_replication: 'the backend ID is a joined region, as in `failover_host`',
   reset_status: 'clears the last failure',
 };
 
 /** What other actions and routes of the reference answer. */
 const refusals: readonly (readonly [operation: string, note: string])[] = [
-  [
-    'POST /groups/:group_id/action enable_replication, disable_replication, failover_replication, list_replication_targets',
-    '501',
-  ],
-  ['PUT /os-services/failover, failover_host', '501'],
   ['PUT /os-services/get-log, set-log', '404'],
 ];
 

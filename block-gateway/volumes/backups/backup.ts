@@ -95,7 +95,7 @@ export async function isChangedSince(source: BackupSource, snapshot: string): Pr
   }
 }
 
-function changesOf(
+export function changesOf(
   { context: { blobs }, head }: BackupSource,
   now: OpenPoint,
   before: OpenPoint | undefined,

@@ -5,6 +5,7 @@ import { addBackupKeys } from './0002-backup-keys.ts';
 import { addBackupVolumes } from './0003-backup-volumes.ts';
 import { addSaidStatuses } from './0004-said-statuses.ts';
 import { addBackupPlaces } from './0005-backup-places.ts';
+import { createMirrors } from './0006-mirrors.ts';
 
 export const volumeMigrations: ModuleMigrations = {
   room: 'volume',
@@ -14,5 +15,6 @@ export const volumeMigrations: ModuleMigrations = {
     { number: 3, name: 'backup-volumes', apply: addBackupVolumes },
     { number: 4, name: 'said-statuses', apply: addSaidStatuses },
     { number: 5, name: 'backup-places', apply: addBackupPlaces },
+    { number: 6, name: 'mirrors', apply: createMirrors },
   ],
 };

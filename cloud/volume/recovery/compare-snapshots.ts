@@ -3,6 +3,7 @@ import type { Difference, Differences } from '#cloud/operations';
 import { findRows, updateRows } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { uuidPattern } from '../fields.ts';
+import { isMirrorPin } from '../mirrors/mirror-rules.ts';
 import { countExisting, snapshotAmounts } from '../quotas.ts';
 import { adopted } from '../resources/manage/manageable-routes.ts';
 import { findRow } from '../rows.ts';
@@ -47,7 +48,7 @@ export async function* compareSnapshots(
     ]),
   );
   const { operation_id: operationId } = (await findRow(core.db, 'volume', volume.id)) ?? {};
-  for (const snapshot of stored) {
+  for (const snapshot of stored.filter(({ id }) => !isMirrorPin(id))) {
     if (known.has(snapshot.id) || inUse.has(snapshot.id) || snapshot.id === operationId) continue;
     // The pin of a backup that could not be adopted yet is listed with that backup.
     if ((await core.backupCatalog?.find(snapshot.id)) === undefined)

@@ -8,9 +8,11 @@ import type { VolumeCore } from '../core.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { listRows } from '../listing.ts';
+import { replicationTargets } from '../mirrors/mirror-rules.ts';
 import type { MessageRow } from '../tables.ts';
 import { linksOf, pageReply, type View } from '../views.ts';
-import { freeze, refuseFrozen, thaw } from './frozen.ts';
+import { freeze, isFrozen, refuseFrozen, thaw } from './frozen.ts';
+import { failOverHost, hostReplication } from './host-replication.ts';
 import { poolOf } from './volume-views.ts';
 
 const binaries = ['cinder-scheduler', 'cinder-volume', 'cinder-backup'];
@@ -27,6 +29,7 @@ export function serviceRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         host: Type.Optional(Type.String({ minLength: 1, maxLength: 255 })),
         binary: Type.Optional(Type.String({ maxLength: 255 })),
         service: Type.Optional(Type.String({ maxLength: 255 })),
+        backend_id: fields.optional(fields.text),
         disabled_reason: fields.optional(fields.text),
       }),
       handle: (request) => changeService(core, request),
@@ -59,7 +62,7 @@ export function serviceRoutes(core: VolumeCore): Route<VolumeCaller>[] {
             display_name: 'Pileus',
             description: 'Log-structured volumes over the object store',
             visibility: null,
-            replication_targets: [],
+            replication_targets: await replicationTargets(core),
             properties: {},
           },
         };
@@ -72,6 +75,7 @@ export function serviceRoutes(core: VolumeCore): Route<VolumeCaller>[] {
 async function listServices(core: VolumeCore, request: Request): Promise<ApiReply> {
   const { query } = request;
   const disabled = await core.db.selectFrom('volume_disabled_service').selectAll().execute();
+  const replication = { ...(await hostReplication(core)), frozen: await isFrozen(core) };
   const services = binaries.map((binary) => {
     const host = binary === 'cinder-volume' ? `${core.host}@pileus` : core.host;
     const off = disabled.find(({ id }) => id === `${binary}/${host}`);
@@ -87,9 +91,7 @@ async function listServices(core: VolumeCore, request: Request): Promise<ApiRepl
       ...(request.version.minor >= 7 ? { cluster: null } : {}),
       ...(binary === 'cinder-volume'
         ? {
-            replication_status: 'not-capable',
-            active_backend_id: null,
-            frozen: false,
+            ...replication,
             ...(request.version.minor >= 49 ? { backend_state: 'up' } : {}),
           }
         : {}),
@@ -109,15 +111,19 @@ async function changeService(
     host?: string;
     binary?: string;
     service?: string;
+    backend_id?: string | null;
     disabled_reason?: string | null;
   }>,
 ): Promise<ApiReply> {
   const what = parameter(request, 'action');
   const { host = '', disabled_reason: reason } = request.body;
   const binary = request.body.binary ?? request.body.service ?? '';
-  const replicates = ['freeze', 'thaw', 'failover_host', 'failover'].includes(what);
+  if (what === 'failover_host' || what === 'failover') {
+    await failOverHost(core, host, request.body.backend_id || undefined);
+    return { status: 202 };
+  }
   const hosts = [core.host, `${core.host}@pileus`];
-  if (replicates && !hosts.includes(host))
+  if (['freeze', 'thaw'].includes(what) && !hosts.includes(host))
     throw volumeFailure('invalid-input', {
       why: `host ${host.slice(0, 64)} has no volume service. List hosts with "openstack volume service list"`,
     });
@@ -125,8 +131,6 @@ async function changeService(
     await (what === 'freeze' ? freeze(core) : thaw(core));
     return { status: 202 };
   }
-  if (replicates)
-    throw volumeFailure('not-implemented', { what: `${what}: replication to another back end` });
   if (!['enable', 'disable', 'disable-log-reason'].includes(what))
     throw notFound('Service action', what);
   const known = binaries.includes(binary) && [core.host, `${core.host}@pileus`].includes(host);
@@ -181,6 +185,7 @@ async function capabilitiesOf(core: VolumeCore): Promise<View> {
     ])
     .executeTakeFirstOrThrow();
   const space = await core.space();
+  const targets = await replicationTargets(core);
   return {
     volume_backend_name: 'pileus',
     pool_name: 'pileus',
@@ -198,6 +203,11 @@ async function capabilitiesOf(core: VolumeCore): Promise<View> {
     online_extend_support: true,
     QoS_support: true,
     consistent_group_snapshot_enabled: true,
+    replication_enabled: targets.length > 0,
+    group_replication_enabled: targets.length > 0,
+    consistent_group_replication_enabled: targets.length > 0,
+    replication_type: ['async'],
+    replication_targets: targets,
     reserved_percentage: 0,
     max_over_subscription_ratio: '20.0',
     timestamp: fields.timeOf(core.clock.nowUs()),

@@ -8,6 +8,7 @@ import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { asOfName, keptInstant } from '../instants.ts';
 import { listRows, type Page } from '../listing.ts';
+import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { hold, snapshotAmounts } from '../quotas.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 import { begin } from '../status/operations.ts';
@@ -186,6 +187,7 @@ export async function writeSnapshot(
   more: SnapshotWords,
 ): Promise<SnapshotRow> {
   await refuseFrozen(core, transaction);
+  refuseMirror(volume);
   const now = core.clock.nowUs();
   const row: SnapshotRow = {
     id: core.newId(),

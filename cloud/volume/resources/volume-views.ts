@@ -2,6 +2,7 @@
 import { callerOf, type Request } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
 import * as fields from '../fields.ts';
+import { isReplicated } from '../mirrors/mirror-rules.ts';
 import type { AttachmentRow } from '../tables.ts';
 import { atLeast } from '../versions.ts';
 import { linksOf, type View } from '../views.ts';
@@ -40,7 +41,7 @@ export function volumeView(request: Request, facts: VolumeFacts): View {
     user_id: row.user_id,
     bootable: String(row.bootable === 1),
     encrypted: row.encryption_key_id !== null,
-    replication_status: null,
+    replication_status: row.replication_status ?? (isReplicated(type) ? 'enabling' : null),
     consistencygroup_id: facts.consistent ? row.group_id : null,
     multiattach: row.multiattach === 1,
     migration_status: null,

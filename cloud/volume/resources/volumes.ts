@@ -4,6 +4,7 @@ import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../c
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
+import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 import { begin } from '../status/operations.ts';
 import { relabel } from '../status/usage.ts';
@@ -137,6 +138,7 @@ export async function beginDelete(
   },
 ): Promise<void> {
   await refuseFrozen(core, transaction);
+  refuseMirror(row);
   const facts = await factsOf(transaction, row);
   refuseUnlessDeletable(facts, how);
   await refuseCopied(transaction, 'source_volid', row.id);

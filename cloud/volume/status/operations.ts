@@ -3,6 +3,7 @@
 import { callerOf, type Request } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
+import { refuseMirrorById } from '../mirrors/mirror-rules.ts';
 import { setWorked, type WorkedTable } from '../rows.ts';
 import { tell } from './messages.ts';
 import { failureMessage, type Operation } from './operation-failure.ts';
@@ -67,11 +68,13 @@ export async function take(
     })
     .where('id', '=', id)
     .where('operation_id', 'is', null)
+    .$if(table === 'volume', (update) => update.where('mirror_of', 'is', null))
     .executeTakeFirst();
-  if (taken.numUpdatedRows !== 1n)
-    throw volumeFailure('refused', {
-      why: `Invalid ${resourceTypes[table]}: another operation is in progress on ${id}. Retry when it has finished.`,
-    });
+  if (taken.numUpdatedRows === 1n) return;
+  if (table === 'volume') await refuseMirrorById(transaction, id);
+  throw volumeFailure('refused', {
+    why: `Invalid ${resourceTypes[table]}: another operation is in progress on ${id}. Retry when it has finished.`,
+  });
 }
 
 /** Sets a row free at the end of its operation; a failure stays with it as its reason, and its project is told. */

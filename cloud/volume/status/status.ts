@@ -2,7 +2,7 @@
  * What the API calls a row's status, computed each time from what is known: whether it was made, the operation at work, the last failure,
  * the attachments, and what an administrator says of it. Nothing else stores a status, so nothing can be stuck in one.
  */
-import type { AttachmentStage, BackupRow, Worked } from '../tables.ts';
+import type { AttachmentStage, BackupRow, VolumeRow, Worked } from '../tables.ts';
 
 /** Kinds of operation on volumes, and what a volume's status is while they run. */
 export const volumeKinds = {
@@ -32,12 +32,13 @@ export interface AttachmentFacts {
 }
 
 export function volumeStatus(
-  volume: Worked,
+  volume: Worked & Pick<VolumeRow, 'mirror_of'>,
   attachments: readonly AttachmentFacts[],
   transferring: boolean,
 ): string {
   const working = kindOf(volumeKinds, volume.operation_kind);
   if (volume.operation_id !== null && working !== undefined) return working;
+  if (volume.mirror_of) return 'maintenance';
   if (volume.said_status) return volume.said_status;
   if (volume.failure !== null) {
     const failed = volumeFailed[volume.operation_kind ?? ''];

@@ -14,6 +14,7 @@ import { checkUsage } from '../../usage/testing/check-usage.ts';
 import type { ImageSource, NewImage, VolumeEngine } from '../engine.ts';
 import type { VolumesForServers } from '../for-servers.ts';
 import { volumeMigrations } from '../migrations/index.ts';
+import type { MirrorLink, VolumeMirrors } from '../mirrors/mirror-link.ts';
 import { volumeSettings } from '../settings.ts';
 import { volumesNow } from '../status/usage.ts';
 import { createBlockStorage } from '../volume-service.ts';
@@ -34,6 +35,7 @@ export interface VolumeCloud {
   readonly filled: Map<string, { volume: string; snapshot: string }>;
   /** `PROJECT/CONTAINER/NAME` → objects of backups. */
   readonly objects: Map<string, Buffer>;
+  mirrors(): Promise<VolumeMirrors>;
   /** The path is behind `/v3`. */
   call(
     token: string,
@@ -75,6 +77,7 @@ export async function startVolumeCloud(
     readonly reached?: (point: string) => void;
     /** Real volumes instead of the books. */
     readonly gateway?: VolumeEngine;
+    readonly regions?: MirrorLink;
   } = {},
 ): Promise<VolumeCloud> {
   const { database, engine, keys, images, imageVolumes, objects } =
@@ -85,8 +88,9 @@ export async function startVolumeCloud(
     migrations: [volumeMigrations, usageMigrations],
     ...(life.reached === undefined ? {} : { reached: life.reached }),
     start: async (parts) => {
-      const { service, forServers } = await createBlockStorage({
+      const { service, ...storage } = await createBlockStorage({
         ...parts,
+        regions: life.regions,
         engine: life.gateway ?? engine,
         images: {
           find: async (id) => found(images.get(id), id),
@@ -142,7 +146,7 @@ export async function startVolumeCloud(
         space: async () => ({ totalBytes: 2 ** 40, freeBytes: 2 ** 39 }),
         authenticate: async (token) => personOf(token),
       });
-      return { forServers, services: { '': service } };
+      return { ...storage, services: { '': service } };
     },
     check: async (state) => {
       for (const kind of ['volume', 'snapshot', 'backup'] as const)
@@ -160,12 +164,14 @@ export async function startVolumeCloud(
     keys,
     settled,
     forServers: made.forServers,
+    mirrors: made.mirrors,
     call: async (token, method, path, body, version) => {
       const headers = version === undefined ? {} : { 'OpenStack-API-Version': `volume ${version}` };
       const answer = await call(token, method, `/v3${path}`, body, headers);
       return { ...answer, body: answer.body ?? {} };
     },
     close: async () => {
+      await made.close();
       await close();
       if (life.remains === undefined) await database.remove();
     },

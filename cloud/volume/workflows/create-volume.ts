@@ -6,6 +6,7 @@ import { Failure } from '#common';
 import type { VolumeCore } from '../core.ts';
 import type { EngineReplacement, EngineTerms } from '../engine.ts';
 import { ensureVolumeKey, holdBackupKey, releaseKey } from '../key-holders.ts';
+import { isReplicated, replicationTargets, targetOf } from '../mirrors/mirror-rules.ts';
 import { findRow, type Reader, setWorked } from '../rows.ts';
 import { engineQos, engineTerms, unfitSpec } from '../specs.ts';
 import { finish } from '../status/operations.ts';
@@ -165,7 +166,8 @@ async function refuseUnfit(core: VolumeCore, typeId: string): Promise<void> {
     .select('specs_json')
     .where('id', '=', typeId)
     .executeTakeFirstOrThrow();
-  const unfit = unfitSpec(type.specs_json);
+  const target = isReplicated(type) ? targetOf(type, await replicationTargets(core)) : undefined;
+  const unfit = unfitSpec(type.specs_json, target !== undefined);
   if (unfit === undefined) return;
   throw new Failure(
     'conflict',

@@ -5,6 +5,7 @@ import { deleteRows, findRows, tablesOf, updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
 import { releaseKey } from '../key-holders.ts';
+import { mirrorPinsOf } from '../mirrors/mirror-rules.ts';
 import { holdAgain } from '../quotas.ts';
 import { findRow, setWorked } from '../rows.ts';
 import { finish } from '../status/operations.ts';
@@ -133,7 +134,9 @@ export async function refuseOtherSnapshots(core: VolumeCore, wanted: Deletion): 
 
 /** Snapshots and the pins of backups go first, then the volume, then its key. Backups themselves stay where they were shipped to. */
 export async function removeData(core: VolumeCore, wanted: Deletion): Promise<void> {
-  const { volumeId, cascade = false } = wanted;
+  const { volumeId } = wanted;
+  // A mirror may be taking a pin just now.
+  const cascade = wanted.cascade === true || (await mirrorPinsOf(core, volumeId)).length > 0;
   for (const id of await snapshotsOf(core, volumeId))
     await missingIsDone(() => core.engine.deleteSnapshot(volumeId, id));
   await missingIsDone(() => core.engine.delete(volumeId, { force: true, cascade }));
@@ -146,15 +149,15 @@ async function snapshotsOf(core: VolumeCore, volumeId: string): Promise<string[]
   return [...snapshots.map(({ id }) => id), ...(await pinsOf(core, volumeId))];
 }
 
-/** The engine's snapshots that the volume's backups keep for the next incremental one. */
-export async function pinsOf({ db }: VolumeCore, volumeId: string): Promise<string[]> {
-  const rows = await db
+/** The engine's snapshots that the volume's backups and its mirror keep for their next difference. */
+export async function pinsOf(core: VolumeCore, volumeId: string): Promise<string[]> {
+  const rows = await core.db
     .selectFrom('volume_backup')
     .select('pin_id')
     .where('volume_id', '=', volumeId)
     .where('pin_id', '<>', '')
     .execute();
-  return rows.map(({ pin_id }) => pin_id);
+  return [...rows.map(({ pin_id }) => pin_id), ...(await mirrorPinsOf(core, volumeId))];
 }
 
 /** Everything that is known of a volume, and what it counted. */

@@ -8,6 +8,7 @@ import {
   type BlockStorage,
   createBlockStorage,
   type EngineBackupStore,
+  type MirrorLink,
   type VolumeImages,
   type VolumeKeys,
 } from '#cloud/volume';
@@ -36,6 +37,7 @@ export interface BlockStorageParts
   /** Other systems that backups may go to, by name. */
   readonly backupTargets: BackupTargets;
   readonly backupCatalog: BackupCatalog;
+  readonly regions: MirrorLink;
   /** Where NBD clients connect, `nbd://host:port`. */
   readonly nbd: string;
   readonly status: () => Promise<CloudStatus>;
@@ -64,6 +66,7 @@ export async function openBlockStorage(
     }),
     backups: backupStores(parts.objects, parts.backupTargets),
     backupCatalog: parts.backupCatalog,
+    regions: parts.regions,
     projects: { exists: (id) => identity.hasProject(id) },
     settings: context.settings.volume,
     host: context.name,

@@ -5,6 +5,7 @@ import type { Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
+import { refuseWithoutTarget } from '../../mirrors/mirror-rules.ts';
 import { hold, volumeAmounts } from '../../quotas.ts';
 import { visibleRow } from '../../rows.ts';
 import { typeAllowsMultiattach } from '../../specs.ts';
@@ -52,6 +53,7 @@ async function beginRetype(
   wanted: { readonly name: string; readonly mayCopy: boolean },
 ): Promise<void> {
   const type = await visibleType(core.db, request, wanted.name);
+  await refuseWithoutTarget(core, type);
   await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', volumeId);
     const { status, type: before } = await factsOf(transaction, volume);

@@ -5,6 +5,7 @@ import { callerOf, type Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
+import { refuseMirror } from '../../mirrors/mirror-rules.ts';
 import { hold, volumeAmounts } from '../../quotas.ts';
 import { visibleRow } from '../../rows.ts';
 import { begin } from '../../status/operations.ts';
@@ -99,6 +100,7 @@ async function beginCopy(
   group: GroupRow,
   copy: Copy,
 ): Promise<void> {
+  if (copy.source.kind === 'volume') refuseMirror(copy.volume);
   const now = core.clock.nowUs();
   const id = core.newId();
   const row: VolumeRow = {
@@ -113,6 +115,8 @@ async function beginCopy(
     snapshot_id: null,
     source_volid: null,
     group_id: group.id,
+    replication_status: null,
+    mirror_of: null,
     created_at_us: now,
     updated_at_us: now,
     made: 0,

@@ -5,6 +5,7 @@ import { callerOf, projectOf, type Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
+import { refuseMirror } from '../../mirrors/mirror-rules.ts';
 import { hold } from '../../quotas.ts';
 import { findRow, visibleRow } from '../../rows.ts';
 import { unfitSpec } from '../../specs.ts';
@@ -35,7 +36,7 @@ export async function createGroup(
   wanted: NewGroup,
 ): Promise<GroupRow> {
   const groupType = await visibleGroupType(core.db, request, wanted.group_type);
-  const unfit = unfitSpec(groupType.specs_json);
+  const unfit = unfitSpec(groupType.specs_json, core.regions?.isJoined());
   if (unfit !== undefined)
     throw volumeFailure('refused', {
       why: `No valid backend was found: the group type requires ${unfit}, which is not supported. Remove that group spec.`,
@@ -124,6 +125,7 @@ async function leave(transaction: Tx, group: GroupRow, id: string): Promise<void
     throw volumeFailure('refused', {
       why: `Cannot remove volume ${id} from group ${group.id} because it is not in the group.`,
     });
+  refuseMirror(volume);
   await updateRows(transaction, 'volume', { id }, { group_id: null });
 }
 

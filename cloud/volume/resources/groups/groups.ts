@@ -14,6 +14,7 @@ import { atLeast } from '../../versions.ts';
 import { pageReply, type View } from '../../views.ts';
 import { copyVolumes } from './copy-group.ts';
 import { beginGroupDelete, changeGroup, createGroup, volumesOf } from './group-changes.ts';
+import { groupReplicationStatus, replicationAction } from './group-replication.ts';
 
 const versions = { from: '3.13' };
 const uuids = Type.String({ maxLength: 65_536 });
@@ -141,13 +142,13 @@ async function groupAction(
   const rules: Readonly<Record<string, string>> = {
     delete: 'group:delete',
     reset_status: 'group:reset_status',
-    enable_replication: 'group:update',
-    disable_replication: 'group:update',
-    failover_replication: 'group:update',
-    list_replication_targets: 'group:update',
+    enable_replication: 'group:enable_replication',
+    disable_replication: 'group:disable_replication',
+    failover_replication: 'group:failover_replication',
+    list_replication_targets: 'group:list_replication_targets',
   };
   const rule = Object.hasOwn(rules, name) ? rules[name] : undefined;
-  if (rule === undefined)
+  if (rule === undefined || (name.includes('replication') && request.version.minor < 38))
     throw volumeFailure('refused', { why: `There is no such action: ${name.slice(0, 64)}` });
   if (!request.may(rule, { project_id: group.project_id }))
     throw volumeFailure('forbidden-action', { action: rule });
@@ -160,7 +161,7 @@ async function groupAction(
   } else if (name === 'reset_status') {
     const said: unknown = Reflect.get(Reflect.get(request.body, name) ?? {}, 'status');
     await core.change((transaction) => sayStatus(transaction, 'volume_group', group.id, said));
-  } else throw volumeFailure('not-implemented', { what: 'Replication of groups' });
+  } else return replicationAction(core, group, { name, body: Reflect.get(request.body, name) });
   return { status: 202 };
 }
 
@@ -183,7 +184,9 @@ async function detail(core: VolumeCore, request: Request, row: GroupRow): Promis
       ? { group_snapshot_id: row.group_snapshot_id, source_group_id: row.source_group_id }
       : {}),
     ...volumes,
-    ...(request.version.minor >= 38 ? { replication_status: 'disabled' } : {}),
+    ...(request.version.minor >= 38
+      ? { replication_status: await groupReplicationStatus(core, row) }
+      : {}),
     ...(atLeast(request, 'groupProject') ? { project_id: row.project_id } : {}),
   };
 }

@@ -11,6 +11,7 @@ import type { VolumeCore } from '../../core.ts';
 import type { EngineListed, EngineVolume } from '../../engine.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
+import { isMirrorPin } from '../../mirrors/mirror-rules.ts';
 import type { View } from '../../views.ts';
 import { poolOf } from '../volume-views.ts';
 
@@ -97,7 +98,7 @@ export async function snapshotsOf(core: VolumeCore, volumeId: string): Promise<M
   const managed = new Set(known.map(({ id }) => id));
   const held = new Set([...pins.map(({ id }) => id), volume?.operation_id]);
   return snapshots
-    .filter(({ id }) => !held.has(id))
+    .filter(({ id }) => !held.has(id) && !isMirrorPin(id))
     .map(({ id, name, sizeBytes }) => ({
       id,
       name,

@@ -1,0 +1,155 @@
+/** What volume mirrors need of a gateway: the difference between two snapshots in batches, and writing such a batch. */
+import { endOf } from '../../volume/head/head.ts';
+import type { ReadOnlyVolume } from '../../volume/reading/read-only-volume.ts';
+import { findCurrentHead } from '../contents/content-row.ts';
+import { requireHead } from '../points.ts';
+import type { VolumesOfGateway } from '../volumes.ts';
+import { type BackupSource, changesOf, isChangedSince } from './backup.ts';
+import type { ChangedRange } from './changed-ranges.ts';
+
+export interface ChangeBatch {
+  /** Pairs of offset and length in bytes, ascending. A negative length is a range of zeros. */
+  readonly extents: readonly number[];
+  /** The data of the other extents, in order. */
+  readonly data: Buffer;
+}
+
+export interface ReadBatch extends ChangeBatch {
+  /** The offset at which the next batch begins. */
+  readonly end: number;
+  /** Data bytes in the batches that follow. */
+  readonly remainingBytes: number;
+}
+
+export interface ChangesRequest {
+  readonly snapshot: string;
+  /** Without it, all data counts as changed. */
+  readonly since: string | undefined;
+  readonly fromOffset: number;
+}
+
+export interface MirrorCalls {
+  changes(volume: string, request: ChangesRequest): AsyncIterable<ReadBatch>;
+  /** Resolves when the batch is flushed. */
+  applyChanges(volume: string, batch: ChangeBatch): Promise<void>;
+  isChangedSince(volume: string, snapshot: string): Promise<boolean>;
+  /** Equal tags mean equal content. It costs no write and opens nothing; an open volume has none. */
+  findContentTag(volume: string): Promise<string | undefined>;
+}
+
+const batchBytesMax = 2 * 1024 * 1024;
+const batchExtentsMax = 4096;
+const readsInFlightMax = 16;
+const zeroBytesMax = 2 ** 30;
+
+export function mirrorCalls(volumes: VolumesOfGateway): MirrorCalls {
+  const sourceOf = async (id: string): Promise<BackupSource> => {
+    const { context } = volumes.routerParts;
+    return {
+      context,
+      head: requireHead(await findCurrentHead(context.tables, id), id),
+      open: (snapshot) =>
+        volumes.openReadOnly(id, snapshot === undefined ? undefined : { snapshot }),
+    };
+  };
+  return {
+    async *changes(id, request) {
+      yield* readChanges(await sourceOf(id), request);
+    },
+    applyChanges: (id, batch) => applyChanges(volumes, id, batch),
+    isChangedSince: async (id, snapshot) => isChangedSince(await sourceOf(id), snapshot),
+    findContentTag: async (id) => {
+      const { head } = await sourceOf(id);
+      return head.gateway === ''
+        ? [head.id, endOf(head), head.revertedBy, head.sizeBytes].join()
+        : undefined;
+    },
+  };
+}
+
+async function* readChanges(
+  source: BackupSource,
+  { snapshot, since, fromOffset }: ChangesRequest,
+): AsyncIterable<ReadBatch> {
+  const now = await source.open(snapshot);
+  try {
+    const before = since === undefined ? undefined : await source.open(since);
+    try {
+      const batches = () => inBatches(changesOf(source, now, before), fromOffset);
+      let remainingBytes = 0;
+      for await (const ranges of batches()) remainingBytes += dataBytesOf(ranges);
+      for await (const ranges of batches()) {
+        const data = await read(now.volume, ranges);
+        remainingBytes -= data.length;
+        const extents = ranges.flatMap(({ offset, length, hole }) => [
+          offset,
+          hole ? -length : length,
+        ]);
+        const end = Math.max(...ranges.map(({ offset, length }) => offset + length));
+        yield { extents, data, end, remainingBytes };
+      }
+    } finally {
+      await before?.release();
+    }
+  } finally {
+    await now.release();
+  }
+}
+
+const dataBytesOf = (ranges: readonly ChangedRange[]): number =>
+  ranges.reduce((sum, { length, hole }) => sum + (hole ? 0 : length), 0);
+
+async function* inBatches(
+  ranges: AsyncIterable<ChangedRange>,
+  fromOffset: number,
+): AsyncIterable<ChangedRange[]> {
+  let batch: ChangedRange[] = [];
+  let freeBytes = batchBytesMax;
+  for await (const { hole, ...range } of ranges) {
+    const end = range.offset + range.length;
+    for (let offset = Math.max(range.offset, fromOffset); offset < end; ) {
+      const length = hole ? end - offset : Math.min(end - offset, freeBytes);
+      batch.push({ offset, length, hole });
+      offset += length;
+      if (!hole) freeBytes -= length;
+      if (freeBytes > 0 && batch.length < batchExtentsMax) continue;
+      yield batch;
+      [batch, freeBytes] = [[], batchBytesMax];
+    }
+  }
+  if (batch.length > 0) yield batch;
+}
+
+async function read(point: ReadOnlyVolume, ranges: readonly ChangedRange[]): Promise<Buffer> {
+  const data = Buffer.alloc(dataBytesOf(ranges));
+  const reads: Promise<void>[] = [];
+  let at = 0;
+  for (const { offset, length } of ranges.filter(({ hole }) => !hole)) {
+    reads.push(point.read(offset, length, data, at));
+    at += length;
+    if (reads.length === readsInFlightMax) await Promise.all(reads.splice(0));
+  }
+  await Promise.all(reads);
+  return data;
+}
+
+async function applyChanges(
+  volumes: VolumesOfGateway,
+  id: string,
+  { extents, data }: ChangeBatch,
+): Promise<void> {
+  const { volume, release } = await volumes.open(id);
+  try {
+    for (let index = 0, at = 0; index < extents.length; index += 2) {
+      const [offset = 0, length = 0] = extents.slice(index, index + 2);
+      for (let done = 0; done < -length; done += zeroBytesMax)
+        await volume.zero(offset + done, Math.min(zeroBytesMax, -length - done));
+      if (length <= 0) continue;
+      await volume.write(offset, data, at, length);
+      at += length;
+    }
+    await volume.flush();
+  } finally {
+    release();
+  }
+}

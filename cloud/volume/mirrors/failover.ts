@@ -1,0 +1,156 @@
+/**
+ * Failover and failback. With both regions up it is planned: the primary stops its clients, sends the rest, and the secondary
+ * takes over. It is forced only in the secondary's region, when the primary's does not answer.
+ */
+import { findRow, updateRows } from '#cloud/state';
+import { type Failure, isFailure, isoSeconds } from '#common';
+import { volumeFailure } from '../failures.ts';
+import { tell } from '../status/messages.ts';
+import type { MirrorRow } from '../tables.ts';
+import { theRow } from '../workflows/create-volume.ts';
+import type { Failover } from './mirror-link.ts';
+import { type ListedMirror, listMirrors } from './mirror-list.ts';
+import { isSending, type MirrorStore } from './mirror-store.ts';
+
+const invalidTarget = (why: string): Failure =>
+  volumeFailure('refused', { why: `Invalid Replication Target: ${why}.` });
+
+const unreachable = (region: string, remedy: string): Failure =>
+  volumeFailure('unavailable', { why: `Region ${region} is unreachable. ${remedy}.` });
+
+const idsOf = (rows: readonly MirrorRow[]): string[] => rows.map(({ id }) => id);
+
+export async function failOver(store: MirrorStore, request: Failover): Promise<void> {
+  const { self, peers } = await store.link.view();
+  const { incoming, outgoing } = planFailover(await listMirrors(store.core), request, self);
+  for (const { peer } of outgoing)
+    if (!peers.some(({ name, isReachable }) => name === peer && isReachable))
+      throw unreachable(peer, 'Retry when it is back');
+  for (const [peer, rows] of Map.groupBy(incoming, (row) => row.peer)) {
+    let forced = idsOf(rows);
+    try {
+      forced = await store.link.peer(peer, true).handOver(forced, request.allowsAttached);
+    } catch (error) {
+      if (!isFailure(error, 'unreachable') && !isFailure(error, 'busy')) throw error;
+      if (request.backendId === 'default')
+        throw unreachable(
+          peer,
+          `Retry when it is back, or force the failover with the backend ID ${self}`,
+        );
+    }
+    await store.locked(idsOf(rows), async (current) => {
+      await force(
+        store,
+        current.filter(({ id }) => forced.includes(id)),
+      );
+      for (const { id, term } of current)
+        if (!forced.includes(id) && rows.some((row) => row.id === id && row.term === term))
+          await updateRows(store.core.db, 'volume', { id }, { replication_status: 'failing-over' });
+    });
+  }
+  for (const [peer, rows] of Map.groupBy(outgoing, (row) => row.peer))
+    await handOver(store, { to: peer, ids: idsOf(rows), allowsAttached: request.allowsAttached });
+}
+
+/** Which mirrors get their primary here, and which give it away. */
+function planFailover(
+  all: readonly ListedMirror[],
+  { backendId, groupId, peer }: Failover,
+  self: string,
+): { readonly incoming: readonly MirrorRow[]; readonly outgoing: readonly MirrorRow[] } {
+  const chosen = all
+    .filter(
+      ({ row, isWanted }) => isWanted && row.role !== 'ended' && (peer ?? row.peer) === row.peer,
+    )
+    .filter((mirror) => groupId === undefined || mirror.groupId === groupId);
+  const rows = chosen.map(({ row }) => row);
+  if (rows.length === 0)
+    throw invalidTarget('no volume is replicated. Use a volume type with replication_enabled');
+  if (backendId === 'default') {
+    // A group returns as a whole, to the origin of its oldest volume.
+    const sets = [...Map.groupBy(chosen, (mirror) => mirror.groupId ?? mirror.row.id).values()];
+    const from = (isOrigin: number) =>
+      sets
+        .filter(([oldest]) => oldest?.row.is_origin === isOrigin)
+        .flat()
+        .map(({ row }) => row);
+    // Primaries are included: this region may not have heard of a forced failover yet.
+    return { incoming: from(1), outgoing: from(0).filter(isSending) };
+  }
+  const passive = rows.filter(({ role }) => role !== 'primary');
+  if (backendId === self || (backendId === undefined && rows.some((row) => row.is_origin === 0))) {
+    const sources = [...new Set(passive.map((row) => row.peer))];
+    if (sources.length > 1)
+      throw invalidTarget(
+        `volumes of ${sources.join(' and ')} are mirrored here. Name one as the host, as in ${sources[0]}@pileus`,
+      );
+    return { incoming: passive, outgoing: [] };
+  }
+  const targets = [...new Set(rows.map((row) => row.peer))];
+  if (backendId !== undefined && !targets.includes(backendId))
+    throw invalidTarget(`${backendId}. Use default, ${[self, ...targets].join(' or ')}`);
+  return {
+    incoming: [],
+    outgoing: rows.filter((row) => isSending(row) && (backendId ?? row.peer) === row.peer),
+  };
+}
+
+/** Marks the primaries; the worker does the rest. Returns the volumes that have no primary here. */
+export function handOver(
+  store: MirrorStore,
+  { to, ids, allowsAttached }: { to: string; ids: readonly string[]; allowsAttached: boolean },
+): Promise<string[]> {
+  return store.locked(ids, (rows) =>
+    store.core.change(async (transaction) => {
+      const others = new Set(ids);
+      for (const row of rows.filter((one) => one.peer === to && isSending(one))) {
+        const { id } = row;
+        const volume = await findRow(transaction, 'volume', { id });
+        if (volume === undefined) continue;
+        others.delete(id);
+        if (
+          ['volume.delete', 'volume.discard'].includes(volume.operation_kind ?? '') &&
+          volume.operation_id !== null
+        )
+          continue;
+        if (
+          !allowsAttached &&
+          (await findRow(transaction, 'volume_attachment', { volume_id: id })) !== undefined
+        )
+          throw volumeFailure('invalid-volume', {
+            why: `Volume ${id} is attached. Detach it, or set allow_attached_volume to cut its clients off.`,
+          });
+        await store.save(transaction, { ...row, role: 'demoting' });
+      }
+      return [...others];
+    }),
+  );
+}
+
+async function force(store: MirrorStore, rows: readonly MirrorRow[]): Promise<void> {
+  const { core } = store;
+  // An interrupted planned failover is called off. The other region may have taken the next term already.
+  const interrupted = rows.filter(({ role }) => role === 'demoting' || role === 'yielding');
+  await store.update(
+    interrupted.map((row) => ({ ...row, term: row.term + 2 })),
+    { role: 'primary' },
+  );
+  const secondaries = rows.filter(({ role }) => role === 'secondary' || role === 'promoting');
+  await store.promote(secondaries.filter(({ pin }) => pin !== null));
+  await core.change(async (db) => {
+    for (const { id, peer, pin, pin_at_us } of secondaries) {
+      if (pin === null)
+        await updateRows(db, 'volume', { id }, { replication_status: 'failover-error' });
+      await tell(core, db, {
+        projectId: (await theRow({ db }, id)).project_id,
+        resource: { type: 'VOLUME', id },
+        event: 'VOLUME_VOLUME_MIRROR_FORCED_FAILOVER',
+        text:
+          pin === null
+            ? `Volume ${id} cannot fail over, because its first copy from region ${peer} was incomplete. Restore it from a backup.`
+            : `Volume ${id} was failed over without region ${peer}. It has the writes until ${isoSeconds(pin_at_us)}.`,
+        requestId: '',
+      });
+    }
+  });
+}

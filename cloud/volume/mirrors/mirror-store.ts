@@ -1,0 +1,115 @@
+/** The rows and pins of this region's mirrors. Whoever changes a mirror's role, or deletes its pins, holds its lock. */
+import { deleteRows, findRows, updateRows } from '#cloud/state';
+import { KeyedLocks } from '#common';
+import { disconnect } from '../attachments.ts';
+import type { Tx, VolumeCore } from '../core.ts';
+import type { MirrorRow } from '../tables.ts';
+import { missingIsDone } from '../workflows/missing.ts';
+import type { MirrorLink } from './mirror-link.ts';
+import { storedPins } from './mirror-rules.ts';
+
+export const noTransfer = { next_pin: null, next_at_us: 0, next_offset: 0 } as const;
+
+const waitingMax = 10_000;
+
+export const isSending = ({ role }: Pick<MirrorRow, 'role'>): boolean =>
+  role === 'primary' || role === 'demoting';
+
+/** Cinder's `replication_status`. */
+function statusOf({ role, pin, is_origin }: MirrorRow): string {
+  if (role === 'ended') return 'disabled';
+  if (role !== 'primary' && role !== 'secondary') return 'failing-over';
+  if (pin === null) return 'enabling';
+  return (role === 'primary') === (is_origin === 1) ? 'enabled' : 'failed-over';
+}
+
+export class MirrorStore {
+  readonly core: VolumeCore;
+  readonly link: MirrorLink;
+  private readonly locks = new KeyedLocks(waitingMax);
+
+  constructor(core: VolumeCore, link: MirrorLink) {
+    this.core = core;
+    this.link = link;
+  }
+
+  /** Runs `work` with the current rows of these volumes. Invariant: no lock is held during a call to another region. */
+  locked<T>(ids: readonly string[], work: (rows: MirrorRow[]) => Promise<T>): Promise<T> {
+    const lock = async ([id, ...rest]: readonly string[]): Promise<T> => {
+      if (id === undefined) return work(await this.find(ids));
+      // The await keeps the stack flat.
+      return this.locks.within(id, async () => lock(await Promise.resolve(rest)));
+    };
+    return lock([...new Set(ids)].sort());
+  }
+
+  async find(ids: readonly string[]): Promise<MirrorRow[]> {
+    if (ids.length === 0) return [];
+    return this.core.db.selectFrom('volume_mirror').selectAll().where('id', 'in', ids).execute();
+  }
+
+  /** Changes all rows in one transaction, and returns them. */
+  async update(rows: readonly MirrorRow[], change: Partial<MirrorRow>): Promise<MirrorRow[]> {
+    const changed = rows.map((row) => ({ ...row, ...change }));
+    await this.core.change(async (transaction) => {
+      for (const row of changed) await this.save(transaction, row);
+    });
+    return changed;
+  }
+
+  /** Keeps the two columns of the volume's row in step. */
+  async save(transaction: Tx, row: MirrorRow): Promise<void> {
+    await transaction
+      .insertInto('volume_mirror')
+      .values(row)
+      .onConflict((conflict) => conflict.column('id').doUpdateSet(row))
+      .execute();
+    const isUsable = row.role === 'primary' || row.role === 'ended';
+    const columns = { replication_status: statusOf(row), mirror_of: isUsable ? null : row.peer };
+    await updateRows(transaction, 'volume', { id: row.id }, columns);
+  }
+
+  async forget(id: string): Promise<void> {
+    await this.dropPins(id, []);
+    await this.core.change(async (transaction) => {
+      await deleteRows(transaction, 'volume_mirror', { id });
+      await updateRows(
+        transaction,
+        'volume',
+        { id },
+        { replication_status: 'disabled', mirror_of: null },
+      );
+    });
+  }
+
+  async dropPins(id: string, kept: readonly (string | null)[]): Promise<void> {
+    for (const pin of await storedPins(this.core, id))
+      if (!kept.includes(pin)) await missingIsDone(() => this.core.engine.deleteSnapshot(id, pin));
+  }
+
+  /** Closes all connections and revokes their secrets. Servers keep their attachments, to start again after the failback. */
+  async cutClients(id: string): Promise<void> {
+    const { core, link } = this;
+    for (const attachment of await link.engine.listAttachments(id))
+      await missingIsDone(() => core.engine.detach(id, attachment.id));
+    for (const attachment of await findRows(core.db, 'volume_attachment', { volume_id: id }))
+      if (attachment.server_id === null) await disconnect(core, attachment);
+  }
+
+  /** Takes back a transfer that did not complete. */
+  async rollBack({ id, pin, next_pin }: MirrorRow): Promise<void> {
+    if (next_pin !== null && pin !== null)
+      await this.core.engine.revert(id, { snapshot: pin }, this.core.newId());
+  }
+
+  /** Makes the last complete state the primary. The first step refuses further batches; the worker repeats the others after a crash. */
+  async promote(rows: readonly MirrorRow[]): Promise<void> {
+    for (const row of await this.update(rows, { role: 'promoting' })) await this.rollBack(row);
+    // Only what is written from now on can be missing in the other region.
+    const start = { ...noTransfer, role: 'primary', pin_at_us: this.core.clock.nowUs() } as const;
+    await this.update(
+      rows.map((row) => ({ ...row, term: row.term + 1 })),
+      start,
+    );
+  }
+}

@@ -1,0 +1,151 @@
+/** A volume as it is offered to another region, and the rows that it gets there. Types and group types are matched by name. */
+import { findRow, insertRows, updateRows } from '#cloud/state';
+import type { Tx, VolumeCore } from '../core.ts';
+import { parseList, parseMap } from '../fields.ts';
+import { countExisting, volumeAmounts } from '../quotas.ts';
+import { regionSpec } from '../specs.ts';
+import { follow } from '../status/usage.ts';
+import type { VolumeRow } from '../tables.ts';
+import { theRow } from '../workflows/create-volume.ts';
+import type { OfferedVolume } from './mirror-link.ts';
+
+const idle = {
+  made: 1,
+  operation_id: null,
+  operation_kind: null,
+  failure: null,
+  said_status: null,
+};
+
+export async function describeVolume(
+  { db }: VolumeCore,
+  id: string,
+): Promise<Pick<OfferedVolume, 'row' | 'type' | 'qos' | 'group'>> {
+  const row = await theRow({ db }, id);
+  const type = await db
+    .selectFrom('volume_type')
+    .selectAll()
+    .where('id', '=', row.type_id)
+    .executeTakeFirstOrThrow();
+  const qos =
+    type.qos_id === null ? undefined : await findRow(db, 'volume_qos', { id: type.qos_id });
+  const group =
+    row.group_id === null
+      ? undefined
+      : await findRow(db, 'volume_group', { id: row.group_id, replication: 'enabled' });
+  const groupType = group && (await findRow(db, 'volume_group_type', { id: group.group_type_id }));
+  return { row, type, qos, group: group && groupType && { row: group, type: groupType } };
+}
+
+/** Creates or updates the volume's row. It counts against the project's quota here, but is never refused for it. */
+export async function saveOffered(
+  core: VolumeCore,
+  transaction: Tx,
+  { from, offered }: { readonly from: string; readonly offered: OfferedVolume },
+): Promise<VolumeRow> {
+  const { id, project_id: projectId, user_id: userId } = offered.row;
+  const before = await findRow(transaction, 'volume', { id });
+  const typeId = await ensureType(core, transaction, { from, offered });
+  const newKeyId = offered.row.encryption_key_id === null ? null : core.newId();
+  const row: VolumeRow = {
+    ...offered.row,
+    ...idle,
+    type_id: typeId,
+    zone: core.settings.zone,
+    size_gib: Math.max(Math.ceil(offered.sizeBytes / 2 ** 30), before?.size_gib ?? 0),
+    group_id: await ensureGroup(core, transaction, { offered, typeId, before }),
+    snapshot_id: before?.snapshot_id ?? null,
+    source_volid: before?.source_volid ?? null,
+    // Keys never leave their region: the mirror has one of its own.
+    encryption_key_id: before === undefined ? newKeyId : before.encryption_key_id,
+  };
+  if (before === undefined) await insertRows(transaction, 'volume', row);
+  else await updateRows(transaction, 'volume', { id }, row);
+  if (before !== undefined && before.project_id !== projectId) {
+    await core.quotas.release(transaction, id);
+    if (row.encryption_key_id !== null)
+      await core.keys.move(transaction, row.encryption_key_id, { projectId, userId });
+  }
+  await countExisting(
+    core,
+    transaction,
+    projectId,
+    id,
+    volumeAmounts(offered.type.name, row.size_gib),
+  );
+  await follow(core, transaction, 'volume', id);
+  return row;
+}
+
+async function ensureType(
+  core: VolumeCore,
+  transaction: Tx,
+  { from, offered: { type, qos, row } }: { readonly from: string; readonly offered: OfferedVolume },
+): Promise<string> {
+  const found = await findRow(transaction, 'volume_type', { name: type.name }, ['id']);
+  if (found !== undefined) return found.id;
+  let qosId: string | null = null;
+  if (qos !== undefined) {
+    const known = await findRow(transaction, 'volume_qos', { name: qos.name }, ['id']);
+    qosId = known?.id ?? core.newId();
+    if (known === undefined) await insertRows(transaction, 'volume_qos', { ...qos, id: qosId });
+  }
+  const specs = parseMap(type.specs_json);
+  const reversed = specs[regionSpec] === undefined ? specs : { ...specs, [regionSpec]: from };
+  const id = core.newId();
+  await insertRows(transaction, 'volume_type', {
+    ...type,
+    id,
+    qos_id: qosId,
+    specs_json: JSON.stringify(reversed),
+  });
+  if (type.is_public === 0)
+    await insertRows(transaction, 'volume_type_access', {
+      type_id: id,
+      project_id: row.project_id,
+    });
+  return id;
+}
+
+/** Only replicated groups exist in both regions. A volume stays in a local group that is not replicated. */
+async function ensureGroup(
+  core: VolumeCore,
+  transaction: Tx,
+  {
+    offered: { group },
+    typeId,
+    before,
+  }: { offered: OfferedVolume; typeId: string; before: VolumeRow | undefined },
+): Promise<string | null> {
+  const id = group?.row.id ?? before?.group_id ?? null;
+  const found = id === null ? undefined : await findRow(transaction, 'volume_group', { id });
+  if (group === undefined)
+    return found === undefined || found.replication != null ? null : found.id;
+  const { name, description, project_id } = group.row;
+  const type_ids_json = JSON.stringify([
+    ...new Set([...parseList(found?.type_ids_json ?? '[]'), typeId]),
+  ]);
+  if (found !== undefined) {
+    await updateRows(
+      transaction,
+      'volume_group',
+      { id: found.id },
+      { name, description, type_ids_json, replication: 'enabled' },
+    );
+    return id;
+  }
+  const known = await findRow(transaction, 'volume_group_type', { name: group.type.name }, ['id']);
+  const group_type_id = known?.id ?? core.newId();
+  if (known === undefined)
+    await insertRows(transaction, 'volume_group_type', { ...group.type, id: group_type_id });
+  const local = { zone: core.settings.zone, group_snapshot_id: null, source_group_id: null };
+  await insertRows(transaction, 'volume_group', {
+    ...group.row,
+    ...idle,
+    ...local,
+    group_type_id,
+    type_ids_json,
+  });
+  await countExisting(core, transaction, project_id, group.row.id, { groups: 1 });
+  return id;
+}
