@@ -8,12 +8,15 @@ export interface Answered {
 }
 
 export class VolumeApi {
-  private readonly cloud: TestCloud;
+  private readonly cloud: Pick<TestCloud, 'info'>;
   readonly token: string;
   /** The id of the administrator's project. */
   readonly project: string;
 
-  static async open(cloud: TestCloud, project = cloud.info.admin.project): Promise<VolumeApi> {
+  static async open(
+    cloud: Pick<TestCloud, 'info'>,
+    project = cloud.info.admin.project,
+  ): Promise<VolumeApi> {
     const { username: name, password, domain } = cloud.info.admin;
     const user = { name, password, domain: { name: domain } };
     const scope = { project: { name: project, domain: { name: domain } } };
@@ -29,7 +32,7 @@ export class VolumeApi {
     return new VolumeApi(cloud, token, JSON.parse(text).token.project.id);
   }
 
-  private constructor(cloud: TestCloud, token: string, project: string) {
+  private constructor(cloud: Pick<TestCloud, 'info'>, token: string, project: string) {
     this.cloud = cloud;
     this.token = token;
     this.project = project;
