@@ -17,4 +17,8 @@ async function main(): Promise<number> {
   }
 }
 
+// A reader such as `head` may leave early. The command still runs to its end.
+process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+  if (error.code !== 'EPIPE') throw error;
+});
 process.exitCode = await main();
