@@ -3,6 +3,8 @@ import * as fs from 'node:fs';
 import { Failure } from '#common';
 import { dataFolder, findRunning } from '#membership/data-folder';
 import { self } from '#server/command-name';
+import { installMemberPrograms } from '#server/failover/managed/install';
+import { ensurePackages, packagesFor } from '#server/packages';
 import { readYamlFile } from '#server/yaml-file';
 import { print } from '../commands/options.ts';
 import { MemberCluster } from './member-cluster.ts';
@@ -44,12 +46,18 @@ export async function up(folder: string, options: UpOptions): Promise<void> {
   print(`${self} cluster kill ${folder} m1\n${self} status --data ${folder}/m2`);
 }
 
-function createMembers(folder: string, options: UpOptions): Promise<MemberCluster> {
+async function createMembers(folder: string, options: UpOptions): Promise<MemberCluster> {
   const { regions = 1, members = Math.max(3, regions), roundTripMs = 100, devices, only } = options;
   if (members < regions)
     throw new Failure('invalid', 'bad-arguments', `${regions} regions need as many --members`);
   const given: { cloud?: object } = readSettings(options) ?? {};
   const settings = { ...given, cloud: { partPower: options.partPower, ...given.cloud } };
+  // The simulated machines reach no package mirror.
+  ensurePackages(packagesFor.address, 'the shared address');
+  if (only === undefined) {
+    ensurePackages([...packagesFor.servers, ...packagesFor.networks], 'servers');
+    await installMemberPrograms();
+  }
   return MemberCluster.create(folder, { members, regions, roundTripMs, devices, only, settings });
 }
 
