@@ -1,4 +1,4 @@
-/** Storage nodes on machines of their own, as docs/operator/machines.md prints it: three Debian systems with nothing else, each booted, on a network that only they are on. */
+/** Storage nodes on machines of their own, as docs/operator/separate-roles.md prints it: three Debian systems with nothing else, each booted, on a network that only they are on. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -8,7 +8,7 @@ import { BootedRoot } from './booted-root.ts';
 import { DebianRoot } from './debian-root.ts';
 
 const scratch = scratchFolder('machines');
-const page = fs.readFileSync(join(root, 'docs/operator/machines.md'), 'utf8');
+const page = fs.readFileSync(join(root, 'docs/operator/separate-roles.md'), 'utf8');
 const network = `pileus-machines-${process.pid}`;
 const names = ['first', 'second', 'third'] as const;
 type Name = (typeof names)[number];
