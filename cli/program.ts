@@ -1,4 +1,5 @@
 /** Every command of the executable. */
+
 import { Command } from 'commander';
 import { version } from '#membership/version';
 import { backupCommand, restoreCommand } from './commands/backup/backup.ts';
@@ -20,6 +21,7 @@ import { inviteCommand, joinCommand } from './commands/members/join.ts';
 import { networkCommand } from './commands/network.ts';
 import { nodeCommand } from './commands/node.ts';
 import { operationCommand } from './commands/operation.ts';
+import { conflictCommand, policyCommand } from './commands/regions/policy.ts';
 import { regionCommand } from './commands/regions/region.ts';
 import { ringCommand } from './commands/ring/ring.ts';
 import { prepareCommand, runCommand } from './commands/run.ts';
@@ -58,6 +60,8 @@ export function program(): Command {
     joinCommand(),
     addressCommand(),
     regionCommand(),
+    policyCommand(),
+    conflictCommand(),
     userCommand(),
     containerCommand(),
     keyCommand(),

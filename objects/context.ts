@@ -1,4 +1,5 @@
 /** Shared dependencies of the object service. */
+
 import type { Blobs, Tables } from '#cluster';
 import type { Clock, KeyedLocks, Logger, Random, Shares } from '#common';
 import type { BlobGarbage } from './blobs/blob-garbage.ts';
@@ -9,6 +10,7 @@ import type { ObjectEncryption } from './encryption/object-encryption.ts';
 import type { CacheInvalidations } from './epochs/cache-invalidations.ts';
 import type { ContainerFences } from './epochs/container-fences.ts';
 import type { EpochSupport } from './epochs/epoch-support.ts';
+import type { RegionHooks } from './regions/region-hooks.ts';
 import type { ObjectSettings } from './settings.ts';
 import type { ShardMaps } from './shards/shard-maps.ts';
 import type { UnfinishedChanges } from './versions/unfinished-changes.ts';
@@ -28,6 +30,7 @@ export interface ObjectContext {
   /** API nodes that cannot read what a change of versions writes. */
   readonly withoutVersionHeads: () => readonly string[];
   readonly locks: KeyedLocks;
+  readonly regions: RegionHooks;
   /** Counts the bytes of `spareBodyBytes`. */
   readonly spareBodyMemory: Shares;
   readonly encryption: ObjectEncryption;

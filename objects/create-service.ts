@@ -18,6 +18,11 @@ import { EpochSupport } from './epochs/epoch-support.ts';
 import type { ObjectService } from './object-service.ts';
 import { createObjects } from './objects.ts';
 import { createRecords } from './records.ts';
+import {
+  RegionHooks,
+  withRegionalContainers,
+  withRegionalObjects,
+} from './regions/region-hooks.ts';
 import { type FeedOptions, LazyReplication } from './replication/start-replication.ts';
 import { VersionCopies } from './replication/version-copies.ts';
 import type { ObjectSettings } from './settings.ts';
@@ -108,6 +113,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     unfinished,
     withoutVersionHeads: given.withoutVersionHeads ?? (() => []),
     locks: new KeyedLocks(),
+    regions: new RegionHooks(),
     spareBodyMemory: new Shares(settings.spareBodyBytes),
     encryption,
     processId: randomHex(options.random, 8),
@@ -119,8 +125,8 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
   const replication = new LazyReplication(context, given.feed);
   return {
     accounts: createAccounts(context),
-    containers,
-    objects: createObjects(context),
+    containers: withRegionalContainers(context, containers),
+    objects: withRegionalObjects(context, createObjects(context)),
     uploads: createUploads(context),
     encryption,
     keys,
@@ -132,6 +138,11 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     usesEpochs: () => epochs.wasEnabled,
     endSoleCoordination: () => sole.end(),
     replication,
+    regions: context.regions,
+    joinRegions: async (joining) => {
+      const { AsyncBuckets } = await import('./regions/async-buckets.ts');
+      return new AsyncBuckets({ ...joining, context, containers, replication });
+    },
     versions: new VersionCopies(context),
     close: async () => {
       await replication.close();

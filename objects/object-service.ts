@@ -10,6 +10,9 @@ import type { ObjectEncryption, WriteKey } from './encryption/object-encryption.
 import type { CacheInvalidations } from './epochs/cache-invalidations.ts';
 import type { Fields } from './fields.ts';
 import type { Records } from './records.ts';
+import type { AsyncBuckets } from './regions/async-buckets.ts';
+import type { RegionHooks } from './regions/region-hooks.ts';
+import type { RegionOptions } from './regions/region-link.ts';
 import type { Replication } from './replication/replication-service.ts';
 import type { VersionCopies } from './replication/version-copies.ts';
 import type { ContainerShards } from './shards/container-shards.ts';
@@ -174,6 +177,8 @@ export interface ReadChoice extends VersionChoice {
 export interface UpdateOptions extends VersionChoice {
   /** The change is none that `modifiedUs` tells of. */
   readonly keepModified?: boolean;
+  /** It sets the object's lock and nothing else, which the home of an asynchronous bucket decides. */
+  readonly changesLock?: boolean;
   /** The change lets the object be deleted (a time of expiry, the end of a legal hold), so full devices accept it. */
   readonly frees?: boolean;
 }
@@ -280,6 +285,8 @@ export interface ObjectService {
   readonly shards: ContainerShards;
   readonly replication: Replication;
   readonly versions: VersionCopies;
+  readonly regions: RegionHooks;
+  joinRegions(options: RegionOptions): Promise<AsyncBuckets>;
   readonly invalidations: Pick<CacheInvalidations, 'sendWith' | 'receive'>;
   /** Devices may hold row epochs, which a storage node of an earlier release would drop. */
   usesEpochs(): boolean;

@@ -2,6 +2,7 @@
  * Objects over rows and blobs. A put is: body in (blobs stored, nothing visible) → checks → the row, which is the object →
  * what it replaced goes to the garbage. A conditional one writes its row by compare-and-set.
  */
+
 import type { RowValue, WriteOptions } from '#cluster';
 import { borrowedField } from './blobs/blob-shares.ts';
 import { type StoredBody, storeBody } from './blobs/body-writer.ts';
@@ -32,6 +33,8 @@ import type {
   VersionChoice,
   WriteConditions,
 } from './object-service.ts';
+import { regionsOf } from './regions/bucket-regions.ts';
+import { stampField } from './regions/stamps/stamp.ts';
 import { replaceOnly } from './replace-only.ts';
 import { encodeObjectRow, type ObjectRow } from './rows/object-row.ts';
 import { objectRef } from './rows/tables.ts';
@@ -126,7 +129,7 @@ async function putObject(context: ObjectContext, given: PutObject): Promise<PutO
   const discard = (blobs: StoredBody['blobs']) =>
     context.garbage.add(undefined, blobs, { own: true });
   const { name, conditions } = request;
-  if (conditions !== undefined)
+  if (conditions !== undefined && regionsOf(request.container) === undefined)
     await readInContainer(context, request.container, (container) =>
       checkEarly(context, { container, name }, conditions),
     );
@@ -195,7 +198,20 @@ export interface RowWriteRequest extends ObjectRef, WriteOptions {
 }
 
 /** Makes the object visible. On a refusal its blobs are discarded; on an unknown outcome they are left alone. */
-export async function writeRow(
+export function writeRow(
+  context: ObjectContext,
+  request: RowWriteRequest,
+  row: ObjectRow,
+  inline: Buffer,
+): Promise<PutOutcome> {
+  const { container, conditions } = request;
+  if (conditions === undefined || regionsOf(container) === undefined)
+    return writeRowHere(context, request, row, inline);
+  return context.regions.of(container).propose({ ...request, conditions, row, inline });
+}
+
+/** The same, decided by this region. */
+export async function writeRowHere(
   context: ObjectContext,
   request: RowWriteRequest,
   row: ObjectRow,
@@ -246,7 +262,7 @@ async function writeOnly(
 
 /** What is said of how the source's bytes are kept is not true of the copy's. */
 function ownFields(system: Fields): Fields {
-  const { [borrowedField]: _, ...fields } = withoutEncryption(system);
+  const { [borrowedField]: _, [stampField]: __, ...fields } = withoutEncryption(system);
   return fields;
 }
 

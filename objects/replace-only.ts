@@ -1,4 +1,5 @@
 /** Replaces or deletes an object's row where versions are not kept. */
+
 import type { RowRef, RowValue, StoredRow, WriteMode, WriteOptions } from '#cluster';
 import { isFailure, messageOf } from '#common';
 import { sameVersion, type Version } from '#wire';
@@ -6,6 +7,8 @@ import { containerChanged, type PresentContainer } from './containers/present-co
 import type { ObjectContext } from './context.ts';
 import { findLive } from './live-rows.ts';
 import type { ObjectRef } from './object-service.ts';
+import { regionsOf } from './regions/bucket-regions.ts';
+import { replaceStamped } from './regions/stamps/local-writes.ts';
 import { decodeContainer, encodeContainer, isDeleting } from './rows/container-row.ts';
 import { decodeRowVersion, type ObjectRow } from './rows/object-row.ts';
 import { containerRef } from './rows/tables.ts';
@@ -24,6 +27,7 @@ export async function replaceOnly(
   decide: (live: ObjectRow | undefined) => RowValue | 'delete',
 ): Promise<{ readonly previous: StoredRow | undefined }> {
   const { container, isPresent, allow, frees = false } = request;
+  if (regionsOf(container) !== undefined) return await replaceStamped(context, request, decide);
   const check = (version?: Version): void => {
     allow?.();
     if (!isPresent(version)) throw containerChanged();

@@ -1,4 +1,5 @@
 /** Changes an object's fields or blob references, but never its content. */
+
 import type { RowChange } from '#cluster';
 import { borrowedField } from './blobs/blob-shares.ts';
 import {
@@ -12,6 +13,7 @@ import { encryptionField, encryptionFields } from './encryption/object-encryptio
 import { objectFailure } from './failures.ts';
 import { checkName, infoOf, isExpired, liveRow, missing } from './live-rows.ts';
 import type { ObjectFields, ObjectInfo, ObjectRef, UpdateOptions } from './object-service.ts';
+import { stampRevision } from './regions/stamps/local-writes.ts';
 import {
   type BodyBlob,
   decodeRowVersion,
@@ -42,7 +44,7 @@ export async function updateObject(
   checkName(ref.name);
   let info: ObjectInfo | undefined;
   let locked: ObjectInfo | undefined;
-  const decide = (old: ObjectRow): ObjectRow => {
+  const decide = (old: ObjectRow, container: ObjectRef['container']): ObjectRow => {
     if (isExpired(context, old.info)) throw missing(ref);
     if (blobs !== undefined && !sameBlobs(old.blobs, blobs.from)) throw changedMeanwhile(ref);
     const key = context.encryption.metadataKeyAtHand(old.info);
@@ -59,7 +61,8 @@ export async function updateObject(
       ...(parts === undefined ? {} : { parts }),
       ...(id === undefined ? {} : { versionId: id }),
     };
-    const kept = key === undefined ? info : context.encryption.seal(info, key);
+    const after = key === undefined ? info : context.encryption.seal(info, key);
+    const kept = stampRevision(context, container, { before: old.info, after });
     return {
       ...old,
       info: blobs === undefined ? kept : ownBytes(kept),
@@ -68,13 +71,15 @@ export async function updateObject(
   };
   const write = async ({ container, isPresent }: PresentContainer) => {
     if (versioningOf(container) !== 'off')
-      return await changeVersion(context, { container, name: ref.name, versionId, frees }, decide);
+      return await changeVersion(context, { container, name: ref.name, versionId, frees }, (old) =>
+        decide(old, container),
+      );
     if (versionId !== undefined && versionId !== 'null')
       throw versionMissing({ ...ref, versionId });
     const decideRow: RowChange = (present, _deletedAs, ballot) => {
       if (!isPresent(ballot) || (present !== undefined && decodeRowVersion(present) !== undefined))
         throw containerChanged();
-      const meta = encodeObjectRow(decide(liveRow(context, ref, present)));
+      const meta = encodeObjectRow(decide(liveRow(context, ref, present), container));
       return { meta, bytes: present?.bytes ?? 0, body: present?.body ?? Buffer.alloc(0) };
     };
     await context.tables.update(objectRef(container, ref.name), decideRow, { body: true, frees });

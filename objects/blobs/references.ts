@@ -19,6 +19,7 @@ const ofPart: RowReferences = (row, found) => {
 export const objectReferrers: Referrers = {
   object: ofObject,
   'object-version': ofObject,
+  'object-held': ofObject,
   'upload-part': ofPart,
   account: 'nothing',
   container: 'nothing',
@@ -30,6 +31,7 @@ export const objectReferrers: Referrers = {
   'container-shards': 'nothing',
   'object-duty': 'nothing',
   'object-feed': 'nothing',
+  'object-deletion': 'nothing',
   'object-key': 'nothing',
   'dialect-record': 'nothing',
 };

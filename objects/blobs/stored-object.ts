@@ -59,7 +59,7 @@ async function* readInline(body: Buffer, offset: number, length: number): AsyncI
   if (length > 0) yield body.subarray(offset, offset + length);
 }
 
-async function* readBlobs(
+export async function* readBlobs(
   context: ObjectContext,
   blobs: readonly BodyBlob[],
   offset: number,

@@ -25,7 +25,7 @@ const empty: Checkpoint = {
 
 export class Candidate {
   private readonly context: ObjectContext;
-  private follower: Follower | undefined;
+  follower: Follower | undefined;
   private seen: { readonly version: Version; readonly atMs: number } | undefined;
   private cached: { readonly progress: Promise<Progress>; readonly atMs: number } | undefined;
 

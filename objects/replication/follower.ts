@@ -39,7 +39,8 @@ export class Follower {
   private throughUs: number;
   private epoch: string;
   private cursors: FeedCursors;
-  private safeCursors: FeedCursors;
+  /** Where the next follower resumes. What it reads there may be as old as this `throughUs`. */
+  private safe: Pick<Checkpoint, 'cursors' | 'throughUs'>;
 
   constructor(context: ObjectContext, options: Options, taken: Checkpoint) {
     this.context = context;
@@ -48,7 +49,7 @@ export class Follower {
     this.throughUs = taken.throughUs;
     this.epoch = taken.epoch;
     this.cursors = taken.cursors;
-    this.safeCursors = taken.cursors;
+    this.safe = taken;
     this.jobs = new JobSet(context, options, taken);
   }
 
@@ -81,13 +82,13 @@ export class Follower {
   }
 
   checkpoint(): Checkpoint {
-    const { throughUs, behind } = this.progress();
-    const oldest = behind.toSorted((a, b) => a.throughUs - b.throughUs);
+    const { cursors, throughUs } = this.safe;
+    const oldest = this.progress().behind.toSorted((a, b) => a.throughUs - b.throughUs);
     return {
       ...this.taken,
-      cursors: this.safeCursors,
+      cursors,
       epoch: this.epoch,
-      throughUs: oldest[behindMax]?.throughUs ?? throughUs,
+      throughUs: Math.min(throughUs, oldest[behindMax]?.throughUs ?? throughUs),
       behind: oldest.slice(0, behindMax).map((job) => ({ ...job, errors: [...job.errors] })),
     };
   }
@@ -121,7 +122,7 @@ export class Follower {
   private async saveRounds(signal: AbortSignal): Promise<void> {
     const { clock } = this.context;
     while (!signal.aborted) {
-      const { cursors } = this;
+      const { cursors, throughUs } = this;
       const jobs = this.jobs.all();
       for (const job of jobs) job.endRound();
       await this.attempt(
@@ -130,7 +131,7 @@ export class Follower {
           await clock.sleep(this.options.pollMs * checkpointPolls, signal);
           for (const job of jobs) await job.save();
           signal.throwIfAborted();
-          this.safeCursors = cursors;
+          this.safe = { cursors, throughUs };
         },
         signal,
       );

@@ -20,6 +20,7 @@ interface Failed {
 const namesMax = 10_000;
 const shownMax = 5;
 const textLengthMax = 400;
+const deferredPollsMax = 20;
 const defaultRetryMsMax = 60_000;
 /** The prefix of work that concerns no single object. */
 export const wholeJob = '\0';
@@ -59,7 +60,7 @@ export class JobFailures {
 
   succeeded(name: string): void {
     const hadFailed = this.names.delete(name) || this.isProbing;
-    if (!this.isPaused && !name.startsWith(wholeJob)) this.pause = undefined;
+    this.endProbing(name);
     if (hadFailed && this.list().length === 0) reportSuccess(this.parts.log, this.work);
   }
 
@@ -77,9 +78,15 @@ export class JobFailures {
     if (retryAfterMs !== undefined) {
       const retryAtMs = clock.monotonicMs() + Number(retryAfterMs);
       this.pause = { text, retryAtMs: Math.max(retryAtMs, this.pause?.retryAtMs ?? 0) };
-    } else if (this.names.size < namesMax || this.names.has(name)) {
+      return;
+    }
+    this.endProbing(name);
+    if (this.names.size < namesMax || this.names.has(name)) {
       const lastMs = this.names.get(name)?.delayMs ?? this.firstDelayMs;
-      const delayMs = Math.min(2 * lastMs, retryMsMax);
+      const delayMs = Math.min(
+        2 * lastMs,
+        isDeferred === true ? deferredPollsMax * this.firstDelayMs : retryMsMax,
+      );
       this.names.set(name, { text, delayMs, retryAtMs: clock.monotonicMs() + delayMs });
     }
   }
@@ -89,5 +96,9 @@ export class JobFailures {
     this.names.clear();
     this.pause = undefined;
     reportSuccess(this.parts.log, this.work);
+  }
+
+  private endProbing(name: string): void {
+    if (!this.isPaused && !name.startsWith(wholeJob)) this.pause = undefined;
   }
 }

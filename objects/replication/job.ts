@@ -33,6 +33,7 @@ interface Change {
 
 /** Stands for the container's own row. No object has this name. */
 export const settingsName = '\0';
+const restMsMax = 30_000;
 const savesInFlightMax = 32;
 
 export class Job {
@@ -194,18 +195,21 @@ export class Job {
 
   private async drain(): Promise<void> {
     const { clock } = this.context;
-    let skipped = 0;
+    const startedMs = clock.monotonicMs();
+    let hasSent = false;
     for await (const row of this.backlog.pass()) {
       while (this.inFlightMax > 0 && this.fromBacklog >= this.inFlightMax)
         await new Promise<void>((resolve) => {
           this.onSent = resolve;
         });
       if (this.inFlightMax === 0) return;
-      if (this.sending.has(row.sort) || !this.failures.isDue(row.sort)) skipped += 1;
-      else void this.sendRow(row);
+      if (this.sending.has(row.sort) || !this.failures.isDue(row.sort)) continue;
+      hasSent = true;
+      void this.sendRow(row);
     }
-    // A backlog of failing objects is not listed over and over.
-    await clock.sleep(skipped, this.stopped.signal);
+    // A backlog in which nothing is due is listed a tenth of the time at most.
+    const restMs = Math.min(9 * (clock.monotonicMs() - startedMs), restMsMax);
+    if (!hasSent && !this.backlog.isEmpty) await clock.sleep(restMs, this.stopped.signal);
   }
 
   private async sendRow(row: StoredRow): Promise<void> {

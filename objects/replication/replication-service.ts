@@ -63,6 +63,8 @@ export interface Replication {
   follow(place: DutyPlace): Promise<void>;
   /** From any process; up to a second old. */
   progress(): Promise<Progress>;
+  /** Undefined unless this process is the follower. It reads no row. */
+  localProgress(): Promise<Progress | undefined>;
 }
 
 export const replicationDuty = 'replication';

@@ -52,6 +52,10 @@ export class LazyReplication implements Replication {
     return await (await this.load()).progress();
   }
 
+  async localProgress(): Promise<Progress | undefined> {
+    return (await this.candidate)?.follower?.progress();
+  }
+
   close(): Promise<void> {
     this.consumers.clear();
     return this.restart();

@@ -7,8 +7,8 @@ import type { ObjectContext } from '../context.ts';
 import type { Fields } from '../fields.ts';
 import { rewriteBlobs } from '../move-object.ts';
 import type { ObjectInfo, ObjectRef } from '../object-service.ts';
+import { stampRevision } from '../regions/stamps/local-writes.ts';
 import type { BodyBlob } from '../rows/object-row.ts';
-import { objectRef } from '../rows/tables.ts';
 import { isOrder, orderTimeUs } from '../rows/version-block.ts';
 import { changeVersions } from '../versions/change-versions.ts';
 import { readVersions, type VersionedRef, versionMissing } from '../versions/find-version.ts';
@@ -53,11 +53,6 @@ export class VersionCopies {
     return listed.reverse();
   }
 
-  /** When the name's row was deleted, for as long as its tombstone is kept. */
-  async findDeletionUs({ container, name }: ObjectRef): Promise<number | undefined> {
-    return (await this.context.tables.lookUp(objectRef(container, name))).deletedAs?.timeUs;
-  }
-
   /** Adds system fields to a version or a delete marker, if it still exists. */
   annotate(ref: VersionedRef, fields: Fields): Promise<void> {
     return this.change(ref, async (versions, top) => {
@@ -81,7 +76,11 @@ export class VersionCopies {
       this.change(ref, async (versions, top) => {
         const present = await versions.at(version.order);
         if (present !== undefined) {
-          const info = { ...present.info, system: system(present.info) };
+          const after = { ...present.info, system: system(present.info) };
+          const info = stampRevision(context, versions.ref.container, {
+            before: present.info,
+            after,
+          });
           return { answer: undefined, change: reviseVersion(top, present, info) };
         }
         if (blobs === undefined) return { answer: undefined };

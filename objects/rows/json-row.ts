@@ -17,7 +17,8 @@ export type RowLetter =
   | 'r'
   | 's'
   | 'u'
-  | 'w';
+  | 'w'
+  | 'x';
 
 const version = 1;
 

@@ -8,6 +8,7 @@
  *
  * Invariant: the table holds only what a head decided, and a head is replaced only when the table holds all that it says.
  */
+
 import type { RowValue, UpdateOutcome } from '#cluster';
 import { isFailure, messageOf } from '#common';
 import { sameVersion } from '#wire';
@@ -16,6 +17,8 @@ import type { ObjectContext } from '../context.ts';
 import { isOutdatedBy } from '../epochs/row-epoch.ts';
 import { isRefusal, objectFailure } from '../failures.ts';
 import type { ObjectRef } from '../object-service.ts';
+import { regionsOf } from '../regions/bucket-regions.ts';
+import { stampChange } from '../regions/stamps/local-writes.ts';
 import { objectRef, versionRef } from '../rows/tables.ts';
 import { deleteLeftovers, migrate } from './legacy-versions.ts';
 import { NameVersions } from './name-versions.ts';
@@ -44,6 +47,8 @@ export interface Change {
   readonly replaced?: Buffer;
   /** A new noncurrent version, instead of `replaced`. Readers see it after step 4. */
   readonly inserted?: Entry;
+  /** It comes from another region, with its stamps. */
+  readonly isMerge?: true;
   /** It is part of a deletion, so full devices accept it. */
   readonly frees?: boolean;
   /** Of a change that adds a version: the container whose versioning state it follows, and a last check that throws to refuse. */
@@ -122,9 +127,11 @@ function checkUpgraded(context: ObjectContext, ref: ObjectRef): void {
 async function commit(
   versions: NameVersions,
   top: VersionRow | undefined,
-  change: Change,
+  given: Change,
 ): Promise<boolean> {
   const { context, ref } = versions;
+  const needsStamps = regionsOf(ref.container) !== undefined && given.isMerge !== true;
+  const change = needsStamps ? await stampChange(versions, given) : given;
   const { replaced, frees = false, under } = change;
   const inserted = change.inserted && noncurrentValue(change.inserted);
   const nullAt = nullOrderOf(change.inserted) ?? nullOrderOf(top);

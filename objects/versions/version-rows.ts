@@ -1,10 +1,12 @@
 /** One version of a name as a row: its head, or a row of the table of versions (docs/formats/object-row.md). */
+
 import { Buffer } from 'node:buffer';
 import type { RowValue, StoredRow } from '#cluster';
 import { noFields } from '../fields.ts';
 import type { ObjectInfo } from '../object-service.ts';
+import { impliedOrder } from '../regions/stamps/stamp.ts';
 import { decodeObjectRow, encodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
-import { orderOf, orderTimeUs, publicVersionId, type RowVersion } from '../rows/version-block.ts';
+import { orderTimeUs, publicVersionId, type RowVersion } from '../rows/version-block.ts';
 
 export interface Entry extends ObjectRow {
   readonly version: RowVersion;
@@ -17,13 +19,12 @@ export interface VersionRow extends Entry {
 }
 
 const noBytes = Buffer.alloc(0);
-const firstRandom = '0'.repeat(19);
 
 /** A row from before versioning was enabled is the `null` version; its order follows from its time. */
 export function toVersionRow(stored: StoredRow): VersionRow {
   const row = decodeObjectRow(stored);
   const written: RowVersion = row.version ?? {
-    order: orderOf(row.info.modifiedUs, firstRandom),
+    order: impliedOrder(row.info),
     isNull: true,
     kind: 'object',
     legacy: true,

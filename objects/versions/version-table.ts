@@ -15,7 +15,11 @@ import { type Entry, noncurrentValue, toVersionRow } from './version-rows.ts';
 const headLifeMs = 1_800_000;
 const attemptsMax = 20;
 
-export function checkRecent({ context, ref, readMs }: NameVersions): void {
+export function checkRecent({
+  context,
+  ref,
+  readMs,
+}: Pick<NameVersions, 'context' | 'ref' | 'readMs'>): void {
   if (context.clock.monotonicMs() - readMs <= headLifeMs) return;
   throw objectFailure('version-contended', 'The change of the object took too long; try it again', {
     facts: { object: ref.name },

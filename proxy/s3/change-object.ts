@@ -9,18 +9,19 @@ export interface ChangeTarget {
   readonly wanted: Wanted;
   /** The change may have to come before a deletion, so full devices accept it. */
   readonly frees?: boolean;
+  readonly changesLock?: boolean;
 }
 
 /** `change` may run again, and may throw to refuse. */
 export async function changeObject(
   services: S3Services,
-  { container, wanted, frees = false }: ChangeTarget,
+  { container, wanted, frees = false, changesLock = false }: ChangeTarget,
   change: (present: ObjectInfo) => Readonly<Record<string, string | undefined>>,
 ): Promise<ObjectInfo> {
   const { key, versionId } = wanted;
   return await services.objects.objects.update(
     { container, name: key },
     (present) => ({ ...present, system: withChanges(present.system, change(present)) }),
-    { keepModified: true, frees, ...(versionId === undefined ? {} : { versionId }) },
+    { keepModified: true, frees, changesLock, ...(versionId === undefined ? {} : { versionId }) },
   );
 }

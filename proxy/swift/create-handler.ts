@@ -75,7 +75,11 @@ function servicesOf(options: SwiftHandlerOptions): SwiftServices {
   return {
     ...options,
     rules: accessRules(swift),
-    policies: parsePolicies(swift, options.settings.erasurePolicies),
+    policies: parsePolicies(
+      swift,
+      options.settings.erasurePolicies,
+      () => options.objects.regions.joined?.policyNames() ?? [],
+    ),
     offers: new Set(stageNames(swift)),
   };
 }

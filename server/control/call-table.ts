@@ -1,12 +1,14 @@
 /** Every operator call, with the schema of its arguments and the type of its result. Commands and the control API use the same calls. */
+
 import { type Static, type TObject, type TProperties, Type } from 'typebox';
 import type { BackupRecord } from '#block-gateway/backups';
 import type { RingProgress } from '#membership/ring-change';
 import { RingChangeRequest, type RingPlan } from '#membership/ring-plan';
-import type { ShardState } from '#objects';
+import type { RegionPolicy, ShardState } from '#objects';
 import type { CloudInfo, CloudStatus, HostAdded, HostLine, NetworkStatus } from '../cloud-types.ts';
 import type { FailoverStatus, RecoverReport } from '../failover/failover-mode.ts';
 import type { ActionLine, DifferenceLine, RecoveryReport } from '../recovery/report.ts';
+import type { BucketCopies, ConflictPage } from '../regions/buckets/bucket-lines.ts';
 import type * as regions from '../regions/region-lines.ts';
 import type * as answers from './answers.ts';
 import type { Progress } from './protocol.ts';
@@ -127,6 +129,18 @@ export const callTable = {
   'host-list': takes({}).returns<HostLine[]>(),
   'host-remove': takes(machine).returns<object>(),
 
+  'policy-list': takes({}).returns<readonly RegionPolicy[]>(),
+  'policy-add': takes({ name, regions: ids }).returns<RegionPolicy>(),
+  'policy-remove': takes({ name }).returns<{ name: string }>(),
+  'policy-show': takes(container).returns<BucketCopies>(),
+  'policy-apply': takes({ ...container, name }).returns<BucketCopies>(),
+  'conflict-list': takes({ ...container, prefix: optional(text(1_024)) }).returns<ConflictPage>(),
+  'conflict-restore': takes({
+    ...container,
+    object: text(1_024),
+    id: name,
+    as: optional(text(1_024)),
+  }).returns<{ object: string }>(),
   'region-invite': takes(region).returns<regions.RegionInvited>(),
   'region-join': takes({ ...region, token: path }).returns<regions.RegionJoined>(),
   'region-status': takes({}).returns<regions.RegionLine[]>(),

@@ -1,4 +1,5 @@
 /** What runs over the link between regions, in order of opening. */
+import { bucketRole } from './buckets/bucket-role.ts';
 import type { RegionRole } from './region-interfaces.ts';
 
-export const regionRoles: readonly RegionRole[] = [];
+export const regionRoles: readonly RegionRole[] = [bucketRole];

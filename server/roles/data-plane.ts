@@ -38,6 +38,7 @@ import { gatewayCalls, objectCalls, rowCalls } from '../planes/storage-calls.ts'
 import { type Supervisor, tellSupervisorReady } from '../planes/supervisor.ts';
 import { addressOf } from '../ports.ts';
 import { StoredKeys, type StoredKeysParts } from '../recovery/stored-keys.ts';
+import { policyCalls } from '../regions/buckets/policy-calls.ts';
 import { lazyRegions } from '../regions/lazy-regions.ts';
 import type { Place } from '../start-check.ts';
 import { watchStatus } from '../status.ts';
@@ -210,6 +211,7 @@ export async function openDataPlane(
     status: () => status(),
     ...containerCalls(objects),
     ...keyCalls(objects),
+    ...policyCalls(objects),
     ...regions.calls,
     ...nodeCalls(nodeParts),
     ...(parts.members && inviteCalls(nodeParts)),

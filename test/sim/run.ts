@@ -8,6 +8,7 @@ import { simulateFailover } from './failover/simulation.ts';
 import { simulateLeases } from './leases/simulation.ts';
 import { simulateMembers } from './members/simulation.ts';
 import { simulateObjects } from './objects/simulation.ts';
+import { simulateRegions } from './regions/simulation.ts';
 import { simulate, simulateMachineLoss } from './simulation/simulation.ts';
 import { Verdicts } from './simulation/verdicts.ts';
 import { simulateVolumes } from './volumes/simulation.ts';
@@ -23,6 +24,7 @@ const worlds = {
   members: simulateMembers,
   objects: simulateObjects,
   volumes: simulateVolumes,
+  regions: simulateRegions,
 };
 type World = keyof typeof worlds;
 const isWorld = (name: string): name is World => name in worlds;

@@ -1,7 +1,9 @@
 /** Writes inventories that are due: nightly or weekly, and at once when a configuration is put. One a step. */
+
 import { hash } from 'node:crypto';
 import { type BackgroundWork, isFailure, type Logger, messageOf, type StepOutcome } from '#common';
 import type { Container, DutyPlace } from '#objects';
+import { isAtHome } from '#objects';
 import { inventoriesOf, inventoryField, parseInventory } from '../config/inventory.ts';
 import { parseStoredXml } from '../xml/parse.ts';
 import { type ReportContext, writeReport } from './report.ts';
@@ -54,6 +56,7 @@ async function visit(context: ReportContext, place: DutyPlace): Promise<void> {
   }
   const all = Object.values(inventoriesOf(source.system[inventoryField]));
   if (all.length === 0) await objects.duties.drop(inventoryDuty, place);
+  if (!isAtHome(source)) return;
   for (const inner of all) {
     const inventory = parseInventory(parseStoredXml(inner));
     const note = `inventory ${source.id} ${inventory.id}`;

@@ -4,8 +4,10 @@
  *
  * A round: for each bucket with rules its current objects, then older versions and markers, then unfinished uploads.
  */
+
 import { type BackgroundWork, isFailure, messageOf, type StepOutcome } from '#common';
 import type { Container, DutyPlace } from '#objects';
+import { isAtHome } from '#objects';
 import { documentOf } from '../config/bucket-document.ts';
 import { type LifecycleRule, lifecycleDocument } from '../config/lifecycle.ts';
 import type { LifecycleContext, LifecycleParts } from './context.ts';
@@ -97,6 +99,7 @@ async function runPhase(
   page: PhasePage,
   phase: Phase,
 ): Promise<readonly string[] | undefined> {
+  if (phase !== 'uploads' && !isAtHome(page.container)) return undefined;
   if (phase === 'objects') return await expireObjects(context, page);
   if (phase === 'versions') return await expireVersions(context, page);
   return await expireUploads(context, page);

@@ -1,10 +1,12 @@
 /** S3 bucket replication as a consumer of the change feed. */
+
 import { hash } from 'node:crypto';
 import { Gate } from '#common';
 import {
   type Consumer,
   type Container,
   type Destination,
+  isAtHome,
   type ScanPage,
   versionTimeUs,
 } from '#objects';
@@ -48,9 +50,12 @@ export function replicationConsumer(given: Omit<ReplicationParts, 'quotas'>): Co
     remedy:
       "correct the bucket's replication rules or the destination's policy, or make the target reachable",
     destinations: (container) =>
-      [...Map.groupBy(enabledRules(container), ({ destination }) => destination.arn)].map(
-        ([arn, rules]) => destinationOf(container, arn, rules),
-      ),
+      [
+        ...Map.groupBy(
+          isAtHome(container) ? enabledRules(container) : [],
+          ({ destination }) => destination.arn,
+        ),
+      ].map(([arn, rules]) => destinationOf(container, arn, rules)),
   };
 }
 

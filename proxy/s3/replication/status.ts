@@ -8,10 +8,13 @@ import {
   type Container,
   encryptionField,
   type Fields,
+  isAtHome,
   type ListedVersion,
   lockFields,
   type ObjectInfo,
+  type ObjectService,
   receiptPrefix,
+  regionsOf,
   versionTimeUs,
 } from '#objects';
 import { documentOf } from '../config/bucket-document.ts';
@@ -108,7 +111,9 @@ export function replicationStatus(
   if (info.versionId === undefined) return undefined;
   if (info.system[replicaField] === info.versionId) return 'REPLICA';
   const rules =
-    container.system[replicationDocument.field] === undefined ? [] : rulesFor(container, version);
+    container.system[replicationDocument.field] === undefined || !isAtHome(container)
+      ? []
+      : rulesFor(container, version);
   const statuses = rules.map(({ destination }) => receiptOf(info, destination).status);
   if (statuses.includes('FAILED')) return 'FAILED';
   if (statuses.includes('PENDING')) return 'PENDING';
@@ -120,4 +125,16 @@ export function replicationStatus(
     )
       return 'COMPLETED';
   return undefined;
+}
+
+/** In an asynchronous bucket, an object that no rule selects shows whether the other regions have it. */
+export function withReplicationStatus(
+  headers: Fields,
+  { regions }: ObjectService,
+  { container, info }: { readonly container: Container; readonly info: ObjectInfo },
+): Fields {
+  const status =
+    replicationStatus(container, { info, isDeleteMarker: false }) ??
+    (regionsOf(container) && regions.joined?.statusOf(container, info));
+  return status === undefined ? headers : { ...headers, 'x-amz-replication-status': status };
 }

@@ -7,7 +7,6 @@ import { lockHeaders } from '../config/object-lock.ts';
 import { tagsOf } from '../config/tags.ts';
 import { expirationHeader } from '../lifecycle/expiration-header.ts';
 import { bytesOf, renderFields } from '../object-fields.ts';
-import { replicationStatus } from '../replication/status.ts';
 import { failedReadCondition, judge, rangeApplies, readConditions } from '../request/conditions.ts';
 import { httpDate } from '../request/http-date.ts';
 import { numberParameter } from '../request/numbers.ts';
@@ -100,8 +99,6 @@ function ownHeaders(
   const headers: Record<string, string> = versionHeader(info);
   const expiration = expirationHeader(container, info, request);
   if (expiration !== undefined) headers['x-amz-expiration'] = expiration;
-  const replication = replicationStatus(container, { info, isDeleteMarker: false });
-  if (replication !== undefined) headers['x-amz-replication-status'] = replication;
   for (const _ in system) {
     Object.assign(headers, encryptionHeaders(system), lockHeaders(system));
     const tags = tagsOf(system).length;

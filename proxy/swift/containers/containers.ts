@@ -1,6 +1,8 @@
 /** Containers: GET, HEAD, PUT, POST, DELETE. */
+
 import { isFailure } from '#common';
 import type { Container, ObjectListEntry } from '#objects';
+import { regionsOf } from '#objects';
 import { isOwner } from '../../access/caller.ts';
 import type { Exchange, Reply } from '../../exchange.ts';
 import { authorize, ownersHeaders } from '../access/access.ts';
@@ -41,7 +43,7 @@ async function containerHeaders(
     'X-Container-Bytes-Used': usage.bytes + (usage.versionBytes ?? 0),
     'X-Timestamp': timestamp(container.createdUs),
     'Last-Modified': httpDate(container.modifiedUs),
-    'X-Storage-Policy': container.policy,
+    'X-Storage-Policy': regionsOf(container)?.policy ?? container.policy,
     'Accept-Ranges': 'bytes',
   };
   writeMetadata(headers, 'container', container.metadata);
@@ -123,7 +125,8 @@ export const putContainer: Operation<ContainerRequest> = async (request, service
     mode: 'available',
   });
   if (made.created) return { status: 201, headers: { 'Content-Type': htmlType }, body: '' };
-  if (policy !== undefined && policy !== made.container.policy) throw refusal('conflict');
+  if (policy !== undefined && policy !== (regionsOf(made.container) ?? made.container).policy)
+    throw refusal('conflict');
   await changeContainer(request, services, change);
   return page(202);
 };

@@ -23,6 +23,8 @@ export interface StoragePolicies {
 export function parsePolicies(
   settings: Pick<SwiftSettings, 'policies'>,
   erasure = '',
+  /** Policies of several regions, which come and go at run time. */
+  regionalNames: () => readonly string[] = () => [],
 ): StoragePolicies {
   const named = settings.policies
     .split(/[\s,]+/)
@@ -42,9 +44,17 @@ export function parsePolicies(
   for (const policy of all)
     for (const name of [policy.name, ...policy.aliases]) byName.set(name.toLowerCase(), policy);
   const [first = { name: 'default', aliases: [], deprecated: false }] = all;
+  const regional = () =>
+    regionalNames()
+      .filter((name) => !byName.has(name))
+      .map((name) => ({ name, aliases: [], deprecated: false }));
   return {
-    all,
+    get all() {
+      return [...all, ...regional()];
+    },
     byDefault: all.find(({ deprecated }) => !deprecated) ?? first,
-    find: (name) => byName.get(name.toLowerCase()),
+    find: (name) =>
+      byName.get(name.toLowerCase()) ??
+      regional().find((policy) => policy.name === name.toLowerCase()),
   };
 }

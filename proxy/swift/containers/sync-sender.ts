@@ -17,7 +17,7 @@ import {
   readSegments,
   type StoredObject,
 } from '#objects';
-import { finishNote, readNote, replaceNote } from '../notes.ts';
+import { readNote, replaceNote } from '../notes.ts';
 import { objectHeaders } from '../objects/get-object.ts';
 import { rawManifest } from '../objects/slo-manifest.ts';
 import type { SwiftServices } from '../swift-request.ts';
@@ -49,23 +49,16 @@ const sendTimeoutMs = 60_000;
 export async function syncName(job: SyncJob, name: string): Promise<void> {
   const { objects, container } = job;
   const set = deletionSet(container);
-  const value = await readNote(objects, set, name);
   const stored = await objects.objects.get({ container, name }).catch((error: unknown) => {
     if (isFailure(error) && error.code === 'object-missing') return undefined;
     throw error;
   });
-  const notedUs = value === undefined ? undefined : Number.parseInt(value, 10);
-  if (stored !== undefined) {
-    await sendObject(job, stored);
-    if (value !== undefined && (notedUs ?? 0) <= stored.info.modifiedUs)
-      await finishNote(objects, set, { key: name, value });
-    return;
-  }
-  // A deletion by S3 or by expiry has no note.
-  const timeUs = notedUs ?? (await objects.versions.findDeletionUs({ container, name }));
-  if (timeUs === undefined || value?.endsWith(' sent')) return;
-  await send(job, name, { method: 'DELETE', timeUs });
-  if (value !== undefined) await replaceNote(objects, set, { key: name, value }, `${timeUs} sent`);
+  if (stored !== undefined) return await sendObject(job, stored);
+  // A tombstone alone is no reason to delete: an aborted upload leaves one too.
+  const value = await readNote(objects, set, name);
+  if (value === undefined || value.endsWith(' sent')) return;
+  await send(job, name, { method: 'DELETE', timeUs: Number(value) });
+  await replaceNote(objects, set, { key: name, value }, `${value} sent`);
 }
 
 async function sendObject(job: SyncJob, stored: StoredObject): Promise<void> {

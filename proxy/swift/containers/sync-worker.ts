@@ -1,4 +1,5 @@
 /** Container sync as a consumer of the change feed. */
+
 import { hash } from 'node:crypto';
 import {
   Gate,
@@ -9,6 +10,7 @@ import {
   startWorker,
 } from '#common';
 import type { Container, Destination, ScanPage } from '#objects';
+import { isAtHome } from '#objects';
 import { allNotes, finishNote, listNotes } from '../notes.ts';
 import type { SwiftServices } from '../swift-request.ts';
 import { syncKeyField, syncToField } from './container-fields.ts';
@@ -73,7 +75,7 @@ function jobOf(
 ): Omit<SyncJob, 'signal'> | undefined {
   const [to, userKey] = [container.system[syncToField], container.system[syncKeyField]];
   const target = parseSyncTo(to ?? '', swift);
-  if (userKey === undefined || typeof target === 'string') return undefined;
+  if (userKey === undefined || typeof target === 'string' || !isAtHome(container)) return undefined;
   const realmKey = parseRealms(swift).key(target.realm) ?? '';
   const pauseMs = Math.min(swift.syncIntervalMs, pauseMsMax);
   return { objects, random, container, target, userKey, realmKey, pauseMs };

@@ -106,7 +106,7 @@ async function noteContainer(
   return reply;
 }
 
-/** The note keeps the time of the deletion until it has been sent, however long the tombstone lasts. */
+/** The note comes first, since the feed reports the deletion at once. It is sent only if the object is gone. */
 async function noteDeletion(
   request: ObjectRequest,
   next: SwiftHandler,
@@ -123,10 +123,19 @@ async function noteDeletion(
       { frees: true },
     );
   const syncedUs = writtenUs(request);
-  // The feed may report the deletion at once, and it must go on with its original time. A note of that very time would refuse this request.
-  if (syncedUs !== undefined) await note(syncedUs - 1);
+  const present = await objects.objects
+    .head({ container, name: path.object })
+    .catch((error: unknown) => {
+      if (isFailure(error, 'missing')) return undefined;
+      throw error;
+    });
+  // Times travel in steps of 10 µs. A note of a synced request's own time would refuse that request.
+  if (present !== undefined)
+    await note(
+      syncedUs === undefined ? Math.max(clock.nowUs(), present.modifiedUs + 10) : syncedUs - 1,
+    );
   const reply = await next(request);
-  if (isSuccess(reply)) await note(syncedUs ?? clock.nowUs());
+  if (isSuccess(reply) && syncedUs !== undefined) await note(syncedUs);
   return reply;
 }
 

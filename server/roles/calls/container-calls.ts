@@ -10,6 +10,7 @@ import {
 } from '#common';
 import type { ObjectService } from '#objects';
 import type { Handlers } from '../../control/call-table.ts';
+import { meterReplication } from './replication-metrics.ts';
 
 const splitBy = 4;
 
@@ -60,10 +61,11 @@ const restRatio = 1;
 const idleMs = 1_000;
 
 export function startContainerWork(
-  { shards }: Pick<ObjectService, 'shards'>,
+  { shards, replication }: Pick<ObjectService, 'shards' | 'replication'>,
   parts: { readonly clock: Clock; readonly log: Logger; readonly metrics: Metrics },
   opened: Undo,
 ): void {
+  meterReplication(replication, parts);
   const registers = [parts.metrics];
   new Gauge({
     name: 'pileus_containers_spreading',

@@ -126,7 +126,7 @@ interface Configuration {
 
 /**
  * `CreateBucketConfiguration` may name the region; where one is configured it must be that one. Behind a colon may stand the storage
- * policy, as with RADOS Gateway: `REGION:POLICY`, or `:POLICY`.
+ * policy, as with RADOS Gateway: `REGION:POLICY`, or `:POLICY`. A policy of several regions may stand alone.
  */
 async function configurationOf(
   request: S3Request,
@@ -136,18 +136,21 @@ async function configurationOf(
   if (document.length === 0) return { tags: {} };
   const configuration = parseXml(document, xmlSchemas.createBucket);
   const constraint = configuration.childText('LocationConstraint')?.trim() ?? '';
-  const [place = '', policy] = constraint.split(/:(.*)/s);
+  const regional = objects.regions.joined?.policyNames() ?? [];
+  const [place = '', policy] = regional.includes(constraint)
+    ? ['', constraint]
+    : constraint.split(/:(.*)/s);
   if (place !== '' && settings.region !== '' && place !== settings.region)
     throw new S3Failure('IllegalLocationConstraintException', {
       message: `The ${place} location constraint is incompatible for the region specific endpoint this request was sent to.`,
     });
   const tags = tagsOfConfiguration(configuration);
   if (policy === undefined) return { tags };
-  if (!objects.codingPolicies.some(({ name }) => name === policy))
+  if (!regional.includes(policy) && !objects.codingPolicies.some(({ name }) => name === policy))
     throw invalidArgument(
       'LocationConstraint',
       policy,
-      'The storage policy in LocationConstraint does not exist. Use one from proxy.erasurePolicies, or omit it.',
+      'The storage policy in LocationConstraint does not exist. Use one from proxy.erasurePolicies or `pileus policy list`, or omit it.',
     );
   return { tags, policy };
 }

@@ -1,6 +1,8 @@
 /** HeadObject: what GetObject would say, without the bytes. */
+
 import type { Operation } from '../../context.ts';
 import { describeObject, readWanted } from '../../find-object.ts';
+import { withReplicationStatus } from '../../replication/status.ts';
 import { planServing } from '../../reply/serve-object.ts';
 import { refuseEncryptionOnRead } from '../../sse.ts';
 
@@ -8,6 +10,7 @@ export const headObject: Operation = async (request, services) => {
   refuseEncryptionOnRead(request.head);
   const wanted = readWanted(request, 's3:GetObject', 's3:GetObjectVersion');
   const { container, object } = await describeObject(wanted, request, services);
-  const { status, headers } = planServing(request, container, object);
+  const { status, headers: own } = planServing(request, container, object);
+  const headers = withReplicationStatus(own, services.objects, { container, info: object });
   return { status, headers };
 };

@@ -47,10 +47,14 @@ export const putObjectRetention: Operation = async (request, services) => {
   const until = retention && untilSeconds(retention.until, request.nowMs);
   const next = retention && { mode: retention.mode, until: until ?? '' };
   const bypass = bypassesGovernance(request, container, request.key);
-  await changeObject(services, { container, wanted, frees: bypass }, (present) => {
-    checkRetention(present, next, { nowMs: request.nowMs, bypass });
-    return { [lockModeField]: next?.mode, [lockUntilField]: next?.until };
-  });
+  await changeObject(
+    services,
+    { container, wanted, changesLock: true, frees: bypass },
+    (present) => {
+      checkRetention(present, next, { nowMs: request.nowMs, bypass });
+      return { [lockModeField]: next?.mode, [lockUntilField]: next?.until };
+    },
+  );
   return emptyReply(200);
 };
 
@@ -106,8 +110,12 @@ export const putObjectLegalHold: Operation = async (request, services) => {
   const requestLock = { 'x-amz-object-lock-legal-hold': status };
   const { container } = await describeStored(wanted, { ...request, requestLock }, services);
   checkHasLock(container);
-  await changeObject(services, { container, wanted, frees: status === 'OFF' }, () => ({
-    [legalHoldField]: status,
-  }));
+  await changeObject(
+    services,
+    { container, wanted, changesLock: true, frees: status === 'OFF' },
+    () => ({
+      [legalHoldField]: status,
+    }),
+  );
   return emptyReply(200);
 };

@@ -1,0 +1,145 @@
+/** `pileus policy …` and `pileus conflict …`: buckets with asynchronous copies in several regions. */
+import { Command } from 'commander';
+import { printable } from '#common/documents/printable';
+import { self } from '#server/command-name';
+import { call } from '#server/control/client';
+import type { BucketCopies, ConflictPage } from '#server/regions/buckets/bucket-lines';
+import {
+  type DataOptions,
+  dataOption,
+  folderOf,
+  groupCommand,
+  jsonOption,
+  print,
+} from '../options.ts';
+import { renderTable } from '../table.ts';
+
+interface Options extends DataOptions {
+  readonly json?: boolean;
+  readonly regions?: string;
+  readonly prefix?: string;
+  readonly as?: string;
+  readonly id?: string;
+}
+
+const command = (name: string, about: string): Command =>
+  new Command(name).description(about).addOption(dataOption()).addOption(jsonOption());
+
+const ofContainer = (given: Command): Command =>
+  given
+    .argument('<account>', 'the account, as AUTH_… in Swift URLs')
+    .argument('<container>', 'the container, or bucket');
+
+export function policyCommand(): Command {
+  return groupCommand('policy', 'manage storage policies that copy buckets between regions', [
+    command('add', 'declare a policy in each of its regions')
+      .argument('<name>')
+      .requiredOption('--regions <names>', 'two or more joined regions, separated by commas')
+      .action(async (name: string, options: Options) => {
+        const regions = options.regions?.split(/[\s,]+/).filter(Boolean) ?? [];
+        const policy = await call(folderOf(options), 'policy-add', { name, regions });
+        const text = `Policy ${name} copies buckets between ${policy.regions.join(', ')}. Choose it by LocationConstraint=${name} or X-Storage-Policy: ${name}`;
+        print(options.json === true ? policy : text);
+      }),
+    command('list', 'list the policies that include this region').action(
+      async (options: Options) => {
+        const policies = await call(folderOf(options), 'policy-list', {});
+        const rows = policies.map(({ name, regions }) => [name, regions.join()]);
+        const text =
+          rows.length === 0
+            ? `No policies. Declare one with: ${self} policy add`
+            : renderTable(['policy', 'regions'], rows);
+        print(options.json === true ? policies : text);
+      },
+    ),
+    command('remove', 'remove a policy; its buckets keep their copies')
+      .argument('<name>')
+      .action(async (name: string, options: Options) => {
+        const removed = await call(folderOf(options), 'policy-remove', { name });
+        print(
+          options.json === true
+            ? removed
+            : `Removed policy ${name}. Its buckets keep their copies.`,
+        );
+      }),
+    ofContainer(
+      command(
+        'apply',
+        "give an existing bucket a policy's regions, and erase its other copies",
+      ).argument('<name>', 'a policy, or default for the home region alone'),
+    ).action(async (name: string, account: string, container: string, options: Options) => {
+      const copies = await call(folderOf(options), 'policy-apply', { name, account, container });
+      print(
+        options.json === true ? copies : `${renderCopies(copies)}\nProgress: ${self} region status`,
+      );
+    }),
+    ofContainer(command('show', "show a bucket's policy, home and regions")).action(
+      async (account: string, container: string, options: Options) => {
+        const copies = await call(folderOf(options), 'policy-show', { account, container });
+        print(options.json === true ? copies : renderCopies(copies));
+      },
+    ),
+  ]);
+}
+
+export function conflictCommand(): Command {
+  return groupCommand(
+    'conflict',
+    'recover objects that a concurrent write in another region replaced',
+    [
+      ofContainer(
+        command('list', 'list the objects of the last seven days that were written here and lost'),
+      )
+        .option('--prefix <text>', 'only names that begin with this')
+        .action(async (account: string, container: string, options: Options) => {
+          const page = await call(folderOf(options), 'conflict-list', {
+            account,
+            container,
+            prefix: options.prefix,
+          });
+          print(options.json === true ? page : renderConflicts(page));
+        }),
+      ofContainer(command('restore', 'write such an object to its bucket again'))
+        .argument('<object>')
+        .requiredOption('--id <id>', 'as listed')
+        .option('--as <name>', 'a name that is not in use (default: OBJECT.conflict-ID)')
+        .action(async (account: string, container: string, object: string, options: Options) => {
+          const { id = '', as } = options;
+          const restored = await call(folderOf(options), 'conflict-restore', {
+            account,
+            container,
+            object,
+            id,
+            as,
+          });
+          print(options.json === true ? restored : `Restored as ${printable(restored.object)}`);
+        }),
+    ],
+  );
+}
+
+function renderCopies({
+  account,
+  container,
+  policy,
+  home,
+  regions,
+  leaving,
+}: BucketCopies): string {
+  const where = home === null ? 'only in this region' : `home ${home}, in ${regions.join(', ')}`;
+  const going = leaving.length === 0 ? '' : `; leaving ${leaving.join(', ')}`;
+  return `${account}/${container}: policy ${policy}, ${where}${going}`;
+}
+
+function renderConflicts({ conflicts, more }: ConflictPage): string {
+  if (conflicts.length === 0) return 'No conflicts in this region. Each region keeps its own.';
+  const rows = conflicts.map((one) => [
+    printable(one.object),
+    one.id,
+    String(one.bytes),
+    one.written_at,
+    one.kept_until,
+  ]);
+  const table = renderTable(['object', 'id', 'bytes', 'written', 'kept until'], rows);
+  return more ? `${table}\nThere are more. Narrow the list with --prefix.` : table;
+}

@@ -1,0 +1,191 @@
+/** Answers the calls of one peer region. */
+import { type Gate, isFailure } from '#common';
+import type { Container } from '../containers/container-service.ts';
+import { checkName } from '../live-rows.ts';
+import { readContainer } from '../replication/read-container.ts';
+import {
+  type Copy,
+  compareRevisions,
+  copyOf,
+  getRegions,
+  isAtHome,
+  notYet,
+  regionsOf,
+} from './bucket-regions.ts';
+import { deleteAtHome, isEmptyHere, setRegions } from './buckets/bucket-copies.ts';
+import {
+  bucketRef,
+  changeSettings,
+  openForPeer,
+  reviseRegions,
+  settingsOf,
+} from './buckets/bucket-settings.ts';
+import { askHome } from './buckets/bucket-upkeep.ts';
+import type { RegionPolicies } from './buckets/region-policies.ts';
+import type { HomeDecisions } from './home-decisions.ts';
+import type {
+  BucketCalls,
+  BucketRef,
+  MergeMode,
+  Offer,
+  Region,
+  Site,
+  Verdict,
+} from './region-link.ts';
+import { compareRange } from './shipping/compare-copies.ts';
+import { mergeOffer } from './shipping/merge-offer.ts';
+import { readName } from './shipping/name-state.ts';
+import { endTransfer, stagedPieces, stagePiece } from './shipping/receive-content.ts';
+import type { Shipper } from './shipping/shipper.ts';
+import { compareWrites, decodeStamp } from './stamps/stamp.ts';
+
+export interface AnswerParts {
+  readonly site: Site;
+  readonly shipper: Shipper;
+  readonly home: HomeDecisions;
+  readonly policies: RegionPolicies;
+  /** Limits the merges of all peers. */
+  readonly merges: Gate;
+}
+
+type Opened = { readonly container: Container; readonly to: Copy };
+type HomeCall =
+  | 'propose'
+  | 'deleteObject'
+  | 'setLock'
+  | 'changeSettings'
+  | 'setRegions'
+  | 'deleteBucket'
+  | 'drained';
+
+export function answerPeer(parts: AnswerParts, from: Region): BucketCalls {
+  const { site, shipper, policies, merges } = parts;
+  const { context } = site;
+  const open = (bucket: BucketRef) => openForPeer(site, bucket, from);
+  const containerOf = async (bucket: BucketRef) => (await open(bucket)).container;
+  return {
+    ...answerAtHome(parts, from),
+    merge: async (bucket, offers, mode) => {
+      if (mode === 'confirm') site.containers.forget(bucket.account, bucket.name);
+      const opened = await open(bucket);
+      // The caller may not know of a copy that has yet to get the deletion.
+      if (mode === 'confirm' && compareRevisions(getRegions(opened.container), bucket) !== 0)
+        return offers.map(() => 'later');
+      const one = (offer: Offer) =>
+        mode === 'forced'
+          ? receive(site, opened, offer, mode)
+          : merges.within(() => receive(site, opened, offer, mode));
+      const verdicts = await Promise.all(offers.map(one));
+      site.stored(bucket.account);
+      return verdicts;
+    },
+    staged: async (bucket, transfer) => stagedPieces(context, await containerOf(bucket), transfer),
+    stage: async (bucket, piece) => stagePiece(context, await containerOf(bucket), piece),
+    holds: async (bucket, { name, versionId, stamp }) => {
+      const { held } = await readName(context, { container: await containerOf(bucket), name });
+      return held.some(
+        (ours) =>
+          ours.versionId === versionId && compareWrites(ours.stamp, decodeStamp(stamp)) === 0,
+      );
+    },
+    compare: async (bucket, range) => compareRange(context, await containerOf(bucket), range),
+    flush: async (bucket, name) => {
+      await shipper.ship({ ...(await open(bucket)), name, isForced: true });
+    },
+    settings: async (place) => {
+      const container = await readContainer(context, place);
+      return container && regionsOf(container) && settingsOf(container);
+    },
+    isNameFree: async ({ account, name }, isGlobal) => {
+      site.containers.forget(account, name);
+      const finding = isGlobal
+        ? site.containers.resolve(name, account)
+        : site.containers.open(account, name);
+      return await finding.then(
+        () => false,
+        (error: unknown) => isFailure(error, 'missing') || Promise.reject(error),
+      );
+    },
+    isEmpty: async (bucket) => isEmptyHere(site, await containerOf(bucket)),
+    refresh: async (place) => {
+      const container = await readContainer(context, place);
+      if (container !== undefined && !isAtHome(container)) await askHome(site, container);
+    },
+    setPolicy: (policy) => policies.store(policy),
+  };
+}
+
+/** One object's failure is its verdict, so that the others of its batch succeed. */
+async function receive(
+  { context, link }: Site,
+  { container, to }: Opened,
+  offer: Offer,
+  mode: MergeMode,
+): Promise<Verdict> {
+  const { name, versionId, stamp } = offer;
+  const isStillHeld = () =>
+    link.call(to.region, true).holds(bucketRef(container), { name, versionId, stamp });
+  try {
+    checkName(name);
+    const verdict = await mergeOffer(context, {
+      container,
+      offer,
+      isStillHeld,
+      isConfirmation: mode === 'confirm',
+    });
+    await endTransfer(context, container, offer.transfer);
+    if (verdict !== 'body' || mode === 'forced') return verdict;
+    const regions = getRegions(container);
+    const origin = copyOf(regions, decodeStamp(stamp).origin) ?? copyOf(regions, regions.home);
+    const isThird = origin !== undefined && origin.tag !== to.tag && origin.tag !== regions.self;
+    return isThird && link.isReachable(origin.region) ? 'later' : verdict;
+  } catch (error) {
+    if (!isFailure(error)) throw error;
+    return error.facts.isDeferred === true ? 'later' : { error: error.sentence };
+  }
+}
+
+function answerAtHome({ site, home }: AnswerParts, from: Region): Pick<BucketCalls, HomeCall> {
+  const open = async (bucket: BucketRef, name = '') => {
+    const opened = await openForPeer(site, bucket, from);
+    if (!isAtHome(opened.container))
+      throw notYet(`The home of container ${bucket.name} is moving. Retry the request`);
+    return { ...opened, name };
+  };
+  return {
+    propose: async (bucket, proposed) => home.accept(await open(bucket, proposed.name), proposed),
+    deleteObject: async (bucket, name, options) => {
+      const asked = await open(bucket, name);
+      return await home.answer(asked, home.delete(asked, options));
+    },
+    setLock: async (bucket, version, lock) => {
+      const asked = await open(bucket, version.name);
+      return await home.answer(asked, home.setLock(asked, version, lock));
+    },
+    changeSettings: async (bucket, { metadata, system }) => {
+      const stale = notYet('The settings have changed');
+      const changing = changeSettings(site, (await open(bucket)).container, (present) => {
+        if (compareRevisions(getRegions(present), bucket) !== 0) throw stale;
+        return { metadata, system };
+      });
+      return await changing.then(
+        () => true,
+        (error: unknown) => (error === stale ? false : Promise.reject(error)),
+      );
+    },
+    setRegions: async (bucket, policy) => setRegions(site, (await open(bucket)).container, policy),
+    deleteBucket: async (bucket) => deleteAtHome(site, (await open(bucket)).container),
+    drained: async (bucket, isLeaving) => {
+      const { container, to } = await open(bucket);
+      await reviseRegions(site, container, (regions) => {
+        if (regions.term !== bucket.term || copyOf(regions, to.tag)?.isLeaving !== isLeaving)
+          throw notYet('The copies have changed');
+        const awaited = regions.awaited.filter((tag) => tag !== to.tag);
+        return {
+          awaited,
+          copies: regions.copies.filter(({ tag }) => !isLeaving || tag !== to.tag),
+        };
+      });
+    },
+  };
+}

@@ -1,0 +1,145 @@
+/** Puts asynchronous buckets together, in each member of a region that has joined others (objects/regions/DESIGN.md). */
+import { Gate, KeyedLocks, type RunningWorker, type StepOutcome, startWorker } from '#common';
+import type { Container } from '../containers/container-service.ts';
+import { defaultPolicy } from '../containers/containers.ts';
+import { allPlaces, createDuties, type DutyPlace } from '../duties.ts';
+import type { Page } from '../fields.ts';
+import type { ObjectRef } from '../object-service.ts';
+import type { Progress } from '../replication/replication-service.ts';
+import { listAll } from '../rows/list-all.ts';
+import { type AnswerParts, answerPeer } from './answer-peer.ts';
+import { cleanupDuty, createBucket, deleteBucket, setRegions } from './buckets/bucket-copies.ts';
+import { type BucketLag, bucketLags, objectStatus } from './buckets/bucket-lag.ts';
+import { changeSettings } from './buckets/bucket-settings.ts';
+import { RegionPolicies } from './buckets/region-policies.ts';
+import { HomeDecisions } from './home-decisions.ts';
+import { regionConsumer } from './region-consumer.ts';
+import type { BucketCalls, Region, RegionOptions, Site } from './region-link.ts';
+import {
+  type Conflict,
+  expireHeldRows,
+  listConflicts,
+  restoreConflict,
+} from './shipping/held-rows.ts';
+import { restoreAsCopy } from './shipping/newest-is-current.ts';
+import { Shipper } from './shipping/shipper.ts';
+import { deletionsOf } from './stamps/deletion-records.ts';
+
+const defaults = { pollMs: 1_000, pieceBytes: 4 * 1024 * 1024, stored: () => undefined };
+const sweepPolls = 600;
+
+export class AsyncBuckets {
+  readonly policies: RegionPolicies;
+  private readonly site: Site;
+  private readonly parts: AnswerParts;
+  private readonly workers: readonly RunningWorker[];
+  private readonly changes = new KeyedLocks();
+  private sending: { readonly regions: string; stop(): Promise<void> } | undefined;
+  private progress: Progress | undefined;
+
+  constructor(given: Omit<Site, keyof RegionOptions> & RegionOptions) {
+    const site = { ...defaults, ...given };
+    const [shipper, policies] = [new Shipper(site), new RegionPolicies(site)];
+    const home = new HomeDecisions(site, shipper);
+    const merges = new Gate({ name: 'region merges', inFlightMax: 128, waitingMax: 10_000 });
+    this.site = site;
+    this.policies = policies;
+    this.parts = { site, shipper, home, policies, merges };
+    const { context, pollMs } = site;
+    context.regions.buckets = this;
+    context.regions.joined = {
+      policyNames: () => policies.cached.map(({ name }) => name),
+      statusOf: (container, info) => objectStatus(this.progress, container, info),
+      createBucket: async (request) =>
+        createBucket(site, request, await policies.get(request.policy ?? '')),
+      changeBucket: (container, change) => changeSettings(site, container, change),
+      deleteBucket: (container) => deleteBucket(site, container),
+      propose: (proposal) => home.propose(proposal),
+      deleteAtHome: (ref, options) => home.delete(ref, options),
+      lockAtHome: (ref, change, options) => home.lock(ref, change, options),
+      restore: (ref, choice) => restoreAsCopy(context, { ...ref, ...choice }),
+    };
+    const pace = { clock: context.clock, log: context.log, restRatio: 1 };
+    this.workers = [
+      startWorker(
+        { name: 'region policies', step: () => this.poll() },
+        { ...pace, idleMs: pollMs },
+      ),
+      startWorker(
+        { name: 'region cleanup', step: (signal) => this.sweep(signal) },
+        { ...pace, idleMs: sweepPolls * pollMs },
+      ),
+    ];
+  }
+
+  calls(from: Region): BucketCalls {
+    return answerPeer(this.parts, from);
+  }
+
+  /** To be called whenever the sender or the regions change. A removal restarts the jobs, so that the upkeep of every bucket runs. */
+  update(isSender: boolean): Promise<void> {
+    const { site } = this;
+    return this.changes.within('', async () => {
+      const regions = [site.link.self(), ...site.link.removed()].map(({ id }) => id).join();
+      if (isSender && this.sending?.regions === regions) return;
+      await this.sending?.stop();
+      this.sending = isSender
+        ? { regions, stop: site.replication.register(regionConsumer(site, this.parts.shipper)) }
+        : undefined;
+    });
+  }
+
+  lags(): Promise<readonly BucketLag[]> {
+    return bucketLags(this.site);
+  }
+
+  /** The policy `default` leaves only the home's copy. */
+  async setPolicy(container: Container, name: string): Promise<void> {
+    await setRegions(
+      this.site,
+      container,
+      name === defaultPolicy ? { name, regions: [] } : await this.policies.get(name),
+    );
+  }
+
+  conflicts(
+    place: DutyPlace,
+    page: { readonly prefix: string; readonly limit: number },
+  ): Promise<Page<Conflict>> {
+    return listConflicts(this.site.context, place, page);
+  }
+
+  restoreConflict(
+    ref: ObjectRef,
+    which: { readonly id: string; readonly as: string },
+  ): Promise<void> {
+    return restoreConflict(this.site.context, ref, which);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.update(false), ...this.workers.map((worker) => worker.stop())]);
+    this.site.context.regions.joined = undefined;
+  }
+
+  private async poll(): Promise<StepOutcome> {
+    await this.policies.list();
+    this.progress = await this.site.replication.progress();
+    return 'idle';
+  }
+
+  private async sweep(signal: AbortSignal): Promise<StepOutcome> {
+    if (this.sending === undefined) return 'idle';
+    const { context } = this.site;
+    const duties = createDuties(context);
+    await expireHeldRows(context, signal);
+    for await (const place of allPlaces(duties, cleanupDuty)) {
+      const records = deletionsOf({ self: place.name });
+      for await (const { sort } of listAll(context.tables, records)) {
+        signal.throwIfAborted();
+        await context.tables.delete({ ...records, sort });
+      }
+      await duties.drop(cleanupDuty, place);
+    }
+    return 'idle';
+  }
+}

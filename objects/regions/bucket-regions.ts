@@ -1,0 +1,102 @@
+/** What a container's row says about its copies in other regions (docs/formats/replication.md). */
+import { type Static, Type } from 'typebox';
+import { Failure } from '#common';
+import type { Container } from '../containers/container-service.ts';
+import type { Fields } from '../fields.ts';
+import { checked } from '../rows/typed-row.ts';
+
+const Copy = Type.Object({
+  /** The region's name, a dot and a random ID: new each time a region gains a copy. */
+  tag: Type.String(),
+  region: Type.String(),
+  regionId: Type.String(),
+  isLeaving: Type.Boolean(),
+});
+export type Copy = Static<typeof Copy>;
+
+/** Only the home changes this part. */
+const Shared = Type.Object({
+  uid: Type.String(),
+  policy: Type.String(),
+  home: Type.String(),
+  /** Rises when the home moves. */
+  term: Type.Integer(),
+  /** Rises with each change of this record or of the container's settings. */
+  revision: Type.Integer(),
+  copies: Type.Array(Copy),
+  /** Copies that must send all they have to the home: those that leave, and all after the home has moved. */
+  awaited: Type.Array(Type.String()),
+  /** The bucket is being deleted, and takes no writes. */
+  isClosing: Type.Boolean(),
+});
+export type Shared = Static<typeof Shared>;
+
+const Local = Type.Object({
+  self: Type.String(),
+  /** No deletion record that was purged here is later. */
+  floorUs: Type.Number(),
+  /** This copy is leaving, and the home has all that it has. */
+  isDrained: Type.Boolean(),
+});
+export type Local = Static<typeof Local>;
+
+export type BucketRegions = Shared & Local;
+
+export const sharedField = 'regions';
+export const localField = 'regions-local';
+
+const parsed = new WeakMap<Fields, BucketRegions>();
+
+export const sharedOf = (system: Fields): Shared =>
+  checked(Shared, JSON.parse(system[sharedField] ?? 'null'));
+
+/** Undefined for a container that has no copies. */
+export function regionsOf({ system }: Pick<Container, 'system'>): BucketRegions | undefined {
+  const local = system[localField];
+  if (local === undefined) return undefined;
+  const regions = parsed.get(system) ?? {
+    ...sharedOf(system),
+    ...checked(Local, JSON.parse(local)),
+  };
+  parsed.set(system, regions);
+  return regions;
+}
+
+export function getRegions(container: Container): BucketRegions {
+  const regions = regionsOf(container);
+  if (regions !== undefined) return regions;
+  throw notYet(
+    `Container ${container.name} no longer has copies in other regions. Retry the request`,
+  );
+}
+
+export function withRegions(system: Fields, regions: BucketRegions | undefined): Fields {
+  const { [sharedField]: _, [localField]: __, ...rest } = system;
+  if (regions === undefined) return rest;
+  const { self, floorUs, isDrained, ...shared } = regions;
+  return {
+    ...rest,
+    [sharedField]: JSON.stringify(shared),
+    [localField]: JSON.stringify({ self, floorUs, isDrained }),
+  };
+}
+
+/** Rules that change or export a bucket's objects run only in its home region. */
+export function isAtHome(container: Container): boolean {
+  const regions = regionsOf(container);
+  return regions === undefined || regions.home === regions.self;
+}
+
+export const copyOf = ({ copies }: Shared, tag: string): Copy | undefined =>
+  copies.find((copy) => copy.tag === tag);
+
+export const peersOf = ({ copies, self }: BucketRegions): readonly Copy[] =>
+  copies.filter(({ tag }) => tag !== self);
+
+type Revised = Pick<Shared, 'term' | 'revision'>;
+export const compareRevisions = (a: Revised, b: Revised): number =>
+  a.term - b.term || a.revision - b.revision;
+
+/** Something that will work once the regions have caught up. Background work retries it without a report. */
+export const notYet = (message: string): Failure =>
+  new Failure('busy', 'region-pending', message, { worded: true, facts: { isDeferred: true } });

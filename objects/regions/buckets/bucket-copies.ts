@@ -1,0 +1,250 @@
+/** Creates and deletes asynchronous buckets, and gives them other regions. Each region concerned must be reachable. */
+import { Failure, isFailure, randomHex } from '#common';
+import type {
+  Container,
+  ContainerService,
+  CreateContainer,
+} from '../../containers/container-service.ts';
+import { countContainer, isEmpty } from '../../containers/count-container.ts';
+import { createDuties, type DutyPlace, placeOf } from '../../duties.ts';
+import { objectFailure } from '../../failures.ts';
+import { readContainer } from '../../replication/read-container.ts';
+import {
+  type BucketRegions,
+  type Copy,
+  getRegions,
+  isAtHome,
+  peersOf,
+  regionsOf,
+  withRegions,
+} from '../bucket-regions.ts';
+import type { Region, RegionPolicy, Site } from '../region-link.ts';
+import {
+  announce,
+  bucketRef,
+  callHome,
+  nameTaken,
+  outwaitWriters,
+  reviseRegions,
+  updateBucket,
+} from './bucket-settings.ts';
+
+/** Lists the tags of former copies, whose deletion records are still to be removed. */
+export const cleanupDuty = 'region-cleanup';
+/** How long a deletion waits for the last deletions of objects to arrive everywhere. */
+const emptyPolls = 10;
+
+function newCopy({ context }: Site, { name, id }: Region): Copy {
+  const tag = `${encodeURIComponent(name)}.${randomHex(context.random, 6)}`;
+  return { tag, region: name, regionId: id, isLeaving: false };
+}
+
+function newRegions(site: Site, policy: string, others: readonly Copy[]): BucketRegions {
+  const self = newCopy(site, site.link.self());
+  const shared = {
+    uid: randomHex(site.context.random, 8),
+    policy,
+    home: self.tag,
+    term: 0,
+    revision: 0,
+  };
+  return {
+    ...shared,
+    copies: [self, ...others],
+    awaited: [],
+    isClosing: false,
+    self: self.tag,
+    floorUs: 0,
+    isDrained: false,
+  };
+}
+
+/** Regions that have been removed since the policy was declared are left out. */
+async function newCopies(
+  site: Site,
+  { account, name, globalName = false }: DutyPlace & { readonly globalName?: boolean },
+  names: readonly string[],
+): Promise<Copy[]> {
+  const peers = site.link.peers().filter((peer) => names.includes(peer.name));
+  return await Promise.all(
+    peers.map(async (peer) => {
+      if (await site.link.call(peer.name, true).isNameFree({ account, name }, globalName))
+        return newCopy(site, peer);
+      throw nameTaken(name, peer.name);
+    }),
+  );
+}
+
+export async function createBucket(
+  site: Site,
+  request: CreateContainer,
+  policy: RegionPolicy,
+): ReturnType<ContainerService['create']> {
+  const present = await readContainer(site.context, request);
+  if (present !== undefined && request.exclusive === true)
+    throw objectFailure('container-exists', 'The container already exists. Choose another name', {
+      facts: { container: request.name },
+    });
+  if (present !== undefined) return { container: present, created: false };
+  const regions = newRegions(site, policy.name, await newCopies(site, request, policy.regions));
+  await site.replication.follow(request);
+  const made = await site.containers.create({
+    ...request,
+    mode: 'strict',
+    system: withRegions(request.system ?? {}, regions),
+  });
+  const failures = made.created ? await announce(site, made.container) : [];
+  const taken = failures.find((error) => isFailure(error) && error.code === 'container-name-taken');
+  if (taken === undefined) return made;
+  // Two regions created it at once.
+  await endEverywhere(site, made.container);
+  throw taken;
+}
+
+/** A policy without regions leaves only the home's copy. */
+export async function setRegions(
+  site: Site,
+  given: Container,
+  policy: RegionPolicy,
+): Promise<void> {
+  if (!isAtHome(given)) return await callHome(site, given).setRegions(bucketRef(given), policy);
+  const home = site.link.self().name;
+  const wanted = policy.regions.length === 0 ? [home] : policy.regions;
+  const refusal = (why: string) =>
+    new Failure(
+      'conflict',
+      'policy-unavailable',
+      `Container ${given.name} cannot have policy ${policy.name}: ${why}`,
+    );
+  if (!wanted.includes(home))
+    throw refusal(`its home is region ${home}. Choose a policy with that region`);
+  const before = regionsOf(given)?.copies ?? [];
+  if (before.length === 0 && wanted.length === 1) return;
+  const added = await newCopies(
+    site,
+    given,
+    wanted.filter((name) => !before.some(({ region }) => region === name)),
+  );
+  const container = await stampWrites(site, given, policy.name);
+  const revised = await reviseRegions(site, container, ({ copies, awaited }) => {
+    const leaving = copies.find(({ region, isLeaving }) => isLeaving && wanted.includes(region));
+    if (leaving !== undefined)
+      throw refusal(`its copy in region ${leaving.region} is still being removed. Retry later`);
+    const kept = copies.map((copy) => ({ ...copy, isLeaving: !wanted.includes(copy.region) }));
+    return {
+      policy: policy.name,
+      copies: [
+        ...kept,
+        ...added.filter(({ region }) => !kept.some((copy) => copy.region === region)),
+      ],
+      awaited: kept
+        .filter(({ tag, isLeaving }) => isLeaving || awaited.includes(tag))
+        .map(({ tag }) => tag),
+    };
+  });
+  await announce(site, revised);
+}
+
+/** All writers must stamp before anything is shipped. */
+async function stampWrites(
+  site: Site,
+  { account, name }: Container,
+  policy: string,
+): Promise<Container> {
+  await site.replication.follow({ account, name });
+  const fresh = newRegions(site, policy, []);
+  const container = await site.containers.update(account, name, (present) => ({
+    system: withRegions(present.system, regionsOf(present) ?? fresh),
+  }));
+  await outwaitWriters(site, container);
+  return container;
+}
+
+export async function isEmptyHere(site: Site, container: Container): Promise<boolean> {
+  if (getRegions(container).isClosing) await outwaitWriters(site, container);
+  return await isEmpty(site.context, container, await countContainer(site.context, container));
+}
+
+export async function deleteBucket(site: Site, container: Container): Promise<void> {
+  if (!(await isEmptyHere(site, container))) throw notEmpty(container, site.link.self().name);
+  if (isAtHome(container)) await deleteAtHome(site, container);
+  else await callHome(site, container).deleteBucket(bucketRef(container));
+}
+
+/** Closes the bucket to writers everywhere, checks that all copies are empty, and deletes the home's. The others follow. */
+export async function deleteAtHome(site: Site, container: Container): Promise<void> {
+  for (let polls = 0; ; polls++) {
+    const region = await findNotEmpty(site, container);
+    if (region === undefined) break;
+    if (polls === emptyPolls) throw notEmpty(container, region);
+    await site.context.clock.sleep(site.pollMs);
+  }
+  const closing = await reviseRegions(site, container, () => ({ isClosing: true }));
+  try {
+    const region = await findNotEmpty(site, closing);
+    if (region !== undefined) throw notEmpty(container, region);
+    await site.containers.delete(container.account, container.name);
+  } catch (error) {
+    await announce(site, await reviseRegions(site, container, () => ({ isClosing: false })));
+    throw error;
+  }
+  await endEverywhere(site, closing);
+}
+
+async function findNotEmpty(site: Site, container: Container): Promise<string | undefined> {
+  const { copies, self } = getRegions(container);
+  const answers = await Promise.all(
+    copies.map(({ tag, region }) =>
+      tag === self
+        ? isEmptyHere(site, container)
+        : site.link.call(region, true).isEmpty(bucketRef(container)),
+    ),
+  );
+  return copies[answers.indexOf(false)]?.region;
+}
+
+const notEmpty = ({ name }: Container, region: string): Error =>
+  objectFailure(
+    'container-not-empty',
+    `The container is not empty in region ${region}. Delete its objects first`,
+    { facts: { container: name } },
+  );
+
+/** A peer that misses the call asks the home by itself. */
+async function endEverywhere(site: Site, container: Container): Promise<void> {
+  await endCopy(site, container);
+  await Promise.allSettled(
+    peersOf(getRegions(container)).map(({ region }) =>
+      site.link.call(region, true).refresh(placeOf(container)),
+    ),
+  );
+}
+
+/** Deletes this region's copy. One that holds objects after all becomes an ordinary container. */
+export async function endCopy(site: Site, container: Container): Promise<void> {
+  try {
+    if ((await readContainer(site.context, container))?.id === container.id)
+      await site.containers.delete(container.account, container.name);
+  } catch (error) {
+    if (isFailure(error) && error.code === 'container-not-empty')
+      return await detach(site, container);
+    if (!isFailure(error, 'missing')) throw error;
+  }
+  await cleanUpLater(site, container);
+}
+
+export async function detach(site: Site, container: Container): Promise<void> {
+  const { revision } = getRegions(container);
+  const left = await updateBucket(site, container, (regions, { system }) =>
+    regions.revision === revision ? { system: withRegions(system, undefined) } : {},
+  );
+  if (regionsOf(left) !== undefined) return;
+  site.context.log.info(placeOf(container), 'a container no longer has copies in other regions');
+  await cleanUpLater(site, container);
+}
+
+const cleanUpLater = ({ context }: Site, container: Container): Promise<void> =>
+  createDuties(context).ensure(cleanupDuty, {
+    account: container.account,
+    name: getRegions(container).self,
+  });

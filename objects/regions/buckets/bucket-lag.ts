@@ -1,0 +1,99 @@
+/** How far each bucket has reached each peer. */
+import type { Container } from '../../containers/container-service.ts';
+import { createDuties } from '../../duties.ts';
+import type { ObjectInfo } from '../../object-service.ts';
+import { jobIdOf, type Progress, replicationDuty } from '../../replication/replication-service.ts';
+import { type Copy, getRegions, peersOf, regionsOf } from '../bucket-regions.ts';
+import type { Site } from '../region-link.ts';
+import { stampOf } from '../stamps/stamp.ts';
+
+export interface BucketLag {
+  readonly region: string;
+  /** `ACCOUNT/CONTAINER`, or `*` for buckets that the follower has not read yet. */
+  readonly name: string;
+  readonly syncedUntilUs: number;
+  readonly pendingObjects: number;
+  readonly pendingBytes: number;
+  readonly error?: string;
+}
+
+export const consumerName = 'region replication';
+/** An object is stamped before it is acknowledged. */
+const writeUsMax = 1_500_000;
+
+function jobOf({ behind }: Progress, container: Container, { tag }: Copy) {
+  const wanted = jobIdOf(container, consumerName, tag);
+  return behind.find(({ id }) => id === wanted);
+}
+
+export const throughUsOf = (progress: Progress, container: Container, peer: Copy): number =>
+  progress.consumers.includes(consumerName)
+    ? (jobOf(progress, container, peer) ?? progress).throughUs
+    : 0;
+
+export async function bucketLags({
+  context,
+  link,
+  replication,
+}: Site): Promise<readonly BucketLag[]> {
+  const progress = await replication.progress();
+  const { containers, behind, throughUs } = progress;
+  if (
+    containers === undefined &&
+    (await createDuties(context).list(replicationDuty, undefined, 1)).entries.length === 0
+  )
+    return [];
+  const lags = (containers ?? []).flatMap((container) => {
+    const regions = regionsOf(container);
+    return (regions ? peersOf(regions) : []).map((peer) => lagOf(progress, container, peer));
+  });
+  const unread = containers === undefined ? behind.map((job) => job.throughUs) : [];
+  const syncedUntilUs = progress.consumers.includes(consumerName)
+    ? Math.min(throughUs, ...unread)
+    : 0;
+  const others = link.peers().filter(({ name }) => !lags.some(({ region }) => region === name));
+  return [
+    ...lags,
+    ...others.map(({ name: region }) => ({
+      region,
+      name: '*',
+      syncedUntilUs,
+      pendingObjects: 0,
+      pendingBytes: 0,
+    })),
+  ];
+}
+
+function lagOf(progress: Progress, container: Container, peer: Copy): BucketLag {
+  const {
+    pendingObjects = 0,
+    pendingBytes = 0,
+    errors = [],
+  } = jobOf(progress, container, peer) ?? {};
+  return {
+    region: peer.region,
+    name: `${container.account}/${container.name}`,
+    syncedUntilUs: throughUsOf(progress, container, peer) || container.createdUs,
+    pendingObjects,
+    pendingBytes,
+    ...(errors.length > 0 && { error: errors.join('; ') }),
+  };
+}
+
+export function objectStatus(
+  progress: Progress | undefined,
+  container: Container,
+  info: ObjectInfo,
+): 'PENDING' | 'COMPLETED' | 'REPLICA' {
+  const regions = getRegions(container);
+  const { origin, timeUs, revisedUs } = stampOf(info);
+  if ((origin || regions.home) !== regions.self) return 'REPLICA';
+  // The last change of the container may have added a copy that the progress does not know.
+  const writtenUs = Math.max(
+    Math.max(timeUs, revisedUs) + writeUsMax,
+    progress && progress.throughUs < container.modifiedUs ? container.modifiedUs : 0,
+  );
+  const hasArrived = (peer: Copy) =>
+    progress !== undefined && throughUsOf(progress, container, peer) > writtenUs;
+  return peersOf(regions).every(hasArrived) ? 'COMPLETED' : 'PENDING';
+}

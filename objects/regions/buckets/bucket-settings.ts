@@ -1,0 +1,240 @@
+/** A bucket's settings are decided at its home under a rising revision. A region that meets a newer revision fetches it from whoever has it. */
+import { isDeepStrictEqual } from 'node:util';
+import { Failure, isFailure } from '#common';
+import { containerMissing, leaseWaitMs } from '../../containers/change-container.ts';
+import type { Container, ContainerChange } from '../../containers/container-service.ts';
+import { createDuties, type DutyPlace, placeOf } from '../../duties.ts';
+import { objectFailure } from '../../failures.ts';
+import { readContainer } from '../../replication/read-container.ts';
+import {
+  type BucketRegions,
+  type Copy,
+  compareRevisions,
+  copyOf,
+  getRegions,
+  isAtHome,
+  localField,
+  notYet,
+  peersOf,
+  regionsOf,
+  type Shared,
+  sharedField,
+  sharedOf,
+  withRegions,
+} from '../bucket-regions.ts';
+import type { ContainerUpdate } from '../region-hooks.ts';
+import type { BucketCalls, BucketRef, BucketSettings, Region, Site } from '../region-link.ts';
+
+/** Workers that find their buckets by duty, and drop those without rules. */
+const ruleDuties = ['lifecycle', 'inventory'];
+const attemptsMax = 10;
+
+export function bucketRef(container: Container): BucketRef {
+  const { uid, term, revision } = getRegions(container);
+  return { ...placeOf(container), uid, term, revision };
+}
+
+export function settingsOf({
+  policy,
+  metadata,
+  system: { [localField]: _, ...system },
+}: Container): BucketSettings {
+  return { policy, metadata: { ...metadata }, system };
+}
+
+export function homeOf(regions: Shared): Copy {
+  const home = copyOf(regions, regions.home);
+  if (home === undefined)
+    throw new Failure('bug', 'invariant-broken', 'A bucket has no home. Report this as a bug');
+  return home;
+}
+
+export const callHome = ({ link }: Site, container: Container, urgent = true): BucketCalls =>
+  link.call(homeOf(getRegions(container)).region, urgent);
+
+export const isLost = ({ link }: Site, { regionId }: Copy): boolean =>
+  link.removed().some(({ id }) => id === regionId);
+
+export const nameTaken = (name: string, region: string): Error =>
+  objectFailure(
+    'container-name-taken',
+    `Region ${region} has another container named ${name}. Delete that one or choose another name`,
+  );
+
+/** The bucket that a peer's call is about, and the peer's copy. */
+export async function openForPeer(
+  site: Site,
+  ref: BucketRef,
+  from: Region,
+): Promise<{ readonly container: Container; readonly to: Copy }> {
+  const current = (container: Container | undefined) => {
+    const regions = container && regionsOf(container);
+    return regions?.uid === ref.uid && compareRevisions(regions, ref) >= 0 ? container : undefined;
+  };
+  const cached = await site.containers.open(ref.account, ref.name).catch((error: unknown) => {
+    if (isFailure(error, 'missing')) return undefined;
+    throw error;
+  });
+  const container =
+    current(cached) ??
+    (await site.context.locks.within(`settings ${ref.uid}`, async () => {
+      site.containers.forget(ref.account, ref.name);
+      return (
+        current(await readContainer(site.context, ref)) ??
+        (await fetchSettings(site, ref, from.name))
+      );
+    }));
+  if (container === undefined) throw containerMissing(ref.account, ref.name);
+  const regions = getRegions(container);
+  const to = regions.copies.find(({ regionId }) => regionId === from.id);
+  if (to === undefined || copyOf(regions, regions.self) === undefined)
+    throw notYet(
+      `Regions ${from.name} and ${site.link.self().name} do not both have a copy of ${ref.name}`,
+    );
+  return { container, to };
+}
+
+/** Undefined if that region does not have the bucket. */
+export async function fetchSettings(
+  site: Site,
+  { account, name, uid }: BucketRef,
+  region: string,
+): Promise<Container | undefined> {
+  const place = { account, name };
+  const settings = await site.link.call(region, true).settings(place);
+  const shared =
+    settings?.system[sharedField] === undefined ? undefined : sharedOf(settings.system);
+  if (settings === undefined || shared?.uid !== uid) return undefined;
+  const container =
+    (await readContainer(site.context, place)) ??
+    (await createCopy(site, { ...place, ...settings }, region));
+  const regions = regionsOf(container);
+  if (regions?.uid !== uid) throw nameTaken(name, site.link.self().name);
+  if (compareRevisions(regions, shared) >= 0) return container;
+  return await updateBucket(site, container, (ours) => {
+    if (compareRevisions(ours, shared) >= 0) return {};
+    const isDrained =
+      ours.isDrained && (ours.term === shared.term || copyOf(shared, ours.self) === undefined);
+    return {
+      metadata: settings.metadata,
+      system: withRegions(settings.system, { ...ours, ...shared, isDrained }),
+    };
+  });
+}
+
+/** Only on the home's word: another copy may not have heard that the bucket is deleted. */
+async function createCopy(
+  site: Site,
+  bucket: DutyPlace & BucketSettings,
+  region: string,
+): Promise<Container> {
+  const shared = sharedOf(bucket.system);
+  const self = shared.copies.find(({ regionId }) => regionId === site.link.self().id);
+  const home = homeOf(shared);
+  if (self === undefined || (home.region !== region && !isLost(site, home)))
+    throw notYet(`Region ${site.link.self().name} has no copy of ${bucket.name}`);
+  await site.replication.follow(bucket);
+  const system = withRegions(bucket.system, {
+    ...shared,
+    self: self.tag,
+    floorUs: 0,
+    isDrained: false,
+  });
+  return (await site.containers.create({ ...bucket, system })).container;
+}
+
+export async function ensureRuleDuties({ context }: Site, container: Container): Promise<void> {
+  for (const duty of ruleDuties)
+    if (Object.keys(container.system).some((field) => field.startsWith(`s3-${duty}`)))
+      await createDuties(context).ensure(duty, placeOf(container));
+}
+
+export function updateBucket(
+  { containers }: Site,
+  container: Container,
+  change: (regions: BucketRegions, present: Container) => ContainerChange,
+): Promise<Container> {
+  const { account, name } = container;
+  const ifSame: ContainerUpdate = (present) => {
+    const regions = regionsOf(present);
+    if (regions?.self !== getRegions(container).self) throw containerMissing(account, name);
+    return change(regions, present);
+  };
+  return containers.update(account, name, ifSame, { frees: true });
+}
+
+export const changeRegions = (
+  site: Site,
+  container: Container,
+  change: (regions: BucketRegions) => Partial<BucketRegions>,
+): Promise<Container> =>
+  updateBucket(site, container, (regions, { system }) => ({
+    system: withRegions(system, { ...regions, ...change(regions) }),
+  }));
+
+/** At the home. */
+export const reviseRegions = (
+  site: Site,
+  container: Container,
+  change: (regions: BucketRegions) => Partial<Shared>,
+): Promise<Container> =>
+  changeRegions(site, container, (regions) => ({
+    ...change(regions),
+    revision: regions.revision + 1,
+  }));
+
+/** Tells the peers at once. One that fails is told by its job later, so its failure is only returned. */
+export async function announce({ link }: Site, container: Container): Promise<readonly unknown[]> {
+  const tell = ({ region }: Copy) =>
+    link.call(region, true).merge(bucketRef(container), [], 'forced');
+  const outcomes = await Promise.allSettled(peersOf(getRegions(container)).map(tell));
+  return outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? [outcome.reason] : []));
+}
+
+export async function changeSettings(
+  site: Site,
+  container: Container,
+  change: ContainerUpdate,
+): Promise<Container> {
+  if (isAtHome(container)) {
+    const changed = await updateBucket(site, container, (regions, present) => {
+      const wanted = change(present);
+      return {
+        ...wanted,
+        system: withRegions(wanted.system ?? present.system, {
+          ...regions,
+          revision: regions.revision + 1,
+        }),
+      };
+    });
+    await announce(site, changed);
+    return changed;
+  }
+  const { region } = homeOf(getRegions(container));
+  const fetch = async () => {
+    const fetched = await fetchSettings(site, bucketRef(container), region);
+    if (fetched === undefined) throw containerMissing(container.account, container.name);
+    return fetched;
+  };
+  const wantedOf = (present: Container) => settingsOf({ ...present, ...change(present) });
+  // Swift clients PUT the container before each upload, and must be able to while the home is away.
+  if (
+    !site.link.isReachable(region) &&
+    isDeepStrictEqual(wantedOf(container), settingsOf(container))
+  )
+    return container;
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const present = await fetch();
+    const wanted = wantedOf(present);
+    if (isDeepStrictEqual(wanted, settingsOf(present))) return present;
+    if (await callHome(site, present).changeSettings(bucketRef(present), wanted))
+      return await fetch();
+  }
+  throw notYet(`Too many concurrent changes to container ${container.name}. Retry the request`);
+}
+
+/** Afterwards no write in this region goes by an earlier row of the container. */
+export async function outwaitWriters({ context }: Site, container: Container): Promise<void> {
+  if (!context.sole.isActive) await context.fences.raise(container.id);
+  await context.clock.sleep(context.sole.isActive ? 0 : leaseWaitMs);
+}

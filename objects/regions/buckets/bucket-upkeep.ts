@@ -1,0 +1,181 @@
+/** Carries a bucket through changes of its copies. It runs when the container's row changes, and throws `notYet` to be run again. */
+import type { Container } from '../../containers/container-service.ts';
+import { dropPrevious } from '../../drop-previous.ts';
+import { inParallel } from '../../replication/in-parallel.ts';
+import { readContainer } from '../../replication/read-container.ts';
+import { objectRef, objectTable, versionTable } from '../../rows/tables.ts';
+import {
+  type BucketRegions,
+  type Copy,
+  copyOf,
+  getRegions,
+  isAtHome,
+  notYet,
+  peersOf,
+  regionsOf,
+} from '../bucket-regions.ts';
+import type { Site } from '../region-link.ts';
+import { scanDifferences } from '../shipping/compare-copies.ts';
+import type { Shipper } from '../shipping/shipper.ts';
+import { detach, endCopy } from './bucket-copies.ts';
+import { throughUsOf } from './bucket-lag.ts';
+import {
+  announce,
+  bucketRef,
+  callHome,
+  changeRegions,
+  ensureRuleDuties,
+  fetchSettings,
+  homeOf,
+  isLost,
+  outwaitWriters,
+  reviseRegions,
+} from './bucket-settings.ts';
+
+/** A deletion or a change of policy that has not gone on after so many polls was interrupted. */
+const abandonedPolls = 30;
+const catchUpPolls = 60;
+const inFlightMax = 32;
+
+interface Upkeep {
+  readonly site: Site;
+  readonly shipper: Shipper;
+  readonly signal: AbortSignal;
+}
+
+export async function keepBucket(upkeep: Upkeep, known: Container): Promise<void> {
+  const { site } = upkeep;
+  const container = await readContainer(site.context, known);
+  const regions = container && regionsOf(container);
+  if (container === undefined || regions === undefined) return;
+  const self = copyOf(regions, regions.self);
+  if (self === undefined && regions.isDrained) return await erase(upkeep, container);
+  // This region was removed. It keeps what it has, unsent writes included.
+  if (self?.regionId !== site.link.self().id || isLost(site, self))
+    return await detach(site, container);
+  await ensureRuleDuties(site, container);
+  if (isAtHome(container)) return await keepAtHome(site, container);
+  if (isLost(site, homeOf(regions))) return await inherit(site, container);
+  if (!site.link.isReachable(homeOf(regions).region)) throw notYet('The home is unreachable');
+  const fetched = await askHome(site, container);
+  if (fetched === undefined) return;
+  const { awaited, isClosing } = getRegions(fetched);
+  if (awaited.includes(self.tag)) await drain(upkeep, fetched);
+  if (isClosing || self.isLeaving) throw notYet('Waiting for the home');
+}
+
+/** Undefined if the home has deleted the bucket. */
+export async function askHome(site: Site, container: Container): Promise<Container | undefined> {
+  const fetched = await fetchSettings(
+    site,
+    bucketRef(container),
+    homeOf(getRegions(container)).region,
+  );
+  if (fetched !== undefined) return fetched;
+  const { isDrained } = getRegions(container);
+  if (isDrained)
+    await changeRegions(site, container, (regions) => ({ copies: [...peersOf(regions)] }));
+  else await endCopy(site, container);
+  return undefined;
+}
+
+async function keepAtHome(site: Site, container: Container): Promise<void> {
+  const { copies, isClosing } = getRegions(container);
+  if (copies.some((copy) => isLost(site, copy))) {
+    await reviseRegions(site, container, (regions) => {
+      const left = regions.copies.filter((copy) => !isLost(site, copy));
+      return {
+        copies: left,
+        awaited: regions.awaited.filter((tag) => left.some((copy) => copy.tag === tag)),
+      };
+    });
+    return;
+  }
+  if (!isClosing && copies.length > 1) return;
+  const idleMs = Math.abs(site.context.clock.nowUs() - container.modifiedUs) / 1000;
+  if (idleMs < abandonedPolls * site.pollMs) throw notYet('The bucket is being changed');
+  if (isClosing) await reviseRegions(site, container, () => ({ isClosing: false }));
+  else await detach(site, container);
+}
+
+function heirOf(site: Site, regions: BucketRegions): Copy | undefined {
+  const successor = site.link
+    .removed()
+    .find(({ id }) => id === homeOf(regions).regionId)?.successor;
+  const survivors = regions.copies.filter((copy) => !isLost(site, copy));
+  const staying = survivors.filter(({ isLeaving }) => !isLeaving);
+  return staying.find(({ region }) => region === successor) ?? staying[0] ?? survivors[0];
+}
+
+/** The heir first takes the newest settings that any survivor has. */
+async function inherit(site: Site, container: Container): Promise<void> {
+  const known = getRegions(container);
+  for (const peer of peersOf(known))
+    if (!isLost(site, peer)) await fetchSettings(site, bucketRef(container), peer.region);
+  if (heirOf(site, known)?.tag !== known.self) throw notYet('Waiting for the new home');
+  const inherited = await reviseRegions(site, container, (regions) => {
+    const { self, term, revision } = regions;
+    if (revision !== known.revision || term !== known.term)
+      throw notYet('The settings have changed');
+    const copies = regions.copies
+      .filter((copy) => !isLost(site, copy))
+      .map((copy) => ({ ...copy, isLeaving: copy.isLeaving && copy.tag !== self }));
+    const awaited = copies.map(({ tag }) => tag).filter((tag) => tag !== self);
+    return { home: self, term: term + 1, copies, awaited, isClosing: false };
+  });
+  await announce(site, inherited);
+}
+
+/** Waits for the job, then compares everything: a copy is erased on this word, which must not depend on a clock. */
+async function drain({ site, shipper, signal }: Upkeep, container: Container): Promise<void> {
+  const { clock } = site.context;
+  const regions = getRegions(container);
+  const to = homeOf(regions);
+  await outwaitWriters(site, container);
+  const sinceUs = clock.nowUs();
+  for (
+    let polls = 0;
+    throughUsOf(await site.replication.progress(), container, to) <= sinceUs;
+    polls++
+  ) {
+    if (polls === catchUpPolls) throw notYet('The home has not caught up');
+    await clock.sleep(site.pollMs, signal);
+  }
+  for (let position: string | undefined = ''; position !== undefined; ) {
+    signal.throwIfAborted();
+    const { names, next } = await scanDifferences(site, { container, to }, position);
+    await inParallel(names, inFlightMax, (name) =>
+      shipper.ship({ container, name, to, signal, isForced: true }),
+    );
+    position = next;
+  }
+  const isLeaving = copyOf(regions, regions.self)?.isLeaving === true;
+  if (isLeaving)
+    await changeRegions(site, container, ({ term }) => ({ isDrained: term === regions.term }));
+  await callHome(site, container).drained(bucketRef(container), isLeaving);
+}
+
+/** Deletes the rows of a copy that has left. No deletion is recorded, and none is shipped. */
+async function erase({ site, signal }: Upkeep, container: Container): Promise<void> {
+  const { context } = site;
+  await outwaitWriters(site, container);
+  for (const table of [versionTable, objectTable])
+    for (let marker: string | undefined = ''; marker !== undefined; ) {
+      signal.throwIfAborted();
+      const page = await context.tables.list({
+        table,
+        partition: container.id,
+        marker,
+        limit: 1_000,
+      });
+      const keys: readonly string[] = page.entries.flatMap(({ row }) => row?.sort ?? []);
+      await inParallel(keys, inFlightMax, async (sort) => {
+        const ref = { ...objectRef(container, sort), table };
+        const { previous } = await context.tables.update(ref, () => 'delete', { wasRead: true });
+        if (table === objectTable) dropPrevious(context, ref, previous);
+      });
+      marker = page.more ? keys.at(-1) : undefined;
+    }
+  await site.containers.delete(container.account, container.name);
+  await endCopy(site, container);
+}

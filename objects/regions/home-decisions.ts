@@ -1,0 +1,209 @@
+/**
+ * Conditional writes, deletions of versions and changes of locks, which the bucket's home decides:
+ *
+ * 1. The client's region ships what it has of the name to the home.
+ * 2. The home decides by its ordinary compare-and-set.
+ * 3. It ships the name back, also after a refusal, so that the client then reads what the decision rested on.
+ */
+import { isFailure, randomHex } from '#common';
+import { notJustified } from '../conditions.ts';
+import { deleteObject } from '../delete-object.ts';
+import { isRefusal } from '../failures.ts';
+import type { Fields } from '../fields.ts';
+import { checkName } from '../live-rows.ts';
+import type {
+  DeleteOptions,
+  DeleteOutcome,
+  ObjectFields,
+  ObjectInfo,
+  ObjectRef,
+  PutOutcome,
+  UpdateOptions,
+} from '../object-service.ts';
+import { createObjects, writeRowHere } from '../objects.ts';
+import { updateObject } from '../update-object.ts';
+import { lockFields } from '../versions/version-lock.ts';
+import { type Copy, getRegions, isAtHome, notYet, peersOf } from './bucket-regions.ts';
+import { bucketRef, callHome, homeOf } from './buckets/bucket-settings.ts';
+import type { Proposal } from './region-hooks.ts';
+import type { Accepted, Offer, Proposed, Site } from './region-link.ts';
+import { mergeOffer } from './shipping/merge-offer.ts';
+import { endTransfer, receiveBytes, receiveFields } from './shipping/receive-content.ts';
+import { metaOf } from './shipping/send-content.ts';
+import { offerOf, type Shipper, urgentBytesMax } from './shipping/shipper.ts';
+import { writableRegions } from './stamps/local-writes.ts';
+import { encodeStamp, proposalField, stampOf } from './stamps/stamp.ts';
+
+/** At the home: the object, and the copy that asks. */
+type Asked = ObjectRef & { readonly to: Copy };
+
+const attemptsMax = 10;
+
+export class HomeDecisions {
+  private readonly site: Site;
+  private readonly shipper: Shipper;
+
+  constructor(site: Site, shipper: Shipper) {
+    this.site = site;
+    this.shipper = shipper;
+  }
+
+  async propose(proposal: Proposal): Promise<PutOutcome> {
+    const { site } = this;
+    const { container, name, conditions, row, inline: body } = proposal;
+    await this.gather(proposal);
+    if (isAtHome(container)) return await writeRowHere(site.context, proposal, row, body);
+    const regions = getRegions(container);
+    const id = `${regions.self}:${randomHex(site.context.random, 6)}`;
+    const bucket = bucketRef(container);
+    const home = callHome(site, container, row.info.size <= urgentBytesMax);
+    const sending = {
+      container,
+      region: homeOf(regions).region,
+      row: { ...row, body },
+      transfer: id,
+    };
+    const { offer, versionId, replaced } = await this.shipper.content
+      .send(sending, (content) => home.propose(bucket, { ...content, name, id, conditions }))
+      .catch((error: unknown) => {
+        if (isRefusal(error) && row.uploadId === undefined)
+          site.context.garbage.add(undefined, row.blobs, { own: true });
+        throw error;
+      });
+    const { info, ...stored } = row;
+    if (offer !== undefined)
+      await mergeOffer(site.context, {
+        container,
+        offer,
+        bytes: { ...stored, body },
+        isStillHeld: () => home.holds(bucket, offer),
+      });
+    return { info: versionId === undefined ? info : { ...info, versionId }, replaced };
+  }
+
+  async accept(asked: Asked, proposed: Proposed): Promise<Accepted> {
+    const { context } = this.site;
+    const { container } = asked;
+    const { id, conditions } = proposed;
+    const given = (await receiveFields(context, asked.name, proposed.meta)).info;
+    const info = { ...given, system: { ...given.system, [proposalField]: id } };
+    const bytes = await receiveBytes(context, container, { ...proposed, info });
+    if (bytes === undefined) throw notYet(`Object ${asked.name} was proposed without its bytes`);
+    const write = this.propose({
+      ...asked,
+      conditions,
+      row: { info, blobs: bytes.blobs },
+      inline: bytes.body,
+    });
+    const outcome = await this.shippingRefusal(asked, write).finally(() =>
+      endTransfer(context, container, proposed.transfer),
+    );
+    const held = await this.shipper.ship({ ...asked, isForced: true, except: id });
+    const own = held.find(({ stamp }) => stamp.proposal === id);
+    const offer = own?.row && { ...offerOf(own), meta: await metaOf(this.site, own.row) };
+    return { offer, versionId: outcome.info.versionId, replaced: outcome.replaced };
+  }
+
+  async delete(ref: ObjectRef, options: DeleteOptions): Promise<DeleteOutcome> {
+    const { container, name } = ref;
+    if (options.onlyIf !== undefined && !isAtHome(container)) throw notJustified();
+    await this.gather(ref);
+    if (!isAtHome(container))
+      return await callHome(this.site, container).deleteObject(bucketRef(container), name, options);
+    // The next version becomes current, as in S3.
+    const { leaves: _, ...uncovering } = options;
+    return await deleteObject(
+      this.site.context,
+      ref,
+      (options.versionId ?? 'null') === 'null' ? options : uncovering,
+    );
+  }
+
+  async lock(
+    ref: ObjectRef,
+    change: (present: ObjectInfo) => ObjectFields,
+    options: UpdateOptions = {},
+  ): Promise<ObjectInfo> {
+    const { container, name } = ref;
+    const { head } = createObjects(this.site.context);
+    const [home, bucket] = [() => callHome(this.site, container), bucketRef(container)];
+    await this.gather(ref);
+    if (!isAtHome(container)) await home().flush(bucket, name);
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const info = await head(ref, options);
+      const version = {
+        name,
+        versionId: info.versionId ?? 'null',
+        stamp: encodeStamp(stampOf(info)),
+      };
+      const { system = {} } = change(info);
+      const lock = Object.fromEntries(
+        Object.entries(system).filter(([field]) => lockFields.includes(field)),
+      );
+      if (
+        await (isAtHome(container)
+          ? this.setLock(ref, version, lock)
+          : home().setLock(bucket, version, lock))
+      )
+        return { ...info, system };
+      await this.gather(ref);
+    }
+    throw notYet(`Too many concurrent changes to object ${name}. Retry the request`);
+  }
+
+  /** False if the version has changed. */
+  async setLock(ref: ObjectRef, { versionId, stamp }: Offer, lock: Fields): Promise<boolean> {
+    // A region that has not heard of versioning could still replace the `null` version.
+    await this.gather(ref, versionId === 'null');
+    const change = (present: ObjectInfo): ObjectFields => {
+      if (encodeStamp(stampOf(present)) !== stamp) throw notJustified();
+      const others = Object.entries(present.system).filter(
+        ([field]) => !lockFields.includes(field),
+      );
+      return { ...present, system: { ...Object.fromEntries(others), ...lock } };
+    };
+    try {
+      await updateObject(this.site.context, ref, change, {
+        versionId,
+        keepModified: true,
+        frees: true,
+      });
+      return true;
+    } catch (error) {
+      if (isFailure(error) && error.code === 'condition-failed') return false;
+      throw error;
+    }
+  }
+
+  /** Step 3. */
+  async answer<T>(asked: Asked, decision: Promise<T>): Promise<T> {
+    const outcome = await this.shippingRefusal(asked, decision);
+    await this.shipper.ship({ ...asked, isForced: true });
+    return outcome;
+  }
+
+  private shippingRefusal<T>(asked: Asked, decision: Promise<T>): Promise<T> {
+    return decision.catch(async (error: unknown) => {
+      if (isRefusal(error)) await this.shipper.ship({ ...asked, isForced: true });
+      throw error;
+    });
+  }
+
+  /** Step 1. A new home asks the survivors instead, until they have sent it all that the lost home decided. */
+  private async gather({ container, name }: ObjectRef, fromAll = false): Promise<void> {
+    checkName(name);
+    const regions = writableRegions(container);
+    if (!isAtHome(container)) {
+      await this.shipper.ship({ container, name, to: homeOf(regions), isForced: true });
+      return;
+    }
+    const peers = peersOf(regions).filter(
+      ({ tag }) => fromAll || (regions.term > 0 && regions.awaited.includes(tag)),
+    );
+    await Promise.all(
+      peers.map(({ region }) =>
+        this.site.link.call(region, true).flush(bucketRef(container), name),
+      ),
+    );
+  }
+}

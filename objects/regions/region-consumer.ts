@@ -1,0 +1,71 @@
+/** Asynchronous buckets as a consumer of the change feed: one job for each peer's copy, and one for the upkeep of this region's. */
+import { Failure, isFailure } from '#common';
+import type { Container } from '../containers/container-service.ts';
+import type { Consumer, Destination } from '../replication/replication-service.ts';
+import { type Copy, copyOf, getRegions, peersOf, regionsOf } from './bucket-regions.ts';
+import { consumerName } from './buckets/bucket-lag.ts';
+import { bucketRef } from './buckets/bucket-settings.ts';
+import { keepBucket } from './buckets/bucket-upkeep.ts';
+import type { Site } from './region-link.ts';
+import { scanDifferences } from './shipping/compare-copies.ts';
+import { purgeAfterMs, purgeDeletions } from './shipping/purge-deletions.ts';
+import type { Shipper } from './shipping/shipper.ts';
+
+/** About 1,000 objects a second at a round trip of 100 ms. */
+const inFlightMax = 256;
+const auditMs = 86_400_000;
+
+export function regionConsumer(site: Site, shipper: Shipper): Consumer {
+  return {
+    name: consumerName,
+    remedy: 'see `pileus region status` here, and `pileus status` in the other region',
+    destinations: (container) => {
+      const regions = regionsOf(container);
+      if (regions === undefined) return [];
+      const peers = copyOf(regions, regions.self) === undefined ? [] : peersOf(regions);
+      return [
+        upkeepOf(site, shipper, container),
+        ...peers.map((to) => peerOf(site, shipper, { container, to })),
+      ];
+    },
+  };
+}
+
+function peerOf(
+  site: Site,
+  shipper: Shipper,
+  job: { readonly container: Container; readonly to: Copy },
+): Destination {
+  const { link, pollMs } = site;
+  const { container, to } = job;
+  const pausing = <T>(work: Promise<T>) =>
+    work.catch((error: unknown) => {
+      if (!isFailure(error) || !['region-unreachable', 'container-name-taken'].includes(error.code))
+        throw error;
+      throw new Failure(error.kind, error.code, error.sentence, {
+        facts: { retryAfterMs: pollMs },
+      });
+    });
+  return {
+    key: to.tag,
+    inFlightMax,
+    auditMs,
+    send: async (name, signal) => {
+      await pausing(shipper.ship({ container, name, to, signal }));
+    },
+    sendSettings: async () => {
+      await pausing(link.call(to.region, true).merge(bucketRef(container), [], 'forced'));
+    },
+    scan: (after) => pausing(scanDifferences(site, job, after)),
+  };
+}
+
+function upkeepOf(site: Site, shipper: Shipper, container: Container): Destination {
+  return {
+    key: getRegions(container).self,
+    inFlightMax: 1,
+    auditMs: purgeAfterMs,
+    sendSettings: (signal) => keepBucket({ site, shipper, signal }, container),
+    scan: async (after) => ({ names: [], next: await purgeDeletions(site, container, after) }),
+  };
+}

@@ -1,0 +1,116 @@
+/** Where the object service hands asynchronous buckets to the code that is loaded when the cloud joins a region. */
+
+import { Failure } from '#common';
+import type {
+  Container,
+  ContainerService,
+  CreateContainer,
+} from '../containers/container-service.ts';
+import type { ObjectContext } from '../context.ts';
+import type {
+  DeleteOptions,
+  DeleteOutcome,
+  ObjectInfo,
+  ObjectOperations,
+  ObjectRef,
+  PutOutcome,
+  WriteConditions,
+} from '../object-service.ts';
+import { readContainer } from '../replication/read-container.ts';
+import type { ObjectRow } from '../rows/object-row.ts';
+import { versioningOf } from '../versions/versioning.ts';
+import type { AsyncBuckets } from './async-buckets.ts';
+import { regionsOf } from './bucket-regions.ts';
+
+export type ContainerUpdate = Parameters<ContainerService['update']>[2];
+
+export interface Proposal extends ObjectRef {
+  readonly conditions: WriteConditions;
+  readonly row: ObjectRow;
+  readonly inline: Buffer;
+}
+
+export interface JoinedBuckets extends Pick<ObjectOperations, 'restore'> {
+  policyNames(): readonly string[];
+  statusOf(container: Container, info: ObjectInfo): 'PENDING' | 'COMPLETED' | 'REPLICA';
+  createBucket(request: CreateContainer): ReturnType<ContainerService['create']>;
+  changeBucket(container: Container, change: ContainerUpdate): Promise<Container>;
+  deleteBucket(container: Container): Promise<void>;
+  propose(proposal: Proposal): Promise<PutOutcome>;
+  deleteAtHome(ref: ObjectRef, options: DeleteOptions): Promise<DeleteOutcome>;
+  lockAtHome: ObjectOperations['update'];
+}
+
+export class RegionHooks {
+  joined: JoinedBuckets | undefined;
+  /** For the operator. */
+  buckets: AsyncBuckets | undefined;
+
+  of({ name }: Container): JoinedBuckets {
+    if (this.joined !== undefined) return this.joined;
+    const message = `This API node has no link to the other regions of container ${name}. Send the request to a member of the cluster`;
+    throw new Failure('unreachable', 'region-unreachable', message);
+  }
+}
+
+export function withRegionalObjects(
+  { regions }: ObjectContext,
+  local: ObjectOperations,
+): ObjectOperations {
+  const isLocal = ({ container }: ObjectRef) => regionsOf(container) === undefined;
+  return {
+    ...local,
+    update: async (ref, change, options) =>
+      await (options?.changesLock !== true || isLocal(ref)
+        ? local.update(ref, change, options)
+        : regions.of(ref.container).lockAtHome(ref, change, options)),
+    delete: async (ref, options = {}) => {
+      const isOfVersion = options.versionId !== undefined && versioningOf(ref.container) !== 'off';
+      const isDecided = isOfVersion || (options.conditions ?? options.onlyIf) !== undefined;
+      return await (isDecided && !isLocal(ref)
+        ? regions.of(ref.container).deleteAtHome(ref, options)
+        : local.delete(ref, options));
+    },
+    restore: async (ref, choice) =>
+      await (isLocal(ref) ? local : regions.of(ref.container)).restore(ref, choice),
+  };
+}
+
+class HasCopies extends Error {
+  readonly container: Container;
+
+  constructor(container: Container) {
+    super('The home region changes this container');
+    this.container = container;
+  }
+}
+
+export function withRegionalContainers(
+  context: ObjectContext,
+  local: ContainerService,
+): ContainerService {
+  const { regions } = context;
+  return {
+    ...local,
+    create: (request) =>
+      regions.joined?.policyNames().includes(request.policy ?? '')
+        ? regions.joined.createBucket(request)
+        : local.create(request),
+    update: async (account, name, change, options) => {
+      const ifLocal: ContainerUpdate = (present) => {
+        if (regionsOf(present) !== undefined) throw new HasCopies(present);
+        return change(present);
+      };
+      return await local.update(account, name, ifLocal, options).catch((error: unknown) => {
+        if (!(error instanceof HasCopies)) throw error;
+        return regions.of(error.container).changeBucket(error.container, change);
+      });
+    },
+    delete: async (account, name) => {
+      const container = await readContainer(context, { account, name });
+      if (container === undefined || regionsOf(container) === undefined)
+        await local.delete(account, name);
+      else await regions.of(container).deleteBucket(container);
+    },
+  };
+}

@@ -1,0 +1,146 @@
+/** What asynchronous buckets need of the link between regions, and the calls that they make over it. */
+import type { ContainerService } from '../containers/container-service.ts';
+import type { ObjectContext } from '../context.ts';
+import type { DutyPlace } from '../duties.ts';
+import type { Fields } from '../fields.ts';
+import type { DeleteOptions, DeleteOutcome, WriteConditions } from '../object-service.ts';
+import type { Replication } from '../replication/replication-service.ts';
+import type { Slot } from './stamps/deletion-records.ts';
+
+export interface Region {
+  readonly name: string;
+  /** New each time the region joins. */
+  readonly id: string;
+}
+
+export interface RegionLink {
+  self(): Region;
+  peers(): readonly Region[];
+  removed(): readonly (Region & { readonly successor: string })[];
+  isReachable(region: string): boolean;
+  /** Urgent calls are small, and a client waits for them. */
+  call(region: string, urgent: boolean): BucketCalls;
+}
+
+export interface RegionOptions {
+  readonly link: RegionLink;
+  /** Hears of each account that received objects. */
+  readonly stored?: (account: string) => void;
+  /** The interval of polls. */
+  readonly pollMs?: number;
+  /** Larger objects travel in pieces of this size. */
+  readonly pieceBytes?: number;
+}
+
+export interface Site extends Required<RegionOptions> {
+  readonly context: ObjectContext;
+  /** Acts on this region alone. */
+  readonly containers: ContainerService;
+  readonly replication: Replication;
+}
+
+/** A bucket, and the revision of its settings that the caller knows. The callee fetches that before it acts. */
+export interface BucketRef extends DutyPlace {
+  readonly uid: string;
+  readonly term: number;
+  readonly revision: number;
+}
+
+export interface BucketSettings {
+  readonly policy: string;
+  readonly metadata: Fields;
+  readonly system: Fields;
+}
+
+export interface Content {
+  /** An object row without blobs, with its key in plaintext. */
+  readonly meta: Buffer;
+  /** The bytes as they are stored, encrypted or not. */
+  readonly body?: Buffer;
+  /** Instead of `body`: the ID under which the pieces were staged. */
+  readonly transfer?: string;
+}
+
+/** A version, a delete marker or a deletion. Without content it only asks whether the peer needs it. */
+export interface Offer extends Slot, Partial<Content> {
+  readonly stamp: string;
+  readonly isDeleted?: true;
+}
+
+/**
+ * `held`: the peer has this or something newer. `fields`, `body`: what it needs. `later`: it expects the bytes from another region.
+ * `deleted`: it has this newer deletion.
+ */
+export type Verdict =
+  | 'held'
+  | 'fields'
+  | 'body'
+  | 'later'
+  | { readonly deleted: string }
+  | { readonly error: string };
+
+/** `forced`: never answer `later`. `confirm`: the sender is about to purge these deletions. */
+export type MergeMode = 'background' | 'forced' | 'confirm';
+
+export interface Piece {
+  readonly transfer: string;
+  readonly index: number;
+  readonly storageClass: string | undefined;
+  readonly bytes: Buffer;
+}
+
+export interface RowRange {
+  readonly table: 'object' | 'object-version';
+  readonly after: string;
+  readonly last: string;
+  readonly digest: string;
+}
+
+export interface Proposed extends Content {
+  readonly name: string;
+  readonly id: string;
+  readonly conditions: WriteConditions;
+}
+
+export interface Accepted {
+  readonly versionId: string | undefined;
+  readonly replaced: boolean;
+  /** Without its bytes, which the proposer has. Undefined if it has been replaced already. */
+  readonly offer: Offer | undefined;
+}
+
+export interface RegionPolicy {
+  readonly name: string;
+  readonly regions: readonly string[];
+}
+
+export interface BucketCalls {
+  merge(bucket: BucketRef, offers: readonly Offer[], mode: MergeMode): Promise<readonly Verdict[]>;
+  /** The indexes of the pieces that have arrived. */
+  staged(bucket: BucketRef, transfer: string): Promise<readonly number[]>;
+  stage(bucket: BucketRef, piece: Piece): Promise<void>;
+  holds(bucket: BucketRef, offer: Offer): Promise<boolean>;
+  /** The keys and stamps in a range; undefined if they have this digest. */
+  compare(bucket: BucketRef, range: RowRange): Promise<readonly string[] | undefined>;
+  /** Sends one name to the caller. */
+  flush(bucket: BucketRef, name: string): Promise<void>;
+  settings(place: DutyPlace): Promise<BucketSettings | undefined>;
+  isNameFree(place: DutyPlace, isGlobal: boolean): Promise<boolean>;
+  isEmpty(bucket: BucketRef): Promise<boolean>;
+  /** Makes the callee ask the bucket's home. */
+  refresh(place: DutyPlace): Promise<void>;
+  /** A policy without regions is removed. */
+  setPolicy(policy: RegionPolicy): Promise<void>;
+
+  // Only the home answers the following.
+  propose(bucket: BucketRef, proposed: Proposed): Promise<Accepted>;
+  deleteObject(bucket: BucketRef, name: string, options: DeleteOptions): Promise<DeleteOutcome>;
+  /** False if the version no longer has the stamp. */
+  setLock(bucket: BucketRef, version: Offer, lock: Fields): Promise<boolean>;
+  /** False if the settings are no longer of the caller's revision. */
+  changeSettings(bucket: BucketRef, settings: BucketSettings): Promise<boolean>;
+  setRegions(bucket: BucketRef, policy: RegionPolicy): Promise<void>;
+  deleteBucket(bucket: BucketRef): Promise<void>;
+  /** The caller has sent all that it had under this term, and as a leaving copy if it says so. */
+  drained(bucket: BucketRef, isLeaving: boolean): Promise<void>;
+}

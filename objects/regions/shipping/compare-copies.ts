@@ -1,0 +1,62 @@
+/** Finds the names in which a peer's copy differs, by digests of pages of keys and stamps. */
+import { hash } from 'node:crypto';
+import type { StoredRow } from '#cluster';
+import type { Container } from '../../containers/container-service.ts';
+import type { ObjectContext } from '../../context.ts';
+import type { ScanPage } from '../../replication/replication-service.ts';
+import { decodeObjectRow } from '../../rows/object-row.ts';
+import { objectTable, versionTable } from '../../rows/tables.ts';
+import { type Copy, getRegions } from '../bucket-regions.ts';
+import { bucketRef } from '../buckets/bucket-settings.ts';
+import type { RowRange, Site } from '../region-link.ts';
+import { deletionsOf } from '../stamps/deletion-records.ts';
+import { encodeStamp, stampOf } from '../stamps/stamp.ts';
+
+const pageRows = 1_000;
+/** Then the deletion records. A position is the number of its phase, and the last key. */
+const phases = [objectTable, versionTable] as const;
+
+const lineOf = (row: StoredRow): string =>
+  hash('md5', `${row.sort}\0${encodeStamp(stampOf(decodeObjectRow(row).info))}`, 'base64url');
+const digestOf = (lines: readonly string[]): string => hash('md5', lines.join());
+
+export async function scanDifferences(
+  { context, link }: Site,
+  { container, to }: { readonly container: Container; readonly to: Copy },
+  position: string,
+): Promise<ScanPage> {
+  const [phase, after] = [Number(position[0] ?? 0), position.slice(1)];
+  const table = phases[phase];
+  const place =
+    table === undefined ? deletionsOf(getRegions(container)) : { table, partition: container.id };
+  const page = await context.tables.list({ ...place, marker: after, limit: pageRows });
+  let rows = page.entries.flatMap(({ row }) => row ?? []);
+  const last = rows.at(-1)?.sort;
+  if (table !== undefined && last !== undefined) {
+    const lines = rows.map(lineOf);
+    const range = { table, after, last, digest: digestOf(lines) };
+    const theirs = new Set(
+      (await link.call(to.region, false).compare(bucketRef(container), range)) ?? lines,
+    );
+    rows = rows.filter((_, at) => !theirs.has(lines[at] ?? ''));
+  }
+  const names = [...new Set(rows.map(({ sort }) => sort.split('\0', 1).join()))];
+  return { names, next: page.more ? `${phase}${last}` : table && `${phase + 1}` };
+}
+
+export async function compareRange(
+  { tables }: ObjectContext,
+  { id }: Container,
+  range: RowRange,
+): Promise<readonly string[] | undefined> {
+  const { table, after: marker, last } = range;
+  const page = await tables.list({
+    table,
+    partition: id,
+    marker,
+    endMarker: `${last}\0`,
+    limit: 2 * pageRows,
+  });
+  const lines = page.entries.flatMap(({ row }) => (row ? [lineOf(row)] : []));
+  return digestOf(lines) === range.digest ? undefined : lines;
+}

@@ -1,0 +1,119 @@
+/** Object rows outside any container, which keep their blobs for a week: the losers of conflicts, and the pieces of unfinished transfers. */
+import { Buffer } from 'node:buffer';
+import type { StoredRow } from '#cluster';
+import { isFailure } from '#common';
+import { borrowedField } from '../../blobs/blob-shares.ts';
+import type { ObjectContext } from '../../context.ts';
+import type { DutyPlace } from '../../duties.ts';
+import { objectFailure } from '../../failures.ts';
+import type { Page } from '../../fields.ts';
+import { checkName } from '../../live-rows.ts';
+import { rewriteBlobs } from '../../move-object.ts';
+import type { ObjectRef } from '../../object-service.ts';
+import { writeRow } from '../../objects.ts';
+import { listAll } from '../../rows/list-all.ts';
+import { decodeObjectRow, encodeObjectRow } from '../../rows/object-row.ts';
+import type { Entry } from '../../versions/version-rows.ts';
+import { stampOf } from '../stamps/stamp.ts';
+
+export interface Conflict {
+  readonly object: string;
+  readonly id: string;
+  readonly size: number;
+  readonly etag: string;
+  readonly modifiedUs: number;
+  readonly keptUntilUs: number;
+}
+
+const heldTable = 'object-held';
+const lifeUs = 7 * 86_400_000_000;
+const conflicts = { table: heldTable, partition: 'conflicts' };
+export const transfers = { table: heldTable, partition: 'transfers' };
+
+const prefixOf = ({ account, name }: DutyPlace) => `${account}/${name}/`;
+const conflictRef = ({ container, name }: ObjectRef, id: string) => ({
+  ...conflicts,
+  sort: `${prefixOf(container)}${name}\0${id}`,
+});
+
+/** Before the winner replaces it. The copy has blobs of its own, since a client may delete the original at any moment. */
+export async function keepConflict(
+  context: ObjectContext,
+  ref: ObjectRef,
+  loser: Entry,
+): Promise<void> {
+  const { tables, log } = context;
+  const place = conflictRef(ref, String(stampOf(loser.info).timeUs));
+  if ((await tables.get(place)) !== undefined) return;
+  const { [borrowedField]: _, ...system } = loser.info.system;
+  const { info, body = Buffer.alloc(0) } = loser;
+  const facts = { account: ref.container.account, container: ref.container.name, object: ref.name };
+  try {
+    await rewriteBlobs(context, loser.blobs, undefined, (blobs) =>
+      tables.put(place, {
+        meta: encodeObjectRow({ info: { ...info, system }, blobs }),
+        bytes: info.size,
+        body,
+      }),
+    );
+    log.info(facts, 'an object lost a conflict between regions, and is kept for seven days');
+  } catch (error) {
+    if (!isFailure(error, 'missing') && !isFailure(error, 'corrupt')) throw error;
+    log.warn({ ...facts, err: error }, 'the loser of a conflict between regions cannot be read');
+  }
+}
+
+export async function listConflicts(
+  { tables }: ObjectContext,
+  place: DutyPlace,
+  { prefix, limit }: { readonly prefix: string; readonly limit: number },
+): Promise<Page<Conflict>> {
+  const page = await tables.list({ ...conflicts, prefix: prefixOf(place) + prefix, limit });
+  const conflictOf = (row: StoredRow): Conflict => {
+    const [object = '', id = ''] = row.sort.slice(prefixOf(place).length).split('\0');
+    const { size, etag, modifiedUs } = decodeObjectRow(row).info;
+    return { object, id, size, etag, modifiedUs, keptUntilUs: row.version.timeUs + lifeUs };
+  };
+  return {
+    entries: page.entries.flatMap(({ row }) => (row ? [conflictOf(row)] : [])),
+    more: page.more,
+  };
+}
+
+/** Writes a kept object to its container again, under a name that must be free. */
+export async function restoreConflict(
+  context: ObjectContext,
+  ref: ObjectRef,
+  { id, as }: { readonly id: string; readonly as: string },
+): Promise<void> {
+  checkName(as);
+  const kept = await context.tables.get(conflictRef(ref, id), { body: true });
+  if (kept === undefined)
+    throw objectFailure(
+      'object-missing',
+      `This region keeps no conflict ${id} of ${ref.name}. List them with \`pileus conflict list\``,
+    );
+  const row = decodeObjectRow(kept);
+  const target = { container: ref.container, name: as, conditions: { ifNoneMatch: ['*'] } };
+  const code = context.coding.codeFor(ref.container.policy, row.info.system);
+  await rewriteBlobs(context, row.blobs, code, (blobs) =>
+    writeRow(
+      context,
+      target,
+      { info: { ...row.info, name: as }, blobs },
+      kept.body ?? Buffer.alloc(0),
+    ),
+  );
+}
+
+/** Garbage collection then frees their blobs. */
+export async function expireHeldRows(
+  { tables, clock }: ObjectContext,
+  signal: AbortSignal,
+): Promise<void> {
+  for (const place of [conflicts, transfers])
+    for await (const { sort, version } of listAll(tables, place)) {
+      signal.throwIfAborted();
+      if (version.timeUs + lifeUs < clock.nowUs()) await tables.delete({ ...place, sort });
+    }
+}

@@ -1,0 +1,168 @@
+/**
+ * Merges what another region offers into this one, by one compare-and-set of the name's row. Offers may come in any order, any number of times.
+ * Blobs that end up unused are left to garbage collection.
+ */
+import { Buffer } from 'node:buffer';
+import { assert } from '#common';
+import { borrowedField } from '../../blobs/blob-shares.ts';
+import { stopwatch, tooSlow } from '../../blobs/body-writer.ts';
+import type { Container } from '../../containers/container-service.ts';
+import { byPresentContainer, type PresentContainer } from '../../containers/present-container.ts';
+import type { ObjectContext } from '../../context.ts';
+import { dropPrevious } from '../../drop-previous.ts';
+import type { ObjectInfo, ObjectRef } from '../../object-service.ts';
+import { receiptPrefix } from '../../replication/version-copies.ts';
+import { encodeObjectRow } from '../../rows/object-row.ts';
+import { objectRef } from '../../rows/tables.ts';
+import { changeVersions } from '../../versions/change-versions.ts';
+import { placeVersion, reviseVersion } from '../../versions/place-version.ts';
+import { type Entry, toVersionRow, type VersionRow } from '../../versions/version-rows.ts';
+import { versioningOf } from '../../versions/versioning.ts';
+import { copyOf, getRegions, notYet } from '../bucket-regions.ts';
+import type { Offer, Verdict } from '../region-link.ts';
+import { findDeletion, recordDeletion } from '../stamps/deletion-records.ts';
+import {
+  compareStamps,
+  compareWrites,
+  decodeStamp,
+  encodeStamp,
+  follows,
+  impliedOrder,
+  type Stamp,
+  stampOf,
+} from '../stamps/stamp.ts';
+import { swapRow } from '../stamps/swap-row.ts';
+import { keepConflict } from './held-rows.ts';
+import { type Bytes, receiveBytes, receiveFields } from './receive-content.ts';
+
+export interface Merging {
+  readonly container: Container;
+  readonly offer: Offer;
+  /** Asks the sender whether it still has what it offered. */
+  readonly isStillHeld: () => Promise<boolean>;
+  readonly isConfirmation?: boolean;
+  /** Where this region has stored them already. */
+  readonly bytes?: Bytes;
+}
+
+/** Without `next` or `revised`, the version is deleted. */
+type Plan =
+  | { readonly verdict: Verdict }
+  | { readonly verdict?: never; readonly next?: Entry; readonly revised?: ObjectInfo };
+
+type Target = ObjectRef & PresentContainer;
+type Planner = (present: VersionRow | undefined) => Promise<Plan>;
+
+export const isLocalField = (name: string): boolean =>
+  name === borrowedField || name.startsWith(receiptPrefix);
+
+export function mergeOffer(context: ObjectContext, merging: Merging): Promise<Verdict> {
+  const { container, offer } = merging;
+  const tookMs = stopwatch(context.clock);
+  let { bytes } = merging;
+  const bytesOf = async (info: ObjectInfo) => {
+    // Invariant: no row comes to refer to blobs that reclaim may already hold for garbage.
+    if (tookMs() > context.settings.bodyDurationMsMax) throw tooSlow(context.settings);
+    bytes ??= await receiveBytes(context, container, { ...offer, info });
+    return bytes;
+  };
+  return byPresentContainer(context, { container }, (now) => {
+    const target = { ...now, name: offer.name };
+    const planner: Planner = (present) =>
+      plan(context, { ...merging, container: now.container, bytesOf }, present);
+    const merge = versioningOf(now.container) === 'off' ? mergeUnversioned : mergeVersioned;
+    return context.cache.writing(now.container, () => merge(context, target, offer, planner));
+  });
+}
+
+async function plan(
+  context: ObjectContext,
+  merging: Merging & { readonly bytesOf: (info: ObjectInfo) => Promise<Bytes | undefined> },
+  present: VersionRow | undefined,
+): Promise<Plan> {
+  const { container, offer } = merging;
+  const regions = getRegions(container);
+  const stamp = decodeStamp(offer.stamp);
+  const ours = present ? stampOf(present.info) : await findDeletion(context, regions, offer);
+  if (ours !== undefined && compareStamps(ours, stamp) >= 0)
+    return { verdict: present || offer.isDeleted ? 'held' : { deleted: encodeStamp(ours) } };
+  const mayBePurged = present === undefined && stamp.timeUs <= regions.floorUs;
+  if (offer.isDeleted) {
+    if (mayBePurged && ours === undefined && merging.isConfirmation) return { verdict: 'held' };
+    await keepLoser(context, container, present, stamp);
+    await recordDeletion(context, regions, { ...offer, stamp });
+    return {};
+  }
+  const same = present && compareWrites(stampOf(present.info), stamp) === 0 ? present : undefined;
+  if (offer.meta === undefined) return { verdict: same ? 'fields' : 'body' };
+  const { info, version } = await receiveFields(context, offer.name, offer.meta);
+  assert(version !== undefined, 'an offered row has a version');
+  if (same !== undefined) {
+    const local = Object.entries(same.info.system).filter(([name]) => isLocalField(name));
+    return { revised: { ...info, system: { ...info.system, ...Object.fromEntries(local) } } };
+  }
+  const bytes = await merging.bytesOf(info);
+  if (bytes === undefined) return { verdict: 'body' };
+  // The offer may have been under way while its object was deleted everywhere, and the record purged.
+  if (mayBePurged && !(await merging.isStillHeld())) return { verdict: 'later' };
+  await keepLoser(context, container, present, stamp);
+  return { next: { info, version, ...bytes } };
+}
+
+/** The region that took the write keeps it, or all do if that region has no copy any more. */
+async function keepLoser(
+  context: ObjectContext,
+  container: Container,
+  loser: VersionRow | undefined,
+  winner: Stamp,
+): Promise<void> {
+  if (loser?.version.kind !== 'object') return;
+  const [regions, stamp] = [getRegions(container), stampOf(loser.info)];
+  const isOurs = stamp.origin === regions.self || copyOf(regions, stamp.origin) === undefined;
+  if (isOurs && !follows(winner, stamp))
+    await keepConflict(context, { container, name: loser.info.name }, loser);
+}
+
+async function mergeUnversioned(
+  context: ObjectContext,
+  target: Target,
+  offer: Offer,
+  planner: Planner,
+): Promise<Verdict> {
+  const unaware = () =>
+    notYet(`This region has not yet heard that ${target.container.name} keeps versions`);
+  if (offer.versionId !== 'null') throw unaware();
+  let verdict: Verdict = 'held';
+  let written: Entry | undefined;
+  const previous = await swapRow(context, { ...target, needsBody: true }, async (stored) => {
+    const present = stored && toVersionRow(stored);
+    const planned = await planner(present);
+    verdict = planned.verdict ?? 'held';
+    if (planned.verdict !== undefined) return 'keep';
+    written = present && planned.revised ? { ...present, info: planned.revised } : planned.next;
+    if (written === undefined) return 'delete-anew';
+    const { version, body = Buffer.alloc(0), ...row } = written;
+    if (version.order !== impliedOrder(row.info)) throw unaware();
+    return { meta: encodeObjectRow(row), bytes: row.info.size, body };
+  });
+  dropPrevious(context, objectRef(target.container, target.name), previous, written);
+  return verdict;
+}
+
+function mergeVersioned(
+  context: ObjectContext,
+  target: Target,
+  offer: Offer,
+  planner: Planner,
+): Promise<Verdict> {
+  return changeVersions<Verdict>(context, target, async (versions, top) => {
+    const present = await versions.find(offer.versionId);
+    const planned = await planner(present);
+    if (planned.verdict !== undefined) return { answer: planned.verdict };
+    const change =
+      present && planned.revised
+        ? reviseVersion(top, present, planned.revised)
+        : await placeVersion(versions, top, { add: planned.next, remove: present });
+    return change && { answer: 'held', change: { ...change, under: target, isMerge: true } };
+  });
+}

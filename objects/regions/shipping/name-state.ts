@@ -1,0 +1,62 @@
+/** Everything that this region holds of one name: its versions, delete markers and deletions, each with its stamp. */
+import type { ObjectContext } from '../../context.ts';
+import type { ObjectRef } from '../../object-service.ts';
+import { listAll } from '../../rows/list-all.ts';
+import { decodeRowVersion } from '../../rows/object-row.ts';
+import { publicVersionId } from '../../rows/version-block.ts';
+import { isLeftover } from '../../versions/legacy-versions.ts';
+import { NameVersions } from '../../versions/name-versions.ts';
+import type { VersionRow } from '../../versions/version-rows.ts';
+import { writePending } from '../../versions/version-table.ts';
+import { getRegions } from '../bucket-regions.ts';
+import { type Deletion, decodeDeletion, deletionsOf } from '../stamps/deletion-records.ts';
+import { stampOf } from '../stamps/stamp.ts';
+
+export interface Held extends Deletion {
+  /** Absent for a deletion. Only the head's has its inline body. */
+  readonly row?: VersionRow;
+}
+
+export interface NameState {
+  /** Versions from the newest on, then deletions: in this order a peer never shows an old version as current on the way. */
+  readonly held: readonly Held[];
+  /** Swift has made an older version current, or none, before the bucket had copies. */
+  readonly isIrregular: boolean;
+}
+
+export async function readName(context: ObjectContext, ref: ObjectRef): Promise<NameState> {
+  const versions = await NameVersions.read(context, ref, true);
+  const { head } = versions;
+  if (head !== undefined && decodeRowVersion(head.stored) === undefined)
+    return { held: [heldOf(head)], isIrregular: false };
+  const before = await rowsOf(versions);
+  const deletions: Deletion[] = [];
+  const records = { ...deletionsOf(getRegions(ref.container)), prefix: `${ref.name}\0` };
+  for await (const row of listAll(context.tables, records)) deletions.push(decodeDeletion(row));
+  // A record counts only if its version is absent after it was read.
+  const after = (await versions.isUnchanged())
+    ? []
+    : await rowsOf(await NameVersions.read(context, ref, true));
+  const rows = [...after, ...before].filter(({ version }) => version.kind !== 'absence');
+  const byId = new Map<string, Held>();
+  for (const held of [...rows.map(heldOf), ...deletions])
+    if (!byId.has(held.versionId)) byId.set(held.versionId, held);
+  const isIrregular = head?.version.restored === true || before[0]?.version.kind === 'absence';
+  return { held: [...byId.values()], isIrregular };
+}
+
+const heldOf = (row: VersionRow): Held => ({
+  name: row.info.name,
+  versionId: publicVersionId(row.version),
+  stamp: stampOf(row.info),
+  row,
+});
+
+async function rowsOf(versions: NameVersions): Promise<readonly VersionRow[]> {
+  const { head } = versions;
+  if (head?.pending?.insertedBody !== undefined) await writePending(versions);
+  const rows: VersionRow[] = [];
+  for await (const row of versions.all())
+    if (!isLeftover(row.version, head?.version, false)) rows.push(row);
+  return rows;
+}

@@ -1,0 +1,47 @@
+/** Regions agree on the current version because it is the newest. So where Swift makes an older one current, a copy of it is added instead. */
+import { borrowedField } from '../../blobs/blob-shares.ts';
+import { byPresentContainer } from '../../containers/present-container.ts';
+import type { ObjectContext } from '../../context.ts';
+import { rewriteBlobs } from '../../move-object.ts';
+import type { ObjectInfo, ObjectRef } from '../../object-service.ts';
+import { type Change, changeVersions } from '../../versions/change-versions.ts';
+import { type VersionedRef, versionMissing } from '../../versions/find-version.ts';
+import type { NameVersions } from '../../versions/name-versions.ts';
+import { bytelessEntry, type Entry } from '../../versions/version-rows.ts';
+import { versioningOf } from '../../versions/versioning.ts';
+
+export function restoreAsCopy(context: ObjectContext, ref: VersionedRef): Promise<ObjectInfo> {
+  return byPresentContainer(context, ref, (under) =>
+    changeVersions<ObjectInfo>(context, { ...ref, ...under }, async (versions) => {
+      const found = await versions.find(ref.versionId);
+      if (versioningOf(under.container) === 'off' || found?.version.kind !== 'object')
+        throw versionMissing(ref);
+      if (found === versions.head) return { answer: found.info };
+      const top = await copyOnTop(versions, found);
+      return { answer: top.info, change: { top, under } };
+    }),
+  );
+}
+
+/** The same for a name that Swift changed before the bucket had copies. */
+export function makeRegular(context: ObjectContext, ref: ObjectRef): Promise<void> {
+  return changeVersions<void>(context, ref, async (versions, top) => {
+    if (top?.version.restored !== true && top?.version.kind !== 'absence')
+      return { answer: undefined };
+    const change: Change = { top: await copyOnTop(versions, top) };
+    return { answer: undefined, change };
+  });
+}
+
+async function copyOnTop(
+  versions: NameVersions,
+  { info, version, blobs, body }: Entry,
+): Promise<Entry> {
+  const { context, ref } = versions;
+  const next = { order: await versions.nextOrder(), isNull: false, kind: version.kind };
+  if (version.kind !== 'object') return bytelessEntry(ref.name, next);
+  const { [borrowedField]: _, ...system } = info.system;
+  const code = context.coding.codeFor(ref.container.policy, system);
+  const copied = await rewriteBlobs(context, blobs, code, async (written) => written);
+  return { info: { ...info, system, versionId: next.order }, version: next, blobs: copied, body };
+}

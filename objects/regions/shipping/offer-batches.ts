@@ -1,0 +1,44 @@
+/** Gathers the small offers of one bucket to one peer into few calls. */
+import type { Container } from '../../containers/container-service.ts';
+import { bucketRef } from '../buckets/bucket-settings.ts';
+import type { Offer, Site, Verdict } from '../region-link.ts';
+
+interface Batch {
+  readonly offers: Offer[];
+  readonly verdicts: Promise<readonly Verdict[]>;
+  bytes: number;
+}
+
+export const offersMax = 128;
+const batchBytesMax = 256 * 1024;
+const gatherMs = 2;
+
+export class OfferBatches {
+  private readonly site: Site;
+  private readonly open = new Map<string, Batch>();
+
+  constructor(site: Site) {
+    this.site = site;
+  }
+
+  async send(container: Container, region: string, offer: Offer): Promise<Verdict | undefined> {
+    const key = `${region} ${container.id}`;
+    const batch = this.open.get(key) ?? this.begin(key, container, region);
+    const index = batch.offers.push(offer) - 1;
+    batch.bytes += (offer.body?.length ?? 0) + (offer.meta?.length ?? 0);
+    if (batch.offers.length === offersMax || batch.bytes >= batchBytesMax) this.open.delete(key);
+    return (await batch.verdicts)[index];
+  }
+
+  private begin(key: string, container: Container, region: string): Batch {
+    const { context, link } = this.site;
+    const offers: Offer[] = [];
+    const verdicts = context.clock.sleep(gatherMs).then(() => {
+      if (this.open.get(key)?.offers === offers) this.open.delete(key);
+      return link.call(region, false).merge(bucketRef(container), offers, 'background');
+    });
+    const batch = { offers, verdicts, bytes: 0 };
+    this.open.set(key, batch);
+    return batch;
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * Purges deletion records, a page at a time.
+ *
+ * 1. Choose records that were shipped to all peers at least an hour ago.
+ * 2. Have every peer confirm each, under the same list of copies.
+ * 3. Raise the bucket's floor to their times. New writes are stamped above it, and an offer below it is checked with its sender.
+ * 4. Once all API nodes know the floor, delete the records that have not changed.
+ */
+import type { StoredRow } from '#cluster';
+import { sameVersion } from '#wire';
+import type { Container } from '../../containers/container-service.ts';
+import { inParallel } from '../../replication/in-parallel.ts';
+import { NameVersions } from '../../versions/name-versions.ts';
+import { getRegions, peersOf } from '../bucket-regions.ts';
+import { throughUsOf } from '../buckets/bucket-lag.ts';
+import { bucketRef, changeRegions, outwaitWriters } from '../buckets/bucket-settings.ts';
+import type { Site } from '../region-link.ts';
+import { decodeDeletion, deletionsOf } from '../stamps/deletion-records.ts';
+import { compareStamps, stampOf } from '../stamps/stamp.ts';
+import { offersMax } from './offer-batches.ts';
+import { offerOf } from './shipper.ts';
+
+export const purgeAfterMs = 3_600_000;
+const pageRows = 4_000;
+const inFlightMax = 16;
+
+/** Returns where the next page begins. */
+export async function purgeDeletions(
+  site: Site,
+  container: Container,
+  marker: string,
+): Promise<string | undefined> {
+  const { tables, clock } = site.context;
+  const regions = getRegions(container);
+  if (!peersOf(regions).every(({ region }) => site.link.isReachable(region))) return undefined;
+  const progress = await site.replication.progress();
+  const shipped = peersOf(regions).map((peer) => throughUsOf(progress, container, peer));
+  const beforeUs = Math.min(clock.nowUs(), ...shipped) - purgeAfterMs * 1000;
+  const page = await tables.list({ ...deletionsOf(regions), marker, limit: pageRows });
+  const rows = page.entries.flatMap(({ row }) => row ?? []);
+  const timeOf = (row: StoredRow) => decodeDeletion(row).stamp.timeUs;
+  const due = rows.filter((row) => Math.max(row.version.timeUs, timeOf(row)) < beforeUs);
+  const confirmed: StoredRow[] = [];
+  for (let at = 0; at < due.length; at += offersMax)
+    confirmed.push(...(await confirm(site, container, due.slice(at, at + offersMax))));
+  if (confirmed.length > 0) {
+    await changeRegions(site, container, ({ floorUs }) => ({
+      floorUs: Math.max(floorUs, ...confirmed.map(timeOf)),
+    }));
+    await outwaitWriters(site, container);
+  }
+  await inParallel(confirmed, inFlightMax, ({ sort, version }) =>
+    tables.update({ ...deletionsOf(regions), sort }, (row) =>
+      sameVersion(row?.version, version) ? 'delete' : 'keep',
+    ),
+  );
+  return page.more ? rows.at(-1)?.sort : undefined;
+}
+
+async function confirm(
+  { context, link }: Site,
+  container: Container,
+  due: readonly StoredRow[],
+): Promise<readonly StoredRow[]> {
+  let rows: StoredRow[] = [];
+  await inParallel(due, inFlightMax, async (row) => {
+    const { name, versionId, stamp } = decodeDeletion(row);
+    const versions = await NameVersions.read(context, { container, name }, false);
+    const present = await versions.find(versionId);
+    // A record above a version that exists is of a deletion that has failed, or is under way.
+    if (present ? compareStamps(stampOf(present.info), stamp) > 0 : await versions.isUnchanged())
+      rows.push(row);
+  });
+  for (const { region } of peersOf(getRegions(container))) {
+    const offers = rows.map((row) => offerOf(decodeDeletion(row)));
+    const verdicts = await link.call(region, false).merge(bucketRef(container), offers, 'confirm');
+    rows = rows.filter((_, at) => verdicts[at] === 'held');
+  }
+  return rows;
+}

@@ -1,0 +1,105 @@
+/** Stores the bytes that another region sends, in this region's own copies or fragments and under its own master keys. */
+import { Buffer } from 'node:buffer';
+import { noVersion } from '#wire';
+import { codeForLength } from '../../blobs/coding-policies.ts';
+import type { Container } from '../../containers/container-service.ts';
+import type { ObjectContext } from '../../context.ts';
+import type { Fields } from '../../fields.ts';
+import { infoOf } from '../../live-rows.ts';
+import type { ObjectInfo } from '../../object-service.ts';
+import { listAll } from '../../rows/list-all.ts';
+import {
+  type BodyBlob,
+  decodeObjectRow,
+  encodeObjectRow,
+  type ObjectRow,
+} from '../../rows/object-row.ts';
+import { storageClassField } from '../../rows/storage-class.ts';
+import { notYet } from '../bucket-regions.ts';
+import type { Content, Piece } from '../region-link.ts';
+import { transfers } from './held-rows.ts';
+
+export interface Bytes extends Pick<ObjectRow, 'blobs' | 'uploadId'> {
+  readonly body: Buffer;
+}
+
+const noBytes = Buffer.alloc(0);
+const piecesOf = ({ id }: Container, transfer: string) => ({
+  ...transfers,
+  prefix: `${id}/${transfer}/`,
+});
+
+export async function receiveFields(
+  { encryption }: ObjectContext,
+  name: string,
+  meta: Buffer,
+): Promise<ObjectRow> {
+  const row = decodeObjectRow({ sort: name, meta, version: noVersion, bytes: 0, bodyLength: 0 });
+  return { ...row, info: { ...row.info, system: await encryption.wrap(row.info.system) } };
+}
+
+/** Undefined if the content has no bytes. */
+export async function receiveBytes(
+  context: ObjectContext,
+  container: Container,
+  { body, transfer, info }: Partial<Content> & { readonly info: ObjectInfo },
+): Promise<Bytes | undefined> {
+  const blobs: BodyBlob[] = [];
+  if (transfer !== undefined)
+    for await (const row of listAll(context.tables, piecesOf(container, transfer)))
+      blobs.push(...decodeObjectRow(row).blobs);
+  else if (body === undefined) return undefined;
+  else if (body.length === info.size && body.length <= context.settings.inlineBytesMax)
+    return { blobs, body };
+  else blobs.push(await storeBlob(context, container, info.system, body));
+  if (blobs.reduce((sum, { length }) => sum + length, 0) !== info.size)
+    throw notYet(`Object ${info.name} has not arrived whole. It will be sent again`);
+  return { blobs, body: noBytes };
+}
+
+function storeBlob(
+  { blobs, coding }: ObjectContext,
+  { policy }: Container,
+  system: Fields,
+  bytes: Buffer,
+): Promise<BodyBlob> {
+  return blobs.put([bytes], { code: codeForLength(coding.codeFor(policy, system), bytes.length) });
+}
+
+/** Each piece is a blob with a row of its own, so a transfer resumes on any member of either region. */
+export async function stagePiece(
+  context: ObjectContext,
+  container: Container,
+  piece: Piece,
+): Promise<void> {
+  const { transfer, index, storageClass, bytes } = piece;
+  const system = storageClass === undefined ? {} : { [storageClassField]: storageClass };
+  const blobs = [await storeBlob(context, container, system, bytes)];
+  const sort = piecesOf(container, transfer).prefix + String(index).padStart(6, '0');
+  const info = infoOf(sort, { size: bytes.length, etag: '0'.repeat(32), kind: 'plain' }, {}, 0);
+  await context.tables.put(
+    { ...transfers, sort },
+    { meta: encodeObjectRow({ info, blobs }), bytes: bytes.length, body: noBytes },
+  );
+}
+
+export async function stagedPieces(
+  { tables }: ObjectContext,
+  container: Container,
+  transfer: string,
+): Promise<number[]> {
+  const indexes: number[] = [];
+  for await (const { sort } of listAll(tables, piecesOf(container, transfer)))
+    indexes.push(Number(sort.slice(-6)));
+  return indexes;
+}
+
+export async function endTransfer(
+  { tables }: ObjectContext,
+  container: Container,
+  transfer: string | undefined,
+): Promise<void> {
+  if (transfer === undefined) return;
+  for await (const { sort } of listAll(tables, piecesOf(container, transfer)))
+    await tables.delete({ ...transfers, sort });
+}

@@ -1,0 +1,117 @@
+/** Sends an object's stored bytes to a peer: with its row if they are few, otherwise ahead of it in pieces. */
+import { Buffer } from 'node:buffer';
+import { Gate, giveBack } from '#common';
+import { readBlobs } from '../../blobs/stored-object.ts';
+import type { Container } from '../../containers/container-service.ts';
+import { inParallel } from '../../replication/in-parallel.ts';
+import { encodeObjectRow, type ObjectRow } from '../../rows/object-row.ts';
+import { storageClassField } from '../../rows/storage-class.ts';
+import { bucketRef } from '../buckets/bucket-settings.ts';
+import type { Content, Site } from '../region-link.ts';
+import { isLocalField } from './merge-offer.ts';
+
+export interface Sending {
+  readonly container: Container;
+  readonly region: string;
+  readonly row: ObjectRow & { readonly body?: Buffer | undefined };
+  /** The same for every attempt to send these bytes. */
+  readonly transfer: string;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** In flight to one peer: 240 MiB/s at a round trip of 100 ms. */
+const windowBytes = 24 * 1024 * 1024;
+const piecesInFlightMax = 6;
+/** Their IDs must fit into one row. */
+const piecesMax = 160_000;
+const waitingMax = 100_000;
+
+export async function metaOf({ context }: Site, { info, version }: ObjectRow): Promise<Buffer> {
+  const fields = Object.entries(info.system).filter(([name]) => !isLocalField(name));
+  const system = await context.encryption.unwrap(Object.fromEntries(fields));
+  const shared = version && {
+    version: { order: version.order, isNull: version.isNull, kind: version.kind },
+  };
+  return encodeObjectRow({ info: { ...info, system }, blobs: [], ...shared });
+}
+
+export class ContentSender {
+  private readonly site: Site;
+  private readonly windows = new Map<string, Gate>();
+
+  constructor(site: Site) {
+    this.site = site;
+  }
+
+  async send<T>(sending: Sending, commit: (content: Content) => Promise<T>): Promise<T> {
+    const { row, transfer } = sending;
+    const { size } = row.info;
+    const meta = await metaOf(this.site, row);
+    if (row.blobs.length === 0) return await commit({ meta, body: row.body ?? Buffer.alloc(0) });
+    const release = this.site.context.garbage.hold(row.blobs);
+    try {
+      if (size <= this.site.pieceBytes)
+        return await this.withRange(sending, { offset: 0, length: size }, (body) =>
+          commit({ meta, body }),
+        );
+      await this.stage(sending);
+    } finally {
+      release();
+    }
+    return await commit({ meta, transfer });
+  }
+
+  private async stage(sending: Sending): Promise<void> {
+    const { container, region, transfer } = sending;
+    const { size, system } = sending.row.info;
+    const [peer, bucket] = [this.site.link.call(region, false), bucketRef(container)];
+    const pieceBytes = Math.max(this.site.pieceBytes, Math.ceil(size / piecesMax));
+    const staged = new Set(await peer.staged(bucket, transfer));
+    const indexes = Array.from({ length: Math.ceil(size / pieceBytes) }, (_, index) => index);
+    await inParallel(
+      indexes.filter((index) => !staged.has(index)),
+      piecesInFlightMax,
+      (index) => {
+        const offset = index * pieceBytes;
+        return this.withRange(
+          sending,
+          { offset, length: Math.min(pieceBytes, size - offset) },
+          (bytes) =>
+            peer.stage(bucket, { transfer, index, storageClass: system[storageClassField], bytes }),
+        );
+      },
+    );
+  }
+
+  /** A bucket queues at most one window for the link, so buckets take turns. */
+  private withRange<T>(
+    { container, region, row, signal }: Sending,
+    { offset, length }: { readonly offset: number; readonly length: number },
+    use: (bytes: Buffer) => Promise<T>,
+  ): Promise<T> {
+    const read = async () => {
+      signal?.throwIfAborted();
+      const bytes = Buffer.allocUnsafe(length);
+      let filled = 0;
+      for await (const chunk of readBlobs(this.site.context, row.blobs, offset, length)) {
+        filled += chunk.copy(bytes, filled);
+        giveBack(chunk);
+      }
+      return await use(bytes.subarray(0, filled));
+    };
+    return this.within(`${region} ${container.id}`, length, () =>
+      this.within(region, length, read),
+    );
+  }
+
+  private async within<T>(name: string, bytes: number, work: () => Promise<T>): Promise<T> {
+    const window =
+      this.windows.get(name) ?? new Gate({ name, inFlightMax: windowBytes, waitingMax });
+    this.windows.set(name, window);
+    try {
+      return await window.within(work, bytes);
+    } finally {
+      if (window.inUse === 0) this.windows.delete(name);
+    }
+  }
+}

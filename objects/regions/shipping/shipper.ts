@@ -1,0 +1,146 @@
+/**
+ * Brings a peer up to date with one name: offers the stamps, then sends what the peer lacks.
+ *
+ * A region offers what it has received too. The peer takes bytes only from their origin while it can reach that, so they cross each link once,
+ * and the survivors of a lost region complete each other.
+ */
+import { hash } from 'node:crypto';
+import { LRUCache } from 'lru-cache';
+import { Failure } from '#common';
+import type { ObjectRef } from '../../object-service.ts';
+import { inParallel } from '../../replication/in-parallel.ts';
+import { NameVersions } from '../../versions/name-versions.ts';
+import { type Copy, getRegions, notYet } from '../bucket-regions.ts';
+import { bucketRef } from '../buckets/bucket-settings.ts';
+import type { Offer, Site, Verdict } from '../region-link.ts';
+import { encodeStamp, withStamp } from '../stamps/stamp.ts';
+import { mergeOffer } from './merge-offer.ts';
+import { type Held, readName } from './name-state.ts';
+import { makeRegular } from './newest-is-current.ts';
+import { OfferBatches } from './offer-batches.ts';
+import { ContentSender, metaOf } from './send-content.ts';
+
+export interface Shipment extends ObjectRef {
+  readonly to: Copy;
+  /** A client waits for it. */
+  readonly isForced?: boolean;
+  /** The ID of a proposal that is left out. */
+  readonly except?: string;
+  readonly signal?: AbortSignal;
+}
+
+/** A write of this age cannot be at the peer yet, so a small one is sent without asking. */
+const recentUs = 10_000_000;
+export const urgentBytesMax = 65_536;
+const versionsInFlightMax = 16;
+const knownMax = 50_000;
+
+export const offerOf = ({ name, versionId, stamp, row }: Held): Offer => ({
+  name,
+  versionId,
+  stamp: encodeStamp(stamp),
+  ...(row === undefined && { isDeleted: true }),
+});
+
+export class Shipper {
+  readonly content: ContentSender;
+  private readonly site: Site;
+  private readonly batches: OfferBatches;
+  /** What peers have confirmed, so that a name's old versions are not offered with each new one. */
+  private readonly known = new LRUCache<string, true>({ max: knownMax });
+
+  constructor(site: Site) {
+    this.site = site;
+    this.content = new ContentSender(site);
+    this.batches = new OfferBatches(site);
+  }
+
+  /** Returns what the name holds. */
+  async ship(shipment: Shipment): Promise<readonly Held[]> {
+    const { context } = this.site;
+    const { to, except } = shipment;
+    const first = await readName(context, shipment);
+    if (first.isIrregular) await makeRegular(context, shipment);
+    const { held } = first.isIrregular ? await readName(context, shipment) : first;
+    const [newest, ...others] = held.filter(
+      ({ stamp }) => (stamp.reviser || stamp.origin) !== to.tag && stamp.proposal !== except,
+    );
+    const errors: unknown[] = [];
+    const send = (one: Held) =>
+      this.shipOnce(shipment, one).catch((error: unknown) => errors.push(error));
+    if (newest !== undefined) await send(newest);
+    await inParallel(others, versionsInFlightMax, send);
+    if (errors.length > 0) throw errors[0];
+    return held;
+  }
+
+  private async shipOnce(shipment: Shipment, held: Held): Promise<void> {
+    const key =
+      held.versionId === 'null'
+        ? undefined
+        : hash('md5', JSON.stringify([shipment.to.tag, offerOf(held)]), 'base64');
+    if (key !== undefined && this.known.get(key)) return;
+    shipment.signal?.throwIfAborted();
+    const verdict = await this.negotiate(shipment, held);
+    const { region } = shipment.to;
+    if (verdict === 'held') {
+      if (key !== undefined) this.known.set(key, true);
+    } else if (typeof verdict !== 'object') {
+      throw notYet(
+        `Object ${held.name} is still on its way to region ${region}. Retry the request`,
+      );
+    } else if ('error' in verdict) {
+      throw new Failure(
+        'unreachable',
+        'region-refused',
+        `Region ${region} cannot store it: ${verdict.error}`,
+      );
+    } else {
+      const offer: Offer = { ...offerOf(held), stamp: verdict.deleted, isDeleted: true };
+      await mergeOffer(this.site.context, {
+        container: shipment.container,
+        offer,
+        isStillHeld: async () => true,
+      });
+    }
+  }
+
+  private async negotiate(shipment: Shipment, held: Held): Promise<Verdict | undefined> {
+    const { container, to, signal, isForced = false } = shipment;
+    const { context } = this.site;
+    const { stamp } = held;
+    const offer = (content?: Partial<Offer>) =>
+      this.offer(shipment, { ...offerOf(held), ...content });
+    if (held.row === undefined) return await offer();
+    const isRecent =
+      stamp.origin === getRegions(container).self &&
+      Math.abs(context.clock.nowUs() - stamp.timeUs) < recentUs;
+    const isProposer = isRecent && !isForced && stamp.proposal.startsWith(`${to.tag}:`);
+    const isNew = isRecent && !isProposer && stamp.reviser === '' && held.row.blobs.length === 0;
+    const wanted = isNew ? 'body' : await offer();
+    const row = { ...held.row, info: withStamp(held.row.info, stamp) };
+    if (wanted === 'fields') return await offer({ meta: await metaOf(this.site, row) });
+    if (wanted !== 'body' || isProposer) return wanted;
+    if (row.body === undefined && row.stored.bodyLength > 0) {
+      row.body = (
+        await (await NameVersions.read(context, shipment, true)).at(row.version.order)
+      )?.body;
+      if (row.body === undefined) return 'later';
+    }
+    const transfer = hash(
+      'sha256',
+      JSON.stringify([held.name, held.versionId, stamp.timeUs, stamp.origin]),
+    );
+    return await this.content.send({ container, region: to.region, row, transfer, signal }, offer);
+  }
+
+  private async offer(
+    { container, to, isForced = false }: Shipment,
+    offer: Offer,
+  ): Promise<Verdict | undefined> {
+    const isSmall = (offer.body?.length ?? 0) <= urgentBytesMax && offer.transfer === undefined;
+    if (isSmall && !isForced) return await this.batches.send(container, to.region, offer);
+    const peer = this.site.link.call(to.region, isSmall);
+    return (await peer.merge(bucketRef(container), [offer], isForced ? 'forced' : 'background'))[0];
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * The stamps of deletions, kept until every region has confirmed them.
+ *
+ * A record is written before the compare-and-set that deletes, and counts only while its version is absent. So no deletion is without a record,
+ * and one that fails leaves a record that is ignored.
+ */
+import { Buffer } from 'node:buffer';
+import type { RowRef, StoredRow } from '#cluster';
+import type { ObjectContext } from '../../context.ts';
+import { encodeJsonRow, JsonRow } from '../../rows/json-row.ts';
+import { untilKnown } from '../../rows/until-known.ts';
+import type { Local } from '../bucket-regions.ts';
+import { compareStamps, decodeStamp, encodeStamp, type Stamp } from './stamp.ts';
+
+export interface Slot {
+  readonly name: string;
+  readonly versionId: string;
+}
+
+export interface Deletion extends Slot {
+  readonly stamp: Stamp;
+}
+
+const deletionTable = 'object-deletion';
+
+export const deletionsOf = ({ self }: Pick<Local, 'self'>) => ({
+  table: deletionTable,
+  partition: self,
+});
+
+const refOf = (regions: Local, { name, versionId }: Slot): RowRef => ({
+  ...deletionsOf(regions),
+  sort: `${name}\0${versionId}`,
+});
+
+export function decodeDeletion({ sort, meta }: Pick<StoredRow, 'sort' | 'meta'>): Deletion {
+  const [name = '', versionId = ''] = sort.split('\0');
+  return { name, versionId, stamp: decodeStamp(new JsonRow('x', meta).text('stamp')) };
+}
+
+export async function findDeletion(
+  { tables }: ObjectContext,
+  regions: Local,
+  slot: Slot,
+): Promise<Stamp | undefined> {
+  const row = await tables.get(refOf(regions, slot));
+  return row && decodeDeletion(row).stamp;
+}
+
+export async function recordDeletion(
+  { tables }: ObjectContext,
+  regions: Local,
+  deletion: Deletion,
+): Promise<void> {
+  const higher = (row: StoredRow | undefined) => {
+    const present = row === undefined ? deletion : decodeDeletion(row);
+    const { stamp } = compareStamps(present.stamp, deletion.stamp) > 0 ? present : deletion;
+    return {
+      meta: encodeJsonRow('x', { stamp: encodeStamp(stamp) }),
+      bytes: 0,
+      body: Buffer.alloc(0),
+    };
+  };
+  await untilKnown(() =>
+    tables.update(refOf(regions, deletion), higher, { frees: true, wasRead: true }),
+  );
+}

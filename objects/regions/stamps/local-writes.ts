@@ -1,0 +1,119 @@
+/** Stamps what clients write to an asynchronous bucket in this region. Nothing here waits for another region. */
+import type { RowValue, StoredRow } from '#cluster';
+import { noVersion } from '#wire';
+import type { Container } from '../../containers/container-service.ts';
+import type { ObjectContext } from '../../context.ts';
+import { findLive } from '../../live-rows.ts';
+import type { ObjectInfo } from '../../object-service.ts';
+import { decodeObjectRow, encodeObjectRow, type ObjectRow } from '../../rows/object-row.ts';
+import { publicVersionId } from '../../rows/version-block.ts';
+import type { Change } from '../../versions/change-versions.ts';
+import type { NameVersions } from '../../versions/name-versions.ts';
+import { lockFields } from '../../versions/version-lock.ts';
+import { type BucketRegions, copyOf, getRegions, notYet, regionsOf } from '../bucket-regions.ts';
+import { findDeletion, recordDeletion } from './deletion-records.ts';
+import { justAfter, nextStamp, type Stamp, stampOf, withStamp } from './stamp.ts';
+import { type Swapping, swapRow } from './swap-row.ts';
+
+export function writableRegions(container: Container): BucketRegions {
+  const regions = getRegions(container);
+  if (regions.isClosing)
+    throw notYet(`Container ${container.name} is being deleted. Retry the request`);
+  if (copyOf(regions, regions.self)?.isLeaving !== false)
+    throw notYet(
+      `Container ${container.name} is being removed from this region. Write to it in region ${copyOf(regions, regions.home)?.region}`,
+    );
+  return regions;
+}
+
+const stampNow = ({ clock }: ObjectContext, regions: BucketRegions, replaced: Stamp | undefined) =>
+  nextStamp(replaced, regions.self, Math.max(clock.nowUs(), regions.floorUs + 1));
+
+/** In place of `replaceOnly`. */
+export async function replaceStamped(
+  context: ObjectContext,
+  request: Swapping & { readonly isConditional?: boolean },
+  decide: (live: ObjectRow | undefined) => RowValue | 'delete',
+): Promise<{ readonly previous: StoredRow | undefined }> {
+  const { container, name, isConditional = false } = request;
+  const regions = writableRegions(container);
+  const slot = { name, versionId: 'null' };
+  const stamped = async (present: StoredRow | undefined) => {
+    const next = decide(findLive(context, present));
+    if (next === 'delete' && isConditional && present === undefined) return 'keep';
+    const replaced = present
+      ? stampOf(decodeObjectRow(present).info)
+      : await findDeletion(context, regions, slot);
+    const stamp = stampNow(context, regions, replaced);
+    if (next === 'delete') {
+      const only = isConditional && replaced ? justAfter(replaced, regions.self) : stamp;
+      await recordDeletion(context, regions, { ...slot, stamp: only });
+      return 'delete-anew';
+    }
+    const row = decodeObjectRow({ ...next, sort: name, version: noVersion, bodyLength: 0 });
+    return { ...next, meta: encodeObjectRow({ ...row, info: withStamp(row.info, stamp) }) };
+  };
+  return {
+    previous: await context.locks.within(`${container.id}/${name}`, () =>
+      swapRow(context, request, stamped),
+    ),
+  };
+}
+
+/** Stamps the version that a change adds, and records those that it deletes. */
+export async function stampChange({ context, ref }: NameVersions, change: Change): Promise<Change> {
+  const { top, deleted = [], inserted } = change;
+  // An entry that was read from a row, changed or not, is no new version.
+  const added = inserted ?? (top === undefined || 'stored' in top ? undefined : top);
+  if (added === undefined && deleted.length === 0) return change;
+  const regions = writableRegions(ref.container);
+  const replaced = added?.version.isNull
+    ? deleted.find(({ version }) => version.isNull)
+    : undefined;
+  for (const gone of deleted) {
+    if (gone === replaced) continue;
+    const stamp = justAfter(stampOf(gone.info), regions.self);
+    await recordDeletion(context, regions, {
+      name: ref.name,
+      versionId: publicVersionId(gone.version),
+      stamp,
+    });
+  }
+  if (added === undefined) return change;
+  const slot = { name: ref.name, versionId: publicVersionId(added.version) };
+  const isNewId = !added.version.isNull && change.under !== undefined;
+  const before = replaced
+    ? stampOf(replaced.info)
+    : isNewId
+      ? undefined
+      : await findDeletion(context, regions, slot);
+  // The newest entry is current in every region, so Swift's absence of a current version becomes a delete marker.
+  const kind = added.version.kind === 'absence' ? 'marker' : added.version.kind;
+  const entry = {
+    ...added,
+    version: { ...added.version, kind },
+    info: withStamp(added.info, stampNow(context, regions, before)),
+  };
+  return inserted === undefined ? { ...change, top: entry } : { ...change, inserted: entry };
+}
+
+/** An object's new fields, with the stamp that carries them to the other regions. */
+export function stampRevision(
+  { clock }: ObjectContext,
+  container: Container,
+  { before, after }: { readonly before: ObjectInfo; readonly after: ObjectInfo },
+): ObjectInfo {
+  if (regionsOf(container) === undefined) return after;
+  const { self, home } = writableRegions(container);
+  const stamp = stampOf(before);
+  const isLock = lockFields.some((name) => before.system[name] !== after.system[name]);
+  if (isLock && self !== home)
+    throw notYet(`Only the home region of ${container.name} can change the lock of ${before.name}`);
+  const revisedUs = Math.max(clock.nowUs(), stamp.revisedUs + 1);
+  return withStamp(after, {
+    ...stamp,
+    locks: stamp.locks + Number(isLock),
+    revisedUs,
+    reviser: self,
+  });
+}

@@ -1,0 +1,115 @@
+/**
+ * The merge rules of asynchronous buckets. Each version ID of a name, `null` included, is a register, and the higher stamp wins in every region.
+ * Pure (docs/decisions/0069-asynchronous-buckets.md).
+ */
+import { hash } from 'node:crypto';
+import type { ObjectInfo } from '../../object-service.ts';
+import { orderOf } from '../../rows/version-block.ts';
+
+export interface Stamp {
+  /** Above that of whatever the write replaced, however wrong the clocks are. */
+  readonly timeUs: number;
+  /** The tag of the copy that was written to; empty for an object from before the bucket had copies. */
+  readonly origin: string;
+  /** Changes of the object lock. Only the home makes them, and they win over other changes of metadata. */
+  readonly locks: number;
+  readonly revisedUs: number;
+  readonly reviser: string;
+  /** For each other origin, the time of its last write that this one follows. */
+  readonly seen: Readonly<Record<string, number>>;
+  /** Of a conditional write that another copy proposed: its tag, `:` and a random ID. */
+  readonly proposal: string;
+}
+
+/** Of an object's system fields. */
+export const stampField = 'stamp';
+/** Stands in for the stamp of a proposed object until the home has written it. */
+export const proposalField = 'proposal';
+
+const blank: Stamp = {
+  timeUs: 0,
+  origin: '',
+  locks: 0,
+  revisedUs: 0,
+  reviser: '',
+  seen: {},
+  proposal: '',
+};
+
+export function encodeStamp({
+  timeUs,
+  origin,
+  seen,
+  locks,
+  revisedUs,
+  reviser,
+  proposal,
+}: Stamp): string {
+  const followed = Object.entries(seen).map((pair) => pair.join('='));
+  return [timeUs, origin, followed.join(), locks || '', revisedUs || '', reviser, proposal]
+    .join(' ')
+    .trimEnd();
+}
+
+export function decodeStamp(text: string): Stamp {
+  const [time, origin = '', followed = '', locks = '', revised = '', reviser = '', proposal = ''] =
+    text.split(' ');
+  const pairs = followed === '' ? [] : followed.split(',').map((pair) => pair.split('='));
+  const seen = Object.fromEntries(pairs.map(([tag, timeUs]) => [tag, Number(timeUs)]));
+  return {
+    timeUs: Number(time),
+    origin,
+    seen,
+    locks: Number(locks),
+    revisedUs: Number(revised),
+    reviser,
+    proposal,
+  };
+}
+
+export function stampOf({ system, modifiedUs }: ObjectInfo): Stamp {
+  const text = system[stampField];
+  return text === undefined ? { ...blank, timeUs: modifiedUs } : decodeStamp(text);
+}
+
+export function withStamp(info: ObjectInfo, stamp: Stamp): ObjectInfo {
+  const { [proposalField]: proposal = stamp.proposal, ...system } = info.system;
+  return { ...info, system: { ...system, [stampField]: encodeStamp({ ...stamp, proposal }) } };
+}
+
+const compareText = (a: string, b: string): number => Number(a > b) - Number(a < b);
+
+/** 0 when both are of the same write, and so of the same bytes. */
+export const compareWrites = (a: Stamp, b: Stamp): number =>
+  a.timeUs - b.timeUs || compareText(a.origin, b.origin);
+
+/** A change of metadata never wins over a later write, so it cannot bring back a deleted object. */
+export const compareStamps = (a: Stamp, b: Stamp): number =>
+  compareWrites(a, b) ||
+  a.locks - b.locks ||
+  a.revisedUs - b.revisedUs ||
+  compareText(a.reviser, b.reviser);
+
+/** False for a conflict: the winner's writer had not seen the loser. */
+export const follows = (winner: Stamp, loser: Stamp): boolean =>
+  winner.origin === loser.origin || (winner.seen[loser.origin] ?? -1) >= loser.timeUs;
+
+/** Leaves a microsecond for `justAfter`. */
+export function nextStamp(replaced: Stamp | undefined, origin: string, leastUs: number): Stamp {
+  if (replaced === undefined) return { ...blank, origin, timeUs: leastUs };
+  return { ...justAfter(replaced, origin), timeUs: Math.max(leastUs, replaced.timeUs + 2) };
+}
+
+/** For a deletion that was decided on one particular object: it wins over no later write. */
+export function justAfter(replaced: Stamp, origin: string): Stamp {
+  const { [origin]: _, ...seen } = { ...replaced.seen, [replaced.origin]: replaced.timeUs };
+  return { ...blank, origin, seen, timeUs: replaced.timeUs + 1 };
+}
+
+const noOrigin = '0'.repeat(19);
+
+/** The place among its name's versions of an object that was written while versioning was off. */
+export function impliedOrder(info: ObjectInfo): string {
+  const { timeUs, origin } = stampOf(info);
+  return orderOf(timeUs, origin === '' ? noOrigin : hash('md5', origin).slice(0, noOrigin.length));
+}

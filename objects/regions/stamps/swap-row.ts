@@ -1,0 +1,44 @@
+/** A compare-and-set of an unversioned object's row whose decision may read and write other rows. */
+import type { RowChange, RowValue, StoredRow, WriteOptions } from '#cluster';
+import { sameVersion } from '#wire';
+import { containerChanged, type PresentContainer } from '../../containers/present-container.ts';
+import type { ObjectContext } from '../../context.ts';
+import type { ObjectRef } from '../../object-service.ts';
+import { decodeRowVersion } from '../../rows/object-row.ts';
+import { objectRef } from '../../rows/tables.ts';
+import { checkRecent, tooManyChanges } from '../../versions/version-table.ts';
+
+export type Swapping = ObjectRef &
+  PresentContainer &
+  Pick<WriteOptions, 'allow' | 'frees'> & { readonly needsBody?: boolean };
+
+const attemptsMax = 100;
+
+/** Returns the row that was replaced. A deletion always leaves a new tombstone, which the change feed reports. */
+export async function swapRow(
+  context: ObjectContext,
+  request: Swapping,
+  decide: (present: StoredRow | undefined) => Promise<RowValue | 'delete-anew' | 'keep'>,
+): Promise<StoredRow | undefined> {
+  const { tables, clock } = context;
+  const { frees = false, needsBody = false } = request;
+  const ref = objectRef(request.container, request.name);
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const readMs = clock.monotonicMs();
+    const { row, deletedAs } = await tables.lookUp(ref, { body: needsBody });
+    if (row !== undefined && decodeRowVersion(row) !== undefined) throw containerChanged();
+    if (!request.isPresent(row?.version ?? deletedAs)) throw containerChanged();
+    const next = await decide(row);
+    if (next === 'keep') return undefined;
+    if (!request.isPresent()) await request.renew();
+    const change: RowChange = (present, tombstone, ballot) => {
+      if (!sameVersion(present?.version ?? tombstone, row?.version ?? deletedAs)) return 'keep';
+      checkRecent({ context, ref: request, readMs });
+      request.allow?.();
+      if (!request.isPresent(ballot)) throw containerChanged();
+      return next;
+    };
+    if ((await tables.update(ref, change, { frees, wasRead: true })).changed) return row;
+  }
+  throw tooManyChanges({ ref: request });
+}

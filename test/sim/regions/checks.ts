@@ -1,0 +1,153 @@
+/** What must hold once the faults have ended. */
+import { type Container, legalHoldField } from '#objects';
+import { regionsOf } from '../../../objects/regions/bucket-regions.ts';
+import { account, type History, keyText } from './history.ts';
+import type { Region } from './region.ts';
+import type { RegionsWorld } from './regions-world.ts';
+
+const settleMsMax = 600_000;
+/** Buckets that keep their regions. */
+export const steadyBuckets = ['plain', 'versioned'];
+
+async function containersOf(region: Region): Promise<Container[]> {
+  const { accounts, containers } = region.member().objects;
+  containers.forget();
+  const { entries } = await accounts.listContainers(account, { limit: 1_000 });
+  const opened = await Promise.allSettled(
+    entries.map(({ name = '' }) => containers.open(account, name)),
+  );
+  return opened.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
+}
+
+async function unsettled(world: RegionsWorld, sinceUs: number): Promise<string | undefined> {
+  for (const region of world.regions) {
+    const lags = await region.member(region.sender).buckets.lags();
+    const behind = lags.find(
+      ({ syncedUntilUs, pendingObjects }) =>
+        syncedUntilUs - region.skew.us < sinceUs || pendingObjects > 0,
+    );
+    if (behind !== undefined) return `${region.name}: ${JSON.stringify(behind)}`;
+    for (const container of await containersOf(region)) {
+      const regions = regionsOf(container);
+      if (
+        regions !== undefined &&
+        (regions.awaited.length > 0 || regions.isClosing || regions.isDrained)
+      )
+        return `${region.name}: ${container.name} ${JSON.stringify(regions)}`;
+    }
+  }
+  return undefined;
+}
+
+/** Twice, since what one region receives it may have to pass on. */
+export async function settle(world: RegionsWorld): Promise<void> {
+  const untilMs = world.nowMs + settleMsMax;
+  for (let round = 0, sinceUs = world.time.nowUs(); round < 2; ) {
+    await world.time.sleep(2_500);
+    const why = await unsettled(world, sinceUs);
+    if (why === undefined) [round, sinceUs] = [round + 1, world.time.nowUs()];
+    else if (world.nowMs > untilMs) return world.violate(`replication does not catch up: ${why}`);
+  }
+}
+
+async function contentOf(
+  history: History,
+  region: Region,
+  container: Container,
+): Promise<string[]> {
+  const { containers } = region.member().objects;
+  const { entries } = await containers.listVersions(container, { limit: 1_000 });
+  const lines = entries.map(async (entry) => {
+    if (entry.name === undefined) return '';
+    const { name, versionId, isLatest, etag, modifiedUs } = entry;
+    const info = entry.isDeleteMarker
+      ? undefined
+      : await history.read(region, { bucket: container.name, name, versionId });
+    return JSON.stringify([
+      name,
+      versionId,
+      isLatest,
+      etag,
+      modifiedUs,
+      info?.metadata,
+      info?.system.tags,
+      info?.system[legalHoldField],
+    ]);
+  });
+  const current = (await containers.list(container, { limit: 1_000 })).entries.map(
+    ({ name }) => name,
+  );
+  return [
+    JSON.stringify([container.metadata, container.system.versioning]),
+    ...(await Promise.all(lines)),
+    current.join(),
+  ];
+}
+
+export async function checkRegions(world: RegionsWorld, history: History): Promise<void> {
+  // A write whose outcome is unknown may be on one device.
+  for (const region of world.regions) await region.repair();
+  await settle(world);
+  const contents = new Map<string, { region: Region; lines: string[] }>();
+  const listed = new Set<string>();
+  for (const region of world.regions)
+    for (const container of await containersOf(region)) {
+      const lines = await contentOf(history, region, container);
+      for (const line of lines) listed.add(line.split('"')[5] ?? '');
+      const uid = regionsOf(container)?.uid ?? container.id;
+      const other = contents.get(uid) ?? { region, lines };
+      contents.set(uid, other);
+      const at = lines.findIndex((line, index) => line !== other.lines[index]);
+      if (at >= 0)
+        world.violate(
+          `${container.name} differs: ${region.name} has ${lines[at]}, ${other.region.name} has ${other.lines[at]}`,
+        );
+    }
+  await checkFacts(world, history, listed);
+  await checkConflicts(world, history, listed);
+}
+
+async function checkFacts(
+  world: RegionsWorld,
+  history: History,
+  listed: ReadonlySet<string>,
+): Promise<void> {
+  const surviving = history.facts.filter(({ knownMs }) =>
+    world.regions.some((region) => knownMs.has(region)),
+  );
+  const steady = surviving.filter(({ bucket }) => steadyBuckets.includes(bucket));
+  for (const { knownMs } of steady)
+    for (const region of world.regions) if (!knownMs.has(region)) knownMs.set(region, world.nowMs);
+  const keys = [...new Map(steady.map((fact) => [keyText(fact), fact])).values()];
+  await Promise.all(keys.map((key) => history.read(world.pick(world.regions), key)));
+  // The lost region may have had the only copy of `changing`.
+  for (const fact of surviving)
+    if (
+      !steady.includes(fact) &&
+      !listed.has(fact.etag) &&
+      (fact.bucket !== 'changing' || world.removed.length === 0)
+    )
+      world.violate(`${keyText(fact)} was stored in ${fact.origin.name}, and no region has it`);
+}
+
+/** An acknowledged write is current, was replaced by somebody who could see it, or is kept as a conflict. */
+async function checkConflicts(
+  world: RegionsWorld,
+  history: History,
+  listed: ReadonlySet<string>,
+): Promise<void> {
+  for (const write of history.overwrites.splice(0)) {
+    const isKept = world.all.some(({ conflicts }) => conflicts.has(write.etag));
+    if (
+      !listed.has(write.etag) &&
+      !isKept &&
+      world.regions.includes(write.origin) &&
+      !history.mayBeReplaced(write)
+    )
+      world.violate(
+        `${keyText(write)} ${write.etag} of ${write.origin.name} lost a conflict and was not kept`,
+      );
+  }
+  history.attempts.length = 0;
+  history.arrivals.clear();
+}

@@ -1,0 +1,73 @@
+/** What happens to regions and their links. */
+import { account } from './history.ts';
+import type { Region } from './region.ts';
+import type { RegionsWorld } from './regions-world.ts';
+
+type Fault = (world: RegionsWorld, region: Region) => unknown;
+
+export const faults: Readonly<Record<string, Fault>> = {
+  cut: (world, region) => world.cut(region, world.pick(world.regions)),
+  isolate: (world, region) => {
+    for (const other of world.regions) world.cut(region, other);
+  },
+  reconnect: (world) => world.cuts.clear(),
+  'lossy-links': (world) => {
+    world.loss = world.pick([0, 0.02, 0.1]);
+  },
+  'lossy-devices': (world, region) => {
+    region.loss = world.pick([0, 0.01, 0.05]);
+  },
+  'device-down': (world, region) => {
+    region.deviceDown = world.random.below(4);
+  },
+  'index-rebuilt': async (world, region) => {
+    for (const device of region.devices)
+      if (world.random.below(2) === 0) await device.survey({ what: 'feed-stop' });
+  },
+  kill: (world, region) => region.restart(world.random.below(2)),
+  'sender-moves': (_world, region) => {
+    region.sender = 1 - region.sender;
+    region.update();
+  },
+  stall: async (world, region) => {
+    const { clock } = region.member();
+    clock.stall();
+    await world.time.sleep(world.random.unit() * 20_000);
+    clock.wake();
+  },
+  'clock-jump': (world, region) =>
+    region.setSkew(region.skew.us + world.pick([-5, 5, 3_600]) * 1e6),
+  reshard: async (world, region) => {
+    const { containers, shards } = region.member().objects;
+    const container = await containers.open(account, world.pick(['plain', 'versioned']));
+    await shards.spread(container, world.pick([1, 2, 3]));
+    while ((await shards.show(container)).moving !== undefined) {
+      await shards.work.step(new AbortController().signal);
+      await world.time.sleep(1_000);
+    }
+  },
+  policy: async (world, region) => {
+    const { objects, buckets } = region.member();
+    await buckets.setPolicy(
+      await objects.containers.open(account, 'changing'),
+      world.pick(['all', 'all', 'two', 'default']),
+    );
+  },
+};
+
+export function heal(world: RegionsWorld): void {
+  world.cuts.clear();
+  world.loss = 0;
+  for (const region of world.regions) [region.loss, region.deviceDown] = [0, undefined];
+}
+
+/** It dies, and the operator removes it a little later. */
+export async function loseRegion(world: RegionsWorld): Promise<void> {
+  const lost = world.pick(world.regions);
+  world.note(`${lost.name} is lost`);
+  for (const { clock } of lost.members) clock.isAlive = false;
+  world.regions = world.regions.filter((region) => region !== lost);
+  await world.time.sleep(5_000);
+  world.removed.push({ name: lost.name, id: lost.id, successor: world.pick(world.regions).name });
+  for (const region of world.regions) region.update();
+}
