@@ -19,9 +19,12 @@ export interface Position {
   readonly serial: number;
 }
 
-export interface Entry<Value> extends Ballot, Position {
+export interface Electorate extends Position {
   readonly voters: readonly string[];
   readonly formerVoters: readonly string[];
+}
+
+export interface Entry<Value> extends Ballot, Electorate {
   readonly value: Value;
 }
 
@@ -47,6 +50,8 @@ export interface RecordParts<Value> {
   peer(name: string): RecordCalls<Value>;
   membersOf(value: Value): readonly string[];
   votersOf(value: Value): readonly string[];
+  /** Before this member agrees to other voters: gets from `member`, which may be itself, whatever else a quorum must have. */
+  catchUp(member: string): Promise<void>;
   /** The committed entry or the leadership has changed. */
   changed(): void;
 }
@@ -54,13 +59,16 @@ export interface RecordParts<Value> {
 export const isNewer = (one: Position, other: Position): boolean =>
   one.term > other.term || (one.term === other.term && one.serial > other.serial);
 
-export function isQuorum(entry: Entry<unknown>, has: (name: string) => boolean): boolean {
+export function isQuorum(entry: Electorate, has: (name: string) => boolean): boolean {
   const isMajority = (voters: readonly string[]) => 2 * voters.filter(has).length > voters.length;
   return isMajority(entry.voters) && isMajority(entry.formerVoters);
 }
 
 const isSame = (one: Ballot, other: Ballot) =>
   one.term === other.term && one.controller === other.controller;
+
+const isTransition = ({ voters, formerVoters }: Entry<unknown>) =>
+  voters.join() !== formerVoters.join();
 
 export class ReplicatedRecord<Value> {
   state: RecordState<Value>;
@@ -88,6 +96,8 @@ export class ReplicatedRecord<Value> {
     },
     accept: async (entry) => {
       this.hear(entry);
+      if (isTransition(entry) && entry.controller !== this.parts.self)
+        await this.parts.catchUp(entry.controller);
       const { promised, accepted } = this.state;
       if (isSame(entry, promised) && isNewer(entry, accepted)) this.store({ accepted: entry });
       return promised;
@@ -124,6 +134,9 @@ export class ReplicatedRecord<Value> {
       for (const { accepted } of states.values()) if (isNewer(accepted, newest)) newest = accepted;
       const base = force === undefined ? newest : this.forced(newest, force);
       checkQuorum(base, ballot, (name) => states.get(name)?.promised);
+      if (isTransition(base))
+        for (const name of states.keys())
+          if (name !== ballot.controller) await this.parts.catchUp(name);
       await this.commit({ ...base, ...ballot, serial: newest.serial + 1 });
       await this.endTransition(ballot);
       this.checkPromised(ballot);
@@ -145,7 +158,9 @@ export class ReplicatedRecord<Value> {
       if (led === undefined || !this.isLeading) throw notTheController();
       const value = change(this.value);
       if (value === this.value) return;
-      await this.commit(this.next(led, value));
+      const entry = this.next(led, value);
+      if (isTransition(entry)) await this.parts.catchUp(led.controller);
+      await this.commit(entry);
       await this.endTransition(led);
     });
   }
@@ -170,8 +185,8 @@ export class ReplicatedRecord<Value> {
 
   /** Until then the former voters are needed for an election. */
   private async endTransition(ballot: Ballot): Promise<void> {
-    const { voters, formerVoters, value } = this.state.committed;
-    if (voters.join() !== formerVoters.join()) await this.commit(this.next(ballot, value));
+    const { committed } = this.state;
+    if (isTransition(committed)) await this.commit(this.next(ballot, committed.value));
   }
 
   private async commit(entry: Entry<Value>): Promise<void> {
@@ -232,7 +247,7 @@ function checkQuorum(
   });
 }
 
-export function requireQuorum(entry: Entry<unknown>, has: (name: string) => boolean): void {
+export function requireQuorum(entry: Electorate, has: (name: string) => boolean): void {
   if (isQuorum(entry, has)) return;
   const missing = new Set([...entry.voters, ...entry.formerVoters].filter((name) => !has(name)));
   const message = `The cluster has no quorum without ${[...missing].join(', ')}. Check these members, their disks and the network`;

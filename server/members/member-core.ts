@@ -95,6 +95,7 @@ export class MemberCore {
       votersOf,
       membersOf: ({ members }) => members.map(({ name }) => name),
       peer: (name) => this.mesh.of(name, 'record'),
+      catchUp: (member) => this.identity.replica.catchUpWith(member),
       save: (state) => {
         // The files first: after a crash in between, the record is learned again.
         this.files.apply(this.record.value.files, state.committed.value.files);
@@ -156,7 +157,9 @@ export class MemberCore {
 
   private answer(asker: string | undefined): Heartbeat {
     const { term, serial } = this.record.state.committed;
+    const { value: _value, ...accepted } = this.record.state.accepted;
     return {
+      accepted,
       isMember: asker !== undefined,
       record: { term, serial },
       identity: this.identity.replica.answer(asker),

@@ -9,7 +9,7 @@
  */
 import { type Clock, Failure, Gate, type Logger, reportFailure, reportSuccess } from '#common';
 import {
-  type Entry,
+  type Electorate,
   isNewer,
   isQuorum,
   notTheController,
@@ -32,12 +32,12 @@ export interface ReplicaParts {
   readonly store: {
     readonly version: CopyVersion;
     setVersion(version: CopyVersion): Promise<void>;
-    /** Resolves when that member's copy is durable and in force here. */
+    /** Resolves when that member's copy is durable and in force here, unless it is older. */
     fetch(member: string): Promise<void>;
   };
   others(): readonly string[];
-  /** Its voters make the quorum. */
-  entry(): Entry<unknown>;
+  /** The newest that this member has accepted. */
+  entry(): Electorate;
   promisedTerm(): number;
   /** Calls `receive` on the other members; returns the answers of those that gave one. */
   send(version: CopyVersion): Promise<Map<string, HeartbeatAges>>;
@@ -58,6 +58,8 @@ export class IdentityReplica {
   private readonly confirmedMs = new Map<string, number>();
   private readonly answeredMs = new Map<string, number>();
   private readonly startedMs: number;
+  /** The voters may have changed without this member. */
+  private newestHeard: Electorate | undefined;
   /** Set while this member's control plane writes the file. */
   private leading: Position | undefined;
 
@@ -85,13 +87,14 @@ export class IdentityReplica {
 
   async heard(
     member: string,
-    answer: { readonly record: Position; readonly identity: CopyVersion },
+    answer: { readonly accepted: Electorate; readonly identity: CopyVersion },
     sentMs: number,
   ): Promise<void> {
     const { store, log } = this.parts;
-    const { record, identity: version } = answer;
-    // A record that is behind may name the wrong quorum, and a member without a copy vouches for nothing.
-    if (isNewer(record, this.parts.entry()) || version.term === 0) return;
+    const { accepted, identity: version } = answer;
+    if (isNewer(accepted, this.newestHeard ?? this.parts.entry())) this.newestHeard = accepted;
+    // A member without a copy vouches for nothing.
+    if (version.term === 0) return;
     if (isNewerCopy(version, store.version) && this.turns.waiting === 0)
       await this.catchUp(member, version).then(
         () => reportSuccess(log, work),
@@ -147,6 +150,15 @@ export class IdentityReplica {
     return this.ages();
   }
 
+  /** Before the voters change: a quorum of the new ones must have every acknowledged change too. */
+  async catchUpWith(member: string): Promise<void> {
+    if (member === this.parts.self) return this.confirm();
+    await this.turns.within(async () => {
+      if (this.leading !== undefined) throw notTheController();
+      await this.parts.store.fetch(member);
+    });
+  }
+
   /** Runs `repair` unless the control plane owns the file. */
   whileFollowing(repair: () => Promise<void>): Promise<void> {
     return this.turns.within(async () => {
@@ -177,7 +189,11 @@ export class IdentityReplica {
       name === self
         ? store.version.term > 0
         : (this.confirmedMs.get(name) ?? Number.NEGATIVE_INFINITY) >= sinceMs;
-    return isQuorum(this.parts.entry(), confirms);
+    const own = this.parts.entry();
+    const { newestHeard = own } = this;
+    return (
+      isQuorum(own, confirms) && (!isNewer(newestHeard, own) || isQuorum(newestHeard, confirms))
+    );
   }
 
   private async waitUntil(isDone: () => boolean): Promise<boolean> {

@@ -19,7 +19,9 @@ export interface IdentityParts {
 }
 
 interface IdentityCalls extends Pick<IdentityReplica, 'receive'> {
-  read(known: CopyEnd | undefined): Promise<CopyPart & { readonly version: CopyVersion }>;
+  read(
+    known: CopyEnd | undefined,
+  ): Promise<(CopyPart & { readonly version: CopyVersion }) | undefined>;
 }
 
 export interface MemberIdentity {
@@ -54,7 +56,7 @@ export function openIdentity({
   const self = mesh.self.name;
   const fetch = async (member: string, known: CopyEnd | undefined) => {
     const part = await mesh.of<IdentityCalls>(member, 'identity').read(known);
-    if (isNewerCopy(store.version, part.version)) return;
+    if (part === undefined || isNewerCopy(store.version, part.version)) return;
     await file.write(part);
     await changed();
     await store.setVersion(part.version);
@@ -80,7 +82,10 @@ export function openIdentity({
   });
   mesh.offer<IdentityCalls>('identity', {
     // The version first: the file may only be newer.
-    read: async (known) => ({ version: store.version, ...(await file.read(known)) }),
+    read: async (known) =>
+      store.version.term === 0
+        ? undefined
+        : { version: store.version, ...(await file.read(known)) },
     receive: (controller, version) => replica.receive(controller, version),
   });
   const repair = async () => {

@@ -1,7 +1,7 @@
 /** The connection to one other member: it carries this member's calls and heartbeats, and reconnects until it is closed. */
 import type { Duplex } from 'node:stream';
 import { type Clock, type Logger, messageOf, type Timer } from '#common';
-import type { Position } from '#membership/record/replicated-record';
+import type { Electorate, Position } from '#membership/record/replicated-record';
 import { Link } from '../../planes/link/link.ts';
 import type { CopyVersion } from '../identity/identity-replica.ts';
 import type { Member } from '../member-interfaces.ts';
@@ -11,7 +11,9 @@ import { memberUnreachable } from './member-tls.ts';
 export interface Heartbeat {
   /** Whether the asker is in the answering member's record. */
   readonly isMember: boolean;
+  /** Its committed entry. */
   readonly record: Position;
+  readonly accepted: Electorate;
   readonly identity: CopyVersion;
   readonly epoch: number;
   readonly isLeading: boolean;

@@ -53,4 +53,16 @@ export const memberBugs: readonly Bug[] = [
     from: 'Math.max(sentMs, this.confirmedMs.get(member) ?? sentMs)',
     to: 'this.parts.clock.monotonicMs()',
   },
+  {
+    ...identity,
+    name: 'new voters lack an acknowledged revocation',
+    from: 'await this.parts.store.fetch(member);',
+    to: '',
+  },
+  {
+    ...identity,
+    name: 'a member that missed a change of voters keeps its lease',
+    from: 'const { newestHeard = own } = this;',
+    to: 'const newestHeard = own;',
+  },
 ];

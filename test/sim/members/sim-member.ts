@@ -1,7 +1,11 @@
 /** One life of a member's process: the real record and identity replica, over a modelled disk and network. */
 import { Failure, silentLogger } from '#common';
 import { isNewer, type RecordState, ReplicatedRecord } from '#membership/record/replicated-record';
-import { type CopyVersion, IdentityReplica } from '#server/members/identity/identity-replica';
+import {
+  type CopyVersion,
+  IdentityReplica,
+  isNewerCopy,
+} from '#server/members/identity/identity-replica';
 import type { Scene } from '../failover/scene.ts';
 
 /** A map is reduced to its epoch, a unique ID, and the ID of the map before it. */
@@ -43,6 +47,7 @@ export class SimMember {
       self: name,
       state: disk.record,
       save: (record) => this.write({ record }),
+      catchUp: (member) => this.identity.catchUpWith(member),
       membersOf: ({ members }) => members,
       votersOf: ({ members }) => (members.length < 3 ? members.slice(0, 1) : members),
       peer: (to) => ({
@@ -72,7 +77,7 @@ export class SimMember {
           const { version, revocations } = await cluster.call(this, from, async (peer) => ({
             ...peer.disk,
           }));
-          this.write({ version, revocations });
+          if (!isNewerCopy(disk.version, version)) this.write({ version, revocations });
         },
       },
     });
@@ -93,6 +98,7 @@ export class SimMember {
     const answer = await cluster.call(this, to, async (peer) => ({
       isMember: peer.others.includes(name),
       record: peer.record.state.committed,
+      accepted: peer.record.state.accepted,
       identity: peer.identity.answer(peer.others.includes(name) ? name : undefined),
     }));
     if (answer.isMember) void this.identity.heard(to, answer, sentMs);
