@@ -57,6 +57,7 @@ interface PlannedChange {
 }
 
 const stepMs = 200;
+const idleMs = 1000;
 /** Devices that are to hold nothing are asked that often whether they do. */
 const clearedEveryMs = 1000;
 const base64 = (ring: Ring) => encodeRingFile(ring).toString('base64');
@@ -220,7 +221,8 @@ export class RingChange {
         reportFailure(this.parts.log, { name: 'ring change' }, error);
         this.parts.log.warn({ err: error }, 'ring change step failed; retrying');
       }
-      await clock.sleep(stepMs, signal).catch(() => undefined);
+      const isIdle = this.parts.membership.isMember && !this.isRunning;
+      await clock.sleep(isIdle ? idleMs : stepMs, signal).catch(() => undefined);
     }
   }
 

@@ -47,6 +47,8 @@ export interface ReplicatorParts {
   readonly stillNeeded?: (blobId: string) => Promise<boolean>;
   /** Takes part in the passes of reclaim. */
   readonly orphanRows?: RowSweep;
+  /** How often devices are asked for quarantined records; by default every second. */
+  readonly healEveryMs?: () => number;
   /** While true, another process does the background work. */
   readonly isPaused?: (() => boolean) | undefined;
 }
@@ -176,12 +178,18 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     };
     return startWorker(work, { clock, log, restRatio, idleMs, isPaused: parts.isPaused });
   };
+  let nextHealMs = 0;
+  const healWhenDue: BackgroundWork['step'] = (signal) => {
+    if (clock.monotonicMs() < nextHealMs) return Promise.resolve('idle');
+    nextHealMs = clock.monotonicMs() + (parts.healEveryMs?.() ?? 0);
+    return heal.step(signal);
+  };
   const workers: RunningWorker[] = settings.enabled
     ? [
         // It rests within its steps, less while something is being refilled.
         start('repair', repair, 0),
         ...(parts.hasFragments === true ? [start('rebuild', rebuild, 0)] : []),
-        start('heal', heal, settings.restRatio),
+        start('heal', { step: healWhenDue }, settings.restRatio),
         // It rests within its steps as well.
         start('reclaim', reclaim, 0),
       ]

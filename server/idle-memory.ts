@@ -13,8 +13,8 @@ import { type Clock, returnFreeMemory, type Timer } from '#common';
 
 const lookMs = 10_000;
 const quietLooks = 2;
-/** Of one core. An idle cloud uses 1-3 % for its watches. */
-const busyShare = 0.06;
+/** Of one core. An idle cloud uses 1-3 % for its watches, and a cluster's controller up to twice that. */
+const busyShare = 0.1;
 
 export interface IdleMemoryParts {
   readonly clock: Clock;

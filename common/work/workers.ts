@@ -35,6 +35,7 @@ export interface RunningWorker {
 const restMsMax = 60_000;
 /** Work that runs hourly is retried sooner, so that a lasting failure and its end are both seen soon. */
 const retryMsMax = 15_000;
+const pausedMs = 3_000;
 /** A round that starts over after each failure has busy steps too. They count as recovery only after so long without a failure. */
 const recoveryMs = 60_000;
 
@@ -62,7 +63,8 @@ async function run(
     if (isPaused) attempts.end();
     const outcome = isPaused ? 'idle' : await attempts.next(signal);
     const workedMs = clock.monotonicMs() - startedMs;
-    const pauseMs = isPaused || outcome === 'failed' ? Math.min(idleMs, retryMsMax) : idleMs;
+    const waitMs = isPaused ? pausedMs : idleMs;
+    const pauseMs = outcome === 'failed' ? Math.min(idleMs, retryMsMax) : waitMs;
     const restMs = outcome === 'busy' ? Math.min(workedMs * restRatio, restMsMax) : pauseMs;
     try {
       await clock.sleep(restMs, signal);

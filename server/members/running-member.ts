@@ -156,7 +156,7 @@ export class RunningMember {
   async start(): Promise<void> {
     const { core, shared, access, parts } = this;
     if (core.entry?.state !== 'joining') await this.openRoles();
-    this.repeat('leadership', 500, async () => {
+    this.repeat('leadership', 1_000, async () => {
       if (core.entry?.state === 'active') await this.openRoles();
       await this.leadership.resume();
     });
@@ -164,7 +164,7 @@ export class RunningMember {
       if (core.controller !== undefined && core.hasQuorum()) await shared.shareFiles();
     });
     let certified: string | undefined;
-    this.repeat('shared address', 500, async () => {
+    this.repeat('shared address', 1_000, async () => {
       const address = this.address.get();
       if (address !== certified) await parts.dataPlane.internals.tls?.refresh?.();
       certified = address;

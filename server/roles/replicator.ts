@@ -36,6 +36,7 @@ export async function openReplicator(
     settings: settings.replicator,
     cursors: cursorsIn(folder),
     isPaused,
+    healEveryMs: () => (membership.isMember ? 10_000 : 0),
     hasFragments: true,
     referrers: joinReferrers(
       objectReferrers,
