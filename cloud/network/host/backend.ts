@@ -157,7 +157,9 @@ export class Backend {
   join(end: HostEnd): () => void {
     this.ends.set(end.hostname, end);
     this.members?.cluster.wake();
-    if (this.starting !== undefined) {
+    // A member's switch need not wait for the databases to elect their leaders.
+    if (this.starting !== undefined && this.members !== undefined) void this.reach(end);
+    else if (this.starting !== undefined) {
       this.starting
         .then(() => this.reach(end))
         // Why there are no networks at all, the status says.

@@ -12,38 +12,49 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-export function run(
+export interface Launch {
+  readonly command: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  readonly timeoutMs: number;
+  readonly outputBytesMax: number;
+}
+
+export interface Launched {
+  readonly stdout: string;
+  readonly stderr: string;
+  readonly failure?: string;
+}
+
+function launchChild(launch: Launch): Promise<Launched> {
+  const [file = '', ...args] = launch.command;
+  const options = { env: launch.env, timeout: launch.timeoutMs, maxBuffer: launch.outputBytesMax };
+  return new Promise((resolve) =>
+    execFile(file, args, options, (error, stdout, stderr) =>
+      resolve({ stdout, stderr, ...(error && { failure: error.message }) }),
+    ),
+  );
+}
+
+let launcher = launchChild;
+
+/** Changes how this whole process starts tools. */
+export function launchToolsWith(launch: typeof launchChild): void {
+  launcher = launch;
+}
+
+export async function run(
   program: string,
   args: readonly string[],
   options: RunOptions = {},
 ): Promise<string> {
-  const { namespace } = options;
-  const [file, all] =
-    namespace === undefined
-      ? [program, args]
-      : ['ip', ['netns', 'exec', namespace, program, ...args]];
-  return new Promise((resolve, reject) => {
-    const environment = { PATH: systemPath, LC_ALL: 'C', ...options.env };
-    execFile(
-      file,
-      [...all],
-      { env: environment, timeout: timeoutMs, maxBuffer: outputBytesMax },
-      (error, stdout, stderr) => {
-        if (error === null) return resolve(stdout);
-        const said = stderr.trim().split('\n').slice(-3).join(' ');
-        reject(
-          new Failure(
-            'unreachable',
-            'network-tool-failed',
-            `${program} failed: ${said === '' ? error.message : said}`,
-            {
-              facts: { program, arguments: args.join(' ').slice(0, 300) },
-              cause: error,
-            },
-          ),
-        );
-      },
-    );
+  const enter = options.namespace === undefined ? [] : ['ip', 'netns', 'exec', options.namespace];
+  const command = [...enter, program, ...args];
+  const env = { PATH: systemPath, LC_ALL: 'C', ...options.env };
+  const { stdout, stderr, failure } = await launcher({ command, env, timeoutMs, outputBytesMax });
+  if (failure === undefined) return stdout;
+  const said = stderr.trim().split('\n').slice(-3).join(' ');
+  throw new Failure('unreachable', 'network-tool-failed', `${program} failed: ${said || failure}`, {
+    facts: { program, arguments: args.join(' ').slice(0, 300) },
   });
 }
 

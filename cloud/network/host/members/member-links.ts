@@ -9,11 +9,13 @@ export interface MemberLinkOptions {
   endpoints(): Promise<MeshEndpoints>;
 }
 
-const checkMs = 10_000;
+/** Often after a change, so that the gateway's announcement is heard. A flush of the firewall counts as a change. */
+const checkMs = { min: 2_000, max: 60_000 };
 
 export class MemberLinks {
   private readonly host: HostSwitch;
   private readonly options: MemberLinkOptions;
+  private intervalMs = checkMs.min;
   private checked = { atMs: 0, endpoints: '' };
 
   constructor(host: HostSwitch, options: MemberLinkOptions) {
@@ -27,7 +29,7 @@ export class MemberLinks {
     const { publicBridge } = this.options;
     const endpoints = await this.options.endpoints();
     const now = { atMs: host.options.clock.monotonicMs(), endpoints: JSON.stringify(endpoints) };
-    const isDue = now.atMs - this.checked.atMs >= checkMs;
+    const isDue = now.atMs - this.checked.atMs >= this.intervalMs;
     if (!isNew && !isDue && now.endpoints === this.checked.endpoints) return;
     const { bridge, nic } = host.uplink ?? {};
     // A mesh beside the tunnel NIC would form a loop.
@@ -41,5 +43,6 @@ export class MemberLinks {
       await announceGateway(host, gateway);
     }
     this.checked = now;
+    this.intervalMs = isNew ? checkMs.min : Math.min(2 * this.intervalMs, checkMs.max);
   }
 }

@@ -36,7 +36,7 @@ export interface RaftClusterParts {
 
 type States = ReadonlyMap<string, RaftState>;
 
-const settledPassMs = 10_000;
+const settledPassMs = 20_000;
 const brokenMs = 30_000;
 const rejoinMs = 60_000;
 const callMs = 60_000;
@@ -52,6 +52,7 @@ export class RaftCluster {
   private readonly parts: RaftClusterParts;
   private readonly outsideSinceMs = new Map<string, number>();
   private leaderlessSinceMs: number | undefined;
+  private wakes = 0;
   private nextPassMs = 0;
   /** A copy that does not start is not tried twice. */
   private hasCopied = false;
@@ -61,6 +62,7 @@ export class RaftCluster {
   }
 
   wake(): void {
+    this.wakes++;
     this.nextPassMs = 0;
   }
 
@@ -68,6 +70,7 @@ export class RaftCluster {
   async look(): Promise<void> {
     const { clock, self } = this.parts;
     if (clock.monotonicMs() < this.nextPassMs) return;
+    const { wakes } = this;
     const members = await this.parts.members();
     const states = await this.survey(members);
     if (!states.has(self)) return;
@@ -98,7 +101,8 @@ export class RaftCluster {
         this.attempt(name, () => this.update(name, { state, plan, current, hasLeaders })),
       ),
     );
-    if (settled.every(Boolean)) this.nextPassMs = clock.monotonicMs() + settledPassMs;
+    if (settled.every(Boolean) && wakes === this.wakes)
+      this.nextPassMs = clock.monotonicMs() + settledPassMs;
   }
 
   private async survey(members: readonly Voter[]): Promise<States> {
@@ -159,7 +163,8 @@ export class RaftCluster {
     const nowMs = this.parts.clock.monotonicMs();
     const isOutside = plan.voters.some((voter) => voter.name === name) && !isConnected(state);
     const sinceMs = isOutside && hasLeaders ? (this.outsideSinceMs.get(name) ?? nowMs) : nowMs;
-    this.outsideSinceMs.set(name, sinceMs);
+    if (isOutside) this.outsideSinceMs.set(name, sinceMs);
+    else this.outsideSinceMs.delete(name);
     if (!current.has(name) || nowMs - sinceMs >= rejoinMs) {
       this.outsideSinceMs.delete(name);
       const source = [...current].find(([, one]) => isConnected(one))?.[0];

@@ -2,12 +2,13 @@
 import { join } from 'node:path';
 import { Type } from 'typebox';
 import { type Clock, messageOf, type Random } from '#common';
-import { run } from '../commands.ts';
+import { launchToolsWith, run } from '../commands.ts';
 import { Daemon } from '../daemon.ts';
 import { readCall } from '../host-shapes.ts';
 import { type NetworkHost, type NetworkHostParts, openNetworkHost } from '../serve-host.ts';
 import { Supervision } from '../supervision.ts';
 import { RaftChange, RaftMember } from './raft-member.ts';
+import { ToolShells } from './tool-shells.ts';
 
 export interface MemberNetworkParts extends Omit<NetworkHostParts, 'central' | 'external'> {
   /** `run/net` of the data folder. */
@@ -23,6 +24,8 @@ const Kick = Type.Object({ database: Type.String(), server: Type.String({ patter
 export function openMemberNetwork(parts: MemberNetworkParts): NetworkHost {
   const { clock, log } = parts;
   const [central, folder] = [join(parts.folder, 'c'), join(parts.folder, 'h')];
+  const shells = new ToolShells();
+  launchToolsWith((launch) => shells.launch(launch));
   let gateway: string | undefined;
   const host = openNetworkHost({
     ...parts,
@@ -75,6 +78,7 @@ export function openMemberNetwork(parts: MemberNetworkParts): NetworkHost {
       await supervision.close();
       await host.close();
       if (!host.isRunning()) await inTurn(() => raft.stop());
+      shells.close();
     },
   };
 }
