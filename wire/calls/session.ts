@@ -24,17 +24,18 @@ export function alive(session: Http2Session, socket: Duplex, { clock }: Heartbea
   // A session ends only when its socket closes, which a half-open one does not do by itself.
   if (socket.readableEnded) socket.destroy();
   else socket.once('end', () => socket.destroy());
-  let heardMs = clock.monotonicMs();
+  // Counted in pings, so that a stall of this process is not blamed on the other end.
+  let unanswered = 0;
   let timer = clock.after(pingMs, beat);
   function beat(): void {
     if (session.destroyed) return;
-    if (clock.monotonicMs() - heardMs > silentMs) {
+    if (unanswered++ * pingMs >= silentMs) {
       session.destroy();
       socket.destroy();
       return;
     }
     session.ping((error) => {
-      if (error === null) heardMs = clock.monotonicMs();
+      if (error === null) unanswered = 0;
     });
     timer = clock.after(pingMs, beat);
   }
