@@ -57,7 +57,9 @@ export function guestWorkflow(
         name: 'register',
         timeoutMs: 300_000,
         retriesMax: 3,
-        run: async () => {
+        run: async ({ signal }) => {
+          // After a failover, the first step ran on another machine.
+          if (!isGuestBuilt()) await build(signal);
           const body = fs.createReadStream(file, { highWaterMark: 1024 * 1024 });
           const owner = (await adminProject()) ?? null;
           await images.create({ ...guestImage, owner }, body, fs.statSync(file).size);
