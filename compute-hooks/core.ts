@@ -19,6 +19,7 @@ import type {
   Standings,
 } from './neighbours.ts';
 import { quotaDeclarations } from './quotas.ts';
+import type { DirectMigration } from './remote/direct-migration.ts';
 import type { ComputeSettings } from './settings.ts';
 import type { ComputeTables } from './tables.ts';
 
@@ -37,6 +38,8 @@ export interface ComputeHost {
   readonly zone?: string | undefined;
   /** Only members have it. False for a guest that ended with its machine, and is therefore restarted. */
   readonly hasShutDown?: (serverId: string) => Promise<boolean>;
+  /** Only members have it. */
+  readonly direct?: DirectMigration | undefined;
   readonly space: () => Promise<{ readonly totalBytes: number; readonly freeBytes: number }>;
 }
 
@@ -60,6 +63,8 @@ export interface ComputeCoreOptions extends ServiceParts {
   readonly consoleUrl: string;
 }
 
+const connectingMs = 20_000;
+
 export class ComputeCore extends ServiceCore<ComputeTables> {
   readonly operations: Operations;
   readonly quotas: Quotas;
@@ -82,6 +87,7 @@ export class ComputeCore extends ServiceCore<ComputeTables> {
   readonly moving = new Map<string, MoveProgress>();
   /** Server id → what its guest is told once. */
   readonly passwords = new Map<string, string>();
+  private readonly startedMs = this.clock.monotonicMs();
 
   constructor(options: ComputeCoreOptions) {
     super(options);
@@ -112,10 +118,13 @@ export class ComputeCore extends ServiceCore<ComputeTables> {
   host(name: string | null): ComputeHost {
     const host = this.hosts.get(name ?? '');
     if (host !== undefined) return host;
+    // Hosts may still be connecting after a failover, and operations have few retries.
+    const isEarly = this.clock.monotonicMs() - this.startedMs < connectingMs;
     throw new Failure(
       'unreachable',
       'host-unreachable',
       `Compute host ${name} is unreachable. Check it with pileus host list`,
+      isEarly ? { facts: { retryAfterMs: connectingMs / 4 } } : {},
     );
   }
 

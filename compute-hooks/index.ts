@@ -22,6 +22,7 @@ export type {
   ServerVolumes,
   ServiceCalls,
 } from './neighbours.ts';
+export { directMigration } from './remote/direct-migration.ts';
 export { RemoteHypervisor } from './remote/remote-hypervisor.ts';
 export { hypervisorCalls } from './remote/serve-hypervisor.ts';
 export { serversNow } from './server-rows.ts';

@@ -126,6 +126,21 @@ test.each([
   expect(await hosts[survivor].hypervisor.power(id)).toBe('running');
 });
 
+test('a power loss during a live migration does not leave the server shut off', async () => {
+  const { hypervisor } = await join('one');
+  const id = await create();
+  await join('two');
+  vi.spyOn(hypervisor, 'send').mockImplementation(async () => {
+    hypervisor.guests.clear();
+    throw new Failure('conflict', 'guest-off', 'The guest is gone');
+  });
+  await act(id, { 'os-migrateLive': { host: 'two', block_migration: 'auto' } });
+  await cloud.settled();
+  await cloud.reconcile();
+  await cloud.settled();
+  expect([await stateOf(id), await hypervisor.power(id)]).toEqual(['ACTIVE on one', 'running']);
+});
+
 test('after a power loss guests restart, unless they had shut down or opt out', async () => {
   const { hypervisor } = await join('one');
   const ids = [await create(), await create(), await create({ HA_Enabled: 'false' })];

@@ -1,6 +1,7 @@
 /** What a member's data plane loads of the compute module. It leaves out the API and the database. */
 export type { Hypervisor } from '../drivers/driver.ts';
 export { FakeHypervisor } from '../drivers/fake.ts';
+export { directMigrationCalls, type MemoryStreams } from '../remote/direct-migration.ts';
 export { hypervisorCalls } from '../remote/serve-hypervisor.ts';
 export type { HostLeases } from './host-recovery.ts';
 export { LeaseHolder, type Readmission } from './lease-holder.ts';

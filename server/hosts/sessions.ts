@@ -103,7 +103,7 @@ export class HostSessions {
     const { context, space, members } = this.parts;
     const [networks, compute] = [this.parts.networks(), this.parts.compute()];
     // Not at the top: this service also runs with `--only storage`.
-    const { RemoteHypervisor } = await import('#compute-hooks');
+    const { RemoteHypervisor, directMigration } = await import('#compute-hooks');
     // One that comes again before it was noticed that it had gone takes its own place.
     this.joined.get(name)?.leave();
     const asking = new Asking(socket, { clock: systemClock });
@@ -130,6 +130,7 @@ export class HostSessions {
       name,
       hypervisor,
       space,
+      direct: own?.member && directMigration(asking, own.member.name),
       zone: own?.member?.availabilityZone,
       ...(own && {
         hasShutDown: async (id) => (await asking.call('has-shut-down', { id })) === true,

@@ -1,5 +1,5 @@
 /** Passes a compute host's connection to the control plane's process: one line of JSON says whose it is, and the stream follows. */
-import { connect, createServer, type Socket } from 'node:net';
+import { connect, createServer } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { joinStreams, listenPrivately } from '#common';
 import type { HostConnection } from '../hosts/protocols.ts';
@@ -24,7 +24,7 @@ export async function receiveHosts(
 }
 
 /** Leaves the socket as if nothing more had been read. */
-export function readLine(socket: Socket, hear: (line: string) => void): void {
+export function readLine(socket: Duplex, hear: (line: string) => void): void {
   let held = Buffer.alloc(0);
   const read = () => {
     held = Buffer.concat([held, socket.read() ?? Buffer.alloc(0)]);

@@ -15,7 +15,7 @@
 import { findRow } from '#cloud/state';
 import { messageOf } from '#common';
 import type { ComputeCore, Tx } from '../../core.ts';
-import type { GuestSpec } from '../../drivers/driver.ts';
+import type { GuestSpec, Sending } from '../../drivers/driver.ts';
 import { parseFlavor } from '../../guests/flavor-facts.ts';
 import { movedSpec, unplugPortsAt } from '../../guests/guest-spec.ts';
 import { attachmentOf, disksOf, portsOf } from '../../rows.ts';
@@ -55,7 +55,7 @@ export const liveChanges: Readonly<Record<string, Change>> = {
         await core.ports?.bindNext(port.port_id, undefined);
       if (core.fenced.has(from)) return;
       const { hypervisor } = core.host(server.host);
-      if ((await hypervisor.power(server.id)) === 'off') await write({ power: 'stopped' });
+      if ((await hypervisor.power(server.id)) === 'off') await recordLoss(core, server, write);
       else if (server.power === 'running') await hypervisor.resume(server.id);
     },
     failed: async (core, transaction, { serverId, input, operation }) => {
@@ -87,21 +87,24 @@ export async function claimWhereItIs(
 
 async function copy(core: ComputeCore, step: ChangeStep): Promise<void> {
   const { server, input, signal, operation } = step;
-  const source = core.host(server.host).hypervisor;
+  const { hypervisor: source, direct } = core.host(server.host);
   const target = core.host(String(input.host));
   const spec: GuestSpec = {
     ...(await movedSpec(core, server, target)),
     places: await source.places(server.id),
   };
   const console = await source.consoleLog(server.id, consoleBytesMax);
-  const stream = await target.hypervisor.receive(spec, { console });
-  await source.send(server.id, stream, {
+  const sending: Sending = {
     signal,
     progress: (now) => {
       core.moving.set(operation.id, now);
       step.progress(now.doneBytes, now.totalBytes, 'bytes');
     },
-  });
+  };
+  if (direct !== undefined && target.direct !== undefined) {
+    await target.direct.expect(spec, { console });
+    await direct.send(server.id, target.direct, sending);
+  } else await source.send(server.id, await target.hypervisor.receive(spec, { console }), sending);
 }
 
 /** After the row has said so there is no way back, be the guest there lost or not. */
@@ -114,8 +117,17 @@ async function finishThere(
   if (core.fenced.has(server.host ?? ''))
     return handOver(core, { ...server, power: 'stopped' }, from);
   const isLost = (await core.host(server.host).hypervisor.power(server.id)) === 'off';
-  if (isLost) await write({ power: 'stopped' });
+  if (isLost) await recordLoss(core, server, write);
   await handOver(core, isLost ? { ...server, power: 'stopped' } : server, from);
+}
+
+/** On a member, reconciliation decides: it restarts a guest that ended with its machine. */
+async function recordLoss(
+  core: ComputeCore,
+  server: ServerRow,
+  write: ChangeStep['write'],
+): Promise<void> {
+  if (core.host(server.host).hasShutDown === undefined) await write({ power: 'stopped' });
 }
 
 async function handOver(core: ComputeCore, server: ServerRow, from: string): Promise<void> {

@@ -2,10 +2,16 @@
 import assert from 'node:assert/strict';
 import type { NetworkHost } from '#cloud/network/member';
 import { Failure, messageOf, systemClock } from '#common';
-import { hypervisorCalls, shutdownCalls } from '#compute-hooks/member';
+import {
+  directMigrationCalls,
+  hypervisorCalls,
+  type MemoryStreams,
+  shutdownCalls,
+} from '#compute-hooks/member';
 import { guestsFolder } from '#membership/data-folder';
 import type { MemberContext, MemberRole } from '../../members/member-interfaces.ts';
 import { installPackages, mayInstall, packagesFor } from '../../packages.ts';
+import { readLine } from '../../planes/host-connections.ts';
 import { isQemuMissing, openHypervisor } from '../../roles/hosts/hypervisor.ts';
 import { stopGuests } from '../../roles/hosts/stop-guests.ts';
 import { ControllerSession } from './controller-session.ts';
@@ -23,7 +29,11 @@ export const openMemberHost: MemberRole = async (member, opened) => {
   opened.add(async () => await network?.close());
   // A member that fails at each start must not pass for one that was stopped.
   const lease = openLease(member, { hypervisor, isStopPlanned: () => session.hasJoined }, opened);
-  const calls = { ...hypervisorCalls(hypervisor), ...shutdownCalls(hypervisor, systemClock) };
+  const calls = {
+    ...hypervisorCalls(hypervisor),
+    ...directMigrationCalls(hypervisor, memoryStreams(member)),
+    ...shutdownCalls(hypervisor, systemClock),
+  };
   let isInstalling = true;
   let stoppingUntilMs = 0;
   void installQemu(member).finally(() => {
@@ -62,6 +72,19 @@ export const openMemberHost: MemberRole = async (member, opened) => {
     throw new Failure('conflict', 'hosts-played', message);
   });
 };
+
+function memoryStreams({ peers }: MemberContext): MemoryStreams {
+  const protocol = 'guest-memory';
+  return {
+    accept: (take) =>
+      peers.accept(protocol, (stream) => readLine(stream, (id) => take(stream, id))),
+    connect: async (member, serverId) => {
+      const stream = await peers.connect(member, protocol);
+      stream.write(`${serverId}\n`);
+      return stream;
+    },
+  };
+}
 
 /** After a failure the host joins all the same, and reports that it cannot start servers. */
 async function installQemu({ context: { settings, log } }: MemberContext): Promise<void> {
