@@ -79,6 +79,7 @@ export async function checkStart(folder: DataFolder, choice: StartChoice): Promi
   checkDevices(folder, choice);
   if (choice.region !== undefined) await checkRegion(folder, choice.region);
   await checkMachine(folder, place, cluster);
+  if (findMemberId(folder) !== undefined) await checkMemberPorts(place);
   return only;
 }
 
@@ -122,6 +123,12 @@ export async function checkMachine(
   const isChosen = place.portBase !== cluster?.portBase;
   for (const service of isChosen ? [...essential, ...optional] : essential)
     await refuseTaken({ host: place.host, port: portOf(place.portBase, service) });
+}
+
+/** Without these the other members cannot reach it. */
+export async function checkMemberPorts({ host, portBase }: Place): Promise<void> {
+  for (const service of ['hosts', 'storage'] as const)
+    await refuseTaken({ host, port: portOf(portBase, service) });
 }
 
 async function refuseTaken(address: { readonly host: string; readonly port: number }) {

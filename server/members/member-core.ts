@@ -19,7 +19,7 @@ import {
 } from '#membership/record/replicated-record';
 import { abilities, version } from '#membership/version';
 import type { RoleContext } from '../roles/context.ts';
-import { type MemberIdentity, openIdentity } from './identity/open-identity.ts';
+import { inTime, type MemberIdentity, openIdentity } from './identity/open-identity.ts';
 import { Listeners } from './listeners.ts';
 import type { MemberCertificate } from './mesh/member-tls.ts';
 import { Mesh, memberOf } from './mesh/mesh.ts';
@@ -95,7 +95,7 @@ export class MemberCore {
       votersOf,
       membersOf: ({ members }) => members.map(({ name }) => name),
       peer: (name) => this.mesh.of(name, 'record'),
-      catchUp: (member) => this.identity.replica.catchUpWith(member),
+      catchUp: (member) => inTime(this.identity.replica.catchUpWith(member)),
       save: (state) => {
         // The files first: after a crash in between, the record is learned again.
         this.files.apply(this.record.value.files, state.committed.value.files);

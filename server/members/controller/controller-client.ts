@@ -16,6 +16,8 @@ interface ProbeCalls {
 }
 
 export const controllerWaitMs = 45_000;
+/** Clients must not take all connections of the cluster port. */
+const relaysMax = 3_000;
 
 export class ControllerClient {
   private readonly core: MemberCore;
@@ -32,6 +34,7 @@ export class ControllerClient {
     });
     for (const name of ['api', 'dashboard', 'hosts'] as const)
       mesh.accept(`controller-${name}`, (socket) => {
+        if (name !== 'hosts' && this.relays.size >= relaysMax) return void socket.destroy();
         this.relays.add(socket);
         socket.once('close', () => this.relays.delete(socket));
         joinStreams(socket, connect({ path: socketsOf(folder)[name], allowHalfOpen: true }));

@@ -1,10 +1,12 @@
 /** Connects `IdentityReplica` to the copy's file and to the other members. `state/identity.version` holds a version that the file has at least. */
+
 import * as fs from 'node:fs';
 import { type CopyEnd, type CopyPart, CopyTransfer } from '#cloud/identity/follower';
-import { ifThere, type Logger, replaceWhole, systemClock, systemDisk } from '#common';
+import { Failure, ifThere, type Logger, replaceWhole, systemClock, systemDisk } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import type { ClusterRecord } from '#membership/record/cluster-record';
 import type { ReplicatedRecord } from '#membership/record/replicated-record';
+import { unlessLate } from '../../planes/unless-late.ts';
 import { identityFiles } from '../../roles/authenticator.ts';
 import type { Mesh } from '../mesh/mesh.ts';
 import { type CopyVersion, IdentityReplica, isNewerCopy } from './identity-replica.ts';
@@ -28,6 +30,20 @@ export interface MemberIdentity {
   readonly replica: IdentityReplica;
   /** Replaces a damaged file with another member's. */
   repair(): Promise<void>;
+}
+
+const transferMsMax = 10_000;
+
+/** A member whose disk hangs still answers heartbeats, and must not hold up changes for ever. */
+export async function inTime<T>(transfer: Promise<T>): Promise<T> {
+  const done = await unlessLate(
+    transferMsMax,
+    transfer.then((result) => ({ result })),
+  );
+  if (done !== undefined) return done.result;
+  const message =
+    "A member did not store the copy of identity within 10 s. Check its data folder's disk";
+  throw new Failure('unreachable', 'member-unreachable', message);
 }
 
 const pathIn = (folder: DataFolder) => folder.path('state', 'identity.version');
@@ -78,7 +94,7 @@ export function openIdentity({
     entry: () => record.state.accepted,
     promisedTerm: () => record.state.promised.term,
     send: (version) =>
-      mesh.gather('identity', (peer: IdentityCalls) => peer.receive(self, version)),
+      mesh.gather('identity', (peer: IdentityCalls) => inTime(peer.receive(self, version))),
   });
   mesh.offer<IdentityCalls>('identity', {
     // The version first: the file may only be newer.

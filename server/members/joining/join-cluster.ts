@@ -26,7 +26,7 @@ import { dataFormatVersion, findCluster } from '../../cluster-file.ts';
 import { alpn } from '../../hosts/protocols.ts';
 import { portOf } from '../../ports.ts';
 import { readSettings } from '../../settings.ts';
-import { checkMachine, isWildcard } from '../../start-check.ts';
+import { checkMachine, checkMemberPorts, isWildcard } from '../../start-check.ts';
 import { joinFacts } from '../join-facts.ts';
 import { sizesOf } from '../member-storage.ts';
 import { SharedFiles } from '../shared-files.ts';
@@ -57,6 +57,7 @@ export async function writeMemberFolder(
   }
   const place = { host, portBase: choice.portBase ?? invitation.port - portOf(0, 'hosts') };
   await checkMachine(folder, place);
+  await checkMemberPorts(place);
   const application: Application = {
     ...place,
     secret: invitation.secret,
