@@ -4,9 +4,9 @@ export { FakeHypervisor } from '../drivers/fake.ts';
 export { directMigrationCalls, type MemoryStreams } from '../remote/direct-migration.ts';
 export { hypervisorCalls } from '../remote/serve-hypervisor.ts';
 export type { HostLeases } from './host-recovery.ts';
-export { LeaseHolder, type Readmission } from './lease-holder.ts';
+export { LeaseHolder } from './lease-holder.ts';
 export { LeaseMonitor } from './lease-monitor.ts';
-export { leaseStore } from './lease-store.ts';
+export { type Lease, leaseStore } from './lease-store.ts';
 export { ProcessGuard } from './process-guard.ts';
 export { shutdownCalls } from './shutdowns.ts';
 

@@ -1,7 +1,7 @@
 /**
  * A host's side of its lease.
  *
- *  1. It renews the lease every `renewMs`. Its guests may run until `pauseMs` after the start of the last renewal that succeeded.
+ *  1. It renews the lease every `renewMs`. Its guests may run until `pauseMs` after it decided on the last renewal that succeeded.
  *  2. Nobody fences it before `fenceMs` without a renewal, so its guests are paused by then. Only the rates of the clocks matter.
  *  3. A fenced host renews too, to show that it is back, but its guests stay paused.
  *  4. The controller readmits it: it removes the guests that have left, and lifts the fence unless that was raised again meanwhile.
@@ -35,11 +35,12 @@ export interface LeaseHolderParts {
   readonly clock: Clock;
   readonly log: Logger;
   /** Called after each write that succeeded. */
-  renewed(): Promise<void>;
+  renewed(lease: Lease): Promise<void>;
 }
 
 const { renewMs, pauseMs } = leaseTimes;
-/** A renewal that waits for a dead device must not hold up the next. */
+/** Renewals that overlap compete, so another starts only when one seems to wait for a dead device. */
+const stalledMs = 5_500;
 const renewalsInFlightMax = 4;
 const none: Lease = { state: 'alive', renewals: 0, fence: 0, term: 0 };
 
@@ -48,6 +49,8 @@ export class LeaseHolder {
   private heldUntilMs = Number.NEGATIVE_INFINITY;
   private newestMs = Number.NEGATIVE_INFINITY;
   private inFlight = 0;
+  /** When the latest renewal began, while it is running. */
+  private renewingSinceMs: number | undefined;
   private timer: Timer | undefined;
   private readmitting: Promise<void> | undefined;
   private isClosed = false;
@@ -66,22 +69,31 @@ export class LeaseHolder {
     const { clock, log } = this.parts;
     this.timer = clock.after(renewMs, () => this.tick());
     if (this.inFlight >= renewalsInFlightMax) return;
+    const nowMs = clock.monotonicMs();
+    if (this.renewingSinceMs !== undefined && nowMs - this.renewingSinceMs < stalledMs) return;
+    this.renewingSinceMs = nowMs;
     this.inFlight++;
     this.renew()
+      .finally(() => {
+        this.inFlight--;
+        if (this.renewingSinceMs === nowMs) this.renewingSinceMs = undefined;
+      })
+      .then((lease) => lease && this.parts.renewed(lease))
       // The guard reports the consequence, if there is one.
-      .catch((error: unknown) => log.debug(`a lease renewal failed: ${messageOf(error)}`))
-      .finally(() => this.inFlight--);
+      .catch((error: unknown) => log.debug(`a lease renewal failed: ${messageOf(error)}`));
   }
 
-  private async renew(): Promise<void> {
+  private async renew(): Promise<Lease | undefined> {
     const { id, store, guard, clock } = this.parts;
-    const startMs = clock.monotonicMs();
+    let startMs = 0;
     const lease = await store.change(id, (present = none) => {
       if (this.isClosed) return undefined;
+      // No observer can have seen this renewal before now.
+      startMs = clock.monotonicMs();
       const state = present.state === 'fenced' ? 'fenced' : 'alive';
       return { ...present, state, renewals: present.renewals + 1 };
     });
-    if (lease === undefined || this.isClosed || startMs < this.newestMs) return;
+    if (lease === undefined || this.isClosed || startMs < this.newestMs) return undefined;
     this.newestMs = startMs;
     if (lease.state === 'fenced') {
       // The clock of a suspended machine may not have counted the time.
@@ -91,7 +103,7 @@ export class LeaseHolder {
       this.heldUntilMs = startMs + pauseMs;
       if (this.isHeld) guard.extend(this.heldUntilMs);
     }
-    await this.parts.renewed();
+    return lease;
   }
 
   /** Does nothing if the request is out of date; the controller repeats it while the host is fenced. */
@@ -106,7 +118,7 @@ export class LeaseHolder {
     const { id, store, guard } = this.parts;
     const applies = (lease: Lease = none): boolean =>
       lease.state === 'fenced' && lease.fence === fence && lease.term <= term;
-    if (!applies((await store.list()).get(id))) return;
+    if (!applies(await store.find(id))) return;
     await guard.removeAllBut(kept);
     await store.change(id, (present = none) =>
       applies(present) ? { ...present, state: 'alive', renewals: present.renewals + 1 } : undefined,

@@ -3,6 +3,7 @@
  * Only time in which the observer could write counts: after a total outage every host has `fenceMs` to return.
  */
 import type { Clock } from '#common';
+import { AnnouncedLeases } from './announced-leases.ts';
 import { type Lease, type LeaseStore, leaseTimes } from './lease-store.ts';
 
 export interface ObservedLease extends Lease {
@@ -16,18 +17,25 @@ const gapMsMax = 12_000;
 export class LeaseMonitor {
   private readonly store: LeaseStore;
   private readonly clock: Clock;
+  private readonly leases: AnnouncedLeases;
   private observed = new Map<string, ObservedLease & { readonly sinceMs: number }>();
   private observedMs = Number.NEGATIVE_INFINITY;
 
   constructor(store: LeaseStore, clock: Clock) {
     this.store = store;
     this.clock = clock;
+    this.leases = new AnnouncedLeases(store, clock);
+  }
+
+  /** A member has announced a renewal. */
+  hear(id: string, lease: Lease): void {
+    this.leases.hear(id, lease);
   }
 
   /** Called after each renewal of the observer's own lease. */
   async observe(): Promise<void> {
     const startMs = this.clock.monotonicMs();
-    const leases = await this.store.list();
+    const leases = await this.leases.list();
     if (startMs < this.observedMs) return;
     const nowMs = this.clock.monotonicMs();
     const before = this.isCurrent() ? this.observed : undefined;

@@ -20,6 +20,7 @@ export type LeaseChange = (present: Lease | undefined) => Lease | undefined;
 /** By member ID. */
 export interface LeaseStore {
   list(): Promise<ReadonlyMap<string, Lease>>;
+  find(id: string): Promise<Lease | undefined>;
   /** A compare-and-set. Returns what it wrote. */
   change(id: string, change: LeaseChange): Promise<Lease | undefined>;
   delete(id: string): Promise<void>;
@@ -31,13 +32,17 @@ const states = ['alive', 'stopped', 'fenced'] as const;
 const place = { table: leaseTable, partition: 'members' };
 const membersMax = 10_000;
 
-export function leaseStore(tables: Pick<Tables, 'list' | 'update' | 'delete'>): LeaseStore {
+export function leaseStore(tables: Pick<Tables, 'get' | 'list' | 'update' | 'delete'>): LeaseStore {
   return {
     list: async () => {
       const { entries } = await tables.list({ ...place, limit: membersMax });
       return new Map(
         entries.flatMap(({ row }) => (row ? [[row.sort, decodeLease(row.meta)]] : [])),
       );
+    },
+    find: async (sort) => {
+      const row = await tables.get({ ...place, sort });
+      return row && decodeLease(row.meta);
     },
     change: async (sort, change) => {
       let written: Lease | undefined;

@@ -1,4 +1,6 @@
 /** The sessions of compute hosts, and the `pileus host` commands. Their port is the data plane's. */
+import { systemClock } from '#common';
+import type { ComputeHost } from '#compute-hooks';
 import { hostCalls } from '../hosts/host-calls.ts';
 import { watchHosts } from '../hosts/host-status.ts';
 import { HostSessions } from '../hosts/sessions.ts';
@@ -6,18 +8,28 @@ import { addressOf } from '../ports.ts';
 import { usableSpace } from '../usable-space.ts';
 import type { OpenService } from './service.ts';
 
+const spaceMs = 5_000;
+
 export const open: OpenService<'hosts'> = async (parts) => {
   const { data, folder, services, context, opened } = parts;
   const { settings, random, clusterId } = context;
   const networks = () => services.get('network').networks;
   const registry = services.find('host-registry');
   const members = registry?.memberHosts;
+  // After a failover all hosts register at once, and a status asks every machine.
+  let measured: { atMs: number; space: ReturnType<ComputeHost['space']> } | undefined;
+  const space: ComputeHost['space'] = () => {
+    const atMs = systemClock.monotonicMs();
+    if (measured === undefined || atMs - measured.atMs > spaceMs)
+      measured = { atMs, space: data.status().then(usableSpace) };
+    return measured.space;
+  };
   const sessions = new HostSessions({
     members,
     context,
     networks,
     compute: () => services.get('compute'),
-    space: async () => usableSpace(await data.status()),
+    space,
   });
   opened.add(() => sessions.close());
   const { tunnelRange, tunnelNic } = settings.network;

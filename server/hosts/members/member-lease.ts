@@ -3,16 +3,18 @@ import { messageOf, systemClock, type Undo } from '#common';
 import {
   type HostLeases,
   type Hypervisor,
+  type Lease,
   LeaseHolder,
   LeaseMonitor,
   leaseStore,
   ProcessGuard,
-  type Readmission,
 } from '#compute-hooks/member';
 import { guestsFolder } from '#membership/data-folder';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 
-type LeaseCalls = Pick<LeaseHolder, 'readmit'>;
+interface LeaseCalls extends Pick<LeaseHolder, 'readmit'> {
+  renewed(id: string, lease: Lease): Promise<void>;
+}
 
 const service = 'host-lease';
 const releaseMs = 5_000;
@@ -32,7 +34,16 @@ export function openLease(
     deadlineFile: folder.path('run', 'guest-deadline'),
   });
   const monitor = new LeaseMonitor(store, systemClock);
-  const renewed = () => monitor.observe();
+  const renewed = async (lease: Lease): Promise<void> => {
+    const { id } = peers.self;
+    monitor.hear(id, lease);
+    const others = peers.list().filter((one) => one.id !== id && peers.isReachable(one.name));
+    const told = others.map(
+      async ({ name }) => await peers.of<LeaseCalls>(name, service).renewed(id, lease),
+    );
+    // A member that misses it reads the row instead.
+    await Promise.all([monitor.observe(), Promise.allSettled(told)]);
+  };
   const holder = new LeaseHolder({ ...common, id: peers.self.id, store, guard, renewed });
   opened.add(async () => {
     holder.close();
@@ -44,7 +55,10 @@ export function openLease(
       );
     guard.close();
   });
-  peers.offer<LeaseCalls>(service, { readmit: (wanted: Readmission) => holder.readmit(wanted) });
+  peers.offer<LeaseCalls>(service, {
+    readmit: (wanted) => holder.readmit(wanted),
+    renewed: async (id, lease) => monitor.hear(id, lease),
+  });
   const leases: HostLeases = {
     list: async () => monitor.list(),
     fence: (seen, term) => monitor.fence(seen, term),

@@ -8,7 +8,6 @@ import {
 import type { LeaseWorld, Machine } from './machine.ts';
 
 export interface Cloud extends LeaseWorld {
-  readonly machines: readonly Machine[];
   /** Server → host. Each new term works on a copy. */
   hosts: Map<string, string>;
   term: number;

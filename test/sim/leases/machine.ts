@@ -9,6 +9,7 @@ export interface LeaseWorld {
   readonly random: Random;
   /** Linearizable, which the cluster simulation checks of real rows. */
   readonly rows: Map<string, Lease>;
+  readonly machines: readonly Machine[];
   messages: number;
   /** Checks the invariants, after guests were resumed or started. */
   check(): void;
@@ -50,6 +51,7 @@ export class Machine {
     const { rows } = this.world;
     const store: LeaseStore = {
       list: () => this.send(() => new Map(rows)),
+      find: (id) => this.send(() => rows.get(id)),
       delete: (id) => this.send(() => void rows.delete(id)),
       change: async (id, change) => {
         // A compare-and-set decides in this process, and its write may arrive much later.
@@ -62,7 +64,12 @@ export class Machine {
     };
     const monitor = new LeaseMonitor(store, clock);
     const parts = { id: this.name, store, clock, guard: this.guard(clock), log: silentLogger };
-    const holder = new LeaseHolder({ ...parts, renewed: () => monitor.observe() });
+    const renewed = async (lease: Lease): Promise<void> => {
+      const tell = (other: Machine) =>
+        this.send(() => other.process?.monitor.hear(this.name, lease));
+      await Promise.all([monitor.observe(), ...this.world.machines.map(tell)]);
+    };
+    const holder = new LeaseHolder({ ...parts, renewed });
     this.process = { holder, monitor };
   }
 
