@@ -65,8 +65,8 @@ function replaced(current: Ring, target: Ring, options: WaveOptions): Uint16Arra
 /** Where several replicas of a partition have to move: the move that leaves fewest on one machine, and then in one region. */
 function safestMove(current: Ring, target: Ring, partition: number) {
   const { leaving, arriving } = differenceAt(current, target, partition);
-  // A device that is being removed may be dead, and no other replica can move while it is an owner.
-  const removed = leaving.filter((id) => target.devices[id] === undefined);
+  // A device that is being removed or drained may be dead, and no other replica can move while it is an owner.
+  const removed = leaving.filter((id) => (target.devices[id]?.weight ?? 0) === 0);
   const moves = (removed.length > 0 ? removed : leaving).flatMap((from) =>
     arriving.map((to) => ({ from, to })),
   );
