@@ -18,6 +18,7 @@ import { deleteServerWorkflow } from '../workflows/delete-server.ts';
 import { compareServers, isServerDisk } from './compare.ts';
 import type { ServerComparison } from './compare-disks.ts';
 import { drainHost, type LeavingServer, planDrain } from './drain.ts';
+import { type MaintenanceAction, maintainHost } from './host-maintenance.ts';
 import { HostKeeper } from './hosts.ts';
 import { type MeasuredServer, measuredServers } from './measured-servers.ts';
 
@@ -43,6 +44,7 @@ export interface Compute {
   readonly emptying: {
     plan(host: string): Promise<readonly LeavingServer[]>;
     begin(host: string, asker: Asker): Promise<readonly LeavingServer[]>;
+    maintain(host: string, action: MaintenanceAction): Promise<string[]>;
   };
   readonly evacuations: Evacuations;
   forecast(): Promise<readonly HostForecast[]>;
@@ -82,6 +84,7 @@ export async function createCompute(options: ComputeOptions): Promise<Compute> {
     emptying: {
       plan: (host) => planDrain(core, host),
       begin: (host, asker) => drainHost(core, host, asker),
+      maintain: (host, action) => maintainHost(core, host, action),
     },
     evacuations: new Evacuations(core),
     forecast: () => forecastHosts(core),

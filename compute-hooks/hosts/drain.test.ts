@@ -93,3 +93,36 @@ test('without room elsewhere everything stays', async () => {
   expect(planned.map(({ way }) => way)).toEqual(planned.map(() => undefined));
   expect(planned[0]?.reason).toMatch(/No valid host was found/);
 });
+
+test("maintenance migrates two servers at a time, and leaves an operator's disabled host so", async () => {
+  await cloud.close();
+  cloud = await startComputeCloud({ hosts: ['one', 'two'] });
+  const { maintain } = cloud.emptying;
+  const disabled = async () => {
+    const { services } = (await cloud.call('admin', 'GET', '/os-services')).body;
+    return services.filter((one: { status: string }) => one.status === 'disabled');
+  };
+  for (const name of ['a', 'b']) await serverOn('one', name, '1');
+  const last = await serverOn('one', 'c', '1');
+  await act(last, { suspend: null });
+  expect(await maintain('one', 'plan')).toEqual([
+    expect.stringContaining(`${last} cannot migrate`),
+  ]);
+  expect(await disabled()).toEqual([]);
+  await act(last, { resume: null });
+  for (const left of [['3 servers left to migrate'], ['1 server left to migrate'], []]) {
+    expect(await maintain('one', 'migrate')).toEqual(left);
+    await cloud.settled();
+  }
+  expect(await disabled()).toMatchObject([{ host: 'one', disabled_reason: 'pileus maintenance' }]);
+  await maintain('one', 'enable');
+  await cloud.call(
+    'admin',
+    'PUT',
+    '/os-services/disable',
+    { host: 'two', binary: 'nova-compute' },
+    '2.1',
+  );
+  for (const action of ['disable', 'enable'] as const) await maintain('two', action);
+  expect(await disabled()).toMatchObject([{ host: 'two' }]);
+});

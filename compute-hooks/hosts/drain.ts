@@ -69,11 +69,18 @@ export async function drainHost(
 ): Promise<LeavingServer[]> {
   await refuseUnknown(core, host);
   const begun: LeavingServer[] = [];
-  for (const server of await serversAt(core, host)) {
-    const begin = ways[vmState(server)] === 'live' ? beginLive : beginRelocation;
-    begun.push(await moved(server, () => begin(core, asker, server)));
-  }
+  for (const server of await serversAt(core, host))
+    begun.push(await drainServer(core, server, asker));
   return begun;
+}
+
+export function drainServer(
+  core: ComputeCore,
+  server: ServerRow,
+  asker: Asker,
+): Promise<LeavingServer> {
+  const begin = ways[vmState(server)] === 'live' ? beginLive : beginRelocation;
+  return moved(server, () => begin(core, asker, server));
 }
 
 /** Ends a transaction of which nothing is to stay. */
