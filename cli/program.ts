@@ -18,6 +18,8 @@ import { keyCommand } from './commands/key.ts';
 import { addressCommand } from './commands/members/address.ts';
 import { failoverCommand, recoverCommand } from './commands/members/failover.ts';
 import { inviteCommand, joinCommand } from './commands/members/join.ts';
+import { maintenanceCommand } from './commands/members/maintenance.ts';
+import { restartCommand, upgradeCommand } from './commands/members/upgrade.ts';
 import { networkCommand } from './commands/network.ts';
 import { nodeCommand } from './commands/node.ts';
 import { operationCommand } from './commands/operation.ts';
@@ -59,6 +61,9 @@ export function program(): Command {
     inviteCommand(),
     joinCommand(),
     addressCommand(),
+    maintenanceCommand(),
+    upgradeCommand(),
+    restartCommand(),
     regionCommand(),
     policyCommand(),
     conflictCommand(),

@@ -40,12 +40,12 @@ export async function runCloud(
     const idleMemory = watchIdleMemory(systemClock, dropAlignedMemory);
     await stopped.promise;
     idleMemory.close();
-    const limit = setTimeout(() => process.exit(1), closeMsMax);
+    const limit = setTimeout(() => process.exit(process.exitCode ?? 1), closeMsMax);
     await cloud.close();
     clearTimeout(limit);
   } finally {
     if (isLast || isCloudStopping) releaseRunning(folder, supervisor.pid);
   }
   // Libraries may leave handles open; everything of ours is closed and synced by now.
-  process.exit(0);
+  process.exit(isCloudStopping ? 0 : process.exitCode);
 }

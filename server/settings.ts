@@ -85,6 +85,14 @@ const cloudSettings = declareSettings({
     about:
       'A member that answers no heartbeat for this long counts as unreachable, and calls to it fail.',
   },
+  drainAfterMs: {
+    type: 'integer',
+    default: 1_800_000,
+    min: 0,
+    max: 2_592_000_000,
+    about:
+      'In a cluster of members, a machine that is down for this long is drained if the others have room for its data. 0 disables this.',
+  },
   dashboardIdleMs: {
     type: 'integer',
     default: 1_800_000,

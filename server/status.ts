@@ -174,7 +174,11 @@ function storageProblems(
   ];
 }
 
-function codesInUse({ replicator, policies, membership }: StatusParts): Code[] {
+export function codesInUse({
+  replicator,
+  policies,
+  membership,
+}: Pick<StatusParts, 'replicator' | 'policies' | 'membership'>): Code[] {
   const devices = weightedDevices(membership.view);
   const usable = policies.filter(
     ({ code, mayShareDevices }) => mayShareDevices || code.k + code.m <= devices,

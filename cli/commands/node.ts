@@ -94,6 +94,7 @@ async function waitUntilRemoved(folder: DataFolder, name: string): Promise<void>
 
 function lineOf({
   member,
+  maintenance,
   name,
   host,
   port,
@@ -106,5 +107,5 @@ function lineOf({
   const here =
     since === null ? 'unreachable' : `here since ${since}, version ${version}, epoch ${epoch}`;
   const role = member === undefined ? '' : `  (${member === 'active' ? 'member' : member})`;
-  return `${name}  ${host}:${port}  ${devices.join(',')}  ${refused ?? here}${role}`;
+  return `${name}  ${host}:${port}  ${devices.join(',')}  ${refused ?? here}${role}${maintenance === undefined ? '' : `  maintenance: ${maintenance}`}`;
 }

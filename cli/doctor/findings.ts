@@ -2,6 +2,7 @@
 import * as fs from 'node:fs';
 import { isFailure, systemDisk } from '#common';
 import { type DataFolder, findRunning } from '#membership/data-folder';
+import { findMemberId } from '#membership/record/member-id';
 import { version } from '#membership/version';
 import type { CloudStatus } from '#server/cloud-types';
 import { findCluster } from '#server/cluster-file';
@@ -146,7 +147,10 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
   if (status.version !== version)
     found.push({
       what: `Version ${status.version} is running, but ${version} is installed`,
-      do: `${self} down --data ${folder.root} && ${self} up --data ${folder.root}`,
+      do:
+        findMemberId(folder) !== undefined
+          ? `${self} upgrade --data ${folder.root}`
+          : `${self} down --data ${folder.root} && ${self} up --data ${folder.root}`,
     });
   return [...found, ...documentFindings(await scanDocuments(folder))];
 }

@@ -65,10 +65,16 @@ function cellsOf(machine: MachineLine): string[] {
     String(region ?? '-'),
     String(zone ?? '-'),
     controller ? 'controller' : kind,
-    state.replace('-', ' '),
+    [state.replace('-', ' '), ...remarksOn(machine)].join(', '),
     roundTripMs === null || state === 'down' ? '-' : `${roundTripMs} ms`,
     ifLost.survives ? 'survives' : losesData ? 'data loss' : 'outage',
   ];
+}
+
+function remarksOn({ maintenance, drain }: MachineLine): string[] {
+  if (maintenance !== undefined)
+    return [maintenance.state === 'active' ? 'maintenance' : 'entering maintenance'];
+  return drain === undefined || ['scheduled', 'blocked'].includes(drain.state) ? [] : [drain.state];
 }
 
 function renderRedundancy({ partitions, degraded, unavailable, repair }: RedundancyLine): string[] {

@@ -143,6 +143,7 @@ export interface NodeLine {
   readonly refused: string | null;
   /** Absent for a storage node. */
   readonly member?: 'controller' | 'active' | 'joining' | 'leaving';
+  readonly maintenance?: 'entering' | 'active';
 }
 
 export interface MemberInvitation {

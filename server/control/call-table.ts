@@ -7,6 +7,8 @@ import { RingChangeRequest, type RingPlan } from '#membership/ring-plan';
 import type { RegionPolicy, ShardState } from '#objects';
 import type { CloudInfo, CloudStatus, HostAdded, HostLine, NetworkStatus } from '../cloud-types.ts';
 import type { FailoverStatus, RecoverReport } from '../failover/failover-mode.ts';
+import type { MaintenanceLine } from '../machines/machine-types.ts';
+import type { UpgradeReport } from '../maintenance/planned-work.ts';
 import type { ActionLine, DifferenceLine, RecoveryReport } from '../recovery/report.ts';
 import type { BucketCopies, ConflictPage } from '../regions/buckets/bucket-lines.ts';
 import type * as regions from '../regions/region-lines.ts';
@@ -193,6 +195,27 @@ export const callTable = {
     failed: flag,
     limit,
   }).returns<answers.AuditLine[]>(),
+
+  'maintenance-start': takes({
+    ...machine,
+    reason: optional(name),
+    leaveServers: flag,
+  }).returns<MaintenanceLine>(),
+  'maintenance-show': takes(machine).returns<MaintenanceLine>(),
+  'maintenance-end': takes(machine).returns<void>(),
+  // From the controller's data plane to its compute service.
+  'maintain-host': takes({
+    ...machine,
+    action: Type.Enum(['plan', 'disable', 'migrate', 'enable']),
+  }).returns<string[]>(),
+  'upgrade-start': takes({
+    package: optional(path),
+    revision: optional(name),
+    allowDowntime: flag,
+    timeoutS: integer(1, 86_400),
+  }).returns<void>(),
+  'upgrade-status': takes({}).returns<UpgradeReport | null>(),
+  'upgrade-abort': takes({}).returns<void>(),
 
   'failover-status': takes({}).returns<FailoverStatus>(),
   'failover-switchover': takes({ to: optional(name) }).returns<FailoverStatus>(),

@@ -5,7 +5,7 @@ import { Failure } from '#common';
 import { type CallName, callTable, type Handlers } from './call-table.ts';
 import type { Progress } from './protocol.ts';
 
-const ofMembers = /^(address-|join-|controller-|recover$)/;
+const ofMembers = /^(address-|maintenance-|upgrade-|join-|controller-|recover$)/;
 const isCallName = (name: string): name is CallName => Object.hasOwn(callTable, name);
 
 export async function dispatch(

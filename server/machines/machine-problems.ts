@@ -21,7 +21,9 @@ export function machineProblems({ machines, redundancy }: MachineStatus): string
   return problems;
 }
 
-function downProblem({ name, since, kind, devices }: MachineLine): string {
+function downProblem({ name, since, kind, devices, maintenance }: MachineLine): string {
+  if (maintenance !== undefined)
+    return `machine ${name} is down for maintenance. Remedy: start it when the work is done, and run: pileus maintenance end ${name}`;
   const start = kind === 'member' ? 'pileus up' : 'pileus run storage';
   const removal = devices.map((device) => `--remove ${device}`).join(' ');
   const remove = kind === 'member' ? `pileus node remove ${name}` : `pileus ring apply ${removal}`;
@@ -45,17 +47,37 @@ export function checkMayStop(
   status: Pick<CloudStatus, 'machines' | 'devices'>,
   name: string,
 ): void {
-  const machine = status.machines.find((one) => one.name === name);
-  if (machine === undefined) {
-    const message = `There is no node ${name}. List the nodes with pileus node list`;
-    throw new Failure('missing', 'no-such-node', message);
-  }
+  const reasons = reasonsToStay(status, name);
+  if (reasons.length > 0)
+    throw new Failure('busy', 'node-needed', `${name} is needed: ${reasons.join('; ')}`);
+}
+
+export function getMachine({ machines }: Pick<CloudStatus, 'machines'>, name: string): MachineLine {
+  const machine = machines.find((one) => one.name === name);
+  if (machine !== undefined) return machine;
+  const message = `There is no node ${name}. List the nodes with pileus node list`;
+  throw new Failure('missing', 'no-such-node', message);
+}
+
+/** Empty if the machine may stop. Consequences for the `ignored` subjects do not count. */
+export function reasonsToStay(
+  status: Pick<CloudStatus, 'machines' | 'devices'>,
+  name: string,
+  ignored: readonly string[] = [],
+): string[] {
+  const machine = getMachine(status, name);
   const others = status.machines.filter((one) => one !== machine && one.devices.length > 0);
-  if (machine.ifLost.survives && others.every(({ state }) => state !== 'catching-up')) return;
-  const reasons = [
-    ...machine.ifLost.consequences.flatMap(({ severity, text }) =>
-      severity === 'degraded' ? [] : text,
+  const severe = [
+    ...machine.ifLost.consequences.flatMap(({ subject, severity, text }) =>
+      severity === 'degraded' || ignored.includes(subject) ? [] : text,
     ),
+    ...others.flatMap((one) =>
+      one.maintenance && one.state !== 'down' ? `${one.name} is in maintenance and may stop` : [],
+    ),
+  ];
+  if (severe.length === 0 && others.every(({ state }) => state !== 'catching-up')) return [];
+  return [
+    ...severe,
     ...others.flatMap((one) =>
       one.state === 'up' ? [] : `${one.name} is ${one.state.replace('-', ' ')}`,
     ),
@@ -63,5 +85,4 @@ export function checkMayStop(
       one.state === 'failed' && one.offline !== true ? `${one.name} has failed` : [],
     ),
   ];
-  throw new Failure('busy', 'node-needed', `${name} is needed: ${reasons.join('; ')}`);
 }

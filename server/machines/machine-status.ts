@@ -98,6 +98,8 @@ function machineLine(name: string, facts: MachineFacts, storage: StorageState): 
       ...storageConsequences(storage, { of: 'machine', devices: ids }),
       ...reports.flatMap(({ ifLost = [] }) => ifLost),
     ]),
+    ...(reported.maintenance && { maintenance: reported.maintenance }),
+    ...(reported.drain && { drain: reported.drain }),
   };
 }
 

@@ -20,6 +20,23 @@ export interface LossForecast {
   readonly consequences: readonly Consequence[];
 }
 
+export interface MaintenanceLine {
+  /** `active`: the machine may be stopped. */
+  readonly state: 'entering' | 'active';
+  readonly since: string;
+  readonly reason: string | null;
+  /** What it waits for while it is entering. */
+  readonly pending: readonly string[];
+}
+
+/** The automatic drain of a machine that is down, or was. */
+export interface DrainLine {
+  readonly state: 'scheduled' | 'blocked' | 'draining' | 'drained' | 'restoring';
+  /** When a scheduled drain begins; ISO 8601. */
+  readonly at: string | null;
+  readonly text: string;
+}
+
 export interface MachineLine {
   readonly name: string;
   readonly address: string;
@@ -36,6 +53,8 @@ export interface MachineLine {
   readonly roundTripMs: number | null;
   readonly devices: readonly string[];
   readonly ifLost: LossForecast;
+  readonly maintenance?: MaintenanceLine;
+  readonly drain?: DrainLine;
 }
 
 export interface RingRegionLine {
@@ -45,7 +64,7 @@ export interface RingRegionLine {
 }
 
 /** What a role contributes about one machine, in `ControlStatus.machines`. Reports with the same name are merged. */
-export interface MachineReport {
+export interface MachineReport extends Pick<MachineLine, 'maintenance' | 'drain'> {
   readonly name: string;
   /** A report with a kind also lists a machine that has no devices. */
   readonly kind?: MachineKind;

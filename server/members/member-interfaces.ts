@@ -8,11 +8,12 @@ import type { DataFolder } from '#membership/data-folder';
 import type { Membership } from '#membership/membership';
 import type { ObjectService } from '#objects';
 import type { CertificateAndKey, TlsIdentity } from '#wire';
-import type { Only } from '../cloud-types.ts';
+import type { CloudStatus, Only } from '../cloud-types.ts';
 import type { RoleContext } from '../roles/context.ts';
 import type { Gateway } from '../roles/gateway.ts';
 import type { ControlCalls, ControlPlane, ControlStatus } from '../roles/plane-interfaces.ts';
 import type { Place } from '../start-check.ts';
+import type { RingControl } from './controller/ring-control.ts';
 
 export interface Member {
   readonly name: string;
@@ -129,6 +130,7 @@ export interface MemberContext {
   readonly shared: SharedState;
   readonly address: SharedAddress;
   readonly membership: Membership;
+  readonly ring: RingControl;
   readonly cluster: Cluster;
   readonly objects: ObjectService;
   readonly gateway: Gateway;
@@ -140,7 +142,7 @@ export interface MemberContext {
   readonly authority: CertificateAndKey;
   /** Called after `tls` was renewed. */
   onRenewal(listener: () => void): void;
-  /** Whether this member can serve objects: what `/health/serving` on the admin port answers. */
+  /** Whether this member can serve objects and is not about to stop: what `/health/serving` on the admin port answers. */
   isServing(): boolean;
   /** True on one member, normally: the controller, or another after a minute without one. For idempotent work that one member should do. */
   runsClusterWork(): boolean;
@@ -148,6 +150,9 @@ export interface MemberContext {
   addStatus(part: () => Promise<Partial<ControlStatus>>): void;
   /** Operator calls that run on the member where the command is typed. */
   addCalls(handlers: ControlCalls): void;
+  /** Operator calls that run in the controller's data plane. */
+  addControllerCalls(handlers: ControlCalls): void;
+  status(): Promise<CloudStatus>;
   /** Asked at each start of this member's control plane. The result may cross to another process. */
   addToControlPlane(part: () => Partial<ControllerMember>): void;
   /** Runs on the controller before a machine is admitted; a failure refuses it. */

@@ -6,6 +6,7 @@
  */
 import { Failure, messageOf, startWorker, systemClock, Undo } from '#common';
 import type { DeviceService } from '#wire';
+import { findOutOfService } from '../maintenance/planned-work.ts';
 import type { ControlInput, ControlProcess } from '../planes/control-process.ts';
 import type { Supervisor } from '../planes/supervisor.ts';
 import type { ApiNodeParts } from '../roles/api-node.ts';
@@ -21,6 +22,7 @@ import { addMemberCalls } from './controller/member-calls.ts';
 import { memberControl } from './controller/member-control.ts';
 import { MemberLeadership } from './controller/member-leadership.ts';
 import { Reconciler } from './controller/reconciler.ts';
+import { ringControl } from './controller/ring-control.ts';
 import { admit } from './joining/admission.ts';
 import type { Application, Welcome } from './joining/application.ts';
 import { followJoin } from './joining/join-progress.ts';
@@ -142,7 +144,7 @@ export class RunningMember {
     this.hooks = {
       lease: core.identity.replica,
       status: () => this.status.whole(),
-      isServing: () => core.isServing(),
+      isServing: () => core.isServing() && !this.isOutOfService(),
       runsClusterWork: watchClusterWork(core),
       sharedAddress: this.address.get,
       shareFiles: this.shared.shareFiles,
@@ -212,6 +214,10 @@ export class RunningMember {
     this.core.closing.abort();
     await this.leadership.close();
     await this.roles.run();
+  }
+
+  private isOutOfService(): boolean {
+    return findOutOfService(this.shared) === this.core.mesh.self.name;
   }
 
   private addCalls(): void {
@@ -286,6 +292,8 @@ export class RunningMember {
       address,
       control,
       peers: core.mesh,
+      ring: ringControl(core, dataPlane.internals, this.reconciler),
+      status: this.hooks.status,
       get tls() {
         return core.certificate.tls;
       },
@@ -297,6 +305,7 @@ export class RunningMember {
       onRenewal: (listener) => this.renewals.add(listener),
       addStatus: (part) => this.status.roles.push(part),
       addCalls: (handlers) => this.router.add('here', handlers),
+      addControllerCalls: (handlers) => this.router.add('atController', handlers),
       addToControlPlane: (part) => added.controlParts.push(part),
       onJoin: (check) => added.joinChecks.push(check),
       onRemove: (check) => added.removalChecks.push(check),

@@ -3,9 +3,11 @@
 # SIGTERM or SIGINT stops the cloud; a second one kills it. The data plane is told by SIGUSR2, because a terminal or a
 # service manager may have sent it the first signal too. It sends SIGUSR1 when it is ready.
 # A first start that fails is not repeated; a later one is, five times in a row.
+# After exit status 99 this process becomes the launcher again, so a service manager does not notice an upgrade.
 child='' stopping='' tries=0
 PILEUS_SUPERVISOR=$$ PILEUS_RESTARTS=0
-export PILEUS_SUPERVISOR PILEUS_RESTARTS
+PILEUS_LAUNCH=$(cat /proc/sys/kernel/random/uuid)
+export PILEUS_SUPERVISOR PILEUS_RESTARTS PILEUS_LAUNCH
 
 # The child may have ended a moment ago.
 signal() { [ -z "$child" ] || kill -s "$1" "$child" 2>/dev/null; }
@@ -31,6 +33,11 @@ while [ -z "$stopping" ]; do
   done
   child=''
   if [ -n "$stopping" ] || [ "$tries" = 0 ]; then exit "$status"; fi
+  if [ "$status" = 99 ]; then
+    while [ "$1" != up ]; do shift; done
+    unset PILEUS_SUPERVISOR PILEUS_RESTARTS
+    exec "$PILEUS_LAUNCHER" "$@"
+  fi
   echo "the data plane ended with status $status and is being restarted" >&2
   [ "$tries" = 5 ] || sleep 2
   tries=$((tries - 1)) PILEUS_RESTARTS=$((PILEUS_RESTARTS + 1)) status=''

@@ -56,3 +56,18 @@ export function takeSupervisor(): Supervisor | undefined {
 export function tellSupervisorReady({ pid }: Supervisor): void {
   process.kill(pid, 'SIGUSR1');
 }
+
+/** On this exit status `supervisor.sh` replaces itself with the launcher. */
+const relaunchStatus = 99;
+
+/** The `pileus` script that started this cloud, and an ID that lasts until it does so again. */
+export function findLaunch(): { readonly launcher: string; readonly id: string } | undefined {
+  const { PILEUS_LAUNCHER: launcher, PILEUS_LAUNCH: id } = process.env;
+  return launcher && id ? { launcher, id } : undefined;
+}
+
+/** Stops the cloud in order, and starts the program that is installed now under the supervisor's process ID. */
+export function relaunch(): void {
+  process.exitCode = relaunchStatus;
+  process.kill(process.pid, 'SIGTERM');
+}

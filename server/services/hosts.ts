@@ -36,23 +36,29 @@ export const open: OpenService<'hosts'> = async (parts) => {
   const compute = services.find('compute');
   return {
     provides: sessions,
-    calls: hostCalls({
-      folder,
-      random,
-      networks,
-      clusterId,
-      tunnelRange,
-      tunnelNic,
-      gateway: data.gateway,
-      address: addressOf(parts.place, 'hosts'),
-      members: () => services.get('host-registry').members,
-      played: settings.compute.hosts,
-      sinceUs: (name) => sessions.sinceUs(name),
-      dismiss: async (name) => {
-        sessions.dismiss(name);
-        await data.hosts.dismiss(name);
+    calls: {
+      'maintain-host': async ({ name, action }) => {
+        const own = (await members?.list())?.find(({ member }) => member?.name === name);
+        return services.get('compute').emptying.maintain(own?.name ?? name, action);
       },
-    }),
+      ...hostCalls({
+        folder,
+        random,
+        networks,
+        clusterId,
+        tunnelRange,
+        tunnelNic,
+        gateway: data.gateway,
+        address: addressOf(parts.place, 'hosts'),
+        members: () => services.get('host-registry').members,
+        played: settings.compute.hosts,
+        sinceUs: (name) => sessions.sinceUs(name),
+        dismiss: async (name) => {
+          sessions.dismiss(name);
+          await data.hosts.dismiss(name);
+        },
+      }),
+    },
     ...(registry &&
       compute && { status: watchHosts({ ...registry, compute, sessions, log: context.log }) }),
     listen: {

@@ -2,6 +2,7 @@
 import Type from 'typebox';
 import { type ApiReply, type Caller, closedObject, type Route, routesFor } from '#cloud/api';
 import { isFailure } from '#common';
+import { machineRoutes } from './machines.ts';
 import { asked, type OperatorCall } from './operator-calls.ts';
 import { regionRoutes } from './regions.ts';
 
@@ -44,6 +45,7 @@ export function cloudRoutes(call: OperatorCall): Route<Caller>[] {
     ...deviceRoutes(call),
     ...ringRoutes(call),
     ...nodeRoutes(call),
+    ...machineRoutes(call),
     ...regionRoutes(call),
   ];
 }

@@ -10,6 +10,7 @@ import {
   ProcessGuard,
 } from '#compute-hooks/member';
 import { guestsFolder } from '#membership/data-folder';
+import { findMaintenance } from '../../maintenance/planned-work.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 
 interface LeaseCalls extends Pick<LeaseHolder, 'readmit'> {
@@ -60,7 +61,12 @@ export function openLease(
     renewed: async (id, lease) => monitor.hear(id, lease),
   });
   const leases: HostLeases = {
-    list: async () => monitor.list(),
+    list: async () => {
+      // A member in maintenance is neither fenced nor evacuated.
+      const { machine } = findMaintenance(member.shared) ?? {};
+      const exempt = peers.list().find(({ name }) => name === machine)?.id;
+      return monitor.list().filter(({ id, isExpired }) => id !== exempt || !isExpired);
+    },
     fence: (seen, term) => monitor.fence(seen, term),
     delete: (id) => store.delete(id),
     readmit: async (id, readmission) => {

@@ -12,6 +12,7 @@ import { version } from '#membership/version';
 import type { DeviceService } from '#wire';
 import type { NodeLine } from '../../control/answers.ts';
 import type { CallArguments, CallResult } from '../../control/call-table.ts';
+import { findMaintenance } from '../../maintenance/planned-work.ts';
 import { addressOf } from '../../ports.ts';
 import { newDevice, ringChangeRunning, withDevices } from '../../roles/calls/ring-calls.ts';
 import type { MemberCore } from '../member-core.ts';
@@ -56,12 +57,18 @@ export function addMemberCalls(router: CallRouter, parts: MemberCallsParts): voi
       if (member === undefined) return (await removeNode?.(args, report)) ?? {};
       return reconciler.turns.within(() => removeMember(parts, member));
     },
-    'node-list': async (...call) => [
-      ...core.record.value.members.map((member) => lineOf(core, member)),
-      ...((await listNodes?.(...call)) ?? []).filter(({ name }) => find(name) === undefined),
-    ],
+    'node-list': async (...call) =>
+      [
+        ...core.record.value.members.map((member) => lineOf(core, member)),
+        ...((await listNodes?.(...call)) ?? []).filter(({ name }) => find(name) === undefined),
+      ].map((line) => withMaintenance(core, line)),
   });
   router.add('here', { 'ring-add-device': (wish) => addDevice(parts, wish) });
+}
+
+function withMaintenance({ record }: MemberCore, line: NodeLine): NodeLine {
+  const entry = findMaintenance({ get: (key) => record.value.values[key] });
+  return entry?.machine === line.name ? { ...line, maintenance: entry.state } : line;
 }
 
 function lineOf({ mesh, membership, record }: MemberCore, member: MemberEntry): NodeLine {

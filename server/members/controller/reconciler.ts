@@ -75,6 +75,25 @@ export class Reconciler {
     });
   }
 
+  /** Begins a ring change, or gives the running one a new target. A wave that waits for the `dead` devices is abandoned. */
+  retarget(
+    plan: (rings: { ring: Ring; goal: Ring }) => Ring,
+    dead: readonly number[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { membership } = this.core;
+    const { change } = this.data;
+    return this.turns.within(async () => {
+      await change.redirect(async () => {
+        if (dead.some((id) => (membership.map.next?.devices[id]?.weight ?? 0) > 0))
+          await change.abandonWave(signal);
+        const { ring, next } = membership.map;
+        return this.measured(plan({ ring: next ?? ring, goal: change.target() ?? ring }), signal);
+      });
+      await this.core.commit();
+    });
+  }
+
   private async activate(): Promise<void> {
     const { core } = this;
     for (const member of core.record.value.members) {

@@ -1,0 +1,78 @@
+/** `pileus maintenance …`: takes one machine out of service, and returns it. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Command } from 'commander';
+import { Failure } from '#common/failure';
+import { self } from '#server/command-name';
+import { call } from '#server/control/client';
+import type { MaintenanceLine } from '#server/machines/machine-types';
+import { progressLine } from '#server/progress';
+import {
+  type DataOptions,
+  dataOption,
+  folderOf,
+  groupCommand,
+  integerArgument,
+  jsonOption,
+  print,
+} from '../options.ts';
+import { printableText } from '../printable.ts';
+import { pollController } from './poll-controller.ts';
+
+interface StartOptions extends DataOptions {
+  readonly reason?: string;
+  readonly leaveServers?: boolean;
+  readonly timeout: number;
+  readonly json?: boolean;
+}
+
+export function maintenanceCommand(): Command {
+  const start = new Command('start')
+    .description(
+      'move the controller, the virtual IP and all servers off a machine, and wait until it may be stopped',
+    )
+    .argument('<name>', 'the machine, as `status` lists it')
+    .option('--reason <text>', 'shown in status')
+    .option('--leave-servers', 'do not migrate its servers; they stop with the machine')
+    .option('--timeout <seconds>', 'how long to wait', integerArgument(1, 86_400), 3600)
+    .addOption(dataOption())
+    .addOption(jsonOption())
+    .action(async (name: string, options: StartOptions) => {
+      const { reason, leaveServers } = options;
+      await call(folderOf(options), 'maintenance-start', { name, reason, leaveServers });
+      const maintenance = await waitUntilActive(name, options);
+      const text = `${name} is in maintenance and may be stopped. Afterwards, run: ${self} maintenance end ${name}`;
+      print(options.json === true ? maintenance : text);
+    });
+  const end = new Command('end')
+    .description('return a machine to service; migrated servers stay where they are')
+    .argument('<name>')
+    .addOption(dataOption())
+    .action(async (name: string, options: DataOptions) => {
+      await call(folderOf(options), 'maintenance-end', { name });
+      print(`The maintenance of ${name} has ended.`);
+    });
+  return groupCommand('maintenance', 'take one machine of a cluster out of service', [start, end]);
+}
+
+/** The controller continues if this is interrupted. */
+async function waitUntilActive(name: string, options: StartOptions): Promise<MaintenanceLine> {
+  const folder = folderOf(options);
+  const line = progressLine();
+  const endMs = performance.now() + options.timeout * 1000;
+  try {
+    for (; ; await sleep(1_000)) {
+      const maintenance = await pollController(folder, () =>
+        call(folder, 'maintenance-show', { name }),
+      );
+      if (maintenance.state === 'active') return maintenance;
+      const pending = maintenance.pending.join('; ') || 'handing over its roles';
+      if (performance.now() > endMs) {
+        const message = `${name} is still entering maintenance: ${pending}. Repeat the command to wait longer, or run ${self} maintenance end ${name}`;
+        throw new Failure('busy', 'maintenance-pending', message);
+      }
+      line.show({ what: printableText(`${name}: ${pending},`), done: 0, total: 0, unit: 'steps' });
+    }
+  } finally {
+    line.end();
+  }
+}

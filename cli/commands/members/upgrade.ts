@@ -1,0 +1,103 @@
+/** `pileus upgrade` and `pileus restart`. The controller does the work, so it continues if the command is interrupted. */
+import { resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Command } from 'commander';
+import { Failure, isFailure } from '#common/failure';
+import { self } from '#server/command-name';
+import { call } from '#server/control/client';
+import type { UpgradeReport } from '#server/maintenance/planned-work';
+import { type ProgressLine, progressLine } from '#server/progress';
+import {
+  type DataOptions,
+  dataOption,
+  folderOf,
+  integerArgument,
+  jsonOption,
+  print,
+} from '../options.ts';
+import { printableText } from '../printable.ts';
+import { pollController } from './poll-controller.ts';
+
+interface Options extends DataOptions {
+  readonly timeout: number;
+  readonly allowDowntime?: boolean;
+  readonly abort?: boolean;
+  readonly json?: boolean;
+}
+
+export function upgradeCommand(): Command {
+  return rollingCommand('upgrade')
+    .description('install a release on all members of a cluster, and restart them one at a time')
+    .argument(
+      '[release]',
+      "a .deb or .tgz package, or a git tag, branch or commit (default: this clone's commit, or the installed package)",
+    )
+    .action((release: string | undefined, options: Options) => {
+      const revision = release ?? 'HEAD';
+      const isFile = /\.(deb|tgz)$/.test(revision);
+      return roll(isFile ? { package: resolve(revision) } : { revision }, options);
+    });
+}
+
+export function restartCommand(): Command {
+  return rollingCommand('restart')
+    .description('restart all members of a cluster one at a time, to apply changed settings')
+    .action((options: Options) => roll({}, options));
+}
+
+const rollingCommand = (name: string): Command =>
+  new Command(name)
+    .option(
+      '--timeout <seconds>',
+      'limit for each step on a member',
+      integerArgument(1, 86_400),
+      600,
+    )
+    .option('--allow-downtime', 'also restart a member that the cloud cannot do without')
+    .option('--abort', `end a running or failed ${name}; nothing is rolled back`)
+    .addOption(dataOption())
+    .addOption(jsonOption());
+
+async function roll(source: { package?: string; revision?: string }, options: Options) {
+  const folder = folderOf(options);
+  if (options.abort === true) {
+    await call(folder, 'upgrade-abort');
+    return print(options.json ? { state: 'aborted' } : 'No further member will be restarted.');
+  }
+  const line = progressLine();
+  const wanted = { ...source, timeoutS: options.timeout, allowDowntime: options.allowDowntime };
+  try {
+    await call(folder, 'upgrade-start', wanted, { onProgress: line.show });
+    const { state, done, release, text } = await follow(options, line);
+    const { machines } = await call(folder, 'status');
+    const skipped = machines.flatMap(({ name }) => (done.includes(name) ? [] : name));
+    line.end();
+    if (options.json === true) return print({ state, done, skipped, release });
+    print(`${text}.`);
+    if (skipped.length > 0)
+      print(`Not restarted: ${skipped.join(', ')}. For these, see docs/operator/upgrade.md`);
+  } catch (error) {
+    line.end();
+    if (!isFailure(error) || error.code !== 'not-a-cluster') throw error;
+    const message = `This cloud has no other members to take over. Run ${self} down, replace the program or the settings, and run ${self} up`;
+    throw new Failure(error.kind, error.code, message);
+  }
+}
+
+async function follow(options: Options, line: ProgressLine): Promise<UpgradeReport> {
+  const folder = folderOf(options);
+  for (let shown = 0; ; await sleep(1_000)) {
+    const report = await pollController(folder, () => call(folder, 'upgrade-status'));
+    if (report === null || report.state === 'failed') {
+      const message = report?.text ?? 'Another command aborted it. Repeat this one to start again';
+      throw new Failure('conflict', 'upgrade-stopped', message);
+    }
+    for (const name of options.json === true ? [] : report.done.slice(shown)) {
+      line.end();
+      print(`${name} has restarted and caught up.`);
+    }
+    shown = report.done.length;
+    if (report.state === 'done') return report;
+    line.show({ what: `${printableText(report.text)},`, done: 0, total: 0, unit: 'steps' });
+  }
+}

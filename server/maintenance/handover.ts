@@ -1,0 +1,29 @@
+/** What must happen before a planned stop of a machine. Runs on the controller. */
+import { isFailure, messageOf } from '#common';
+import { findFailover } from '../failover/open-failover.ts';
+import { reasonsToStay } from '../machines/machine-problems.ts';
+import type { MemberContext } from '../members/member-interfaces.ts';
+
+/** Why the cloud cannot do without the machine. A planned stop closes its volumes cleanly, and its servers are the caller's concern. */
+export async function whyNeeded(member: MemberContext, name: string): Promise<string[]> {
+  return reasonsToStay(await member.status(), name, ['servers', 'volumes']);
+}
+
+/** Moves the controller off the machine. Returns what is still pending. */
+export async function handOver(member: MemberContext, name: string): Promise<string[]> {
+  const { peers, leadership } = member;
+  if (name === peers.self.name) {
+    await findFailover(member)?.switchover();
+    return ['the controller is moving'];
+  }
+  if (!leadership.controlPlane().isListening) return ['the control plane is starting'];
+  if (!peers.isReachable(name)) return [];
+  const held = await peers.of<{ held(): Promise<string | undefined> }>(name, 'address').held();
+  return held === undefined ? [] : [`the virtual IP ${held} is moving`];
+}
+
+/** An expected failure is shown as pending, and the next pass tries again. */
+export function asPending(error: unknown): string[] {
+  if (!isFailure(error) || error.kind === 'bug') throw error;
+  return [messageOf(error)];
+}

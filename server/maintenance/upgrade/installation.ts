@@ -1,0 +1,161 @@
+/** The program's files on this machine, and how git, apt or npm replaces them. */
+import { execFile } from 'node:child_process';
+import * as fs from 'node:fs';
+import { dirname, join } from 'node:path';
+import { Failure } from '#common';
+import type { Release } from '../planned-work.ts';
+
+const commandMsMax = 900_000;
+const outputBytesMax = 16 * 1024 ** 2;
+const npmFolder = '/lib/node_modules/pileus';
+const titles = {
+  git: 'a git clone',
+  debian: 'the Debian package',
+  npm: 'the npm package',
+  other: 'a plain folder',
+};
+const byHand = 'Install the release on each member yourself, then run pileus restart';
+
+export const cannotUpgrade = (message: string): Failure =>
+  new Failure('conflict', 'cannot-upgrade', message);
+
+export class Installation {
+  readonly kind: keyof typeof titles;
+  private readonly launcher: string;
+  private readonly root: string;
+
+  constructor(launcher: string) {
+    this.launcher = launcher;
+    this.root = dirname(fs.realpathSync(launcher));
+    if (this.root === '/usr/lib/pileus') this.kind = 'debian';
+    else if (this.root.endsWith(npmFolder)) this.kind = 'npm';
+    else this.kind = fs.existsSync(join(this.root, '.git')) ? 'git' : 'other';
+  }
+
+  get version(): string {
+    return versionIn(fs.readFileSync(join(this.root, 'package.json'), 'utf8'));
+  }
+
+  /** The commit that a tag, branch or hash names. A branch of `origin` takes precedence over the local one. */
+  async resolve(ref: string): Promise<string> {
+    this.requireKind('git');
+    if (ref === 'HEAD') return this.head();
+    await this.fetch();
+    const commit = (await this.findCommit(`origin/${ref}`)) ?? (await this.findCommit(ref));
+    if (commit !== undefined) return commit;
+    throw cannotUpgrade(
+      `The clone ${this.root} has no revision ${ref}. Name a tag, a branch or a commit`,
+    );
+  }
+
+  /** Returns the release's version, or fails if it could not be installed. `file` is its package. */
+  async check(release: Release, file: string): Promise<string> {
+    this.requireKind(release.kind);
+    if (release.kind === 'git' && (await this.head()) === release.id) return this.version;
+    await fs.promises.access(this.root, fs.constants.W_OK).catch(() => {
+      throw cannotUpgrade(`The service may not write to ${this.root}. ${byHand}`);
+    });
+    if (release.kind === 'git') return this.checkCommit(release.id);
+    const format = `--showformat={"name":"\${Package}","version":"\${Version}"}`;
+    return versionIn(
+      release.kind === 'npm'
+        ? await run('tar', ['-xzOf', file, 'package/package.json'])
+        : await run('dpkg-deb', ['--show', format, file]),
+    );
+  }
+
+  /** A clone returns to its former commit if the new program fails `test`. */
+  async install(release: Release, paths: { file: string; data: string }): Promise<void> {
+    if (release.kind === 'git') return this.checkOut(release.id, paths.data);
+    if (release.kind === 'npm') {
+      const prefix = this.root.slice(0, -npmFolder.length);
+      const options = ['--global', '--prefix', prefix, '--ignore-scripts', '--no-audit'];
+      await run('npm', ['install', ...options, paths.file]);
+    } else {
+      const options = ['-qy', '--reinstall', '--no-install-recommends', '--no-remove'];
+      await run('apt-get', ['install', ...options, '-o', 'DPkg::Lock::Timeout=300', paths.file]);
+    }
+    await this.test(paths.data);
+  }
+
+  /** Has the installed program read the settings. The launcher also installs its dependencies and bundles it, which shortens the restart. */
+  async test(data: string): Promise<void> {
+    await run(this.launcher, ['settings', 'show', '--data', data]);
+  }
+
+  private requireKind(kind: Release['kind']): void {
+    if (kind !== this.kind)
+      throw cannotUpgrade(
+        `Pileus runs from ${titles[this.kind]}, and this release is for ${titles[kind]}. ${byHand}`,
+      );
+  }
+
+  private async checkCommit(commit: string): Promise<string> {
+    const clone = `The clone ${this.root}`;
+    if ((await this.findCommit(commit)) === undefined) await this.fetch();
+    if ((await this.findCommit(commit)) === undefined)
+      throw cannotUpgrade(`${clone} cannot fetch commit ${commit}. Push it to the clone's remote`);
+    if ((await this.git('status', '--porcelain', '--untracked-files=no')) !== '')
+      throw cannotUpgrade(`${clone} has uncommitted changes. Commit or discard them`);
+    if (await this.isEmptyRange(`HEAD..${commit}`))
+      throw cannotUpgrade(
+        `${clone} is ahead of commit ${commit}, and data cannot be downgraded. Name a newer revision`,
+      );
+    return versionIn(await this.git('show', `${commit}:package.json`));
+  }
+
+  private async checkOut(commit: string, data: string): Promise<void> {
+    const former = await this.head();
+    if (former === commit) return this.test(data);
+    const isForward = await this.isEmptyRange(`${commit}..HEAD`);
+    await this.git(...(isForward ? ['merge', '--ff-only'] : ['checkout', '--detach']), commit);
+    try {
+      await this.test(data);
+    } catch (error) {
+      await this.git(...(isForward ? ['reset', '--keep', former] : ['checkout', '-']));
+      throw error;
+    }
+  }
+
+  private async findCommit(ref: string): Promise<string | undefined> {
+    const options = ['--ignore-missing', '--max-count=1', '--end-of-options'];
+    return (await this.git('rev-list', ...options, `${ref}^{commit}`, '--')) || undefined;
+  }
+
+  private async isEmptyRange(range: string): Promise<boolean> {
+    return (await this.git('rev-list', '--max-count=1', range, '--')) === '';
+  }
+
+  private head(): Promise<string> {
+    return this.git('rev-parse', 'HEAD');
+  }
+
+  private fetch(): Promise<string> {
+    return this.git('fetch', '--quiet', '--all', '--tags');
+  }
+
+  private git(...args: string[]): Promise<string> {
+    return run('git', ['-C', this.root, ...args]);
+  }
+}
+
+function versionIn(manifest: string): string {
+  const field = (name: string) => new RegExp(`"${name}":\\s*"([^"]+)"`).exec(manifest)?.[1];
+  const version = field('version');
+  if (field('name') === 'pileus' && version !== undefined) return version;
+  throw cannotUpgrade('That is not a release of Pileus. Check the file name or the revision');
+}
+
+function run(program: string, args: readonly string[]): Promise<string> {
+  const unattended = { GIT_TERMINAL_PROMPT: '0', DEBIAN_FRONTEND: 'noninteractive' };
+  // needrestart would restart the service from within apt.
+  const env = { ...process.env, ...unattended, NEEDRESTART_SUSPEND: '1', PILEUS_JOIN: 'now' };
+  const options = { env, cwd: '/', timeout: commandMsMax, maxBuffer: outputBytesMax };
+  return new Promise((resolve, reject) => {
+    execFile(program, args, options, (error, stdout, stderr) => {
+      if (error === null) return resolve(stdout.trim());
+      const why = (stderr.trim() || error.message).replace(/\s+/g, ' ').slice(-600);
+      reject(cannotUpgrade(`\`${[program, ...args].join(' ')}\` failed: ${why}`));
+    }).stdin?.end();
+  });
+}

@@ -1,0 +1,92 @@
+import { expect, test } from 'vitest';
+import type { UpgradeEntry } from '../planned-work.ts';
+import { planUpgrade, runStep, type UpgradeCluster } from './upgrade-steps.ts';
+
+const request = { attempt: '1', target: 'new', release: null, allowDowntime: false, timeoutS: 1 };
+
+class ModelCluster implements UpgradeCluster {
+  controller = 'a';
+  members = ['a', 'b', 'c'];
+  problems: string[] = [];
+  needed: string[] = [];
+  failsOn = '';
+  readonly events: string[] = [];
+
+  async status() {
+    const machines = this.members.map((name) => ({ name, state: 'up' }));
+    return { healthy: this.problems.length === 0, problems: this.problems, machines };
+  }
+
+  async whyNeeded() {
+    return this.needed;
+  }
+
+  async handOver(name: string) {
+    if (name !== this.controller) return [];
+    this.controller = 'b';
+    this.events.push('switchover');
+    return ['moving'];
+  }
+
+  agent(name: string) {
+    return {
+      install: async () => ({ isDone: true, ...(name === this.failsOn && { failure: 'full' }) }),
+      launch: async () => String(this.events.filter((one) => one === name).length),
+      restart: async () => void this.events.push(name),
+    };
+  }
+
+  /** Each step runs twice, as after a controller that died before it stored the outcome. */
+  async run(start: UpgradeEntry, passes = 50): Promise<UpgradeEntry> {
+    let entry = start;
+    for (let pass = 0; pass < passes && entry.state === 'running'; pass++) {
+      await runStep(entry, this);
+      const outcome = await runStep(entry, this);
+      if ('next' in outcome) entry = outcome.next;
+    }
+    return entry;
+  }
+}
+
+async function begin(state: Partial<ModelCluster> = {}) {
+  const cluster: ModelCluster = Object.assign(new ModelCluster(), state);
+  return { cluster, entry: await planUpgrade(request, undefined, cluster) };
+}
+
+test('each member restarts once, and the controller last, after a switchover', async () => {
+  const { cluster, entry } = await begin();
+  expect(await cluster.run(entry)).toMatchObject({ state: 'done', done: ['b', 'c', 'a'] });
+  expect(cluster.events).toEqual(['b', 'c', 'switchover', 'a']);
+});
+
+test('a member that became necessary during its installation is not restarted', async () => {
+  const { cluster, entry } = await begin();
+  const installed = await cluster.run(entry, 3);
+  cluster.needed = ['c is down'];
+  expect(await cluster.run(installed)).toMatchObject({ step: 'restart', done: [] });
+  expect(cluster.events).toEqual([]);
+});
+
+test('a new problem holds back the next member, and an old one does not', async () => {
+  const { cluster, entry } = await begin({ problems: ['d1 holds 3 corrupt records'] });
+  cluster.problems = ['d1 holds 12 corrupt records', 'd2 holds 3 corrupt records'];
+  const held = await cluster.run(entry);
+  expect(cluster.events).toEqual(['b']);
+  cluster.problems.pop();
+  expect((await cluster.run(held)).state).toBe('done');
+});
+
+test('a failed upgrade continues at its member; another target starts over there', async () => {
+  const { cluster, entry } = await begin({ failsOn: 'c' });
+  const failed = await cluster.run(entry);
+  expect(failed).toMatchObject({ state: 'failed', failure: 'full', done: ['b'] });
+  expect((await planUpgrade(request, failed, cluster)).remaining).toEqual(['c', 'a']);
+  const other = { ...request, target: 'newer' };
+  expect((await planUpgrade(other, failed, cluster)).remaining).toEqual(['c', 'b', 'a']);
+});
+
+test('with downtime allowed, the first of two members restarts as the controller', async () => {
+  const { cluster, entry } = await begin({ members: ['a', 'b'], needed: ['no majority'] });
+  await cluster.run({ ...entry, allowDowntime: true });
+  expect(cluster.events).toEqual(['b', 'a']);
+});
