@@ -66,7 +66,7 @@ test.each<[string, Step, Step]>([
     await repair(controller);
     await trial.settled();
   });
-  expect(pause).toBeLessThan(pauseMax);
+  expect.soft(pause).toBeLessThan(pauseMax);
 });
 
 test('a switchover moves the controller, and is not taken for a restore', async () => {
@@ -87,7 +87,7 @@ test('all machines lose power', async () => {
     await Promise.all(trial.machines.all.map((one) => one.powerOff()));
     await Promise.all(trial.machines.all.map((one) => one.boot()));
   });
-  expect(pause).toBeLessThan(120);
+  expect.soft(pause).toBeLessThan(120);
 });
 
 test('a member that has lost its replica gets another', async () => {

@@ -140,7 +140,12 @@ export class Trial {
   }
 
   private async projects(at: TestMachine, init: RequestInit) {
-    const headers = { 'x-auth-token': this.token, 'content-type': 'application/json' };
+    // A kept connection would be reset by a machine that has rebooted.
+    const headers = {
+      connection: 'close',
+      'x-auth-token': this.token,
+      'content-type': 'application/json',
+    };
     const response = await fetch(`http://${at.address}:8082/v3/projects`, { ...init, headers });
     return { status: response.status, text: await response.text() };
   }
