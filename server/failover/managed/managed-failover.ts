@@ -8,7 +8,7 @@ import {
   lostTermsMax,
   type ModeStatus,
 } from '../failover-mode.ts';
-import { ifReachable, repeat } from '../repeat.ts';
+import { ifReachable, repeat, waitFor } from '../repeat.ts';
 import { SqlSession } from '../sql-session.ts';
 import { withCopier } from './copier.ts';
 import type { NodeState } from './engine-client.ts';
@@ -18,6 +18,7 @@ import { isVoter, type Plan } from './plan.ts';
 import type { PlanStore } from './plan-store.ts';
 import { Reconciler, type ReplicaCalls, replicaService } from './reconciler.ts';
 
+const promotionMsMax = 30_000;
 const retryMsMax = 600_000;
 /** A primary whose Pileus is silent for so long is asked to switch over. */
 const orphanedAfterMs = 12_000;
@@ -199,6 +200,12 @@ export class ManagedFailover implements FailoverMode {
   /** The commit waits for a standby, which a deposed primary does not have. */
   private async takeTerm(above: number): Promise<number> {
     this.reconciler = new Reconciler(this.member);
+    // Patroni reports a primary before the promotion has ended.
+    const promoting = async () =>
+      (await this.admin.query('select 1 where pg_is_in_recovery()')).length > 0
+        ? 'PostgreSQL is still a standby'
+        : undefined;
+    await waitFor(promoting, promotionMsMax);
     const [row] = await this.admin.query<{ term: number }>(
       'update controller_term set term = greatest(term, $1) + 1 returning term',
       [above],
