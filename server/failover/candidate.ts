@@ -32,6 +32,8 @@ export interface CandidateParts {
 /** Patroni's `ttl`, and the lease in an operator's database. */
 export const leaseMs = 20_000;
 const holdMs = 12_000;
+/** A member that deposes the winner, to publish a restored database, gets this long to do so. */
+const yieldMs = 6_000;
 const failedStartsMax = 3;
 /** How long a winner may fail to lead, and a controller to answer, before it hands over. */
 const takeoverMsMax = 20_000;
@@ -47,6 +49,7 @@ export class Candidate {
   private heldUntilMs = Number.NEGATIVE_INFINITY;
   private handedOverMs = Number.NEGATIVE_INFINITY;
   private unservedSinceMs: number | undefined;
+  private ledMs = Number.NEGATIVE_INFINITY;
   private isTaking = false;
   private pauses = 0;
 
@@ -71,8 +74,10 @@ export class Candidate {
     if (outcome !== 'won') return;
     this.holdUntil(askedMs + holdMs);
     if (this.keepsFailing() && election.hasSuccessor()) return this.handOver(undefined);
-    if (leadership.isLeading()) this.problem = undefined;
-    else if (!this.isTaking) void this.takeOver();
+    if (leadership.isLeading()) {
+      this.problem = undefined;
+      this.ledMs = askedMs;
+    } else if (!this.isTaking && askedMs - this.ledMs > yieldMs) void this.takeOver();
   }
 
   handOver(to: string | undefined): Promise<void> {

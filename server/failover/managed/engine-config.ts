@@ -55,6 +55,9 @@ export function etcdEnvironment(
     ETCD_AUTO_COMPACTION_RETENTION: '10m',
     ETCD_SNAPSHOT_COUNT: '5000',
     ETCD_MAX_WALS: '2',
+    // Patroni needs a few requests a second; more threads only add wake-ups.
+    GOMAXPROCS: '1',
+    ETCD_BACKEND_BATCH_INTERVAL: '1s',
     ETCD_LOGGER: 'zap',
     ETCD_LOG_LEVEL: 'warn',
     ...(process.arch === 'arm64' && { ETCD_UNSUPPORTED_ARCH: 'arm64' }),

@@ -46,6 +46,11 @@ export class EngineFolder {
     return fs.existsSync(this.path('db', 'data', 'global', 'pg_control'));
   }
 
+  /** PostgreSQL deletes this file when it is promoted. */
+  get isStandby(): boolean {
+    return fs.existsSync(this.path('db', 'data', 'standby.signal'));
+  }
+
   async create(generation: string): Promise<void> {
     if (Buffer.byteLength(this.path('db', `.s.PGSQL.${this.port}`)) > socketBytesMax)
       throw new Failure(

@@ -21,8 +21,8 @@ import type { Programs } from './programs.ts';
 
 /** Every member holds the CA's key, so a short lifetime would protect nothing. */
 export const validDays = 36_500;
-const probeEveryMs = 15_000;
-const missedProbesMax = 4;
+const probeEveryMs = 30_000;
+const missedProbesMax = 3;
 
 interface Prepared {
   readonly generation: string;

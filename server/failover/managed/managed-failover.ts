@@ -19,6 +19,7 @@ import type { PlanStore } from './plan-store.ts';
 import { Reconciler, type ReplicaCalls, replicaService } from './reconciler.ts';
 
 const promotionMsMax = 30_000;
+const confirmEveryMs = 2_500;
 const retryMsMax = 600_000;
 /** A primary whose Pileus is silent for so long is asked to switch over. */
 const orphanedAfterMs = 12_000;
@@ -67,7 +68,7 @@ export class ManagedFailover implements FailoverMode {
     repeat(
       {
         name: 'database-engines',
-        everyMs: 500,
+        everyMs: 1_000,
         log,
         run: (signal) => this.engineTurn.within(() => this.supervise(signal)),
       },
@@ -76,7 +77,7 @@ export class ManagedFailover implements FailoverMode {
     repeat(
       {
         name: 'controller-election',
-        everyMs: 1_000,
+        everyMs: 500,
         log,
         run: async () => plans.current() && this.candidate.step(),
       },
@@ -110,6 +111,9 @@ export class ManagedFailover implements FailoverMode {
   problems(): string[] {
     return [
       this.failure?.reason ?? [],
+      this.plans.hasRestoredFile
+        ? 'loading a restored database, which will replace the current one'
+        : [],
       this.engines.problems(),
       (this.node?.isLeader && this.candidate.problem) || [],
     ].flat();
@@ -136,6 +140,7 @@ export class ManagedFailover implements FailoverMode {
           'no-database-replica',
           `Member ${member.peers.self.name} has no replica of the database. Run the command on a member that has one, or restore a backup`,
         );
+      this.node = this.runningPlan() && (await ifReachable(engines.client.node(member.peers.self)));
       await this.refuseIfBehind(plan);
       const replayed = this.node?.xlog?.replayed_timestamp;
       await createFromReplica(this, plan);
@@ -177,9 +182,19 @@ export class ManagedFailover implements FailoverMode {
 
   private election(): Election {
     const { self } = this.member.peers;
+    let askedMs = 0;
     return {
       campaign: async () => {
         if (this.runningPlan() === undefined) return 'lost';
+        // Each question to Patroni costs a TLS handshake, so standbys ask none and a working controller few.
+        if (this.engines.files.isStandby) {
+          this.node = undefined;
+          return 'lost';
+        }
+        const nowMs = systemClock.monotonicMs();
+        const isSteady = this.node?.isLeader && this.member.leadership.isLeading();
+        if (isSteady && nowMs - askedMs < confirmEveryMs) return 'unknown';
+        askedMs = nowMs;
         this.node = await ifReachable(this.engines.client.node(self));
         if (this.node?.isLeader) return 'won';
         // A primary keeps its role while Patroni renews a leader key that etcd has dropped.
@@ -220,13 +235,15 @@ export class ManagedFailover implements FailoverMode {
     if (failure !== undefined && systemClock.monotonicMs() - failure.atMs < failure.pauseMs) return;
     plans.dropIfVoid();
     const plan = plans.current();
+    const isMember = peers.list().some(({ id }) => id === peers.self.id);
     const mustCreate =
       plan === undefined
         ? leadership.controlPlane().isListening && peers.list().length > 1
         : plans.hasRestoredFile;
     try {
       if (mustCreate) await createFromSqlite(this, signal);
-      else if (plan !== undefined) await engines.apply(plan, plans.isUnpublished, signal);
+      else if (plan !== undefined && isMember)
+        await engines.apply(plan, plans.isUnpublished, signal);
       else await engines.stop();
       this.failure = undefined;
     } catch (error) {
@@ -244,9 +261,9 @@ export class ManagedFailover implements FailoverMode {
   private async reconcile(): Promise<void> {
     const plan = this.runningPlan();
     const { node } = this;
-    if (plan === undefined || node === undefined) return;
+    if (plan === undefined) return;
     if (!this.member.leadership.isLeading()) return this.replaceOrphanedPrimary(plan);
-    if (!node.isLeader) return;
+    if (!node?.isLeader) return;
     await this.plans.publish();
     // Of two members the first has the only vote, so it must have the primary too.
     const [first, ...others] = this.member.peers.list();

@@ -12,6 +12,7 @@ export const planKey = 'database';
 export class PlanStore {
   private readonly member: MemberContext;
   private readonly path: string;
+  private parsed: Plan | undefined;
   private unpublished: Plan | undefined;
 
   constructor(member: MemberContext) {
@@ -74,7 +75,8 @@ export class PlanStore {
 
   private published(): Plan | undefined {
     const value = this.member.shared.get(planKey);
-    return value === undefined ? undefined : parsePlan(value);
+    if (value !== this.parsed) this.parsed = value === undefined ? undefined : parsePlan(value);
+    return this.parsed;
   }
 
   private forget(): void {

@@ -27,7 +27,7 @@ export interface ReplicaCalls {
 const goneAfterMs = 600_000;
 /** A running standby that does not stream for so long needs WAL that the primary no longer has. */
 const stuckAfterMs = 90_000;
-const settledEveryMs = 5_000;
+const settledEveryMs = 15_000;
 
 export class Reconciler {
   private readonly member: MemberContext;

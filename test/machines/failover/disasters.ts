@@ -23,7 +23,8 @@ export function testDisasters(trial: Trial): void {
     await trial.settled();
     expect(await trial.names(witness)).not.toContain(later);
     await trial.expectNoLoss(witness);
-    await call(dataFolder(witness.data), 'recovery-finish', { force: false });
+    expect(JSON.stringify(await witness.status())).toContain(' recovery ');
+    await call(dataFolder(witness.data), 'recovery-finish', { force: true });
   });
 
   test('the last survivor continues alone, and the cluster grows again', async () => {
