@@ -84,8 +84,8 @@ export interface Leadership {
 /** Small JSON values and files that all members store. A change needs the controller, and is on a majority when it resolves. */
 export interface SharedState {
   get(key: string): unknown;
-  /** `undefined` deletes the value. */
-  set(key: string, value: unknown): Promise<void>;
+  /** `undefined` deletes the value. `as-controller` fails unless this member leads, and also works in `prepare`. */
+  set(key: string, value: unknown, how?: 'as-controller'): Promise<void>;
   follow(listener: () => void): () => void;
   /** Distributes this member's new and changed files now. `shared-paths.ts` lists them. */
   shareFiles(): Promise<void>;

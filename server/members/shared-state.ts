@@ -31,11 +31,15 @@ export function openSharedState(core: MemberCore, controller: ControllerClient):
   return {
     get: (key) => record.value.values[key],
     follow: (listener) => core.changes.add(listener),
-    set: async (key, value) => {
+    set: async (key, value, how) => {
       const json: string | undefined = JSON.stringify(value);
       if ((json?.length ?? 0) > valueBytesMax)
         throw new Failure('bug', 'value-too-large', `The shared value ${key} exceeds 64 KiB`);
-      await (await controller.of<SharedCalls>('shared')).set(key, json);
+      const calls =
+        how === undefined
+          ? await controller.of<SharedCalls>('shared')
+          : core.mesh.of<SharedCalls>(core.mesh.self.name, 'shared');
+      await calls.set(key, json);
     },
     shareFiles: async () => {
       if (record.isLeading) return core.commit();

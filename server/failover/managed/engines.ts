@@ -157,7 +157,12 @@ export class Engines {
         'patroni.yml',
         JSON.stringify(patroniConfig(config, { bin: programs.postgres.bin, etcd }), null, 2),
       );
-      const env = { HOME: files.inner('db'), MALLOC_ARENA_MAX: '1' };
+      // Patroni looks up its own address when it starts, which takes 10 s if the DNS server is silent.
+      const env = {
+        RES_OPTIONS: 'timeout:1 attempts:1',
+        HOME: files.inner('db'),
+        MALLOC_ARENA_MAX: '1',
+      };
       return { command: files.wrap([...programs.patroni, files.inner('patroni.yml')]), env };
     });
   }

@@ -50,7 +50,7 @@ export class PlanStore {
   /** On the controller. Invariant: no control plane uses a database cluster before its plan is published. */
   async publish(): Promise<void> {
     if (this.unpublished === undefined) return;
-    if (!this.isKnown) await this.member.shared.set(planKey, this.unpublished);
+    if (!this.isKnown) await this.member.shared.set(planKey, this.unpublished, 'as-controller');
     retireSqlite(sqlitePathIn(this.member.folder));
     this.forget();
   }

@@ -155,7 +155,7 @@ export class Reconciler {
       replicas,
       etcd: listed.map(({ name, url, isLearner }) => ({ name, url, isLearner })),
     };
-    if (!isDeepStrictEqual(next, plan)) await shared.set(planKey, next);
+    if (!isDeepStrictEqual(next, plan)) await shared.set(planKey, next, 'as-controller');
     const voters = replicas.length < 3 ? [peers.self] : this.membersOf(replicas);
     const wanted = await Promise.all(
       voters.map(async (member) => {
