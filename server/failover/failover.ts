@@ -1,7 +1,7 @@
 /** Failover as any member offers it: status, switchover, recovery and the export for a backup. */
 import * as fs from 'node:fs';
 import { pipeline } from 'node:stream/promises';
-import { Failure, Gate, randomHex } from '#common';
+import { Failure, Gate, randomHex, systemClock } from '#common';
 import type { MemberContext } from '../members/member-interfaces.ts';
 import type { FailoverMode, FailoverStatus, RecoverReport } from './failover-mode.ts';
 import { forceRing } from './forced-ring.ts';
@@ -18,6 +18,7 @@ interface ControllerCalls {
 }
 
 const service = 'failover';
+const reconnectMs = 8_000;
 const takeoverMsMax = 120_000;
 
 const refusal = (code: string, message: string) => new Failure('conflict', code, message);
@@ -114,6 +115,8 @@ export class Failover {
     return this.turn.within(async () => {
       const { peers } = this.member;
       const { name } = peers.self;
+      // Just after a start, living members are not connected yet.
+      if (acceptLoss && !hasQuorum(peers)) await systemClock.sleep(reconnectMs);
       const before = await this.status();
       const mode = this.mode();
       let outcome: Pick<RecoverReport, 'removedMembers' | 'losses'> = {

@@ -15,12 +15,23 @@ export interface SqliteLogParts extends LogRowsParts, OpenOptions {
   readonly log: Logger;
 }
 
+const fullPauseMs = 120_000;
+
 /** Brings the file up to date. Call it before the file is opened. */
 export async function openSqliteLog(parts: SqliteLogParts, opened: Undo): Promise<CommitLog> {
   fs.mkdirSync(dirname(parts.path), { recursive: true, mode: 0o700 });
   const ringLog = await RingLog.open(new LogRows(parts), sqliteCopy(parts), parts);
+  let failure: { readonly error: unknown; readonly atMs: number } | undefined;
   const step = async () => {
-    if (ringLog.needsCompaction) await ringLog.compact();
+    // On a full store, each attempt takes the devices' reserve for a moment.
+    if (failure !== undefined && systemClock.monotonicMs() - failure.atMs < fullPauseMs)
+      throw failure.error;
+    if (ringLog.needsCompaction)
+      await ringLog.compact().catch((error: unknown) => {
+        if (isFailure(error) && error.code === 'device-full')
+          failure = { error, atMs: systemClock.monotonicMs() };
+        throw error;
+      });
     return 'idle' as const;
   };
   const compaction = startWorker(
