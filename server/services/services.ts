@@ -7,7 +7,7 @@
 
 import assert from 'node:assert/strict';
 import type { UnavailableService } from '#cloud/api';
-import { Failure, messageOf, Undo } from '#common';
+import { Failure, isFailure, messageOf, Undo } from '#common';
 import type { ServiceLine } from '../cloud-types.ts';
 import { dispatch } from '../control/dispatch.ts';
 import type { ControlHandler } from '../control/protocol.ts';
@@ -173,7 +173,15 @@ export class Services implements OtherServices {
   }
 
   async status(): Promise<ControlStatus> {
-    const all = [...this.running.values()].map(async (service) => (await service.status?.()) ?? {});
+    const all = [...this.running].map(async ([name, service]): Promise<Partial<ControlStatus>> => {
+      try {
+        return (await service.status?.()) ?? {};
+      } catch (error) {
+        // Storage works without the database, and its status is still wanted.
+        if (!isFailure(error, 'unreachable')) throw error;
+        return { outages: [`service ${name} cannot report its status: ${error.sentence}`] };
+      }
+    });
     const own = { services: this.lines(), faults: this.workFaults };
     return joinStatus([own, ...(await Promise.all(all))]);
   }
