@@ -12,10 +12,10 @@ import {
   say,
   secondsSince,
   takePauses,
-  untilHealthy,
   untilWorking,
 } from './failover/cluster-state.ts';
 import {
+  cutAllPower,
   formFullCluster,
   type Load,
   startLoad,
@@ -97,15 +97,7 @@ test.each(cases)('%s', async (name) => {
 });
 
 test('all machines lose power', async () => {
-  for (const machine of machines.all) machine.freeze();
-  await Promise.all(machines.all.map((machine) => machine.powerOff()));
-  const beganMs = performance.now();
-  await Promise.all(machines.all.map((machine) => machine.boot()));
-  await untilHealthy(machines.all);
-  const healthy = secondsSince(beganMs);
-  await untilRecovered(machines, load);
-  say(`power on: healthy after ${healthy} s, guests serve after ${secondsSince(beganMs)} s`);
-  expect(healthy).toBeLessThanOrEqual(120);
+  expect(await cutAllPower(machines, load)).toBeLessThanOrEqual(120);
 });
 
 test('nothing that was acknowledged is lost', async () => {

@@ -1,6 +1,6 @@
 /**
  * The storm of faults on three members. The clients of test/cluster/storm alternate between all members, the probes use the shared address, and
- * two guests run. A fault lasts from 3 to 50 s, so it also ends in the middle of a failover or an evacuation.
+ * two guests run. First all machines lose power. Each later fault lasts from 3 to 50 s, so it also ends in the middle of a failover or an evacuation.
  * `PILEUS_STORM_SECONDS`, `PILEUS_STORM_SEED` and `PILEUS_STORM_FAULTS` are as in test/cluster/storm/DESIGN.md.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,6 +12,7 @@ import { StormClient } from '../cluster/storm/storm-client.ts';
 import type { TestMachines } from '../support/machines/test-machines.ts';
 import { controllerOf, findLost, say, secondsSince, takePauses } from './failover/cluster-state.ts';
 import {
+  cutAllPower,
   formFullCluster,
   type Load,
   startLoad,
@@ -52,7 +53,11 @@ async function storm(clients: Clients, figures: Figures): Promise<void> {
     random,
   );
   const victims = shuffled(machines.all, random);
-  for (const endMs = performance.now() + stormMs; performance.now() < endMs; ) {
+  const endMs = performance.now() + stormMs;
+  figures.fault = 'all power off';
+  await cutAllPower(machines, load);
+  takePauses(load.probes);
+  while (performance.now() < endMs) {
     const [[name, fault], victim] = [faults.next().value, victims.next().value];
     // An operator replaces a machine after the cluster has failed over.
     const seconds = name === 'destroyed' ? 75 : Math.round(3 + 47 * random.unit() ** 2);

@@ -7,9 +7,9 @@ import { dashboardSession, startClientProbes } from './client-probes.ts';
 import { say, secondsSince, untilHealthy, untilNone, untilWorking } from './cluster-state.ts';
 import type { Probe } from './probe.ts';
 
-export async function formFullCluster(machines: TestMachines, settings = {}): Promise<void> {
+export async function formFullCluster(machines: TestMachines): Promise<void> {
   const beganMs = performance.now();
-  await machines.formCluster({ ...guestSettings, ...settings });
+  await machines.formCluster(guestSettings);
   await machines.get('m3').pileus(['address', 'set', machines.sharedAddress]);
   await untilHealthy(machines.all);
   say(`four commands made the cluster in ${secondsSince(beganMs)} s`);
@@ -52,4 +52,17 @@ export async function untilRecovered(machines: TestMachines, load: Load): Promis
       .map((server) => `server ${server.id} has ${JSON.stringify(server.processes())}`),
   );
   await load.database.commitsMore();
+}
+
+/** Returns the seconds from the return of power until the cluster is healthy. */
+export async function cutAllPower(machines: TestMachines, load: Load): Promise<number> {
+  for (const machine of machines.all) machine.freeze();
+  await Promise.all(machines.all.map((machine) => machine.powerOff()));
+  const beganMs = performance.now();
+  await Promise.all(machines.all.map((machine) => machine.boot()));
+  await untilHealthy(machines.all);
+  const healthy = secondsSince(beganMs);
+  await untilRecovered(machines, load);
+  say(`power on: healthy after ${healthy} s, guests serve after ${secondsSince(beganMs)} s`);
+  return healthy;
 }
