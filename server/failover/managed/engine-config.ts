@@ -134,6 +134,8 @@ export function patroniConfig(
         wal_sender_timeout: '5s',
         wal_receiver_timeout: '5s',
         wal_retrieve_retry_interval: '1s',
+        // A former primary recovers twice, and would sync thousands of files singly each time. Patroni omits this for PostgreSQL 13.
+        recovery_init_sync_method: 'syncfs',
         max_wal_size: '256MB',
         max_slot_wal_keep_size: '1GB',
         // Error details quote tenants' rows.

@@ -20,6 +20,8 @@ import { Reconciler, type ReplicaCalls, replicaService } from './reconciler.ts';
 
 const promotionMsMax = 30_000;
 const confirmEveryMs = 2_500;
+/** A removed member is often replaced at once, which makes the switchover unnecessary. */
+const replacementMs = 120_000;
 const retryMsMax = 600_000;
 /** A primary whose Pileus is silent for so long is asked to switch over. */
 const orphanedAfterMs = 12_000;
@@ -40,6 +42,7 @@ export class ManagedFailover implements FailoverMode {
   private failure:
     | { readonly reason: string; readonly atMs: number; readonly pauseMs: number }
     | undefined;
+  private twoSinceMs: number | undefined;
   private controllerSeenMs = systemClock.monotonicMs();
 
   constructor(member: MemberContext, plans: PlanStore, opened: Undo) {
@@ -268,8 +271,13 @@ export class ManagedFailover implements FailoverMode {
     // Of two members the first has the only vote, so it must have the primary too.
     const [first, ...others] = this.member.peers.list();
     const isStandby = node.replication?.some((one) => one.application_name === first?.name);
-    if (first !== undefined && others.length === 1 && isVoter(plan, first) && isStandby)
+    if (first !== undefined && others.length === 1 && isVoter(plan, first) && isStandby) {
+      this.twoSinceMs ??= systemClock.monotonicMs();
+      if (systemClock.monotonicMs() - this.twoSinceMs < replacementMs) return;
+      this.twoSinceMs = undefined;
       return this.handOver(first.name);
+    }
+    this.twoSinceMs = undefined;
     await this.reconciler.step(plan, this.engines.client, node);
   }
 
