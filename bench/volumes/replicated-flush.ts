@@ -4,9 +4,9 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
-import { serverRoots, watchMachine } from './processes.ts';
+import { serverRoots, watchMachine } from '../processes.ts';
 
-const help = `node bench/replicated-flush.ts [--rounds 5] [--writes 5000] [--port-base 18000] [--rbd POOL/IMAGE --ceph-pids DIR]
+const help = `node bench/volumes/replicated-flush.ts [--rounds 5] [--writes 5000] [--port-base 18000] [--rbd POOL/IMAGE --ceph-pids DIR]
 
 Starts three members on this machine, and runs fio with one flush for each 4 KiB write. Prints the processor time of the servers per write, including
 the upload of segments and the trimming of journals. With --rbd, rounds alternate with that image, whose content is overwritten; CEPH_CONF selects the
@@ -33,7 +33,7 @@ interface Contender {
 const run = promisify(execFile);
 const ratioMax = 0.5;
 const pileus = async (data: string, ...args: string[]) =>
-  (await run(join(import.meta.dirname, '../pileus'), [...args, '--data', data])).stdout;
+  (await run(join(import.meta.dirname, '../../pileus'), [...args, '--data', data])).stdout;
 
 async function startPileus(folders: readonly [string, ...string[]]): Promise<Contender> {
   const [first, ...others] = folders;
