@@ -106,6 +106,7 @@ describe('a volume whose holder is unreachable', () => {
       code: 'volume-holder-down',
       facts: { attachment: 'root' },
     });
+    await expect(world.ended(other.delete(id))).rejects.toThrow('a server may still be running');
     await world.ended(other.detach(id, 'root', { force: true }));
     expect(await read()).toBe(7);
     await expect(guest.device.write(0, block, 0, 512)).rejects.toMatchObject({ code: 'fenced' });

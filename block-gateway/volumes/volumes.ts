@@ -212,9 +212,10 @@ export class VolumesOfGateway implements Volumes {
       await this.replacements.forget(id);
       throw missingVolume(id);
     }
-    // Deleting fences an unreachable holder by itself.
+    // Deleting fences an unreachable holder by itself. A guest there still counts as a user.
     const call: HolderCall<void> = (holder, now) => holder.delete(now, options);
-    await this.router.atHolder(head, call, call);
+    const mayFence = options.force === true || head.writeBack === undefined;
+    await this.router.atHolder(head, call, mayFence ? call : undefined);
   }
 
   private async deleteHere(head: VolumeHead, options: DeleteVolume): Promise<void> {
