@@ -49,6 +49,7 @@ export interface EngineVolume {
   readonly state: string;
   /** It is the disk of an image, and only read. */
   readonly sealed: boolean;
+  readonly durabilityChosen?: boolean;
   readonly encryption?: EngineEncryption;
   /** The oldest instant that it can be read as of, in milliseconds since 1970; absent when it keeps no past. */
   readonly oldestMs?: number;

@@ -4,6 +4,7 @@ import { type OnGrown, VolumeCore, type VolumeCoreOptions } from './core.ts';
 import { volumeFailure } from './failures.ts';
 import { type VolumesForServers, volumesForServers } from './for-servers.ts';
 import type { VolumeMirrors } from './mirrors/mirror-link.ts';
+import { findLocalVolumes, recordLocalDurability } from './recovery/chosen-durability.ts';
 import { type VolumeRecovery, volumeRecovery } from './recovery/volume-recovery.ts';
 import { type Authenticate, volumeService } from './service.ts';
 import { consistentType } from './volume-facts.ts';
@@ -62,6 +63,7 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
   ]);
   await ensureDefaultType(core);
   await ensureConsistentType(core);
+  void recordLocalDurability(core, await findLocalVolumes(core));
   return {
     service: volumeService(core, options.authenticate),
     forServers: volumesForServers(core),

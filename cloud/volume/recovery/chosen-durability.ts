@@ -1,0 +1,36 @@
+/** Older releases did not record in a volume that its type chose durability `local`. Without that record it becomes `replicated` on several machines. */
+import { isFailure } from '#common';
+import type { VolumeCore } from '../core.ts';
+import { engineTerms } from '../specs.ts';
+
+export async function findLocalVolumes({ db }: VolumeCore): Promise<string[]> {
+  const ids: string[] = [];
+  for (const type of await db.selectFrom('volume_type').select(['id', 'specs_json']).execute()) {
+    if (engineTerms(type.specs_json).durability !== 'local') continue;
+    const rows = await db
+      .selectFrom('volume')
+      .select('id')
+      .where('type_id', '=', type.id)
+      .execute();
+    for (const { id } of rows) ids.push(id);
+  }
+  return ids;
+}
+
+export async function recordLocalDurability(
+  { engine, log }: VolumeCore,
+  ids: readonly string[],
+): Promise<void> {
+  for (const id of ids) {
+    try {
+      if ((await engine.get(id)).durabilityChosen !== true)
+        await engine.change(id, { durability: 'local' });
+    } catch (error) {
+      if (isFailure(error, 'missing')) continue;
+      log.warn(
+        { err: error, volumeId: id },
+        "could not apply a volume type's durability; retrying at the next start",
+      );
+    }
+  }
+}

@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
+import { changeHead } from '../../block-gateway/volume/head/head-row.ts';
+import { newRemains, startVolumeCloud } from '../../cloud/volume/testing/cloud.ts';
+import { gatewayOver } from './gateway-cloud.ts';
+
+test("an older release's volume gets the record that its type chose durability local", async () => {
+  const store = new MemoryStore();
+  const { volumes, gateway } = await gatewayOver(store);
+  const life = { gateway, remains: newRemains() };
+  const before = await startVolumeCloud({}, 'sqlite', life);
+  const type = { name: 'scratch', extra_specs: { 'pileus:durability': 'local' } };
+  await before.call('admin', 'POST', '/types', { volume_type: type });
+  const create = async (name: string): Promise<string> =>
+    (await before.call('member', 'POST', '/volumes', { volume: { size: 1, volume_type: name } }))
+      .body.volume.id;
+  const [plain, local] = [await create('__DEFAULT__'), await create('scratch')];
+  await before.settled();
+  await before.close();
+  await changeHead(store.tables, local, ({ durabilityChosen: _new, ...head }) => head);
+
+  const after = await startVolumeCloud({}, 'sqlite', life);
+  await expect
+    .poll(() => volumes.get(local))
+    .toMatchObject({ durability: 'local', durabilityChosen: true });
+  expect(await volumes.get(plain)).not.toHaveProperty('durabilityChosen');
+  await after.close();
+  await volumes.close();
+  await life.remains.database.remove();
+});
