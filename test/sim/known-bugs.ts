@@ -1,6 +1,7 @@
 /** Bugs that `planted-bugs.ts` puts into a copy of the sources, to see whether the simulation finds them. Each was there once, or might have been. */
 
 import { failoverBugs } from './failover/known-bugs.ts';
+import { gatewayBugs } from './gateways/known-bugs.ts';
 import { leaseBugs } from './leases/known-bugs.ts';
 import { memberBugs } from './members/known-bugs.ts';
 
@@ -13,13 +14,21 @@ interface Edit {
 export interface Bug extends Edit {
   readonly name: string;
   /** What is simulated to find it; rows and blobs unless said. */
-  readonly only?: 'failover' | 'quorums' | 'leases' | 'members' | 'objects' | 'volumes';
+  readonly only?:
+    | 'failover'
+    | 'quorums'
+    | 'leases'
+    | 'members'
+    | 'objects'
+    | 'volumes'
+    | 'gateways';
   /** What has to be wrong besides. */
   readonly also?: readonly Edit[];
 }
 
 export const bugs: readonly Bug[] = [
   ...failoverBugs,
+  ...gatewayBugs,
   ...leaseBugs,
   ...memberBugs,
   {

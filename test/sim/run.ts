@@ -5,6 +5,7 @@ import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { decodeRingFile } from '#ring';
 import { simulateFailover } from './failover/simulation.ts';
+import { simulateGateways } from './gateways/simulation.ts';
 import { simulateLeases } from './leases/simulation.ts';
 import { simulateMembers } from './members/simulation.ts';
 import { simulateObjects } from './objects/simulation.ts';
@@ -24,6 +25,7 @@ const worlds = {
   members: simulateMembers,
   objects: simulateObjects,
   volumes: simulateVolumes,
+  gateways: simulateGateways,
   regions: simulateRegions,
 };
 type World = keyof typeof worlds;

@@ -1,0 +1,73 @@
+/** The bugs that `../planted-bugs.ts` plants in journals, takeovers and write-through. */
+import type { Bug } from '../known-bugs.ts';
+
+const planted: readonly Bug[] = [
+  {
+    name: 'a flush is acknowledged before its journal record is stored',
+    file: 'block-gateway/volume/flusher.ts',
+    from: 'await blobs.fenced.append(segment.blobId, index, encodeJournalRecord(batch), fence);',
+    to: 'blobs.fenced.append(segment.blobId, index, encodeJournalRecord(batch), fence).catch(() => {});',
+  },
+  {
+    name: 'a journal append is not fenced',
+    file: 'block-gateway/volume/flusher.ts',
+    from: 'const fence = { scope: volumeId, epoch };',
+    to: "const fence = { scope: 'none', epoch };",
+  },
+  {
+    name: 'recovery reads the journal of one device',
+    file: 'cluster/blobs/replicated-fenced-blobs.ts',
+    from: 'listings.flat()',
+    to: 'listings.slice(0, 1).flat()',
+  },
+  {
+    name: 'trimming a journal deletes its segment',
+    file: 'cluster/blobs/journal-records.ts',
+    from: ', 16) ^ 8)',
+    to: ', 16) ^ 0)',
+  },
+  {
+    name: 'recovery ignores tail blobs',
+    file: 'block-gateway/volume/log/replicated-log.ts',
+    from: 'batches.length > 0 ?',
+    to: 'true ?',
+  },
+  {
+    name: 'an external client gets write-back',
+    file: 'block-gateway/routing/member-writers.ts',
+    from: 'return client.remote === true || client.via !== undefined || volume.isReplicated;',
+    to: 'return false;',
+  },
+  {
+    name: 'a volume is taken from a running guest',
+    file: 'block-gateway/routing/takeovers.ts',
+    from: 'if (head.writeBack === undefined) return undefined;',
+    to: 'return undefined;',
+  },
+  {
+    name: 'a shared volume is used before the old lease has ended',
+    file: 'block-gateway/routing/takeovers.ts',
+    from: 'if (before.gateway !== nobody) return;',
+    to: 'return;',
+  },
+  {
+    name: 'a group is cut without pausing its writes',
+    file: 'block-gateway/volume/head/lease.ts',
+    from: 'this.pause = resumed.promise;',
+    to: '',
+  },
+  {
+    name: 'a fenced gateway keeps its clients',
+    file: 'block-gateway/routing/member-writers.ts',
+    from: 'if (volume.isReplicated) for',
+    to: 'if (false) for',
+  },
+  {
+    name: 'a volume stays behind after a live migration',
+    file: 'block-gateway/routing/member-writers.ts',
+    from: 'if (isAlone()) guest.cut();',
+    to: '',
+  },
+];
+
+export const gatewayBugs: readonly Bug[] = planted.map((bug) => ({ ...bug, only: 'gateways' }));
