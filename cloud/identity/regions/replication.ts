@@ -278,6 +278,8 @@ export class IdentityReplication {
       if ((await findRow(core.db, 'identity_endpoint', { region_id })) === undefined) continue;
       await core.change(async (db) => {
         await deleteRows(db, 'identity_endpoint', { region_id });
+        const child = await findRow(db, 'identity_region', { parent_region_id: region_id });
+        if (child === undefined) await deleteRows(db, 'identity_region', { id: region_id });
         await core.keyring.rotate(db);
       });
     }
