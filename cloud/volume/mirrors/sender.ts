@@ -150,12 +150,12 @@ export class Sender {
     })) {
       this.signal.throwIfAborted();
       if (inFlight.length === 0) this.pendingBytes.set(id, progress.remainingBytes + data.length);
+      if (inFlight.length === batchesInFlightMax) await acknowledge(1);
       const written = peer.write({ id, pin, doneOffset, extents, data }).then(() => progress);
       // Its failure is thrown when its turn comes.
       written.catch(() => undefined);
       inFlight.push(written);
       this.sentBatches++;
-      if (inFlight.length === batchesInFlightMax) await acknowledge(1);
     }
     await acknowledge(inFlight.length);
   }

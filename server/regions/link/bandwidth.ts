@@ -5,8 +5,8 @@ import type { Clock } from '#common';
 const pieceBytesMax = 256 * 1024;
 const pieceBytesMin = 4096;
 const piecesPerSecond = 50;
-/** Unused time that may be caught up on. It covers late timers and a round trip between two batches. */
-const burstMs = 200;
+/** A shorter pause, as for a late timer or an acknowledgement, is caught up on. An idle link saves up nothing. */
+const pauseMsMax = 1_000;
 /** HTTP/2, TLS and TCP headers of a write that travels alone. */
 const overheadBytes = 100;
 
@@ -37,7 +37,8 @@ export class Bandwidth {
 
   private async reserve(durationMs: number): Promise<void> {
     const nowMs = this.clock.monotonicMs();
-    this.freeAtMs = Math.max(this.freeAtMs, nowMs - burstMs) + durationMs;
+    if (nowMs - this.freeAtMs > pauseMsMax) this.freeAtMs = nowMs;
+    this.freeAtMs += durationMs;
     if (this.freeAtMs > nowMs) await this.clock.sleep(this.freeAtMs - nowMs);
   }
 }
