@@ -1,6 +1,5 @@
 /** `Regions` over the directory: one `Peer` for each other region, the offered services, and the heartbeat that merges directories. */
 import { createHash } from 'node:crypto';
-import type { Duplex } from 'node:stream';
 import { Value } from 'typebox/value';
 import type { Rows } from '#cluster';
 import { type Clock, Failure, isFailure, type Logger } from '#common';
@@ -39,7 +38,6 @@ export class JoinedRegions implements Regions {
   private readonly parts: JoinedRegionsParts;
   private readonly peers = new Map<string, Peer>();
   private readonly services = new Map<string, (from: Region) => object>();
-  private readonly protocols = new Map<string, (stream: Duplex, from: Region) => void>();
   private readonly listeners = new Set<() => void>();
   private wasSender = false;
   private isClosed = false;
@@ -94,14 +92,6 @@ export class JoinedRegions implements Regions {
     );
   }
 
-  accept(protocol: string, take: (stream: Duplex, from: Region) => void): void {
-    this.protocols.set(protocol, take);
-  }
-
-  async connect(region: string, protocol: string): Promise<Duplex> {
-    return this.getPeer(region).open(protocol);
-  }
-
   addLag(source: () => Promise<readonly Lag[]>): void {
     this.lag.add(source);
   }
@@ -144,13 +134,8 @@ export class JoinedRegions implements Regions {
 
   private accessOf(from: Region): Access {
     return {
-      region: from.name,
       bandwidth: this.peers.get(from.id)?.bandwidth,
       findService: (name) => this.services.get(name)?.(from),
-      findProtocol: (name) => {
-        const take = this.protocols.get(name);
-        return take && ((stream) => take(stream, from));
-      },
     };
   }
 
@@ -227,8 +212,9 @@ export class JoinedRegions implements Regions {
   /** These regions have removed this one, so it removes them in turn. */
   private async leave(ids: readonly string[]): Promise<void> {
     const { store, clock, log } = this.parts;
+    const others = store.peers.map(({ id }) => id).filter((id) => ids.includes(id));
+    if (others.length === 0) return;
     log.warn('this region was removed by its peers and continues without them');
-    const others = ids.filter((id) => id !== store.self.id);
     const removal = { by: store.self.name, atUs: clock.nowUs() };
     await store.update(({ directory }) => ({
       directory: withoutRegions(directory, others, removal),

@@ -93,7 +93,7 @@ export async function admissionAccess(parts: JoiningParts, claim: Claim): Promis
     },
     admit: (request) => admit(parts, claim, request),
   };
-  return { region: '', findService: (name) => (name === 'admission' ? calls : undefined) };
+  return { findService: (name) => (name === 'admission' ? calls : undefined) };
 }
 
 function nameFor(directory: Directory, claim: Claim, wanted: string | undefined): string {

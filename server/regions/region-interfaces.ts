@@ -1,5 +1,4 @@
 /** Joined regions, as the data plane of each member sees them. Nothing here is loaded until the cloud invites or joins a region. */
-import type { Duplex } from 'node:stream';
 import type { Cluster } from '#cluster';
 import type { Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';
@@ -62,9 +61,6 @@ export interface Regions {
    * within about 6 s of silence, and at once from then on. They are never retried. Keep about 16 MiB in flight to fill a link.
    */
   of<Calls extends object>(region: string, service: string, options?: CallOptions): Calls;
-  accept(protocol: string, take: (stream: Duplex, from: Region) => void): void;
-  /** A byte stream with backpressure, within the bandwidth limit. Opening it costs no round trip. */
-  connect(region: string, protocol: string): Promise<Duplex>;
   /** Polled about once a second, on the sender only. An idle source must advance `syncedUntilUs` too. */
   addLag(source: () => Promise<readonly Lag[]>): void;
 }

@@ -1,7 +1,6 @@
 /** One outgoing HTTP/2 connection to a member of another region. Each call is a stream. */
 import { once } from 'node:events';
 import * as http2 from 'node:http2';
-import type { Duplex } from 'node:stream';
 import * as tls from 'node:tls';
 import { Failure, messageOf } from '#common';
 import type { CertificateAndKey } from '#wire';
@@ -11,7 +10,6 @@ import {
   type Answer,
   encodeMessage,
   fingerprintOf,
-  limitedStream,
   pathPrefix,
   readMessage,
   sessionOptions,
@@ -91,7 +89,7 @@ export class Connection {
   /** `name` is `service/method`. */
   async call(name: string, args: readonly unknown[], idleMsMax = idleMsDefault): Promise<unknown> {
     const request = encodeMessage(args);
-    const stream = this.request(`call/${name}`);
+    const stream = this.request(name);
     stream.setTimeout(idleMsMax, () =>
       stream.destroy(new Error(`no answer for ${idleMsMax / 1000} s`)),
     );
@@ -108,11 +106,6 @@ export class Connection {
     }
     if ('error' in answer) throw reviveError(answer.error);
     return answer.result;
-  }
-
-  open(protocol: string): Duplex {
-    const broken = regionUnreachable(this.options.region, `the ${protocol} stream was reset`);
-    return limitedStream(this.request(`stream/${protocol}`), this.options.bandwidth, broken);
   }
 
   close(): void {

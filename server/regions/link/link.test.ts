@@ -1,8 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import * as net from 'node:net';
-import { type Duplex, Writable } from 'node:stream';
-import { buffer } from 'node:stream/consumers';
+import { Writable } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Clock, Failure, silentLogger, systemClock, systemRandom, Undo } from '#common';
 import { type CertificateAndKey, createAuthority } from '#wire';
@@ -15,7 +14,6 @@ const newKey = () => createAuthority({ cluster: 'test', clock: systemClock, rand
 const fingerprintOf = ({ certificate }: CertificateAndKey) =>
   new X509Certificate(certificate).fingerprint256;
 let options: DialOptions;
-let takeStream: (stream: Duplex) => void;
 /** The relay's end of the newest connection. */
 let wire: net.Socket;
 
@@ -38,7 +36,7 @@ beforeAll(async () => {
     authenticate: async (fingerprint) => {
       if (fingerprint !== fingerprintOf(own))
         throw new Failure('denied', 'region-unknown', 'Unknown');
-      return { region: 'oslo', findService: () => calls, findProtocol: () => takeStream };
+      return { findService: () => calls };
     },
   });
   const relay = net.createServer((socket) => {
@@ -98,7 +96,6 @@ test('each end refuses a certificate that it does not know', async () => {
   await expect(connection.call('test/count', [Buffer.alloc(2 ** 24)])).rejects.toMatchObject({
     code: 'region-unknown',
   });
-  await expect(buffer(connection.open('test'))).rejects.toMatchObject({ kind: 'unreachable' });
 });
 
 test('a call fails when the peer is silent or the connection breaks', async () => {
@@ -111,24 +108,8 @@ test('a call fails when the peer is silent or the connection breaks', async () =
   await expect(hanging).rejects.toMatchObject({ code: 'region-unreachable' });
 });
 
-test('a stream carries bytes both ways, and a broken one never looks complete', async () => {
-  const connection = await Connection.dial(options);
-  takeStream = (stream) => stream.pipe(stream);
-  const bytes = systemRandom.bytes(2 ** 20);
-  expect((await buffer(connection.open('test').end(bytes))).equals(bytes)).toBe(true);
-
-  const accepted = new Promise<Duplex>((resolve) => {
-    takeStream = resolve;
-  });
-  const ends = [connection.open('test').end('request'), await accepted];
-  ends[1]?.write('half of the answer');
-  const answer = buffer(ends[0] as Duplex);
-  wire.destroy();
-  await expect(answer).rejects.toMatchObject({ code: 'region-unreachable' });
-});
-
 test.each([2 ** 16, 2 ** 22])(
-  'a limit of %i bytes a second is held although timers are late',
+  'a limit of %i bytes a second is held despite late timers and pauses',
   async (limit) => {
     let nowMs = 0;
     const clock: Clock = {
@@ -139,7 +120,11 @@ test.each([2 ** 16, 2 ** 22])(
       },
     };
     const sink = new Writable({ write: (_chunk, _encoding, done) => done() });
-    await new Bandwidth(clock, () => limit).write(sink, Buffer.alloc(10 * limit));
+    const bandwidth = new Bandwidth(clock, () => limit);
+    for (let batch = 0; batch < 5; batch++) {
+      if (batch > 0) nowMs += 400;
+      await bandwidth.write(sink, Buffer.alloc(2 * limit));
+    }
     expect(Math.abs(nowMs / 10_000 - 1)).toBeLessThan(0.03);
   },
 );

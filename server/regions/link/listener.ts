@@ -1,18 +1,15 @@
 /** The region port. A caller is identified by its certificate or by an invitation, before its request body is read. */
 import * as http2 from 'node:http2';
 import type { Socket } from 'node:net';
-import type { Duplex } from 'node:stream';
 import * as tls from 'node:tls';
-import { type Address, Failure, isFailure, type Logger, systemClock, systemNet } from '#common';
+import { type Address, isFailure, type Logger, systemClock, systemNet } from '#common';
 import type { CertificateAndKey } from '#wire';
 import { describeError } from '../../planes/link/errors.ts';
 import { Bandwidth } from './bandwidth.ts';
-import { regionUnreachable } from './connection.ts';
 import {
   encodeMessage,
   fingerprintOf,
   invitationHeader,
-  limitedStream,
   pathPrefix,
   readMessage,
   sessionOptions,
@@ -23,10 +20,8 @@ import { invoke } from './remote-calls.ts';
 
 /** What an authenticated caller may use. */
 export interface Access {
-  readonly region: string;
   readonly bandwidth?: Bandwidth | undefined;
   findService(name: string): object | undefined;
-  findProtocol?(name: string): ((stream: Duplex) => void) | undefined;
 }
 
 export interface ListenerParts {
@@ -103,9 +98,8 @@ interface Request {
 
 async function serve({ stream, headers, authenticate }: Request, log: Logger): Promise<void> {
   const path = headers[':path'] ?? '';
-  const route = path.startsWith(`${pathPrefix}/`) ? path.split('/').slice(2) : [];
-  const [kind, name = '', method = ''] = route;
-  if (kind === 'stream') return acceptStream(stream, name, await authenticate());
+  const route = path.startsWith(`${pathPrefix}/`) ? path.split('/').slice(3) : [];
+  const [name = '', method = ''] = route;
   let bandwidth = unlimited;
   let answer: Buffer;
   try {
@@ -123,13 +117,4 @@ async function serve({ stream, headers, authenticate }: Request, log: Logger): P
   stream.respond({ ':status': 200 });
   await bandwidth.write(stream, answer);
   stream.end();
-}
-
-function acceptStream(stream: http2.ServerHttp2Stream, protocol: string, access: Access): void {
-  const take = access.findProtocol?.(protocol);
-  if (take === undefined)
-    throw new Failure('missing', 'no-such-call', `There is no stream protocol ${protocol}`);
-  stream.respond({ ':status': 200 });
-  const broken = regionUnreachable(access.region, `the ${protocol} stream was reset`);
-  take(limitedStream(stream, access.bandwidth ?? unlimited, broken));
 }

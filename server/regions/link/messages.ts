@@ -1,15 +1,13 @@
 /** What both ends of the link share (docs/formats/region-link.md). */
-import { constants, type Http2Stream } from 'node:http2';
-import { Duplex } from 'node:stream';
+import type { Http2Stream } from 'node:http2';
 import type { TLSSocket } from 'node:tls';
 import { deserialize, serialize } from 'node:v8';
 import { Failure } from '#common';
 import type { DescribedError } from '../../planes/link/errors.ts';
-import type { Bandwidth } from './bandwidth.ts';
 
 export type Answer = { readonly result: unknown } | { readonly error: DescribedError };
 
-export const pathPrefix = '/v1';
+export const pathPrefix = '/v1/call';
 export const invitationHeader = 'pileus-invitation';
 export const urgentHeader = 'pileus-urgent';
 
@@ -49,29 +47,3 @@ export async function readMessage(stream: Http2Stream): Promise<unknown> {
 
 export const fingerprintOf = (socket: TLSSocket): string | undefined =>
   socket.getPeerX509Certificate()?.fingerprint256;
-
-/** The stream within a bandwidth limit. Node.js reports a reset stream as a normal end; this one fails instead. */
-export function limitedStream(stream: Http2Stream, bandwidth: Bandwidth, broken: Failure): Duplex {
-  const limited = new Duplex({
-    read: () => void stream.resume(),
-    write: (chunk: Buffer, _encoding, done) => {
-      bandwidth.write(stream, chunk).then(
-        () => done(),
-        () => done(broken),
-      );
-    },
-    final: (done) => void stream.end(() => done()),
-    destroy: (error, done) => {
-      const isComplete = limited.readableEnded && limited.writableFinished;
-      if (!isComplete) stream.destroy(error ?? broken);
-      done(error);
-    },
-  });
-  const isReset = () => stream.aborted || (stream.rstCode ?? 0) !== constants.NGHTTP2_NO_ERROR;
-  stream.on('data', (chunk: Buffer) => limited.push(chunk) || stream.pause());
-  stream.on('end', () => (isReset() ? limited.destroy(broken) : limited.push(null)));
-  stream.on('close', () => (stream.readableEnded && !isReset()) || limited.destroy(broken));
-  stream.on('error', () => limited.destroy(broken));
-  // Its user sees the error at the next read or write; without a listener it would end the process.
-  return limited.on('error', () => undefined);
-}

@@ -2,7 +2,6 @@
  * The link to one other region: two connections to one of its members. Heartbeats and urgent calls use the first, so that
  * they never queue behind bulk data. When a heartbeat fails, both are closed and all members are dialled again.
  */
-import type { Duplex } from 'node:stream';
 import {
   type Clock,
   isFailure,
@@ -56,10 +55,6 @@ export class Peer {
 
   async call({ service, method, args }: Invocation, isUrgent: boolean): Promise<unknown> {
     return this.lane(isUrgent ? 'urgent' : 'bulk').call(`${service}/${method}`, args);
-  }
-
-  open(protocol: string): Duplex {
-    return this.lane('bulk').open(protocol);
   }
 
   /** Does not wait for a dial that is under way; that one closes its own connections. */
