@@ -25,6 +25,7 @@ const run = (script: string) =>
 test('the disaster drill works as printed', async () => {
   const printed = await run(scriptOf('regions.md', 'Disaster drill'));
   expect(printed).toContain('region oslo: connected, lag');
+  expect(printed).toMatch(/ordered in paris.*ordered in oslo/s);
   expect(printed).not.toContain('Pattern verification failed');
   expect(printed.match(/^read \d+\/\d+ bytes/gm)).toHaveLength(2);
 });

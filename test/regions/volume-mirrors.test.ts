@@ -1,4 +1,4 @@
-/** Volume mirrors between two regions 100 ms apart. Prints the figures of docs/regions.md. */
+/** Volume mirrors between two regions 100 ms apart. Prints what it measures. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
