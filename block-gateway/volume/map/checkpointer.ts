@@ -59,6 +59,9 @@ export class Checkpointer implements SegmentListener {
     this.next = checkpoint?.next ?? 1;
     this.bytes = checkpoint?.bytes ?? 0;
     options.queue.listen(this);
+    options.queue.signal.addEventListener('abort', () =>
+      reportSuccess(options.context.log, checkpointOf(options.volumeId)),
+    );
   }
 
   /** Begins a checkpoint when enough was written since the last. */

@@ -31,6 +31,9 @@ export class Uploader implements SegmentListener {
   constructor(options: UploaderOptions) {
     this.options = options;
     options.queue.listen(this);
+    options.queue.signal.addEventListener('abort', () =>
+      reportSuccess(options.context.log, uploadOf(options.volumeId)),
+    );
   }
 
   /** Waits for what the store is doing right now; the queue has ended before. */

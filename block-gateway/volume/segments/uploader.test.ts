@@ -1,0 +1,23 @@
+import { pino } from 'pino';
+import { expect, test } from 'vitest';
+import { Failure, WorkHealth } from '#common';
+import { volumeId, World } from '../../testing/world.ts';
+
+test('failed uploads are no longer reported once the volume is taken over', async () => {
+  const log = pino({ level: 'silent' });
+  const world = new World({ log });
+  const health = new WorkHealth(log, world.clock);
+  await world.addVolume(1 << 20);
+  const volume = await (await world.engine()).open(volumeId);
+  let failure = new Failure('unreachable', 'no-quorum', 'No quorum');
+  world.store.hook = async (operation) => {
+    if (operation === 'put-blob') throw failure;
+  };
+  await volume.write(0, Buffer.alloc(4096, 1), 0, 4096);
+  await world.clock.advance(90_000);
+  expect(health.failing()).toMatchObject([{ name: 'segment upload' }]);
+
+  failure = new Failure('denied', 'fenced', 'Fenced');
+  await world.clock.advance(10_000);
+  expect(health.failing()).toEqual([]);
+});
