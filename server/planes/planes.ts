@@ -222,7 +222,10 @@ export class Planes {
     const { objects, change } = dataPlane.internals;
     const place = isWildcard(parts.place.host) ? { ...parts.place, host: ownHost } : parts.place;
     await ensureFree(systemNet, addressOf(place, 'storage'));
-    const { writeFirstMember } = await import('../members/joining/first-member.ts');
+    const { checkFirstMember, writeFirstMember } = await import(
+      '../members/joining/first-member.ts'
+    );
+    checkFirstMember(this.context);
     await objects.endSoleCoordination();
     try {
       await change.stop();

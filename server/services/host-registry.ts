@@ -1,7 +1,7 @@
 /** The known compute hosts and the disks of their guests. It is separate from compute, so that guests keep their disks while compute is not running. */
 import { membersOf, serverDisksOf } from '#compute-hooks';
 import { MemberHosts } from '../hosts/members/member-hosts.ts';
-import { hostNames, takeOverList } from '../hosts/registry.ts';
+import { hostNames, memberIdOf, takeOverList } from '../hosts/registry.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'host-registry'> = async (parts) => {
@@ -12,6 +12,10 @@ export const open: OpenService<'host-registry'> = async (parts) => {
   await takeOverList(folder, members);
   const memberHosts = member && new MemberHosts(member, members, context);
   if (member !== undefined) await memberHosts?.ensure(member.self.id);
-  else for (const { name } of await members.list()) await data.gateway.admit(name);
+  else {
+    // A single machine has members only from a cluster's backup.
+    for (const { name, fingerprint } of await members.list())
+      await (memberIdOf(fingerprint) ? members.remove(name) : data.gateway.admit(name));
+  }
   return { provides: { members, localHosts, memberHosts, disks: serverDisksOf(controller.state) } };
 };

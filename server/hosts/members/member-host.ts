@@ -4,6 +4,7 @@ import type { NetworkHost } from '#cloud/network/member';
 import { Failure, messageOf, systemClock } from '#common';
 import {
   directMigrationCalls,
+  type Hypervisor,
   hypervisorCalls,
   type MemoryStreams,
   shutdownCalls,
@@ -65,13 +66,23 @@ export const openMemberHost: MemberRole = async (member, opened) => {
       return {};
     },
   });
-  member.onJoin(async () => {
-    if (context.settings.compute.hosts === 1) return;
-    const message =
-      'A machine that simulates several compute hosts cannot form a cluster. Move the servers to its first host, set compute.hosts to 1 and restart';
-    throw new Failure('conflict', 'hosts-played', message);
-  });
+  refuseRemovalWithGuests(member, async () => (lease.isHeld ? await hypervisor.list() : []));
 };
+
+/** They would be evacuated as after a power loss, although they could be migrated. */
+function refuseRemovalWithGuests(member: MemberContext, list: Hypervisor['list']): void {
+  const { peers } = member;
+  const calls = {
+    running: async () => (await list()).filter(({ power }) => power !== 'off').length,
+  };
+  peers.offer('guests', calls);
+  member.onRemove(async ({ name }) => {
+    if (!peers.isReachable(name) || (await peers.of<typeof calls>(name, 'guests').running()) === 0)
+      return;
+    const message = `Member ${name} still runs servers. Migrate or stop them first; openstack server list --all-projects --long shows their hosts`;
+    throw new Failure('conflict', 'member-has-servers', message);
+  });
+}
 
 function memoryStreams({ peers }: MemberContext): MemoryStreams {
   const protocol = 'guest-memory';

@@ -1,6 +1,6 @@
 /** Turns the data folder of a single machine into that of a cluster's only member. `member-id` is written last, so a crash before it changes nothing. */
 import { hostname } from 'node:os';
-import { randomHex } from '#common';
+import { Failure, randomHex } from '#common';
 import { type ClusterMap, encodeMap } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/data-folder';
 import { type MemberEntry, saveRecord } from '#membership/record/cluster-record';
@@ -12,6 +12,14 @@ import { saveCopyVersion } from '../identity/open-identity.ts';
 import { measureDevices } from '../member-storage.ts';
 import { SharedFiles, withEdits } from '../shared-files.ts';
 import { nameFromHost, unusedName } from './application.ts';
+
+/** A member has one compute host, so the servers of a second would be left behind. */
+export function checkFirstMember({ settings }: RoleContext): void {
+  if (settings.compute.hosts === 1) return;
+  const message =
+    'A machine that simulates several compute hosts cannot form a cluster. Move the servers to its first host, set compute.hosts to 1 and restart';
+  throw new Failure('conflict', 'hosts-played', message);
+}
 
 export async function writeFirstMember(
   { folder, place, map }: { folder: DataFolder; place: Place; map: ClusterMap },

@@ -83,7 +83,7 @@ export class DatabaseServer extends TestServer {
     await until(list, (left) => left.length === 1);
     const printed = await machines
       .get(await this.host())
-      .pileus(['volume', 'attach', volume, '--json']);
+      .pileus(['volume', 'show', volume, '--json']);
     const [uri = printed] = /nbd\+unix:[^"]+/.exec(printed) ?? [];
     const faults = await faultsOfDatabase(machines.folder, uri, this.committed);
     if (faults.length > 0) throw new Error(faults.join('\n'));
