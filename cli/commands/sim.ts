@@ -54,7 +54,7 @@ export function simCommand(): Command {
     )
     .option(
       '--only <parts>',
-      'comma-separated list of cluster, quorums, failover, leases, members, objects, volumes, gateways (default: all)',
+      'comma-separated list of cluster, quorums, failover, leases, members, objects, volumes, gateways, regions (default: all)',
     )
     .option('--without <kinds>', 'fault and operation types to omit from the volume simulation')
     .option('--events', 'print every fault and check')

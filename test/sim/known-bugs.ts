@@ -4,6 +4,7 @@ import { failoverBugs } from './failover/known-bugs.ts';
 import { gatewayBugs } from './gateways/known-bugs.ts';
 import { leaseBugs } from './leases/known-bugs.ts';
 import { memberBugs } from './members/known-bugs.ts';
+import { regionBugs } from './regions/region-bugs.ts';
 
 interface Edit {
   readonly file: string;
@@ -15,6 +16,7 @@ export interface Bug extends Edit {
   readonly name: string;
   /** What is simulated to find it; rows and blobs unless said. */
   readonly only?:
+    | 'regions'
     | 'failover'
     | 'quorums'
     | 'leases'
@@ -27,6 +29,7 @@ export interface Bug extends Edit {
 }
 
 export const bugs: readonly Bug[] = [
+  ...regionBugs,
   ...failoverBugs,
   ...gatewayBugs,
   ...leaseBugs,

@@ -27,6 +27,7 @@ const days = {
   members: '0.02',
   objects: '0.1',
   volumes: '0.003',
+  regions: '1',
   gateways: '0.002',
 };
 

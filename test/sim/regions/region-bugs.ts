@@ -1,0 +1,61 @@
+/** Bugs that `planted-bugs.ts` puts into asynchronous buckets and the change feed. */
+import type { Bug } from '../known-bugs.ts';
+
+const bugs: readonly Bug[] = [
+  {
+    name: 'a stamp follows the clock alone',
+    file: 'objects/regions/stamps/stamp.ts',
+    from: 'Math.max(leastUs, replaced.timeUs + 2)',
+    to: 'leastUs',
+  },
+  {
+    name: 'a change of tags can undo a lock',
+    file: 'objects/regions/stamps/local-writes.ts',
+    from: 'stamp.locks + Number(isLock)',
+    to: 'stamp.locks',
+  },
+  {
+    name: 'a merge ignores deletion records',
+    file: 'objects/regions/shipping/merge-offer.ts',
+    from: 'await findDeletion(context, regions, offer)',
+    to: '(offer.isDeleted && (await findDeletion(context, regions, offer)))',
+  },
+  {
+    name: 'a late offer revives a purged deletion',
+    file: 'objects/regions/shipping/merge-offer.ts',
+    from: 'mayBePurged && !(await merging.isStillHeld())',
+    to: 'false',
+  },
+  {
+    name: 'the loser of a conflict is dropped',
+    file: 'objects/regions/shipping/merge-offer.ts',
+    from: 'isOurs && !follows(winner, stamp)',
+    to: 'false',
+  },
+  {
+    name: 'each region decides conditions itself',
+    file: 'objects/regions/home-decisions.ts',
+    from: 'if (isAtHome(container)) return await writeRowHere',
+    to: 'return await writeRowHere',
+  },
+  {
+    name: 'lag leaves out the backlog',
+    file: 'objects/replication/job.ts',
+    from: 'this.backlog.sinceUs, scanUs',
+    to: 'scanUs',
+  },
+  {
+    name: 'the cursors pass names that are only in memory',
+    file: 'objects/replication/follower.ts',
+    from: 'for (const job of jobs) await job.save();',
+    to: '',
+  },
+  {
+    name: 'a gap in the feed starts no scan',
+    file: 'objects/replication/follower.ts',
+    from: 'if (pass.hasGap) this.epoch =',
+    to: 'if (pass.hasGap) this.epoch ||=',
+  },
+];
+
+export const regionBugs: readonly Bug[] = bugs.map((bug) => ({ ...bug, only: 'regions' }));
