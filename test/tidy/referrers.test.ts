@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { volumeReferrers } from '#block-gateway';
 import { measureReferrers } from '#cloud/metering/referrers';
 import { type Blobs, joinReferrers, type Tables } from '#cluster';
+import { computeReferrers } from '#compute-hooks/referrers';
 import { objectReferrers } from '#objects';
 import { controlReferrers } from '#server/recovery/control-records';
 
@@ -38,6 +39,7 @@ test('whoever adds a table says which blobs its rows refer to', () => {
   const known = joinReferrers(
     objectReferrers,
     volumeReferrers(nowhere),
+    computeReferrers,
     measureReferrers,
     controlReferrers,
   );
