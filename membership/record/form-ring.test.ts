@@ -77,3 +77,16 @@ test("a removed machine's replicas all move in the first wave", () => {
     'm3',
   );
 });
+
+test('a removal waits if it leaves too few devices for a stored erasure code', () => {
+  const { ring, members } = grow([10, 10], [10, 10], [10, 10]);
+  const removal = {
+    ring,
+    goal: ring,
+    members: members.slice(0, 2),
+    leaving: new Set([4, 5]),
+    portOf: () => 8090,
+  };
+  expect(formRing({ ...removal, isTooNarrow: (devices) => devices < 6 })).toBeUndefined();
+  expect(formRing({ ...removal, isTooNarrow: (devices) => devices < 4 })).toBeDefined();
+});

@@ -1,5 +1,7 @@
 /** The ring that a set of members should have. Of two machines the first keeps a majority of every partition, so the second may fail. */
+
 import { buildClusterRing, machineOf, type Ring, type RingDevice } from '#ring';
+import { weightedDevices } from '../code-width.ts';
 import { deviceName } from '../device-ids.ts';
 import type { MemberEntry } from './cluster-record.ts';
 
@@ -11,6 +13,8 @@ export interface FormOptions {
   /** Those that stay, in order of joining. */
   readonly members: readonly MemberEntry[];
   readonly leaving: ReadonlySet<number>;
+  /** Whether so few devices would put two fragments of a stored blob on one. */
+  isTooNarrow?(devices: number): boolean;
   portOf(member: MemberEntry): number;
 }
 
@@ -32,6 +36,7 @@ export function formRing(options: FormOptions): Ring | undefined {
       : Math.max(goal.replicaCount, replicasMin);
   const first = used.filter(({ id }) => owns(members[0], id));
   if (used.length < replicas || (machines === 2 && 2 * first.length <= replicas)) return undefined;
+  if (used.length < weightedDevices(ring) && options.isTooNarrow?.(used.length)) return undefined;
   const spec = { partPower: ring.partPower, replicas, overload, minPartHours: 0, seed: 0, devices };
   return buildClusterRing(spec, ring, { majorityOn: first.map(machineOf)[0] });
 }

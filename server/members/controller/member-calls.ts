@@ -101,7 +101,7 @@ async function removeMember(
   const isDrained = state !== 'joining' && core.mesh.isReachable(name);
   const rest = withoutMembers(core.record.value, [name]);
   if (isDrained && reconciler.plan(rest) === undefined)
-    throw refuse('holds replicas for which the others have no devices. Join its replacement first');
+    throw refuse('holds data for which the others have no devices. Join its replacement first');
   if (!isDrained && holdsMajority(core, rest.removed))
     throw refuse('is down, and some partitions have no majority without it. Start it first');
   if (state !== 'joining') for (const check of removalChecks) await check(memberOf(member));

@@ -6,8 +6,10 @@
  *  3. A ring change fills new members and drains departing ones. A change that is running gets a new target.
  *  4. Members and devices that have left the ring are forgotten.
  */
+
 import { Gate } from '#common';
 import type { ClusterMap, ClusterNode } from '#membership/cluster-map';
+import { widthProblems } from '#membership/code-width';
 import {
   activeMembers,
   type ClusterRecord,
@@ -66,7 +68,10 @@ export class Reconciler {
   /** The ring for this record; undefined if its members have too few devices. */
   plan({ members, removed }: ClusterRecord): Ring | undefined {
     const { ring, next } = this.core.membership.map;
+    const stored = this.data.replicator.status().fragments.codes;
+    const policies = this.data.objects.codingPolicies;
     return formRing({
+      isTooNarrow: (devices) => widthProblems({ stored, policies }, devices).length > 0,
       ring: next ?? ring,
       goal: this.data.change.target() ?? ring,
       members: members.filter(({ state }) => state === 'active'),
