@@ -1,0 +1,73 @@
+import '../../cluster/feed/quorum-feed.ts';
+import './candidate.ts';
+import { expect, test } from 'vitest';
+import { defaultsOf, Failure, silentLogger } from '#common';
+import { World } from '../../cluster/testing/world.ts';
+import { createObjectService } from '../create-service.ts';
+import { objectSettings } from '../settings.ts';
+import type { Destination } from './replication-service.ts';
+
+const place = { account: 'a', name: 'c' };
+
+test('one process sends, another takes over its backlog, and the feed is on only meanwhile', async () => {
+  const world = new World();
+  const { clock, random } = world;
+  const sent: string[] = [];
+  const refused = new Set(['bad']);
+  const start = (process: string) => {
+    const cluster = world.cluster();
+    const common = { clock, random, log: silentLogger, settings: defaultsOf(objectSettings) };
+    const service = createObjectService({
+      ...cluster,
+      ...common,
+      feed: { open: cluster.openFeed },
+    });
+    const destination: Destination = {
+      key: 'k',
+      inFlightMax: 1,
+      scan: async () => ({ names: [], next: undefined }),
+      send: async (name) => {
+        if (refused.has(name)) throw new Failure('denied', 'refused', 'Refused');
+        sent.push(`${process} ${name}`);
+      },
+    };
+    service.replication.register({
+      name: 'test',
+      remedy: '',
+      destinations: ({ metadata }) => (metadata.on ? [destination] : []),
+    });
+    return service;
+  };
+  const surveys = () => world.device(0).calls.get('survey-feed') ?? 0;
+  const first = start('first');
+  const { container } = await world.run(first.containers.create(place));
+  await clock.advance(10_000);
+  expect(surveys()).toBe(0);
+
+  await world.run(first.replication.follow(place));
+  await world.run(first.containers.update('a', 'c', () => ({ metadata: { on: '1' } })));
+  while (surveys() === 0) await clock.advance(100);
+  await clock.advance(3_000);
+  const second = start('second');
+  const writtenUs = clock.nowUs();
+  for (const name of ['bad', 'good'])
+    await world.run(second.objects.put({ container, name, body: Buffer.from('abc') }));
+  await clock.advance(20_000);
+  expect(sent).toEqual(['first good']);
+  const [job] = (await world.run(second.replication.progress())).behind;
+  expect(job).toMatchObject({ pendingObjects: 1, pendingBytes: 3, errors: ['bad: Refused'] });
+  expect(job?.throughUs).toBeLessThanOrEqual(writtenUs);
+
+  await world.run(first.close());
+  refused.clear();
+  await clock.advance(10_000);
+  expect(sent).toEqual(['first good', 'second bad']);
+  expect((await second.replication.progress()).behind).toEqual([]);
+
+  await world.run(second.containers.update('a', 'c', () => ({ metadata: {} })));
+  await clock.advance(65_000);
+  const before = surveys();
+  await clock.advance(10_000);
+  expect(surveys()).toBe(before);
+  await world.run(second.close());
+});
