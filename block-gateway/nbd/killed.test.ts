@@ -46,7 +46,13 @@ describe('a gateway that is killed', () => {
       const writing = run(python, ['-c', writer, gateway.uri, String(life)], {
         maxBuffer: 64 * 1024 * 1024,
       });
-      await sleep(700);
+      let reported = 0;
+      writing.child.stdout?.on('data', (text) => {
+        reported += String(text).split('\n').length - 1;
+      });
+      // On a busy machine Python may take longer to start than the time that it is given.
+      while (reported < 100 && writing.child.exitCode === null) await sleep(20);
+      await sleep(600);
       await gateway.kill();
       const { stdout } = await writing;
       for (const line of stdout.split('\n')) {
