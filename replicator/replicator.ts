@@ -9,8 +9,8 @@ import {
   type RunningWorker,
   startWorker,
 } from '#common';
+import { Pace } from '#common/shares/pace';
 import type { DeviceService } from '#wire';
-import { Pace } from './copy/pace.ts';
 import { PartitionRepairer } from './copy/partition-repairer.ts';
 import type { RenewRow } from './copy/row-copy.ts';
 import type { CursorStore } from './cursor.ts';

@@ -1,5 +1,6 @@
 /** Repairs one ring partition: copies missing rows and blobs to its primaries, and empties its handoffs. */
 import { type Gate, isFailure, type Logger, messageOf } from '#common';
+import type { Pace } from '#common/shares/pace';
 import { type BlobInfo, compareVersions, type Row, type RowKey, type Version } from '#wire';
 import { type BlobDifference, blobDifferences } from '../compare/blob-differences.ts';
 import type { Difference } from '../compare/ring-digests.ts';
@@ -17,7 +18,6 @@ import type { Peer } from '../peer.ts';
 import type { Tally } from '../tally.ts';
 import { copyBlob, holdingOf } from './blob-copy.ts';
 import { copySlots, slotsOf } from './copy-slots.ts';
-import type { Pace } from './pace.ts';
 import { type CopyOutcome, copyRow, type RenewRow } from './row-copy.ts';
 import { Window } from './window.ts';
 

@@ -2,9 +2,9 @@
 
 import { isFragmentId } from '#cluster';
 import { type Clock, isFailure, type StepOutcome } from '#common';
+import type { Pace } from '#common/shares/pace';
 import type { BlobKey, Quarantined } from '#wire';
 import { copyBlob, holdingOf } from '../copy/blob-copy.ts';
-import type { Pace } from '../copy/pace.ts';
 import { type CopyOutcome, copyRow } from '../copy/row-copy.ts';
 import { type Irreparable, type IrreparableList, rowName } from '../irreparable.ts';
 import type { Layout } from '../layout.ts';

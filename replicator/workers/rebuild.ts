@@ -9,12 +9,12 @@
  */
 import { type Code, fragmentId, fragmentsToWrite } from '#cluster';
 import { type Clock, isFailure, type StepOutcome } from '#common';
+import type { Pace } from '#common/shares/pace';
 import { CatchUp } from '../catch-up.ts';
 import { type Amiss, amissIn, type Stripe, stripesOn } from '../compare/stripes.ts';
 import { copyBlob, holdingOf } from '../copy/blob-copy.ts';
 import { copySlots } from '../copy/copy-slots.ts';
 import { makeFragment } from '../copy/fragment-copy.ts';
-import type { Pace } from '../copy/pace.ts';
 import type { CopyOutcome } from '../copy/row-copy.ts';
 import { Window } from '../copy/window.ts';
 import type { IrreparableList } from '../irreparable.ts';

@@ -1,5 +1,5 @@
 /** A bandwidth limit: each copy waits until its bytes are due. */
-import type { Clock } from '#common';
+import type { Clock } from '../clock.ts';
 
 export class Pace {
   private readonly clock: Clock;
