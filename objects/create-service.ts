@@ -15,6 +15,8 @@ import { ObjectEncryption } from './encryption/object-encryption.ts';
 import { CacheInvalidations } from './epochs/cache-invalidations.ts';
 import { ContainerFences } from './epochs/container-fences.ts';
 import { EpochSupport } from './epochs/epoch-support.ts';
+import type { ImportHost } from './import/import-service.ts';
+import { withImports } from './import/with-imports.ts';
 import type { ObjectService } from './object-service.ts';
 import { createObjects } from './objects.ts';
 import { createRecords } from './records.ts';
@@ -42,6 +44,8 @@ export interface ObjectServiceOptions {
   readonly settings: ObjectSettings;
   /** Without it, this process replicates nothing. */
   readonly feed?: FeedOptions;
+  /** Called when a container is first imported. */
+  readonly importHost?: () => Promise<ImportHost>;
   /** This process alone writes and reads these tables; see `blob-garbage.ts`. */
   readonly soleCoordinator?: boolean;
   /** The cluster secret, which wraps the keys of encrypted objects. Without it, only this process can decrypt them. */
@@ -123,7 +127,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
   };
   const containers = createContainers(context);
   const replication = new LazyReplication(context, given.feed);
-  return {
+  const local: Omit<ObjectService, 'imports'> = {
     accounts: createAccounts(context),
     containers: withRegionalContainers(context, containers),
     objects: withRegionalObjects(context, createObjects(context)),
@@ -149,4 +153,5 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
       await Promise.all([garbage.close(), unfinished.close()]);
     },
   };
+  return withImports(context, local, given.importHost);
 }

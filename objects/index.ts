@@ -11,6 +11,7 @@ export * from './encryption/object-encryption.ts';
 export type { Invalidation } from './epochs/cache-invalidations.ts';
 export * from './failures.ts';
 export * from './fields.ts';
+export * from './import/import-service.ts';
 export * from './large-objects.ts';
 export * from './object-service.ts';
 export * from './records.ts';

@@ -9,6 +9,7 @@ import type { KeyStore } from './encryption/key-store.ts';
 import type { ObjectEncryption, WriteKey } from './encryption/object-encryption.ts';
 import type { CacheInvalidations } from './epochs/cache-invalidations.ts';
 import type { Fields } from './fields.ts';
+import type { Imports } from './import/imports.ts';
 import type { Records } from './records.ts';
 import type { AsyncBuckets } from './regions/async-buckets.ts';
 import type { RegionHooks } from './regions/region-hooks.ts';
@@ -285,6 +286,7 @@ export interface ObjectService {
   readonly shards: ContainerShards;
   readonly replication: Replication;
   readonly versions: VersionCopies;
+  imports(): Promise<Imports>;
   readonly regions: RegionHooks;
   joinRegions(options: RegionOptions): Promise<AsyncBuckets>;
   readonly invalidations: Pick<CacheInvalidations, 'sendWith' | 'receive'>;

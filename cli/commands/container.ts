@@ -1,4 +1,5 @@
-/** `pileus container …`: into how many parts a large container's rows are spread. */
+/** `pileus container …`: imports, and the shards of large containers. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import type { ShardState } from '#objects';
@@ -12,6 +13,7 @@ import {
   jsonOption,
   print,
 } from './options.ts';
+import { importCommand } from './regions/import.ts';
 
 interface Options extends DataOptions {
   readonly json?: boolean;
@@ -28,7 +30,8 @@ export function renderShards({ account, container, shards, moving }: ShardState)
 }
 
 export function containerCommand(): Command {
-  return groupCommand('container', 'manage the shards of large containers', [
+  return groupCommand('container', 'import containers, and manage the shards of large ones', [
+    importCommand(),
     command(
       'show',
       'show the objects and shards of a container, and the progress of a change',

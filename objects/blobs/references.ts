@@ -32,6 +32,7 @@ export const objectReferrers: Referrers = {
   'object-duty': 'nothing',
   'object-feed': 'nothing',
   'object-deletion': 'nothing',
+  'object-import': 'nothing',
   'object-key': 'nothing',
   'dialect-record': 'nothing',
 };

@@ -12,6 +12,7 @@
 import { sameVersion, type Version } from '#wire';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
+import { hasImport, isImporting } from '../import/import-service.ts';
 import { decodeContainer } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import { shardMapRef } from '../shards/shard-map.ts';
@@ -45,6 +46,8 @@ export async function deleteContainer(
   await (context.sole.isActive ? cache.deleting(container, remove) : remove());
   await abortUploadsOf(context, container);
   if (container.shards !== 1) await tables.delete(shardMapRef(container.id));
+  if (hasImport(container))
+    await (await import('../import/deletion-records.ts')).purgeImport(context, container);
 }
 
 async function removeAlone(context: ObjectContext, container: Container): Promise<void> {
@@ -74,6 +77,10 @@ async function removeBesideOthers(context: ObjectContext, container: Container):
 }
 
 async function checkEmpty(context: ObjectContext, container: Container): Promise<void> {
+  if (isImporting(container)) {
+    const message = 'The container is being imported. Ask the operator to cancel the import';
+    throw objectFailure('container-not-empty', message, { facts: { container: container.name } });
+  }
   const usage = await countContainer(context, container);
   const { objects } = usage;
   if (!(await isEmpty(context, container, usage))) {

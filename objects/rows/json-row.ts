@@ -9,6 +9,7 @@ export type RowLetter =
   | 'c'
   | 'd'
   | 'f'
+  | 'i'
   | 'j'
   | 'k'
   | 'l'

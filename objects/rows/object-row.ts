@@ -11,6 +11,7 @@ import type { ObjectInfo, ObjectKind, ObjectPart } from '../object-service.ts';
 import { ownerField } from './owner.ts';
 import { storageClassAt, storageClassCode } from './storage-class.ts';
 import {
+  hasForeignId,
   hasOwnerFlag,
   isOrder,
   kindAt,
@@ -81,6 +82,7 @@ interface Tail {
   readonly d?: readonly string[];
   readonly r?: string;
   readonly i?: string;
+  readonly v?: string | undefined;
 }
 
 function isEmpty(fields: Fields): boolean {
@@ -93,6 +95,7 @@ function tailOf(row: ObjectRow): string {
   if (
     row.uploadId === undefined &&
     row.pending === undefined &&
+    row.version?.foreignId === undefined &&
     isEmpty(metadata) &&
     isEmpty(headers) &&
     isEmpty(system) &&
@@ -108,6 +111,7 @@ function tailOf(row: ObjectRow): string {
     ...(row.pending === undefined ? {} : { d: row.pending.deleted }),
     ...(row.pending?.replaced === undefined ? {} : { r: row.pending.replaced.toString('base64') }),
     ...(row.pending?.insertedBody && { i: row.pending.insertedBody.toString('base64') }),
+    v: row.version?.foreignId,
   };
   return JSON.stringify(tail);
 }
@@ -257,7 +261,7 @@ export function decodeSummary(row: StoredRow): ObjectSummary {
     contentType: contentTypeOf(meta),
     modifiedUs: meta.readDoubleBE(atModified),
     ...(meta[atStorageClass] === 0 ? {} : { storageClass: storageClassAt(meta[atStorageClass]) }),
-    ...(meta[atVersion] === 1 ? {} : keptVersion(meta)),
+    ...(meta[atVersion] === 1 ? {} : keptVersion(row)),
     ...(meta[atVersion] === 1 || !hasOwnerFlag(meta, fixedBytesV1) ? {} : ownerOf(row)),
     ...checksumsOf(row, meta),
   };
@@ -314,19 +318,23 @@ function ownerOf(row: StoredRow): { readonly owner?: string } {
   return owner === undefined ? {} : { owner };
 }
 
-function keptVersion(meta: Buffer): { readonly versionId?: string } {
-  const version = versionOfMeta(meta);
-  return version === undefined || version.isNull ? {} : { versionId: version.order };
+function keptVersion(row: StoredRow): { readonly versionId?: string } {
+  const version = versionOf(row);
+  return version === undefined || version.isNull ? {} : { versionId: publicVersionId(version) };
 }
 
 /** Only the version of a row, without decoding the rest. */
 export function decodeRowVersion(row: StoredRow): RowVersion | undefined {
-  return versionOfMeta(check(row));
+  check(row);
+  return versionOf(row);
 }
 
-function versionOfMeta(meta: Buffer): RowVersion | undefined {
+function versionOf(row: StoredRow): RowVersion | undefined {
+  const { meta } = row;
   if (meta[atVersion] === 1) return undefined;
-  return readVersionBlock(meta, fixedBytesV1, meta[atVersion] !== 4);
+  const version = readVersionBlock(meta, fixedBytesV1, meta[atVersion] !== 4);
+  if (version === undefined || !hasForeignId(meta, fixedBytesV1)) return version;
+  return { ...version, foreignId: parseTail(row, meta.toString('utf8', tailStart(meta))).v };
 }
 
 /** False for delete markers and other rows without bytes; decodes nothing. */
@@ -345,7 +353,7 @@ export function decodeObjectRow(row: StoredRow): ObjectRow {
   const meta = check(row);
   const kind = kinds[meta[atKind] ?? 255];
   if (kind === undefined) throw malformed(row, `kind ${meta[atKind]}`);
-  const version = versionOfMeta(meta);
+  const version = versionOf(row);
   let at = fixedOf(meta) + meta.readUInt16BE(atContentType) + (kind === 'slo' ? sloBytes : 0);
   if (at + 8 > meta.length) throw malformed(row, 'too short');
   const blobCount = meta.readUInt32BE(at);
@@ -409,12 +417,13 @@ function parseTail(row: StoredRow, text: string): Tail {
     });
   }
   if (typeof tail !== 'object' || tail === null) throw malformed(row, 'tail');
-  const { m, h, s, c, u, d, r, i }: { readonly [Name in keyof Tail]?: unknown } = tail;
+  const { m, h, s, c, u, d, r, i, v }: { readonly [Name in keyof Tail]?: unknown } = tail;
   const fields = {
     m: fieldsOf(row, m),
     h: fieldsOf(row, h),
     s: fieldsOf(row, s),
     c: fieldsOf(row, c),
+    v: typeof v === 'string' ? v : undefined,
   };
   const known = typeof u === 'string' ? { ...fields, u } : fields;
   if (d === undefined) return known;

@@ -12,6 +12,8 @@ export interface RowVersion {
   /** Written while versioning was off or suspended: its id is `null`. */
   readonly isNull: boolean;
   readonly kind: VersionKind;
+  /** The ID that it had in the store that it was imported from. Clients know it by that. */
+  readonly foreignId?: string | undefined;
   /** The order of the noncurrent version that is called `null`, which may have been deleted since. */
   readonly nullAt?: string | undefined;
   /** Of a current version: it was made current again, so noncurrent ones may be newer. */
@@ -30,12 +32,13 @@ const restoredFlag = 0x08;
 /** Not of the version: the object's owner is not its container's account, and is stored in the tail. */
 const ownerFlag = 0x10;
 const copyFlag = 0x20;
+const foreignIdFlag = 0x40;
 const kinds: readonly VersionKind[] = ['object', 'marker', 'none', 'absence'];
 const noOrder = '0'.repeat(32);
 
 /** The id that clients know a version by. */
-export function publicVersionId({ order, isNull }: RowVersion): string {
-  return isNull ? 'null' : order;
+export function publicVersionId({ order, isNull, foreignId }: RowVersion): string {
+  return isNull ? 'null' : (foreignId ?? order);
 }
 
 export function writeVersionBlock(meta: Buffer, at: number, version: RowVersion | undefined): void {
@@ -44,7 +47,8 @@ export function writeVersionBlock(meta: Buffer, at: number, version: RowVersion 
   const nulled = version.isNull ? nullFlag : 0;
   const restored = version.restored === true ? restoredFlag : 0;
   const copied = version.hasCopy === true ? copyFlag : 0;
-  meta[at] = present | nulled | restored | copied | (kinds.indexOf(version.kind) << 1);
+  const foreign = version.foreignId === undefined ? 0 : foreignIdFlag;
+  meta[at] = present | nulled | restored | copied | foreign | (kinds.indexOf(version.kind) << 1);
   meta.write(version.order, at + 1, 16, 'hex');
   meta.write(version.nullAt ?? noOrder, at + 29, 16, 'hex');
 }
@@ -59,6 +63,10 @@ export function kindAt(meta: Buffer, at: number): VersionKind {
 
 export function hasOwnerFlag(meta: Buffer, at: number): boolean {
   return ((meta[at] ?? 0) & ownerFlag) !== 0;
+}
+
+export function hasForeignId(meta: Buffer, at: number): boolean {
+  return ((meta[at] ?? 0) & foreignIdFlag) !== 0;
 }
 
 export function readVersionBlock(

@@ -2,6 +2,7 @@
  * A page of a listing of versions: heads laid over the table of versions, in windows. A window is a page of heads; the table is read after it, and
  * only as far as it reaches. So a version that exists throughout is listed once, wherever it moves meanwhile.
  */
+
 import type { ListEntry, StoredRow } from '#cluster';
 import { afterPrefix, compareUtf8 } from '#common';
 import type {
@@ -12,6 +13,7 @@ import type {
 } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
 import type { Page } from '../fields.ts';
+import { hasImport } from '../import/import-service.ts';
 import { decodeRowVersion, decodeSummary } from '../rows/object-row.ts';
 import { objectTable, versionTable } from '../rows/tables.ts';
 import { isOrder, publicVersionId } from '../rows/version-block.ts';
@@ -66,10 +68,14 @@ async function startOf({ context, container, request }: Listing): Promise<Start 
   const cut =
     delimiter === '' || !name.startsWith(prefix) ? -1 : name.indexOf(delimiter, prefix.length);
   if (versionMarker !== '') {
-    const nullOrder = nullOrderOf(
-      await (await NameVersions.read(context, { container, name }, false)).top(),
-    );
-    const after = versionMarker === 'null' ? nullOrder : versionMarker;
+    const versions = await NameVersions.read(context, { container, name }, false);
+    const nullOrder = nullOrderOf(await versions.top());
+    const mayBeForeign = versionMarker !== 'null' && hasImport(container);
+    const found = mayBeForeign ? await versions.find(versionMarker) : undefined;
+    // A deleted version's foreign ID has no position. Repeating the name's other versions is safer than skipping them.
+    if (mayBeForeign && found === undefined && !isOrder(versionMarker))
+      return { heads: name, table: name };
+    const after = versionMarker === 'null' ? nullOrder : (found?.version.order ?? versionMarker);
     if (after === undefined || !isOrder(after)) return afterName;
     const inside = { name, after, hasNull: nullOrder !== undefined && nullOrder <= after };
     return { heads: cut < 0 ? name : afterName.heads, table: `${name}\0${after}\0`, inside };

@@ -5,10 +5,12 @@
  * Invariant: the head is read before the table of versions and laid over it. In the other order a version that moves from the head to the table
  * between the two reads would be missed.
  */
+
 import type { FoundRow } from '#cluster';
 import { randomHex } from '#common';
 import { sameVersion, type Version } from '#wire';
 import type { ObjectContext } from '../context.ts';
+import { hasImport } from '../import/import-service.ts';
 import { isExpired } from '../live-rows.ts';
 import type { ObjectInfo, ObjectRef } from '../object-service.ts';
 import { listAll } from '../rows/list-all.ts';
@@ -85,6 +87,12 @@ export class NameVersions {
   async find(versionId: string): Promise<VersionRow | undefined> {
     const order = versionId === 'null' ? nullOrderOf(await this.top()) : versionId;
     const found = order !== undefined && isOrder(order) ? await this.at(order) : undefined;
+    if (found === undefined && versionId !== 'null' && hasImport(this.ref.container)) {
+      const imported = await this.first(({ version }) => version.foreignId === versionId);
+      return imported && (await this.withBody(imported));
+    }
+    // An imported version's order is not its ID.
+    if ((found?.version.foreignId ?? versionId) !== versionId) return undefined;
     return found?.version.kind === 'absence' ? undefined : found;
   }
 

@@ -65,8 +65,13 @@ export function rowValue(entry: Entry): RowValue {
 /** The row for the table of versions. A time of expiry applies to the current version only. */
 export function noncurrentValue(entry: Entry): RowValue {
   const { deleteAtS: _, ...info } = entry.info;
-  const { order, isNull, kind, nullAt } = entry.version;
-  return rowValue({ ...entry, info, version: { order, isNull, kind, nullAt }, pending: undefined });
+  const { order, isNull, kind, nullAt, foreignId } = entry.version;
+  return rowValue({
+    ...entry,
+    info,
+    version: { order, isNull, kind, nullAt, foreignId },
+    pending: undefined,
+  });
 }
 
 /** A delete marker, an absence, or the head of a name without versions. */

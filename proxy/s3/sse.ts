@@ -64,7 +64,7 @@ export async function writeKeyOf(
   container: Container,
   services: S3Services,
 ): Promise<WriteKey | undefined> {
-  const wish = requestedEncryption(request.head) ?? defaultOf(container);
+  const wish = requestedEncryption(request.head) ?? defaultEncryptionOf(container);
   if (
     wish?.kind === 'SSE-C' &&
     documentOf(encryptionDocument, container)?.blocked.includes('SSE-C')
@@ -110,7 +110,7 @@ function requestedEncryption(head: RequestHead): EncryptionRequest | undefined {
   throw invalidArgument(sse, kind ?? 'null', 'The encryption method specified is not supported');
 }
 
-function defaultOf(container: Container): EncryptionRequest | undefined {
+export function defaultEncryptionOf(container: Container): EncryptionRequest | undefined {
   const rule = documentOf(encryptionDocument, container);
   if (rule === undefined) return undefined;
   const { algorithm: kind, keyId } = rule;

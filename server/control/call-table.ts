@@ -4,7 +4,7 @@ import { type Static, type TObject, type TProperties, Type } from 'typebox';
 import type { BackupRecord } from '#block-gateway/backups';
 import type { RingProgress } from '#membership/ring-change';
 import { RingChangeRequest, type RingPlan } from '#membership/ring-plan';
-import type { RegionPolicy, ShardState } from '#objects';
+import type { ImportStatus, RegionPolicy, ShardState } from '#objects';
 import type { CloudInfo, CloudStatus, HostAdded, HostLine, NetworkStatus } from '../cloud-types.ts';
 import type { FailoverStatus, RecoverReport } from '../failover/failover-mode.ts';
 import type { MaintenanceLine } from '../machines/machine-types.ts';
@@ -54,6 +54,7 @@ const machine = { name: Type.String({ pattern: '^[a-z0-9-]{1,63}$' }) };
 const zone = integer(0, 65_535);
 const ringRegion = optional(integer(0, 65_535));
 const container = { account: text(256), container: text(256) };
+const importOptions = { bytesPerSecond: optional(integer(0, 2 ** 50)), follows: flag };
 const shards = optional(integer(1, 256));
 const ids = Type.Array(name, { minItems: 1, maxItems: 10_000 });
 const idsOrAll = { ids: Type.Union([ids, Type.Null()]) };
@@ -93,6 +94,17 @@ export const callTable = {
   'container-show': takes(container).returns<answers.ContainerState>(),
   'container-split': takes({ ...container, shards }).returns<ShardState>(),
   'container-merge': takes({ ...container, shards }).returns<ShardState>(),
+  'import-start': takes({
+    ...container,
+    ...importOptions,
+    source: name,
+    bucket: text(256),
+    again: flag,
+  }).returns<ImportStatus[]>(),
+  'import-list': takes({}).returns<ImportStatus[]>(),
+  'import-show': takes(container).returns<ImportStatus>(),
+  'import-change': takes({ ...container, ...importOptions }).returns<ImportStatus>(),
+  'import-cancel': takes(container).returns<ImportStatus>(),
   'address-set': takes({
     address: name,
     name: optional(name),
@@ -168,6 +180,7 @@ export const callTable = {
     role,
     s3: flag,
   }).returns<answers.CreatedUser>(),
+  'user-account': takes({ project: name }).returns<string>(),
   'user-list': takes({}).returns<answers.UserLine[]>(),
   'user-password': takes({ name, password }).returns<void>(),
   'image-list': takes({}).returns<answers.ImageLine[]>(),

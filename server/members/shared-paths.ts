@@ -8,7 +8,7 @@ export const sharedKeys: readonly RegExp[] = [
 
 /** A change on any member replaces the others' copies. */
 export const sharedDocuments: readonly RegExp[] = [
-  /^(settings|policy|single-sign-on|backup-targets|replication-targets)\.yaml$/,
+  /^(settings|policy|single-sign-on|backup-targets|replication-targets|import-sources)\.yaml$/,
   /^secrets\/(admin\.json|authority\.pem|metrics-token|acme\.pem|acme\.key|acme-directory)$/,
   /^monitors\/[\w.-]+$/,
 ];

@@ -32,6 +32,7 @@ import type { Only } from '../cloud-types.ts';
 import { dispatch } from '../control/dispatch.ts';
 import { serveControl } from '../control/server.ts';
 import { HostsListener } from '../hosts/listener.ts';
+import { importCalls } from '../import/import-calls.ts';
 import { addressWarnings } from '../listeners/address-warnings.ts';
 import type { DataPlaneInternals, MemberSlot } from '../members/member-hooks.ts';
 import { gatewayCalls, objectCalls, rowCalls } from '../planes/storage-calls.ts';
@@ -210,6 +211,7 @@ export async function openDataPlane(
   const calls = {
     status: () => status(),
     ...containerCalls(objects),
+    ...importCalls(objects),
     ...keyCalls(objects),
     ...policyCalls(objects),
     ...regions.calls,
@@ -346,10 +348,15 @@ function openObjects(
 ): ObjectService {
   const { cluster, links, membership } = parts;
   const common = { clock: systemClock, random, log, metrics };
-  const objects = createObjectService({
+  const objects: ObjectService = createObjectService({
     tables: cluster.tables,
     blobs: cluster.blobs,
     feed: { open: cluster.openFeed },
+    importHost: async () => {
+      const { importHost } = await import('../import/import-host.ts');
+      const path = parts.folder.path('import-sources.yaml');
+      return importHost({ path, objects, swift: settings.swift, clock: systemClock });
+    },
     settings: settings.proxy,
     soleCoordinator: parts.soleCoordinator,
     secret: parts.salt,

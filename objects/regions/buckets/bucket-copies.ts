@@ -1,4 +1,5 @@
 /** Creates and deletes asynchronous buckets, and gives them other regions. Each region concerned must be reachable. */
+
 import { Failure, isFailure, randomHex } from '#common';
 import type {
   Container,
@@ -8,6 +9,8 @@ import type {
 import { countContainer, isEmpty } from '../../containers/count-container.ts';
 import { createDuties, type DutyPlace, placeOf } from '../../duties.ts';
 import { objectFailure } from '../../failures.ts';
+import { importRefused } from '../../import/import-config.ts';
+import { isImporting } from '../../import/import-service.ts';
 import { readContainer } from '../../replication/read-container.ts';
 import {
   type BucketRegions,
@@ -153,9 +156,11 @@ async function stampWrites(
 ): Promise<Container> {
   await site.replication.follow({ account, name });
   const fresh = newRegions(site, policy, []);
-  const container = await site.containers.update(account, name, (present) => ({
-    system: withRegions(present.system, regionsOf(present) ?? fresh),
-  }));
+  const container = await site.containers.update(account, name, (present) => {
+    if (isImporting(present))
+      throw importRefused(`Container ${name} is being imported. Wait until the import has ended`);
+    return { system: withRegions(present.system, regionsOf(present) ?? fresh) };
+  });
   await outwaitWriters(site, container);
   return container;
 }

@@ -30,7 +30,12 @@ export async function metaOf({ context }: Site, { info, version }: ObjectRow): P
   const fields = Object.entries(info.system).filter(([name]) => !isLocalField(name));
   const system = await context.encryption.unwrap(Object.fromEntries(fields));
   const shared = version && {
-    version: { order: version.order, isNull: version.isNull, kind: version.kind },
+    version: {
+      order: version.order,
+      isNull: version.isNull,
+      kind: version.kind,
+      foreignId: version.foreignId,
+    },
   };
   return encodeObjectRow({ info: { ...info, system }, blobs: [], ...shared });
 }

@@ -7,7 +7,7 @@
 
 import { type BackgroundWork, isFailure, messageOf, type StepOutcome } from '#common';
 import type { Container, DutyPlace } from '#objects';
-import { isAtHome } from '#objects';
+import { isAtHome, isImporting } from '#objects';
 import { documentOf } from '../config/bucket-document.ts';
 import { type LifecycleRule, lifecycleDocument } from '../config/lifecycle.ts';
 import type { LifecycleContext, LifecycleParts } from './context.ts';
@@ -72,6 +72,8 @@ async function advance(
     await context.objects.duties.drop(lifecycleDuty, place);
     return await nextPlace(context, place);
   }
+  // Its versions are not all here yet.
+  if (isImporting(container)) return await nextPlace(context, place);
   const active = rules.filter(({ enabled }) => enabled);
   const more = await runPhase(context, { container, rules: active, marker }, phase).catch(
     (error: unknown) => {

@@ -1,4 +1,5 @@
 /** `GET container?versions`: every version of every object, deletions too, as JSON. */
+
 import { Buffer } from 'node:buffer';
 import {
   type Container,
@@ -7,7 +8,7 @@ import {
   versioningOf,
 } from '#objects';
 import type { Reply } from '../../exchange.ts';
-import { deleteMarkerType, html } from '../objects/version-id.ts';
+import { deleteMarkerType, html, isVersionId } from '../objects/version-id.ts';
 import { refusal } from '../refusal.ts';
 import type { ContainerRequest, SwiftServices } from '../swift-request.ts';
 import { isoTime, jsonText } from '../text.ts';
@@ -36,7 +37,7 @@ export async function versionsReply(
   const versionMarker = request.query.get('version_marker');
   if (versionMarker !== undefined && range.marker === undefined)
     throw refusal('bad-request', 'version_marker param requires marker', html);
-  if (versionMarker !== undefined && !/^(?:null|[0-9a-f]{32})$/.test(versionMarker))
+  if (versionMarker !== undefined && !isVersionId(versionMarker, container))
     throw refusal('bad-request', 'invalid version_marker param', html);
   if (/[0-9.]/.test(range.delimiter ?? ''))
     throw refusal('bad-request', 'invalid delimiter param', html);

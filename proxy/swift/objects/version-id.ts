@@ -1,6 +1,6 @@
 /** `?version-id=`: which version of an object a request is about, and how answers tell versions. */
 import { isFailure } from '#common';
-import { type Container, type ObjectInfo, versioningOf } from '#objects';
+import { type Container, hasImport, type ObjectInfo, versioningOf } from '#objects';
 import { authorize } from '../access/access.ts';
 import { page, RenderedFailure, refusal } from '../refusal.ts';
 import type { ObjectRequest } from '../swift-request.ts';
@@ -9,7 +9,8 @@ import type { HeaderMap } from './send-object.ts';
 
 export const deleteMarkerType = 'application/x-deleted;swift_versions_deleted=1';
 
-const idForm = /^(?:null|[0-9a-f]{32})$/;
+export const isVersionId = (id: string, container: Container): boolean =>
+  (hasImport(container) ? /^[!-~]{1,1024}$/ : /^(?:null|[0-9a-f]{32})$/).test(id);
 
 /** The version that the request names; undefined for the current one. */
 export function readVersionId(
@@ -25,7 +26,7 @@ export function readVersionId(
       'version-aware operations require that the container is versioned',
       html,
     );
-  if (!idForm.test(id)) throw refusal('bad-request', 'Invalid version parameter', html);
+  if (!isVersionId(id, container)) throw refusal('bad-request', 'Invalid version parameter', html);
   // ACLs of a container are for what it holds now; its past is its account's.
   if (id !== 'null') authorize(caller, path.account, undefined, need);
   return id;

@@ -1,4 +1,5 @@
 import type { Identity } from '#cloud/identity';
+import { Failure } from '#common';
 import type { AdminAccess } from '../../admin-access.ts';
 import type { CreatedUser } from '../../control/answers.ts';
 import type { Handlers } from '../../control/call-table.ts';
@@ -24,6 +25,13 @@ export function userCalls(
           : { s3: { access_key: made.s3.accessKey, secret_key: made.s3.secretKey } }),
       };
       return user;
+    },
+    'user-account': async ({ project }) => {
+      const given = project.replace(/^AUTH_/, '');
+      const id = (await identity.hasProject(given)) ? given : await identity.projectId(project);
+      if (id !== undefined) return `AUTH_${id}`;
+      const message = `There is no project ${project}. Give its ID, or its name in the default domain`;
+      throw new Failure('missing', 'project-missing', message);
     },
     'user-list': async () => {
       const users = await identity.listUsers();

@@ -142,7 +142,7 @@ export async function sendS3(target: S3Endpoint, request: S3Request): Promise<S3
   };
 }
 
-function signedHeaders(
+export function signedHeaders(
   target: S3Endpoint,
   { method, path, body, stream, headers: given }: S3Request,
 ): Record<string, string> {
@@ -186,7 +186,10 @@ async function* inPieces(body: Buffer): AsyncGenerator<Buffer, void, undefined> 
 const dispatchers = new Map<string, Dispatcher>();
 
 /** One connection pool for each additional CA file. */
-async function dispatcherOf({ endpoint, caFile }: S3Endpoint): Promise<Dispatcher> {
+export async function dispatcherOf({
+  endpoint,
+  caFile,
+}: Pick<S3Endpoint, 'endpoint' | 'caFile'>): Promise<Dispatcher> {
   const undici = await import('undici');
   if (caFile === undefined) return dispatcherFor(endpoint);
   const known = dispatchers.get(caFile);

@@ -1,0 +1,180 @@
+/** `pileus container import …`: migrates a bucket from an S3 or Swift store while clients use it. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import type { ImportStatus } from '#objects';
+import { self } from '#server/command-name';
+import { call } from '#server/control/client';
+import { renderBytes } from '#server/progress';
+import {
+  type DataOptions,
+  dataOption,
+  folderOf,
+  groupCommand,
+  jsonOption,
+  print,
+  sizeArgument,
+} from '../options.ts';
+import { printableLine } from '../printable.ts';
+
+interface Options extends DataOptions {
+  readonly json?: boolean;
+  readonly wait?: boolean;
+}
+
+interface StartOptions extends Options {
+  readonly from: { readonly source: string; readonly bucket: string | undefined };
+  readonly bandwidth?: number;
+  readonly follow?: boolean;
+  readonly again?: boolean;
+}
+
+const pollMs = 1_000;
+const projectAbout = "the project's name or ID, or its account (AUTH_…)";
+const containerAbout = 'the container, or bucket, in Pileus';
+const rateAbout = 'bytes per second of the background copy, such as 50MiB; 0 for no limit';
+
+const rateArgument = (text: string) => (text === '0' ? 0 : sizeArgument(text.replace(/\/s$/, '')));
+const waitOption = () =>
+  new Option('--wait', 'show progress until the import ends; exit 1 unless it completes');
+const command = (name: string, about: string) =>
+  new Command(name).description(about).addOption(dataOption()).addOption(jsonOption());
+const ofContainer = (name: string, about: string) =>
+  command(name, about).argument('<project>', projectAbout).argument('<container>', containerAbout);
+
+export function importCommand(): Command {
+  const start = ofContainer(
+    'start',
+    'start an import, and create the container if needed (default)',
+  )
+    .requiredOption(
+      '--from <source[:bucket]>',
+      'a source in import-sources.yaml, and its bucket if the name differs',
+      sourceArgument,
+    )
+    .option('--bandwidth <size>', rateAbout, rateArgument)
+    .option('--follow', "keep picking up the source's changes until `finish`")
+    .option('--again', 'import into a container whose earlier import has ended')
+    .addOption(waitOption())
+    .action(async (project: string, container: string, options: StartOptions) => {
+      const {
+        from: { source, bucket = container },
+        bandwidth: bytesPerSecond,
+        follow: follows,
+        again,
+      } = options;
+      const account = await call(folderOf(options), 'user-account', { project });
+      const request = { account, container, source, bucket, bytesPerSecond, follows, again };
+      await report(await call(folderOf(options), 'import-start', request), options);
+      if (!options.json && !options.wait)
+        print(
+          `Clients can use the container now. For progress, run: ${self} container import status`,
+        );
+    });
+  return groupCommand('import', 'migrate a bucket from an S3 or Swift store while clients use it', [
+    command('status', 'show the progress of imports')
+      .argument('[project]', projectAbout)
+      .argument('[container]', containerAbout)
+      .addOption(waitOption())
+      .action(
+        async (project: string | undefined, container: string | undefined, options: Options) => {
+          const account = project && (await accountOf(project, options));
+          const all =
+            account && container
+              ? [await call(folderOf(options), 'import-show', { account, container })]
+              : await call(folderOf(options), 'import-list', {});
+          await report(
+            all.filter((status) => !account || status.account === account),
+            options,
+          );
+        },
+      ),
+    ofContainer('limit', "change an import's bandwidth limit")
+      .argument('<size>', rateAbout, rateArgument)
+      .action(
+        async (project: string, container: string, bytesPerSecond: number, options: Options) => {
+          const request = { account: await accountOf(project, options), container, bytesPerSecond };
+          await report([await call(folderOf(options), 'import-change', request)], options);
+        },
+      ),
+    ofContainer('finish', 'let an import that follows its source complete')
+      .addOption(waitOption())
+      .action(async (project: string, container: string, options: Options) => {
+        const request = { account: await accountOf(project, options), container, follows: false };
+        await report([await call(folderOf(options), 'import-change', request)], options);
+      }),
+    ofContainer(
+      'cancel',
+      'stop an import; objects that were not copied are no longer served',
+    ).action(async (project: string, container: string, options: Options) => {
+      const request = { account: await accountOf(project, options), container };
+      await report([await call(folderOf(options), 'import-cancel', request)], options);
+    }),
+  ]).addCommand(start.exitOverride(), { isDefault: true });
+}
+
+function sourceArgument(text: string): StartOptions['from'] {
+  const [, source, bucket] = /^([\w.-]+)(?::([^/]+))?$/.exec(text) ?? [];
+  if (source !== undefined) return { source, bucket };
+  throw new InvalidArgumentError(
+    'Expected SOURCE or SOURCE:BUCKET. Addresses and credentials belong in import-sources.yaml in the data folder.',
+  );
+}
+
+const accountOf = async (project: string, options: Options): Promise<string> =>
+  project.startsWith('AUTH_')
+    ? project
+    : await call(folderOf(options), 'user-account', { project });
+
+async function report(given: readonly ImportStatus[], options: Options): Promise<void> {
+  const all: ImportStatus[] = [];
+  for (const status of given) all.push(options.wait ? await waitFor(status, options) : status);
+  print(options.json ? all : all.map(renderImport).join('\n') || 'No imports.');
+  if (options.wait && all.some(({ state }) => state !== 'completed')) process.exitCode = 1;
+}
+
+/** Also returns once two passes in a row have failed keys, because those need the operator. */
+async function waitFor(first: ImportStatus, options: Options): Promise<ImportStatus> {
+  const { account, container } = first;
+  let [status, shown] = [first, ''];
+  for (let polls = 0; status.state === 'active'; polls++) {
+    if (status.failedPasses >= 2 && status.failedPasses !== first.failedPasses) break;
+    const text = renderImport(status);
+    if (text !== shown && polls % 5 === 0) {
+      process.stderr.write(`${text}\n`);
+      shown = text;
+    }
+    await sleep(pollMs);
+    status = await call(folderOf(options), 'import-show', { account, container });
+  }
+  return status;
+}
+
+function renderImport(status: ImportStatus): string {
+  const { account, container, source, bucket, state, pass, lastPass, bytesPerSecond } = status;
+  const transferred = `${renderBytes(status.transferredBytes)} transferred`;
+  const lines: string[] = [];
+  if (state === 'completed')
+    lines.push(
+      `completed: ${lastPass.objects} objects (${renderBytes(lastPass.bytes)}) compared, no differences; ${lastPass.superseded} changed or deleted in Pileus`,
+    );
+  else if (state === 'cancelled') lines.push(`cancelled while ${status.phase}, ${transferred}`);
+  else {
+    const amount =
+      status.phase === 'counting'
+        ? `${pass.objects} objects`
+        : `${pass.objects} of ${lastPass.objects} objects, ${renderBytes(pass.bytes)} of ${renderBytes(lastPass.bytes)}; ${transferred}`;
+    lines.push(
+      `${status.phase}: ${amount}${bytesPerSecond > 0 ? `; limit ${renderBytes(bytesPerSecond)}/s` : ''}`,
+    );
+    if (status.phase === 'comparing')
+      lines.push(`the last pass corrected ${lastPass.differences} differences`);
+    if (status.follows) lines.push('following the source until `container import finish`');
+    if (status.error !== '') lines.push(`stalled: ${status.error}`);
+    const { failed, failures } = pass.failed > 0 ? pass : lastPass;
+    if (failed > 0) lines.push(`${failed} keys failed, and will be retried:`);
+    lines.push(...failures.map(({ name, reason }) => `  ${name}: ${reason}`));
+  }
+  return [`${account}/${container} from ${source}:${bucket}`, ...lines]
+    .map(printableLine)
+    .join('\n  ');
+}

@@ -1,0 +1,106 @@
+/**
+ * Records of what clients deleted during an import. Unlike tombstones they do not expire, and exist for objects that were never copied.
+ *
+ * A deletion writes its record and then rewrites the key's head. A copy reads the head, then the record, and writes only if the head is unchanged.
+ * So a copy either sees the record, or is stored before the deletion looks for it.
+ */
+import { afterPrefix } from '#common';
+import type { Container } from '../containers/container-service.ts';
+import type { ObjectContext } from '../context.ts';
+import { inParallel } from '../replication/in-parallel.ts';
+import { encodeJsonRow } from '../rows/json-row.ts';
+import { listAll } from '../rows/list-all.ts';
+import { objectRef } from '../rows/tables.ts';
+import { importTable, progressRef } from './import-rows.ts';
+
+interface Scope {
+  readonly context: ObjectContext;
+  readonly container: Container;
+}
+
+/** Instead of a version ID: the key may have a local delete marker, so listings must look at it. */
+export const maybeMarker = '';
+
+const pageMax = 1_000;
+const inFlightMax = 16;
+const noBody = Buffer.alloc(0);
+
+const rowsOf = ({ id }: Container) => ({ table: importTable, partition: `deleted ${id}` });
+const refOf = (container: Container, name: string, versionId: string) => ({
+  ...rowsOf(container),
+  sort: `${name}\0${versionId}`,
+});
+
+export async function recordDeletion(
+  { context: { tables }, container }: Scope,
+  name: string,
+  versionId: string,
+): Promise<void> {
+  const value = { meta: encodeJsonRow('i', {}), bytes: 0, body: noBody };
+  await tables.put(refOf(container, name, versionId), value, { frees: true });
+  if (versionId === maybeMarker) return;
+  await tables.update(
+    objectRef(container, name),
+    (head) =>
+      head ? { meta: head.meta, bytes: head.bytes, body: head.body ?? noBody } : 'delete-anew',
+    { body: true, frees: true },
+  );
+}
+
+export async function isDeleted(
+  { context, container }: Scope,
+  name: string,
+  versionId: string,
+): Promise<boolean> {
+  return (await context.tables.get(refOf(container, name, versionId))) !== undefined;
+}
+
+export async function deletedVersions(
+  { context, container }: Scope,
+  name: string,
+): Promise<ReadonlySet<string>> {
+  const prefix = `${name}\0`;
+  const rows = listAll(context.tables, { ...rowsOf(container), prefix });
+  const ids = new Set<string>();
+  for await (const { sort } of rows) ids.add(sort.slice(prefix.length));
+  return ids;
+}
+
+/** Which of a page's sorted names and collapsed prefixes have records. */
+export async function withRecords(
+  { context, container }: Scope,
+  keys: readonly string[],
+  { prefix, delimiter }: { readonly prefix: string; readonly delimiter: string },
+): Promise<ReadonlySet<string>> {
+  const found = new Set<string>();
+  const wanted = new Set(keys);
+  const endMarker = afterPrefix(keys.at(-1) ?? '');
+  const range = { prefix, ...(delimiter && { delimiter }), ...(endMarker && { endMarker }) };
+  for (let from = keys[0]; from !== undefined; ) {
+    const page = await context.tables.list({
+      ...rowsOf(container),
+      ...range,
+      from,
+      limit: pageMax,
+    });
+    for (const { row, prefix: collapsed } of page.entries) {
+      const key = row === undefined ? collapsed : row.sort.slice(0, row.sort.indexOf('\0'));
+      if (wanted.has(key)) found.add(key);
+      from = row === undefined ? afterPrefix(key) : `${key}\u0001`;
+    }
+    if (!page.more) break;
+  }
+  return found;
+}
+
+/** Removes the rows of a deleted container's imports. */
+export async function purgeImport({ tables }: ObjectContext, container: Container): Promise<void> {
+  const rows = rowsOf(container);
+  await tables.delete(progressRef(container));
+  for (let marker = '', more = true; more; ) {
+    const page = await tables.list({ ...rows, marker, limit: pageMax });
+    const sorts = page.entries.flatMap(({ row }) => row?.sort ?? []);
+    await inParallel(sorts, inFlightMax, (sort) => tables.delete({ ...rows, sort }));
+    [marker, more] = [sorts.at(-1) ?? '', page.more];
+  }
+}

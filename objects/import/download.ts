@@ -1,0 +1,73 @@
+/** Stores the body of a source's object and checks it against its ETag. Nothing is visible yet. */
+import { createHash, hash } from 'node:crypto';
+import { storeBody } from '../blobs/body-writer.ts';
+import { encryptBody } from '../encryption/body-cipher.ts';
+import type { ObjectPart } from '../object-service.ts';
+import type { Entry } from '../versions/version-rows.ts';
+import type { ActiveImport } from './active-import.ts';
+import { type SourceObject, sourceFailure } from './import-service.ts';
+
+/** Called with the size of each chunk, and may delay it. */
+export type Throttle = (bytes: number) => Promise<void>;
+
+const storableEtag = /^[0-9a-f]{32}(-([1-9]\d{0,3}|10000))?$/;
+
+export async function download(
+  { context, container, host }: ActiveImport,
+  object: SourceObject,
+  throttle?: Throttle,
+): Promise<Omit<Entry, 'version'>> {
+  const { size, etag, name, kind, system } = object.info;
+  const wish =
+    host.defaultEncryption(container) ??
+    (object.isEncrypted ? { kind: 'AES256' as const } : undefined);
+  const key = wish && (await context.encryption.forWrite(wish));
+  const sizes = await object.partSizes?.(true);
+  const parts: ObjectPart[] = [];
+  async function* chunks(): AsyncIterable<Buffer> {
+    let offset = 0;
+    for (const length of sizes ?? [size]) {
+      const md5 = sizes && createHash('md5');
+      for await (const chunk of object.read(offset, length)) {
+        await throttle?.(chunk.length);
+        md5?.update(chunk);
+        yield chunk;
+      }
+      if (md5) parts.push({ number: parts.length + 1, size: length, etag: md5.digest('hex') });
+      offset += length;
+    }
+  }
+  const discard = (blobs: Entry['blobs']) => context.garbage.add(undefined, blobs, { own: true });
+  const code = context.coding.codeFor(container.policy, system);
+  const body = key ? encryptBody(key, chunks()) : chunks();
+  const limits = { ...context.settings, objectBytesMax: Number.MAX_SAFE_INTEGER };
+  const { md5, blobs, inline } = await storeBody(
+    context,
+    limits,
+    { container, body, length: size, code },
+    discard,
+  );
+  const isMultipart = kind === 'multipart';
+  const computed = isMultipart ? sizes && multipartEtag(parts) : md5;
+  const isStorable = storableEtag.test(etag);
+  if (object.hasMd5Etag && isStorable && computed !== undefined && computed !== etag) {
+    discard(blobs);
+    throw sourceFailure(
+      `The content of ${name} does not match its ETag. Repair it at the source, or set verifyEtags: false if the source's ETags are not MD5 sums`,
+    );
+  }
+  const info = {
+    ...object.info,
+    etag: isStorable ? etag : md5,
+    system: { ...system, ...key?.fields },
+    ...(isMultipart && { parts: sizes ? parts : [{ number: 1, size, etag: md5 }] }),
+  };
+  return {
+    info: key?.sealsMetadata ? context.encryption.seal(info, key.key) : info,
+    blobs,
+    body: inline,
+  };
+}
+
+const multipartEtag = (parts: readonly ObjectPart[]): string =>
+  `${hash('md5', Buffer.from(parts.map(({ etag }) => etag).join(''), 'hex'))}-${parts.length}`;

@@ -1,0 +1,61 @@
+/** Decides whether a request is about a version that only the source has. */
+import { isFailure, messageOf } from '#common';
+import { checkName } from '../live-rows.ts';
+import { NameVersions } from '../versions/name-versions.ts';
+import type { ActiveImport } from './active-import.ts';
+import { deletedVersions } from './deletion-records.ts';
+import { sourceFailure } from './import-service.ts';
+import { originOf } from './origin.ts';
+import { type ReconcileOptions, reconcileKey } from './reconcile-key.ts';
+import { historyOf, type OrderedVersion, type SourceKey } from './source-keys.ts';
+
+export interface Uncopied extends SourceKey {
+  readonly version: OrderedVersion;
+}
+
+export function readLocal(
+  { context, container }: ActiveImport,
+  name: string,
+): Promise<NameVersions> {
+  checkName(name);
+  return NameVersions.read(context, { container, name }, false);
+}
+
+/** Undefined if the local rows have the answer. */
+export async function findUncopied(
+  active: ActiveImport,
+  local: NameVersions,
+  versionId?: string,
+): Promise<Uncopied | undefined> {
+  const { name } = local.ref;
+  const found = await (versionId === undefined ? local.top() : local.find(versionId));
+  // The source may have written a version above a delete marker that was copied.
+  const mayBeOutdated =
+    versionId === undefined && found?.version.kind === 'marker' && originOf(found.info);
+  if (found !== undefined && !mayBeOutdated) return undefined;
+  return await active.ifActive(async () => {
+    const deleted = await deletedVersions(active, name);
+    const onlyId = versionId ?? (active.config.hasVersions ? undefined : 'null');
+    if (onlyId !== undefined && deleted.has(onlyId)) return undefined;
+    const history = await historyOf(active, name);
+    const version = history.find(
+      ({ versionId: id }) => !deleted.has(id) && id === (versionId ?? id),
+    );
+    return version && { name, history, version };
+  });
+}
+
+/** Copies a key for a client's request, outside the bandwidth limit. */
+export async function copyNow(
+  active: ActiveImport,
+  key: SourceKey,
+  options: ReconcileOptions,
+): Promise<void> {
+  const lock = `import ${active.container.id}/${key.name}`;
+  try {
+    await active.context.locks.within(lock, () => reconcileKey(active, key, options));
+  } catch (cause) {
+    // It is not the client's request that is invalid.
+    throw isFailure(cause, 'invalid') ? sourceFailure(messageOf(cause), { cause }) : cause;
+  }
+}

@@ -1,0 +1,90 @@
+/** Starts, changes and ends an import. The container's row alone decides whether one is active. */
+import { Failure, randomHex } from '#common';
+import type {
+  Container,
+  ContainerChange,
+  ContainerService,
+} from '../containers/container-service.ts';
+import type { ObjectContext } from '../context.ts';
+import type { DutyPlace } from '../duties.ts';
+import type { Fields } from '../fields.ts';
+import { regionsOf } from '../regions/bucket-regions.ts';
+import { keepsLocks } from '../versions/version-lock.ts';
+import { versioningOf, withVersioning } from '../versions/versioning.ts';
+import { configOf, type ImportConfig } from './import-rows.ts';
+import {
+  hasImport,
+  importField,
+  importingField,
+  isImporting,
+  type SourceBucket,
+  type StartImport,
+} from './import-service.ts';
+
+export const importRefused = (message: string): Failure =>
+  new Failure('conflict', 'import-refused', message);
+
+function withConfig({ [importingField]: _, ...system }: Fields, config: ImportConfig): Fields {
+  return {
+    ...system,
+    [importField]: JSON.stringify(config),
+    ...(config.state === 'active' && { [importingField]: config.id }),
+  };
+}
+
+/** Repeating the start of an active import only changes its options. */
+export function planStart(
+  { random }: ObjectContext,
+  present: Container,
+  request: StartImport & { readonly found: SourceBucket },
+): ContainerChange {
+  const { name, source, bucket, found } = request;
+  const last = hasImport(present) ? configOf(present) : undefined;
+  const running = isImporting(present) ? last : undefined;
+  if (regionsOf(present) !== undefined)
+    throw importRefused(
+      `Container ${name} has copies in other regions. Import into a container of one region`,
+    );
+  if (running && (running.source !== source || running.bucket !== bucket))
+    throw importRefused(
+      `Container ${name} is being imported from ${running.source}:${running.bucket}. Wait for that import, or cancel it`,
+    );
+  if (last && !running && !request.again)
+    throw importRefused(
+      `An import into container ${name} was already ${last.state}. Another one restores objects that were deleted since; add --again to accept that`,
+    );
+  const config: ImportConfig = {
+    id: running?.id ?? randomHex(random, 6),
+    source,
+    bucket,
+    state: 'active',
+    hasVersions: running?.hasVersions ?? found.versioning !== 'off',
+    bytesPerSecond: request.bytesPerSecond ?? running?.bytesPerSecond ?? 0,
+    follows: request.follows ?? running?.follows ?? false,
+  };
+  if (running) return { system: withConfig(present.system, config) };
+  const system = withConfig({ ...found.system, ...present.system }, config);
+  const takesVersioning = versioningOf(present) === 'off' || keepsLocks(found.system);
+  return {
+    metadata: { ...found.metadata, ...present.metadata },
+    system:
+      found.versioning !== 'off' && takesVersioning
+        ? withVersioning(system, found.versioning)
+        : system,
+  };
+}
+
+export function changeConfig(
+  containers: ContainerService,
+  { account, name }: DutyPlace,
+  change: (config: ImportConfig) => ImportConfig,
+): Promise<Container> {
+  const apply = (present: Container) => {
+    if (!isImporting(present))
+      throw importRefused(
+        `Container ${name} is not being imported. See \`container import status\``,
+      );
+    return { system: withConfig(present.system, change(configOf(present))) };
+  };
+  return containers.update(account, name, apply, { frees: true });
+}

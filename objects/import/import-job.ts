@@ -1,0 +1,191 @@
+/**
+ * The background part of an import:
+ *
+ * 1. `counting` lists the source, for the progress display.
+ * 2. `copying` copies what is not here.
+ * 3. `comparing` compares both listings and corrects the copies. It repeats until it finds no difference.
+ * 4. `verifying` also compares each object's fields. A difference leads back to step 3; without one the import is completed.
+ *
+ * The progress row is the lease: its holder rewrites it every second, and another process takes it after seeing it unchanged for `leaseMs`.
+ * Two holders at once only repeat work.
+ */
+import { type Gate, isFailure, messageOf, reportFailure, reportSuccess } from '#common';
+import { Pace } from '#common/shares/pace';
+import { sameVersion } from '#wire';
+import type { Container, ContainerService } from '../containers/container-service.ts';
+import type { DutyPlace } from '../duties.ts';
+import { readContainer } from '../replication/read-container.ts';
+import { ActiveImport, type ImportParts } from './active-import.ts';
+import { changeConfig } from './import-config.ts';
+import {
+  configOf,
+  emptyTally,
+  type ImportProgress,
+  progressOf,
+  progressRef,
+  progressRow,
+} from './import-rows.ts';
+import { importingField } from './import-service.ts';
+import { runPass } from './run-pass.ts';
+
+const renewMs = 1_000;
+const leaseMs = 10_000;
+const retryMs = 5_000;
+const pauseMsMax = 300_000;
+
+interface JobParts extends ImportParts {
+  readonly containers: ContainerService;
+  readonly slots: Gate;
+}
+
+export const workOf = ({ account, name }: DutyPlace) => ({
+  name: 'container import',
+  subject: `${account}/${name}`,
+  remedy: 'Run `pileus container import status`',
+});
+
+export class ImportJob {
+  private readonly parts: JobParts;
+  private container: Container;
+  private progress: ImportProgress;
+  private pace: Pace;
+
+  constructor(parts: JobParts, container: Container) {
+    this.parts = parts;
+    this.container = container;
+    this.progress = progressOf(container, undefined);
+    this.pace = this.newPace();
+  }
+
+  /** Returns when the import has ended, or another process has the lease. */
+  async run(closing: AbortSignal): Promise<void> {
+    if (!(await this.takeLease(closing))) return;
+    const ended = new AbortController();
+    const signal = AbortSignal.any([closing, ended.signal]);
+    const tasks = [this.runPasses(signal), this.renewLease(signal)];
+    await Promise.race(tasks).finally(() => {
+      ended.abort();
+      return Promise.allSettled(tasks);
+    });
+  }
+
+  private async takeLease(signal: AbortSignal): Promise<boolean> {
+    const { tables, clock, sole, processId: holder } = this.parts.context;
+    // An API node that lacks the source's credentials fails here, and leaves the job to others.
+    this.parts.host.open({ ...configOf(this.container), isImported: async () => false });
+    const ref = progressRef(this.container);
+    const seen = await tables.get(ref);
+    const last = progressOf(this.container, seen);
+    if (last.holder !== '' && last.holder !== holder && !sole.isActive)
+      await clock.sleep(leaseMs, signal);
+    this.progress = { ...last, holder };
+    const value = progressRow.encode(this.progress);
+    const { changed } = await tables.update(
+      ref,
+      (row) => (sameVersion(row?.version, seen?.version) ? value : 'keep'),
+      { frees: true },
+    );
+    return changed && (await this.refresh());
+  }
+
+  private async renewLease(signal: AbortSignal): Promise<void> {
+    const { clock, log } = this.parts.context;
+    for (let renewedMs = clock.monotonicMs(); ; ) {
+      await clock.sleep(renewMs, signal);
+      try {
+        if (!(await this.refresh()) || !(await this.save())) return;
+        renewedMs = clock.monotonicMs();
+      } catch (error) {
+        if (!isFailure(error) || clock.monotonicMs() - renewedMs > leaseMs) throw error;
+      }
+      const problem = this.progress.error || this.progress.lastPass.failures[0]?.reason;
+      if (problem) reportFailure(log, workOf(this.container), new Error(problem));
+      else reportSuccess(log, workOf(this.container));
+    }
+  }
+
+  /** False when the import has ended. */
+  private async refresh(): Promise<boolean> {
+    const now = await readContainer(this.parts.context, this.container);
+    if (now === undefined || now.system[importingField] !== this.progress.id) return false;
+    const hasNewLimit = configOf(now).bytesPerSecond !== configOf(this.container).bytesPerSecond;
+    this.container = now;
+    if (hasNewLimit) this.pace = this.newPace();
+    return true;
+  }
+
+  private newPace(): Pace {
+    return new Pace(this.parts.context.clock, configOf(this.container).bytesPerSecond || Infinity);
+  }
+
+  /** False when the lease is lost. */
+  private async save(): Promise<boolean> {
+    const { tables, clock, processId } = this.parts.context;
+    const { changed } = await tables.update(
+      progressRef(this.container),
+      (row) =>
+        progressOf(this.container, row).holder === processId
+          ? progressRow.encode({ ...this.progress, updatedUs: clock.nowUs() })
+          : 'keep',
+      { frees: true, wasRead: true },
+    );
+    return changed;
+  }
+
+  private async runPasses(signal: AbortSignal): Promise<void> {
+    const { progress, parts } = this;
+    const { clock, log } = parts.context;
+    const throttle = async (bytes: number) => {
+      await this.pace.wait(bytes, signal);
+      progress.transferredBytes += bytes;
+    };
+    for (;;) {
+      const startedMs = clock.monotonicMs();
+      try {
+        const active = new ActiveImport(parts, this.container, signal);
+        await runPass({ active, progress, throttle, signal, slots: parts.slots });
+      } catch (error) {
+        if (signal.aborted || !isFailure(error)) throw error;
+        if (progress.error === '')
+          log.warn(
+            { container: progress.container, reason: messageOf(error) },
+            'the import is stalled',
+          );
+        progress.error = messageOf(error);
+        await this.pause(Number(error.facts.retryAfterMs ?? 0), signal);
+        continue;
+      }
+      const { phase, pass } = progress;
+      const { follows } = configOf(this.container);
+      const isEqual = pass.differences + pass.failed === 0 && !follows;
+      progress.phase = nextPhase(progress, follows);
+      progress.failedPasses = pass.failed > 0 ? progress.failedPasses + 1 : 0;
+      Object.assign(progress, { cursor: '', lastPass: pass, pass: emptyTally() });
+      if (phase === 'verifying' && isEqual) return await this.complete();
+      if (!isEqual && phase !== 'counting' && phase !== 'copying')
+        await this.pause(clock.monotonicMs() - startedMs, signal);
+    }
+  }
+
+  private pause(wantedMs: number, signal: AbortSignal): Promise<void> {
+    return this.parts.context.clock.sleep(
+      Math.min(Math.max(wantedMs, retryMs), pauseMsMax),
+      signal,
+    );
+  }
+
+  private async complete(): Promise<void> {
+    if (!(await this.save())) return;
+    await changeConfig(this.parts.containers, this.container, (config) =>
+      config.id === this.progress.id && !config.follows
+        ? { ...config, state: 'completed' }
+        : config,
+    );
+  }
+}
+
+function nextPhase({ phase, pass }: ImportProgress, follows: boolean): ImportProgress['phase'] {
+  if (phase === 'counting') return 'copying';
+  if (phase === 'copying' || follows || pass.differences > 0) return 'comparing';
+  return pass.failed > 0 ? phase : 'verifying';
+}

@@ -1,0 +1,93 @@
+/** What an import stores about itself (docs/formats/import.md). */
+import { type Static, Type } from 'typebox';
+import type { RowRef } from '#cluster';
+import type { Container } from '../containers/container-service.ts';
+import { checked, typedRow } from '../rows/typed-row.ts';
+import { importField } from './import-service.ts';
+
+export const importTable = 'object-import';
+
+const Config = Type.Object({
+  id: Type.String(),
+  source: Type.String(),
+  bucket: Type.String(),
+  state: Type.Enum(['active', 'completed', 'cancelled']),
+  hasVersions: Type.Boolean(),
+  /** 0 for no limit. */
+  bytesPerSecond: Type.Number(),
+  /** It keeps comparing, and does not complete. */
+  follows: Type.Boolean(),
+});
+export type ImportConfig = Static<typeof Config>;
+
+const Tally = Type.Object({
+  /** The source's objects, versions and delete markers. */
+  objects: Type.Number(),
+  bytes: Type.Number(),
+  /** Copied, updated or removed. */
+  differences: Type.Number(),
+  /** Overwritten or deleted by clients of Pileus. */
+  superseded: Type.Number(),
+  failed: Type.Number(),
+  failures: Type.Array(Type.Object({ name: Type.String(), reason: Type.String() })),
+});
+export type Tally = Static<typeof Tally>;
+
+const Progress = Type.Object({
+  id: Type.String(),
+  account: Type.String(),
+  container: Type.String(),
+  holder: Type.String(),
+  phase: Type.Enum(['counting', 'copying', 'comparing', 'verifying']),
+  /** The pass has finished the names up to this one. */
+  cursor: Type.String(),
+  pass: Tally,
+  lastPass: Tally,
+  /** Consecutive passes in which a key failed. */
+  failedPasses: Type.Number(),
+  transferredBytes: Type.Number(),
+  /** Why the pass is stalled; empty if it is not. */
+  error: Type.String(),
+  updatedUs: Type.Number(),
+});
+export type ImportProgress = Static<typeof Progress>;
+
+export const progressRow = typedRow('i', Progress);
+export const progressRows = { table: importTable, partition: 'progress' };
+export const progressRef = ({ id }: Container): RowRef => ({ ...progressRows, sort: id });
+
+export const configOf = ({ system }: Pick<Container, 'system'>): ImportConfig =>
+  checked(Config, JSON.parse(system[importField] ?? 'null'));
+
+export const emptyTally = (): Tally => ({
+  objects: 0,
+  bytes: 0,
+  differences: 0,
+  superseded: 0,
+  failed: 0,
+  failures: [],
+});
+
+/** The row may be absent, or left by an earlier import. */
+export function progressOf(
+  container: Container,
+  row: { readonly meta: Buffer } | undefined,
+): ImportProgress {
+  const { id } = configOf(container);
+  const stored = row && progressRow.decode(row);
+  if (stored?.id === id) return stored;
+  return {
+    id,
+    account: container.account,
+    container: container.name,
+    holder: '',
+    phase: 'counting',
+    cursor: '',
+    pass: emptyTally(),
+    lastPass: emptyTally(),
+    failedPasses: 0,
+    transferredBytes: 0,
+    error: '',
+    updatedUs: container.modifiedUs,
+  };
+}

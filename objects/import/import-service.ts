@@ -1,0 +1,101 @@
+/** Importing a container from a foreign store: what a source provides, and what the operator can do. */
+import { Failure, type FailureOptions } from '#common';
+import type {
+  Container,
+  ObjectSummary,
+  PrefixEntry,
+  Versioning,
+} from '../containers/container-service.ts';
+import type { DutyPlace } from '../duties.ts';
+import type { EncryptionRequest } from '../encryption/object-encryption.ts';
+import type { Fields } from '../fields.ts';
+import type { ObjectInfo, ObjectRef } from '../object-service.ts';
+import type { ImportConfig, ImportProgress } from './import-rows.ts';
+
+/** System fields of a container: its last import, which stays, and that import's ID while it is active. */
+export const importField = 'import';
+export const importingField = 'importing';
+export const importDuty = 'import';
+
+export const isImporting = ({ system }: Container): boolean => system[importingField] !== undefined;
+/** Its versions may have foreign IDs. */
+export const hasImport = ({ system }: Container): boolean => system[importField] !== undefined;
+
+export const sourceFailureCode = 'import-source-failed';
+
+/** Whatever a source does wrong is `unreachable`, so that clients get 503 and never 404 or 403. */
+export const sourceFailure = (message: string, options?: FailureOptions): Failure =>
+  new Failure('unreachable', sourceFailureCode, message, { ...options, worded: true });
+
+export interface SourceVersion extends ObjectSummary {
+  /** `null` in a listing of current objects. */
+  readonly versionId: string;
+  readonly isLatest: boolean;
+  readonly isDeleteMarker: boolean;
+}
+
+export type SourceEntry = SourceVersion | PrefixEntry;
+
+export interface SourceRange {
+  readonly prefix: string;
+  readonly delimiter: string;
+  /** Exclusive start. */
+  readonly marker: string;
+  /** All versions, newest first within a name. */
+  readonly versions: boolean;
+  /** The size of the first page. */
+  readonly limit: number;
+}
+
+export interface SourceObject {
+  readonly info: ObjectInfo;
+  readonly isEncrypted: boolean;
+  /** The ETag is the MD5 of the body, or of its parts' MD5s. */
+  readonly hasMd5Etag: boolean;
+  /** Undefined if the source does not tell. Unless `isExact`, parts that add up are taken to be equal. */
+  partSizes?(isExact: boolean): Promise<readonly number[] | undefined>;
+  /** Fails if the object has been replaced. */
+  read(offset: number, length: number): AsyncIterable<Buffer>;
+}
+
+export interface SourceBucket {
+  readonly versioning: Versioning;
+  readonly metadata: Fields;
+  readonly system: Fields;
+}
+
+export interface ImportSource {
+  /** Buckets that by convention hold this one's segments. */
+  readonly companions: readonly string[];
+  /** Undefined if the bucket does not exist. */
+  inspect(): Promise<SourceBucket | undefined>;
+  /** Sorted pages, which may include entries outside the range. Fails if the bucket does not exist. */
+  list(range: SourceRange): AsyncIterable<readonly SourceEntry[]>;
+  find(name: string, versionId?: string): Promise<SourceObject | undefined>;
+}
+
+export interface OpenSource {
+  readonly source: string;
+  readonly bucket: string;
+  /** Whether manifests and symlinks can refer to this container of the source. */
+  readonly isImported: (container: string) => Promise<boolean>;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** What the server provides. */
+export interface ImportHost {
+  open(request: OpenSource): ImportSource;
+  defaultEncryption(container: Container): EncryptionRequest | undefined;
+  scheduleExpiry(ref: ObjectRef, deleteAtS: number): Promise<void>;
+}
+
+export type ImportOptions = Partial<Pick<ImportConfig, 'bytesPerSecond' | 'follows'>>;
+
+export interface StartImport extends DutyPlace, ImportOptions {
+  readonly source: string;
+  readonly bucket: string;
+  /** The container has been imported before. */
+  readonly again?: boolean;
+}
+
+export type ImportStatus = ImportConfig & Omit<ImportProgress, 'holder'>;

@@ -1,0 +1,171 @@
+/** The operator's commands, and the background jobs of this process. */
+import { Failure, Gate, reportFailure, reportSuccess } from '#common';
+import type { Container, ContainerService } from '../containers/container-service.ts';
+import { createDuties, type DutyPlace } from '../duties.ts';
+import { readContainer } from '../replication/read-container.ts';
+import { listAll } from '../rows/list-all.ts';
+import { decodeSummary, holdsObject } from '../rows/object-row.ts';
+import { versionTable } from '../rows/tables.ts';
+import type { ImportParts } from './active-import.ts';
+import { maybeMarker, recordDeletion } from './deletion-records.ts';
+import { changeConfig, importRefused, planStart } from './import-config.ts';
+import { ImportJob, workOf } from './import-job.ts';
+import { configOf, progressOf, progressRef, progressRow, progressRows } from './import-rows.ts';
+import {
+  hasImport,
+  type ImportOptions,
+  type ImportStatus,
+  importDuty,
+  isImporting,
+  type SourceBucket,
+  type StartImport,
+} from './import-service.ts';
+import { type ImportingService, importingService, type LocalService } from './importing-service.ts';
+
+/** Of all imports of this process together. */
+const keysInFlightMax = 16;
+const keysWaitingMax = 100_000;
+
+export class Imports {
+  readonly service: ImportingService;
+  private readonly parts: ImportParts;
+  private readonly containers: ContainerService;
+  private readonly jobs = new Map<string, Promise<void>>();
+  private readonly slots = new Gate({
+    name: 'import',
+    inFlightMax: keysInFlightMax,
+    waitingMax: keysWaitingMax,
+  });
+  private readonly closing = new AbortController();
+
+  constructor(parts: ImportParts, local: LocalService) {
+    this.parts = parts;
+    this.containers = local.containers;
+    this.service = importingService(parts, local);
+  }
+
+  /** Also starts the imports of the bucket's segment containers. Afterwards every API node reads through. */
+  async start(request: StartImport): Promise<ImportStatus[]> {
+    const { context, host } = this.parts;
+    const { account, source, bucket } = request;
+    if (!context.sole.isActive && !(await context.epochs.isEnabled()))
+      throw importRefused('Imports need this release on every node. Finish the upgrade');
+    const open = (name: string) =>
+      host.open({ source, bucket: name, isImported: async () => false });
+    const found = await open(bucket).inspect();
+    if (found === undefined)
+      throw importRefused(`Import source ${source} has no bucket ${bucket}. Check the name`);
+    const existing = await readContainer(context, request);
+    // Refuses before any segment container is touched.
+    if (existing !== undefined) planStart(context, existing, { ...request, found });
+    const started: Container[] = [];
+    for (const name of open(bucket).companions) {
+      const [here, there] = [
+        await readContainer(context, { account, name }),
+        await open(name).inspect(),
+      ];
+      const isWanted = here === undefined || !hasImport(here) || isImporting(here) || request.again;
+      if (there !== undefined && isWanted)
+        started.push(await this.activate({ ...request, name, bucket: name }, there));
+    }
+    started.unshift(await this.activate(request, found));
+    if (!context.sole.isActive) await context.clock.sleep(context.settings.containerCacheMs);
+    return await Promise.all(started.map((container) => this.show(container)));
+  }
+
+  private async activate(request: StartImport, found: SourceBucket): Promise<Container> {
+    const { context } = this.parts;
+    const { account, name } = request;
+    await this.containers.create({ account, name });
+    const container = await this.containers.update(account, name, (present) =>
+      planStart(context, present, { ...request, found }),
+    );
+    await context.tables.update(progressRef(container), (row) =>
+      progressRow.encode(progressOf(container, row)),
+    );
+    await createDuties(context).ensure(importDuty, container);
+    // Delete markers from before the import hide the source's objects too.
+    for await (const row of listAll(context.tables, {
+      table: versionTable,
+      partition: container.id,
+      skip: holdsObject,
+    }))
+      await recordDeletion({ context, container }, decodeSummary(row).name, maybeMarker);
+    return container;
+  }
+
+  async change(
+    place: DutyPlace,
+    options: ImportOptions & { readonly state?: 'cancelled' },
+  ): Promise<ImportStatus> {
+    return await this.statusOf(
+      await changeConfig(this.containers, place, (config) => ({ ...config, ...options })),
+    );
+  }
+
+  async show(place: DutyPlace): Promise<ImportStatus> {
+    const container = await readContainer(this.parts.context, place);
+    if (container !== undefined && hasImport(container)) return await this.statusOf(container);
+    throw new Failure(
+      'missing',
+      'import-missing',
+      `There is no import into ${place.account}/${place.name}. Check the account and the name`,
+    );
+  }
+
+  async list(): Promise<ImportStatus[]> {
+    const { context } = this.parts;
+    const all: ImportStatus[] = [];
+    for await (const row of listAll(context.tables, progressRows)) {
+      const { account, container: name } = progressRow.decode(row);
+      const container = await readContainer(context, { account, name });
+      if (container?.id === row.sort) all.push(await this.statusOf(container));
+    }
+    return all.sort((a, b) => a.container.localeCompare(b.container));
+  }
+
+  private async statusOf(container: Container): Promise<ImportStatus> {
+    const { holder: _, ...progress } = progressOf(
+      container,
+      await this.parts.context.tables.get(progressRef(container)),
+    );
+    return { ...configOf(container), ...progress };
+  }
+
+  /** Runs the container's job here, or stands by while another process does. */
+  resume(place: DutyPlace): void {
+    const { log } = this.parts.context;
+    const work = workOf(place);
+    if (this.jobs.has(work.subject)) return;
+    const job = this.run(place)
+      .then(
+        () => reportSuccess(log, work),
+        (error: unknown) => {
+          if (this.closing.signal.aborted) return;
+          log.warn({ err: error, container: work.subject }, 'the import will be resumed');
+          reportFailure(log, work, error);
+        },
+      )
+      .finally(() => this.jobs.delete(work.subject));
+    this.jobs.set(work.subject, job);
+  }
+
+  private async run(place: DutyPlace): Promise<void> {
+    const { parts, containers, slots } = this;
+    const container = await readContainer(parts.context, place);
+    if (container !== undefined && isImporting(container))
+      return await new ImportJob({ ...parts, containers, slots }, container).run(
+        this.closing.signal,
+      );
+    const duties = createDuties(parts.context);
+    await duties.drop(importDuty, place);
+    // Another import may have started meanwhile.
+    const now = await readContainer(parts.context, place);
+    if (now !== undefined && isImporting(now)) await duties.ensure(importDuty, place);
+  }
+
+  async close(): Promise<void> {
+    this.closing.abort();
+    await Promise.all(this.jobs.values());
+  }
+}

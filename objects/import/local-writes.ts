@@ -1,0 +1,83 @@
+/** Writes in a container that is being imported. One that depends on an object copies it first, and is then decided locally as usual. */
+import { checkConditions, checkDeletion, notJustified } from '../conditions.ts';
+import { readInContainer } from '../containers/read-container.ts';
+import type { DeleteOptions, DeleteOutcome, WriteConditions } from '../object-service.ts';
+import { checkUnlocked, keepsLocks } from '../versions/version-lock.ts';
+import { versioningOf } from '../versions/versioning.ts';
+import type { ActiveImport } from './active-import.ts';
+import { deletedVersions, maybeMarker, recordDeletion } from './deletion-records.ts';
+import { copyNow, findUncopied, readLocal } from './find-uncopied.ts';
+import { findAtSource, historyOf } from './source-keys.ts';
+
+interface Needed {
+  readonly versionId?: string | undefined;
+  /** If the source's object fails them, it is not downloaded. */
+  readonly conditions?: WriteConditions | undefined;
+}
+
+export async function ensureCopied(
+  active: ActiveImport,
+  name: string,
+  { versionId, conditions }: Needed = {},
+): Promise<void> {
+  const uncopied = await findUncopied(active, await readLocal(active, name), versionId);
+  if (uncopied === undefined) return;
+  const { version } = uncopied;
+  const found = version.isDeleteMarker ? undefined : await findAtSource(active, version);
+  if (found === undefined && !active.config.hasVersions) return;
+  if (found && conditions) checkConditions(conditions, found.info);
+  await copyNow(active, uncopied, { through: version.versionId, ...(found && { found }) });
+}
+
+/** For Swift's changes of the current version, which depend on all others. */
+export async function copyHistory(active: ActiveImport, name: string): Promise<void> {
+  const history = await active.ifActive(() => historyOf(active, name));
+  if (history !== undefined) await copyNow(active, { name, history }, {});
+}
+
+export async function deleteImported(
+  active: ActiveImport,
+  { name, ...options }: DeleteOptions & { readonly name: string },
+  deleteLocal: () => Promise<DeleteOutcome>,
+): Promise<DeleteOutcome> {
+  const { versionId, conditions, leaves } = options;
+  // A rule would judge by a history that is not complete yet.
+  if (options.onlyIf !== undefined) throw notJustified();
+  const container = await readInContainer(
+    active.context,
+    active.container,
+    async (now) => now,
+    true,
+  );
+  const versioning = versioningOf(container);
+  if (versioning !== 'off' && leaves !== undefined) await copyHistory(active, name);
+  else if (conditions !== undefined || (versionId !== undefined && keepsLocks(container.system)))
+    await ensureCopied(active, name, options);
+  const local = await readLocal(active, name);
+  // A refused deletion should leave no record, which would stop updates from the source.
+  if (conditions !== undefined && versionId === undefined)
+    checkDeletion(conditions, local.live, false);
+  const chosen = versionId === undefined ? undefined : await local.find(versionId);
+  if (chosen) checkUnlocked(chosen.info, active.context.clock.nowUs(), options.bypassGovernance);
+  const uncopied = await findUncopied(active, local, versionId);
+  if (versionId !== undefined && active.config.hasVersions)
+    await copyUncovered(active, name, versionId);
+  const onlyHides = versioning === 'enabled' && leaves === undefined;
+  await recordDeletion(active, name, versionId ?? (onlyHides ? maybeMarker : 'null'));
+  const outcome = await deleteLocal();
+  if (uncopied === undefined) return outcome;
+  if (!uncopied.version.isDeleteMarker) return { ...outcome, existed: true };
+  return versionId === undefined ? outcome : { ...outcome, existed: true, deleteMarker: true };
+}
+
+/** The source's object listing omits a key that is deleted there. So the version that may become current here is copied first. */
+async function copyUncovered(active: ActiveImport, name: string, versionId: string): Promise<void> {
+  const history = (await active.ifActive(() => historyOf(active, name))) ?? [];
+  const at = history.findIndex((version) => version.versionId === versionId);
+  if (at < 0 || !history[0]?.isDeleteMarker) return;
+  const deleted = await deletedVersions(active, name);
+  const next = history
+    .slice(at + 1)
+    .find((older) => !older.isDeleteMarker && !deleted.has(older.versionId));
+  if (next !== undefined) await copyNow(active, { name, history }, { through: next.versionId });
+}

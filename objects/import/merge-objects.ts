@@ -1,0 +1,98 @@
+/** Object listings of a container that is being imported: the source's entries that no client has deleted, under the local ones. */
+import { compareUtf8 } from '#common';
+import type { ListObjects, ObjectListEntry } from '../containers/container-service.ts';
+import type { Page } from '../fields.ts';
+import { versioningOf } from '../versions/versioning.ts';
+import type { ActiveImport } from './active-import.ts';
+import { withRecords } from './deletion-records.ts';
+import { findUncopied, readLocal } from './find-uncopied.ts';
+import { type SourceEntry, type SourceRange, sourceFailure } from './import-service.ts';
+import { keyOf, sourcePages } from './source-keys.ts';
+
+/** S3 has no reverse listing, so the range is read forward. */
+const reverseEntriesMax = 100_000;
+
+export async function mergeObjects(
+  active: ActiveImport,
+  request: ListObjects,
+  listLocal: () => Promise<Page<ObjectListEntry>>,
+): Promise<Page<ObjectListEntry>> {
+  const remote = (await active.ifActive(() => listRemote(active, request))) ?? [];
+  // Read last: a name that was left out above because it is here by now must be found.
+  const local = await listLocal();
+  const byKey = new Map([...remote, ...local.entries].map((entry) => [keyOf(entry), entry]));
+  const sign = request.reverse ? -1 : 1;
+  const entries = [...byKey.values()].sort((a, b) => sign * compareUtf8(keyOf(a), keyOf(b)));
+  return {
+    entries: entries.slice(0, request.limit),
+    more: local.more || entries.length > request.limit,
+  };
+}
+
+async function listRemote(active: ActiveImport, request: ListObjects): Promise<ObjectListEntry[]> {
+  const { prefix = '', delimiter = '', marker, from, endMarker, reverse, limit } = request;
+  const start = (reverse ? endMarker : from ? justBefore(from) : marker) ?? '';
+  const end = reverse ? (from ? `${from}\0` : marker) : endMarker;
+  const found: ObjectListEntry[] = [];
+  for await (const entry of visible(active, {
+    prefix,
+    delimiter,
+    marker: start,
+    versions: false,
+    limit: limit + 1,
+  })) {
+    if (end && compareUtf8(keyOf(entry), end) >= 0) break;
+    if (
+      !reverse &&
+      from &&
+      compareUtf8(keyOf(entry), from) < 0 &&
+      !from.startsWith(entry.prefix ?? '\0')
+    )
+      continue;
+    if (found.push(toListEntry(entry)) > limit && !reverse) break;
+    if (found.length > reverseEntriesMax)
+      throw sourceFailure(
+        `During an import a reverse listing covers at most ${reverseEntriesMax} entries. Use a longer prefix`,
+      );
+  }
+  return found.slice(-limit - 1);
+}
+
+async function* visible(active: ActiveImport, range: SourceRange): AsyncIterable<SourceEntry> {
+  let lastKey: string | undefined;
+  for await (const page of sourcePages(active, range)) {
+    const touched = await withRecords(active, page.map(keyOf), range);
+    for (const entry of page) {
+      // A collapsed prefix can end one page and begin the next.
+      if (keyOf(entry) === lastKey) continue;
+      lastKey = keyOf(entry);
+      if (!touched.has(lastKey)) yield entry;
+      else if (entry.prefix !== undefined) {
+        if (await hasAny(visible(active, { ...range, prefix: entry.prefix, delimiter: '' })))
+          yield entry;
+      } else if (versioningOf(active.container) !== 'off') {
+        const current = (await findUncopied(active, await readLocal(active, entry.name)))?.version;
+        if (current?.isDeleteMarker === false) yield current;
+      }
+    }
+  }
+}
+
+export async function hasAny(entries: AsyncIterable<unknown>): Promise<boolean> {
+  for await (const _ of entries) return true;
+  return false;
+}
+
+function toListEntry(entry: SourceEntry): ObjectListEntry {
+  if (entry.prefix !== undefined) return entry;
+  const { versionId: _, isLatest: __, isDeleteMarker: ___, ...summary } = entry;
+  return summary;
+}
+
+/** An exclusive start for an inclusive one. */
+function justBefore(name: string): string {
+  const characters = [...name];
+  const last = characters.pop()?.codePointAt(0) ?? 0;
+  const lower = last > 0x20 && last !== 0xe000 ? `${String.fromCodePoint(last - 1)}\u{10fffd}` : '';
+  return characters.join('') + lower;
+}

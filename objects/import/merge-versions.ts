@@ -1,0 +1,112 @@
+/** Version listings of a container that is being imported. A version has the same position before and after it is copied. */
+import { compareUtf8 } from '#common';
+import type {
+  ListVersions,
+  VersionListEntry,
+  VersionSummary,
+} from '../containers/container-service.ts';
+import type { Page } from '../fields.ts';
+import { isOrder } from '../rows/version-block.ts';
+import type { ActiveImport } from './active-import.ts';
+import { deletedVersions, withRecords } from './deletion-records.ts';
+import type { SourceRange } from './import-service.ts';
+import { hasAny } from './merge-objects.ts';
+import { localVersions } from './reconcile-key.ts';
+import { type History, historyOf, keyOf, sourceKeys } from './source-keys.ts';
+
+export async function mergeVersions(
+  active: ActiveImport,
+  given: ListVersions,
+  listLocal: (request: ListVersions) => Promise<Page<VersionListEntry>>,
+): Promise<Page<VersionListEntry>> {
+  const remote = await active.ifActive(() => listRemote(active, given));
+  if (remote === undefined) return await listLocal(given);
+  const local = await listLocal(remote.request);
+  const localNames = new Set(local.entries.map(({ name }) => name));
+  const underLocal = remote.entries.map((entry) =>
+    entry.prefix === undefined && localNames.has(entry.name)
+      ? { ...entry, isLatest: false }
+      : entry,
+  );
+  const byId = new Map(
+    [...underLocal, ...local.entries].map((entry) => [sortKey(entry, 'versionId'), entry]),
+  );
+  const entries = [...byId.values()].sort((a, b) =>
+    compareUtf8(sortKey(a, 'position'), sortKey(b, 'position')),
+  );
+  return {
+    entries: entries.slice(0, given.limit),
+    more: local.more || entries.length > given.limit,
+  };
+}
+
+const sortKey = (entry: VersionListEntry, by: 'versionId' | 'position'): string =>
+  entry.prefix === undefined ? `${entry.name}\0${entry[by]}` : entry.prefix;
+
+interface Remote {
+  /** With a position as its version marker. */
+  readonly request: ListVersions;
+  readonly entries: VersionListEntry[];
+}
+
+async function listRemote(active: ActiveImport, request: ListVersions): Promise<Remote> {
+  const { prefix = '', delimiter = '', nameMarker: marker = '', limit } = request;
+  const remote = await restOfMarkerKey(active, request);
+  const { entries } = remote;
+  for await (const entry of visible(active, { prefix, delimiter, marker, limit: limit + 2 })) {
+    if (entry.prefix !== undefined && entry.prefix === entries.at(-1)?.prefix) continue;
+    if (entries.push(entry) > limit) break;
+  }
+  return remote;
+}
+
+async function restOfMarkerKey(active: ActiveImport, request: ListVersions): Promise<Remote> {
+  const { nameMarker: name, versionMarker: id, prefix = '', delimiter } = request;
+  if (
+    !name ||
+    !id ||
+    !name.startsWith(prefix) ||
+    (delimiter && name.includes(delimiter, prefix.length))
+  )
+    return { request, entries: [] };
+  const [history, local, deleted] = await Promise.all([
+    historyOf(active, name),
+    localVersions(active, name),
+    deletedVersions(active, name),
+  ]);
+  const after =
+    local.get(id)?.version.order ?? history.find(({ versionId }) => versionId === id)?.order ?? id;
+  const entries = summaries(history, deleted)
+    .filter(
+      ({ versionId, position }) => isOrder(after) && position > after && !local.has(versionId),
+    )
+    .map((entry) => (local.size > 0 ? { ...entry, isLatest: false } : entry));
+  return { request: { ...request, versionMarker: after }, entries };
+}
+
+async function* visible(
+  active: ActiveImport,
+  range: Omit<SourceRange, 'versions'>,
+): AsyncIterable<VersionListEntry> {
+  for await (const page of sourceKeys(active, range)) {
+    const touched = await withRecords(active, page.map(keyOf), range);
+    for (const key of page) {
+      const isTouched = touched.has(keyOf(key));
+      if (key.prefix === undefined)
+        yield* summaries(
+          key.history,
+          isTouched ? await deletedVersions(active, key.name) : undefined,
+        );
+      else if (
+        !isTouched ||
+        (await hasAny(visible(active, { ...range, prefix: key.prefix, delimiter: '' })))
+      )
+        yield key;
+    }
+  }
+}
+
+const summaries = (history: History, deleted: ReadonlySet<string> | undefined): VersionSummary[] =>
+  history
+    .filter(({ versionId }) => !deleted?.has(versionId))
+    .map(({ order, ...version }, at) => ({ ...version, position: order, isLatest: at === 0 }));

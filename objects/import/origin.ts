@@ -1,0 +1,50 @@
+/** The mark of a copy that no client has changed. An import replaces or removes only such copies. */
+import { hash } from 'node:crypto';
+import type { Fields } from '../fields.ts';
+import type { ObjectInfo } from '../object-service.ts';
+import type { SourceVersion } from './import-service.ts';
+
+const originField = 'imported';
+
+export interface Origin {
+  readonly importId: string;
+  /** Digests of the source's listing entry, content and fields when it was copied. */
+  readonly listed: string;
+  readonly content: string;
+  readonly fields: string;
+}
+
+const digest = (...values: unknown[]) => hash('sha256', JSON.stringify(values)).slice(0, 16);
+
+export const listedDigest = ({ versionId, etag, size, modifiedUs }: SourceVersion): string =>
+  // Only the `null` version can be replaced.
+  versionId === 'null' ? digest(etag, size, modifiedUs) : digest(versionId);
+
+export function originFor(importId: string, version: SourceVersion, info: ObjectInfo): Origin {
+  const maps = [info.metadata, info.headers, info.system].map((map) => Object.entries(map).sort());
+  return {
+    importId,
+    listed: listedDigest(version),
+    content: digest(info.kind, info.etag, info.size),
+    fields: digest(info.contentType, info.deleteAtS, maps),
+  };
+}
+
+/** The mark includes the object's time, so it is void on a client's copy that inherited it. */
+export function withOrigin(
+  info: ObjectInfo,
+  { importId, listed, content, fields }: Origin,
+): ObjectInfo {
+  const mark = [importId, listed, content, fields, info.modifiedUs].join(' ');
+  return { ...info, system: { ...info.system, [originField]: mark } };
+}
+
+export function originOf({ system, modifiedUs }: ObjectInfo): Origin | undefined {
+  const [importId = '', listed = '', content = '', fields = '', timeUs] =
+    system[originField]?.split(' ') ?? [];
+  return timeUs === String(modifiedUs) ? { importId, listed, content, fields } : undefined;
+}
+
+export function withoutOrigin({ [originField]: _, ...system }: Fields = {}): Fields {
+  return system;
+}

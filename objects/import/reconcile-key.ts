@@ -1,0 +1,175 @@
+/**
+ * Makes one key's imported versions equal to the source's.
+ *
+ * Invariant: versions are copied newest first, so a key's newest local object is its current one, and reading it needs no source.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { isFailure } from '#common';
+import { notJustified } from '../conditions.ts';
+import { checkName } from '../live-rows.ts';
+import type { ObjectInfo } from '../object-service.ts';
+import { publicVersionId, type RowVersion } from '../rows/version-block.ts';
+import { updateObject } from '../update-object.ts';
+import { NameVersions } from '../versions/name-versions.ts';
+import { isLocked } from '../versions/version-lock.ts';
+import { bytelessEntry, type Entry } from '../versions/version-rows.ts';
+import { versioningOf } from '../versions/versioning.ts';
+import type { ActiveImport } from './active-import.ts';
+import { deletedVersions } from './deletion-records.ts';
+import { download, type Throttle } from './download.ts';
+import { type SourceObject, sourceFailure } from './import-service.ts';
+import { listedDigest, originFor, originOf, withOrigin } from './origin.ts';
+import {
+  findAtSource,
+  type History,
+  historyOf,
+  type OrderedVersion,
+  type SourceKey,
+} from './source-keys.ts';
+import { swapCopy } from './swap-copy.ts';
+
+export interface ReconcileOptions {
+  /** Stops after this version. */
+  readonly through?: string | undefined;
+  /** That version, if the caller has just looked it up. */
+  readonly found?: SourceObject;
+  /** Also compares what listings do not show: metadata, tags and locks. */
+  readonly verifies?: boolean;
+  readonly throttle?: Throttle;
+}
+
+export async function localVersions(
+  { context, container }: ActiveImport,
+  name: string,
+): Promise<ReadonlyMap<string, Entry>> {
+  const versions = await NameVersions.read(context, { container, name }, false);
+  const rows = versioningOf(container) === 'off' ? [versions.head ?? []].flat() : versions.all();
+  const byId = new Map<string, Entry>();
+  for await (const row of rows) byId.set(publicVersionId(row.version), row);
+  return byId;
+}
+
+export async function reconcileKey(
+  active: ActiveImport,
+  { name, history: listed }: SourceKey,
+  options: ReconcileOptions,
+): Promise<{ readonly differences: number; readonly superseded: number }> {
+  checkName(name);
+  const [local, deleted] = await Promise.all([
+    localVersions(active, name),
+    deletedVersions(active, name),
+  ]);
+  // The listing may be older than the copies, so nothing is replaced or removed on its word.
+  const history =
+    outdated(active, local, listed).length > 0 ? await historyOf(active, name) : listed;
+  let [differences, superseded] = [0, 0];
+  for (const version of history) {
+    const old = local.get(version.versionId);
+    if (deleted.has(version.versionId) || (old && !originOf(old.info))) superseded += 1;
+    else if (await reconcileVersion(active, { version, old }, options)) differences += 1;
+    if (version.versionId === options.through) return { differences, superseded };
+  }
+  const kept = new Set([...history.map(({ versionId }) => versionId), ...deleted]);
+  for (const [versionId, old] of outdated(active, local, history)) {
+    if (kept.has(versionId) || isLocked(old.info, active.context.clock.nowUs())) continue;
+    await swapCopy(active, { name, versionId, old, next: undefined });
+    differences += 1;
+  }
+  return { differences, superseded };
+}
+
+/** This import's copies that the history does not have. */
+function outdated(
+  { config }: ActiveImport,
+  local: ReadonlyMap<string, Entry>,
+  history: History,
+): [string, Entry][] {
+  const listed = new Set(history.map(listedDigest));
+  return [...local].filter(([, { info }]) => {
+    const origin = originOf(info);
+    return origin?.importId === config.id && !listed.has(origin.listed);
+  });
+}
+
+interface Pair {
+  readonly version: OrderedVersion;
+  readonly old: Entry | undefined;
+}
+
+/** False if the copy was equal already. */
+async function reconcileVersion(
+  active: ActiveImport,
+  pair: Pair,
+  options: ReconcileOptions,
+): Promise<boolean> {
+  const { version, old } = pair;
+  const { name, versionId, modifiedUs } = version;
+  const before = old && originOf(old.info);
+  const isListedAlike = before?.listed === listedDigest(version);
+  if (isListedAlike && (version.isDeleteMarker || !options.verifies)) return false;
+  if (version.isDeleteMarker) {
+    const marker = bytelessEntry(name, rowVersionOf(pair));
+    const info = withOrigin(
+      { ...marker.info, modifiedUs },
+      originFor(active.config.id, version, marker.info),
+    );
+    await swapCopy(active, { name, versionId, old, next: { ...marker, info } });
+    return true;
+  }
+  const given = old === undefined && versionId === options.through ? options.found : undefined;
+  const object = given ?? (await findAtSource(active, version));
+  if (object === undefined) {
+    if (isListedAlike) return false;
+    if (!(await historyOf(active, name)).some((now) => now.versionId === versionId)) return true;
+    throw sourceFailure(
+      `The source lists ${name} but does not serve it. Repair or delete it there`,
+    );
+  }
+  const origin = originFor(active.config.id, version, object.info);
+  const isSameContent = isListedAlike && before?.content === origin.content;
+  if (isSameContent && before?.fields === origin.fields) return false;
+  const { deleteAtS } = object.info;
+  if (deleteAtS !== undefined)
+    await active.host.scheduleExpiry({ container: active.container, name }, deleteAtS);
+  if (old && isSameContent) {
+    const info = withOrigin({ ...object.info, modifiedUs: old.info.modifiedUs }, origin);
+    if (await updateFields(active, old, info)) return true;
+  }
+  const stored = await download(active, object, options.throttle);
+  const next = { ...stored, info: withOrigin(stored.info, origin), version: rowVersionOf(pair) };
+  await swapCopy(active, { name, versionId, old, next });
+  return true;
+}
+
+function rowVersionOf({ version: { versionId, order, isDeleteMarker }, old }: Pair): RowVersion {
+  const isNull = versionId === 'null';
+  // One change cannot remove and add the same order.
+  const neighbour = order.slice(0, -1) + (order.endsWith('0') ? '1' : '0');
+  return {
+    order: order === old?.version.order ? neighbour : order,
+    isNull,
+    kind: isDeleteMarker ? 'marker' : 'object',
+    foreignId: isNull ? undefined : versionId,
+  };
+}
+
+/** False if the copy has expired, or a client has changed or deleted it. */
+async function updateFields(
+  { context, container }: ActiveImport,
+  old: Entry,
+  info: ObjectInfo,
+): Promise<boolean> {
+  const change = (present: ObjectInfo) => {
+    if (!isDeepStrictEqual(originOf(present), originOf(old.info))) throw notJustified();
+    return info;
+  };
+  const options = { versionId: publicVersionId(old.version), keepModified: true };
+  try {
+    await updateObject(context, { container, name: info.name }, change, options);
+    return true;
+  } catch (error) {
+    if (isFailure(error, 'missing') || (isFailure(error) && error.code === 'condition-failed'))
+      return false;
+    throw error;
+  }
+}

@@ -1,0 +1,142 @@
+/** A source's listing as keys with their histories. */
+import { compareUtf8 } from '#common';
+import type { PrefixEntry } from '../containers/container-service.ts';
+import { orderOf } from '../rows/version-block.ts';
+import type { ActiveImport } from './active-import.ts';
+import {
+  type SourceEntry,
+  type SourceObject,
+  type SourceRange,
+  type SourceVersion,
+  sourceFailure,
+} from './import-service.ts';
+import { listedDigest } from './origin.ts';
+
+export interface OrderedVersion extends SourceVersion {
+  readonly order: string;
+}
+
+/** Newest first. */
+export type History = readonly OrderedVersion[];
+
+export interface SourceKey {
+  readonly prefix?: never;
+  readonly name: string;
+  readonly history: History;
+}
+
+const historyMax = 100_000;
+
+export const keyOf = (
+  entry: { readonly name: string; readonly prefix?: never } | PrefixEntry,
+): string => (entry.prefix === undefined ? entry.name : entry.prefix);
+
+/** Exactly the entries of the range. */
+export async function* sourcePages(
+  { source }: ActiveImport,
+  range: SourceRange,
+): AsyncIterable<readonly SourceEntry[]> {
+  const { prefix, marker } = range;
+  const isBeyond = (key: string) => !key.startsWith(prefix) && compareUtf8(key, prefix) > 0;
+  const isWanted = (entry: SourceEntry) => {
+    const key = keyOf(entry);
+    const holdsMarker = entry.prefix !== undefined && marker !== key && marker.startsWith(key);
+    return key.startsWith(prefix) && (holdsMarker || compareUtf8(key, marker) > 0);
+  };
+  if (isBeyond(marker)) return;
+  // MinIO refuses a marker outside the prefix.
+  for await (const page of source.list({
+    ...range,
+    marker: marker.startsWith(prefix) ? marker : '',
+  })) {
+    yield page.filter(isWanted);
+    if (page.some((entry) => isBeyond(keyOf(entry)))) return;
+  }
+}
+
+/** Pages of whole keys. */
+export async function* sourceKeys(
+  active: ActiveImport,
+  range: Omit<SourceRange, 'versions'>,
+): AsyncIterable<readonly (SourceKey | PrefixEntry)[]> {
+  let open: SourceVersion[] = [];
+  const close = (): SourceKey[] => {
+    const versions = open;
+    open = [];
+    return versions[0] ? [{ name: versions[0].name, history: toHistory(versions) }] : [];
+  };
+  for await (const page of sourcePages(active, { ...range, versions: active.config.hasVersions })) {
+    const keys: (SourceKey | PrefixEntry)[] = [];
+    for (const entry of page) {
+      if (entry.name !== open[0]?.name) keys.push(...close());
+      if (entry.prefix === undefined) addVersion(open, entry);
+      else keys.push(entry);
+    }
+    yield keys;
+  }
+  yield close();
+}
+
+export async function historyOf(active: ActiveImport, name: string): Promise<History> {
+  const listed = await listKey(active, name);
+  // A server or proxy that normalizes such a path would answer for another key or bucket.
+  if (listed.length > 0 || /(^|\/)\.\.?(\/|$)|^\/|\/\//.test(name)) return toHistory(listed);
+  // Swift's listings lag behind its objects.
+  const info = (await active.source.find(name))?.info;
+  if (info === undefined) return [];
+  const versionId = (active.config.hasVersions && info.versionId) || 'null';
+  return toHistory([{ ...info, versionId, isLatest: true, isDeleteMarker: false }]);
+}
+
+async function listKey(active: ActiveImport, name: string): Promise<SourceVersion[]> {
+  const versions = active.config.hasVersions;
+  const found: SourceVersion[] = [];
+  const range = { prefix: name, delimiter: '', marker: '', versions, limit: versions ? 20 : 1 };
+  for await (const page of sourcePages(active, range))
+    for (const entry of page) {
+      if (entry.prefix !== undefined || entry.name !== name) return found;
+      addVersion(found, entry);
+      if (!versions) return found;
+    }
+  return found;
+}
+
+function addVersion(versions: SourceVersion[], version: SourceVersion): void {
+  if (versions.push(version) > historyMax)
+    throw sourceFailure(
+      `The key ${version.name} has more than ${historyMax} versions. Delete some at the source`,
+    );
+}
+
+/** Orders follow the source's sequence even where times are equal, and are older than those of all local writes. */
+function toHistory(listed: readonly SourceVersion[]): History {
+  const versions = listed.toSorted((a, b) => Number(b.isLatest) - Number(a.isLatest));
+  const [first] = versions;
+  // In Swift a key can have versions of which none is current.
+  if (first !== undefined && !first.isLatest && !first.isDeleteMarker)
+    versions.unshift({
+      ...first,
+      versionId: `${first.versionId}.deleted`,
+      size: 0,
+      isDeleteMarker: true,
+    });
+  let timeUs = 0;
+  const ordered = versions.reverse().map((version) => {
+    timeUs = Math.max(timeUs + 1, version.modifiedUs);
+    return { ...version, order: orderOf(1, orderOf(timeUs, listedDigest(version).slice(0, 6))) };
+  });
+  return ordered.reverse();
+}
+
+/** Undefined if it has gone since it was listed. */
+export async function findAtSource(
+  { source, config }: ActiveImport,
+  { name, versionId, modifiedUs }: SourceVersion,
+): Promise<SourceObject | undefined> {
+  const found = await source.find(name, config.hasVersions ? versionId : undefined);
+  if (found === undefined) return undefined;
+  const { versionId: _, ...info } = found.info;
+  // Headers have whole seconds, listings have fractions.
+  const isSameTime = Math.abs(info.modifiedUs - modifiedUs) < 1_000_000;
+  return { ...found, info: isSameTime ? { ...info, modifiedUs } : info };
+}

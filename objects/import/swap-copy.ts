@@ -1,0 +1,98 @@
+/** Adds, replaces or removes one imported version by compare-and-set, unless a client has written or deleted it. */
+import { isDeepStrictEqual } from 'node:util';
+import { sameVersion } from '#wire';
+import {
+  byPresentContainer,
+  containerChanged,
+  type PresentContainer,
+} from '../containers/present-container.ts';
+import { dropPrevious } from '../drop-previous.ts';
+import { encodeObjectRow } from '../rows/object-row.ts';
+import { objectRef } from '../rows/tables.ts';
+import { changeVersions } from '../versions/change-versions.ts';
+import { NameVersions } from '../versions/name-versions.ts';
+import { placeVersion } from '../versions/place-version.ts';
+import type { Entry } from '../versions/version-rows.ts';
+import { tooManyChanges } from '../versions/version-table.ts';
+import { versioningOf } from '../versions/versioning.ts';
+import type { ActiveImport } from './active-import.ts';
+import { isDeleted } from './deletion-records.ts';
+import { originOf } from './origin.ts';
+
+export interface Swap {
+  readonly name: string;
+  readonly versionId: string;
+  /** The copy that was here before the source was asked. */
+  readonly old: Entry | undefined;
+  readonly next: Entry | undefined;
+}
+
+const attemptsMax = 20;
+
+/** After a failure the outcome is unknown, and the new blobs are left to garbage collection. */
+export async function swapCopy(active: ActiveImport, swap: Swap): Promise<void> {
+  const { context } = active;
+  const blobs = swap.next?.blobs ?? [];
+  const release = context.garbage.hold(blobs);
+  const isSwapped = await byPresentContainer(context, active, (present) => {
+    const write = versioningOf(present.container) === 'off' ? swapObject : swapVersion;
+    return context.cache.writing(present.container, () => write(active, present, swap));
+  }).finally(release);
+  if (!isSwapped) context.garbage.add(undefined, blobs, { own: true });
+}
+
+async function maySwap(
+  active: ActiveImport,
+  { name, versionId, old }: Swap,
+  found: Entry | undefined,
+): Promise<boolean> {
+  const isExpected =
+    found && old ? isDeepStrictEqual(originOf(found.info), originOf(old.info)) : found === old;
+  return isExpected && !(await isDeleted(active, name, versionId)) && (await active.isActive());
+}
+
+async function swapObject(
+  active: ActiveImport,
+  { container, isPresent }: PresentContainer,
+  swap: Swap,
+): Promise<boolean> {
+  const { context } = active;
+  const { name, next } = swap;
+  const row = objectRef(container, name);
+  const value = next && {
+    meta: encodeObjectRow({ info: next.info, blobs: next.blobs }),
+    bytes: next.info.size,
+    body: next.body ?? Buffer.alloc(0),
+  };
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const { head, stamp } = await NameVersions.read(context, { container, name }, false);
+    if (!(await maySwap(active, swap, head))) return false;
+    const { changed, previous } = await context.tables.update(
+      row,
+      (present, deletedAs, ballot) => {
+        if (!isPresent(ballot)) throw containerChanged();
+        return sameVersion(present?.version ?? deletedAs, stamp) ? (value ?? 'delete') : 'keep';
+      },
+      { wasRead: true },
+    );
+    if (!changed) continue;
+    dropPrevious(context, row, previous);
+    return true;
+  }
+  throw tooManyChanges({ ref: { container, name } });
+}
+
+function swapVersion(
+  active: ActiveImport,
+  { container }: PresentContainer,
+  swap: Swap,
+): Promise<boolean> {
+  const { name, versionId, old, next } = swap;
+  return changeVersions(active.context, { container, name }, async (versions, top) => {
+    const order = (old ?? next)?.version.order ?? '';
+    const found = await (versionId === 'null' ? versions.find(versionId) : versions.at(order));
+    if (!(await maySwap(active, swap, found))) return { answer: false };
+    const change = await placeVersion(versions, top, { add: next, remove: found });
+    return change && { answer: true, change };
+  });
+}

@@ -1,0 +1,101 @@
+/** Parses an S3 source's responses. Each function throws on another document, which must not pass for an empty one. */
+import assert from 'node:assert/strict';
+import { XMLParser } from 'fast-xml-parser';
+import { compareUtf8 } from '#common';
+import type { SourceEntry, Versioning } from '#objects';
+import { etagOf, type Query, timeUsOf, wholeNumber } from './source-fields.ts';
+
+/** One property: an element's name with its children, or `#text`. */
+type Node = { readonly [name: string]: Element | string };
+type Element = readonly Node[];
+
+// Versions and delete markers are interleaved, and keys may begin or end with spaces.
+const parser = new XMLParser({
+  preserveOrder: true,
+  trimValues: false,
+  parseTagValue: false,
+  processEntities: false,
+  removeNSPrefix: true,
+});
+const entities: Query = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
+
+const all = (parent: Element, name: string): Element[] =>
+  parent.map((node) => node[name]).filter((child) => typeof child === 'object');
+const child = (parent: Element, name: string): Element => all(parent, name)[0] ?? [];
+
+const text = (parent: Element, name: string): string =>
+  child(parent, name)
+    .map((node) => node['#text'] ?? '')
+    .join('')
+    .replace(/&(#?)(\w+);/g, (whole, isNumeric: string, entity: string) =>
+      isNumeric ? String.fromCodePoint(Number(`0${entity}`)) : (entities[entity] ?? whole),
+    );
+
+function rootOf(body: Buffer, name: string): Element {
+  const [root] = all(parser.parse(body.toString(), true), name);
+  assert(root !== undefined);
+  return root;
+}
+
+export function parseVersioning(body: Buffer): Versioning {
+  const status = text(rootOf(body, 'VersioningConfiguration'), 'Status').toLowerCase();
+  return status === 'enabled' || status === 'suspended' ? status : 'off';
+}
+
+/** In the form that a bucket stores; undefined without Object Lock. */
+export function parseObjectLock(body: Buffer): string | undefined {
+  const root = rootOf(body, 'ObjectLockConfiguration');
+  if (text(root, 'ObjectLockEnabled') !== 'Enabled') return undefined;
+  const retention = child(child(root, 'Rule'), 'DefaultRetention');
+  const rule = ['Mode', 'Days', 'Years']
+    .filter((name) => /^(GOVERNANCE|COMPLIANCE|[1-9]\d*)$/.test(text(retention, name)))
+    .map((name) => `<${name}>${text(retention, name)}</${name}>`)
+    .join('');
+  return `<ObjectLockEnabled>Enabled</ObjectLockEnabled>${rule && `<Rule><DefaultRetention>${rule}</DefaultRetention></Rule>`}`;
+}
+
+/** Sorted, because MinIO's order varies. */
+export const parseTags = (body: Buffer): (readonly [string, string])[] =>
+  all(child(rootOf(body, 'Tagging'), 'TagSet'), 'Tag')
+    .map((tag) => [text(tag, 'Key'), text(tag, 'Value')] as const)
+    .sort();
+
+export interface S3Page {
+  readonly entries: readonly SourceEntry[];
+  /** Requests the next page. */
+  readonly next: Query | undefined;
+}
+
+export function parseListing(body: Buffer, versions: boolean): S3Page {
+  const root = rootOf(body, versions ? 'ListVersionsResult' : 'ListBucketResult');
+  const isEncoded = text(root, 'EncodingType') === 'url';
+  const key = (parent: Element, name: string) =>
+    isEncoded ? decodeURIComponent(text(parent, name).replaceAll('+', ' ')) : text(parent, name);
+  const objects = root.flatMap((node) => {
+    const entry = node.Contents ?? node.Version ?? node.DeleteMarker;
+    if (typeof entry !== 'object') return [];
+    return {
+      name: key(entry, 'Key'),
+      size: wholeNumber(text(entry, 'Size'), 'size'),
+      etag: etagOf(text(entry, 'ETag')),
+      contentType: 'application/octet-stream',
+      modifiedUs: timeUsOf(text(entry, 'LastModified')),
+      versionId: text(entry, 'VersionId') || 'null',
+      isLatest: text(entry, 'IsLatest') !== 'false',
+      isDeleteMarker: node.DeleteMarker !== undefined,
+    };
+  });
+  const entries: SourceEntry[] = [
+    // Some stores list all delete markers apart from the versions.
+    ...objects.sort((a, b) => b.modifiedUs - a.modifiedUs),
+    ...all(root, 'CommonPrefixes').map((entry) => ({ prefix: key(entry, 'Prefix') })),
+  ];
+  entries.sort((a, b) => compareUtf8(a.name ?? a.prefix, b.name ?? b.prefix));
+  if (text(root, 'IsTruncated') !== 'true') return { entries, next: undefined };
+  const marker = versions ? key(root, 'NextKeyMarker') : text(root, 'NextContinuationToken');
+  assert(marker !== '');
+  const next = versions
+    ? { 'key-marker': marker, 'version-id-marker': text(root, 'NextVersionIdMarker') || undefined }
+    : { 'continuation-token': marker };
+  return { entries, next };
+}

@@ -1,0 +1,71 @@
+/** What S3 and Swift sources have in common: URLs, times and the headers of an object. */
+import { type Fields, type ObjectInfo, sourceFailure } from '#objects';
+import { textOfHeader, uriEncode } from '#proxy';
+
+export const pageMax = 1_000;
+
+const contentHeaders = [
+  'cache-control',
+  'content-disposition',
+  'content-encoding',
+  'content-language',
+  'expires',
+  'x-robots-tag',
+];
+
+export type Query = Readonly<Record<string, string | undefined>>;
+
+export const definedFields = (fields: Query): Fields =>
+  Object.fromEntries(
+    Object.entries(fields).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
+  );
+
+/** Of the bucket itself if `name` is empty. */
+export function pathOf(bucket: string, name: string, query: Query): string {
+  const pairs = Object.entries(definedFields(query)).map(
+    ([key, value]) => `${key}=${uriEncode(value, false)}`,
+  );
+  return `/${uriEncode(bucket, false)}${name && `/${uriEncode(name, true)}`}${pairs.length > 0 ? '?' : ''}${pairs.join('&')}`;
+}
+
+export const etagOf = (text = ''): string => text.replace(/^W\/|"/g, '').toLowerCase();
+
+/** Swift's times have microseconds and no zone. */
+export function timeUsOf(text = ''): number {
+  const [, seconds, fraction = '', zone] = /^(\d{4}-.+T[\d:]{8})(?:\.(\d+))?(.*)$/.exec(text) ?? [];
+  const ms = Date.parse(seconds === undefined ? text : seconds + (zone || 'Z'));
+  return wholeNumber(ms * 1_000 + Number(fraction.padEnd(6, '0').slice(0, 6)), 'time');
+}
+
+export function wholeNumber(given: string | number | undefined, what: string): number {
+  const value = Number(given);
+  if (Number.isSafeInteger(value) && value >= 0) return value;
+  throw sourceFailure(
+    `The import source sent an invalid ${what}. Check that its address is an S3 or Swift endpoint`,
+  );
+}
+
+export const fieldsUnder = (headers: Fields, prefix: string): Fields =>
+  Object.fromEntries(
+    Object.entries(headers)
+      .filter(([name]) => name.startsWith(prefix))
+      .map(([name, value]) => [name.slice(prefix.length), textOfHeader(value)]),
+  );
+
+export function plainInfo(name: string, headers: Fields, metadataPrefix: string): ObjectInfo {
+  const text = fieldsUnder(headers, '');
+  return {
+    name,
+    kind: 'plain',
+    size: wholeNumber(headers['content-length'], 'size'),
+    etag: etagOf(headers.etag),
+    contentType: text['content-type'] ?? 'application/octet-stream',
+    modifiedUs: timeUsOf(headers['last-modified']),
+    metadata: fieldsUnder(headers, metadataPrefix),
+    headers: definedFields(
+      Object.fromEntries(contentHeaders.map((header) => [header, text[header]])),
+    ),
+    system: {},
+    checksums: {},
+  };
+}

@@ -1,0 +1,99 @@
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { expect, onTestFinished, test } from 'vitest';
+import { systemClock } from '#common';
+import { readImportSources } from './import-sources.ts';
+import { S3Source } from './s3-source.ts';
+import { SourceHttp } from './source-http.ts';
+import { SwiftSession } from './swift-session.ts';
+import { SwiftSource } from './swift-source.ts';
+
+const range = { prefix: '', delimiter: '', marker: '', versions: false, limit: 10 };
+const unreachable = { kind: 'unreachable' };
+
+async function serve(listener: RequestListener): Promise<SourceHttp> {
+  const server = createServer(listener).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const settings = {
+    endpoint: url,
+    accessKey: 'a',
+    secretKey: 's',
+    authUrl: `${url}/auth`,
+    storageUrl: `${url}/v1/a`,
+  };
+  return new SourceHttp({ name: 'old', settings, clock: systemClock });
+}
+
+test.each([
+  [200, '<html>Maintenance</html>'],
+  [200, '<ListBucketResult><Name>b</Name>'],
+  [200, '<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>'],
+  [301, ''],
+  [403, '<Error><Code>AccessDenied</Code></Error>'],
+  [404, '<Error><Code>NoSuchBucket</Code></Error>'],
+])('%i %s is not an empty bucket', async (status, body) => {
+  const source = new S3Source(
+    await serve((_, response) => response.writeHead(status).end(body)),
+    'b',
+  );
+  await expect(source.list(range)[Symbol.asyncIterator]().next()).rejects.toMatchObject(
+    unreachable,
+  );
+});
+
+test('a short transfer continues with a range, unless the object has changed', async () => {
+  let etag = 'one';
+  const http = await serve(({ headers }, response) =>
+    headers.range === 'bytes=3-5'
+      ? response.writeHead(206, { etag, 'content-range': 'bytes 3-5/6' }).end('def')
+      : response.writeHead(200, { etag: 'one' }).end('abc'),
+  );
+  const origin = http.settings.endpoint ?? '';
+  const read = http.reader(
+    (headers) => http.send({ origin, method: 'GET', path: '/b/k', headers }),
+    { etag, size: 6 },
+  );
+  expect(await text(read(0, 6))).toBe('abcdef');
+  etag = 'two';
+  await expect(text(read(0, 6))).rejects.toMatchObject(unreachable);
+});
+
+test('requests share one new login when their token expires', async () => {
+  let logins = 0;
+  const http = await serve(({ url, headers }, response) =>
+    url === '/auth'
+      ? response.writeHead(200, { 'x-auth-token': String(++logins) }).end()
+      : response.writeHead(headers['x-auth-token'] === '1' ? 401 : 204).end(),
+  );
+  const source = new SwiftSource(http, new SwiftSession(http), {
+    source: 'old',
+    bucket: 'b',
+    isImported: async () => false,
+  });
+  expect(await Promise.all([source.inspect(), source.inspect()])).toMatchObject([
+    { versioning: 'off' },
+    { versioning: 'off' },
+  ]);
+  expect(logins).toBe(2);
+});
+
+test.each([
+  ['{ endpoint: "http://s3.example", secretKey: hunter2 }', 'needs accessKey'],
+  ['{ authUrl: "http://id.example/v3", user: u, password: hunter2 }', 'needs project'],
+  ['{ password: hunter2 }', 'needs either'],
+  ['{ endpoint: "http://u:hunter2@s3.example" }', '/old/endpoint'],
+])('the source %s is refused without quoting its secret', (source, reason) => {
+  const folder = fs.mkdtempSync(join(tmpdir(), 'import-sources-'));
+  onTestFinished(() => fs.rmSync(folder, { recursive: true }));
+  const path = join(folder, 'import-sources.yaml');
+  fs.writeFileSync(path, `old: ${source}`, { mode: 0o600 });
+  expect(() => readImportSources(path)).toThrow(reason);
+  expect(() => readImportSources(path)).not.toThrow('hunter2');
+});
