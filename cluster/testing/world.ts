@@ -1,4 +1,6 @@
 /** Memory devices behind faults, on virtual time, with any number of coordinators over them: everything follows from a seed. */
+// Loaded now, because virtual time would run on while the cluster imports it on demand.
+import '../feed/quorum-feed.ts';
 import {
   type Clock,
   createMetrics,

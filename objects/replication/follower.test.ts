@@ -1,4 +1,3 @@
-import '../../cluster/feed/quorum-feed.ts';
 import './candidate.ts';
 import { expect, test } from 'vitest';
 import { defaultsOf, Failure, silentLogger } from '#common';
