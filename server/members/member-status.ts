@@ -30,7 +30,7 @@ interface StatusCalls {
 const hedgeMs = 250;
 const wholeMsMax = 15_000;
 const tooFewDevices =
-  'The members have too few devices for three replicas or a stored erasure code, so no data moves yet. Join another machine, or add a disk to the first with `pileus ring add-device`';
+  'The members have too few devices or too little space for three replicas or a stored erasure code, so no data moves yet. Join another machine, or add a disk to the first with `pileus ring add-device`';
 
 export class MemberStatus {
   readonly roles: (() => Promise<Partial<ControlStatus>>)[] = [];

@@ -1,4 +1,5 @@
 /** The calls behind `node list`, `node remove` and `ring add-device`, extended to members. */
+
 import { Failure } from '#common';
 import { deviceName } from '#membership/device-ids';
 import { checkPlace, linkDevice } from '#membership/link-device';
@@ -22,6 +23,7 @@ import { measureDevices } from '../member-storage.ts';
 import { memberOf } from '../mesh/mesh.ts';
 import type { CallRouter } from './call-router.ts';
 import type { ControllerClient } from './controller-client.ts';
+import { findLackOfSpace } from './lack-of-space.ts';
 import type { Reconciler } from './reconciler.ts';
 
 export interface MemberCallsParts {
@@ -100,7 +102,10 @@ async function removeMember(
     throw refuse('is the controller. Run `pileus failover switchover` first');
   const isDrained = state !== 'joining' && core.mesh.isReachable(name);
   const rest = withoutMembers(core.record.value, [name]);
-  if (isDrained && reconciler.plan(rest) === undefined)
+  const target = isDrained ? reconciler.plan(rest) : undefined;
+  const lack = target && (await findLackOfSpace(core.membership, target));
+  if (lack !== undefined) throw refuse(`cannot be drained: ${lack}. Join its replacement first`);
+  if (isDrained && target === undefined)
     throw refuse('holds data for which the others have no devices. Join its replacement first');
   if (!isDrained && holdsMajority(core, rest.removed))
     throw refuse('is down, and some partitions have no majority without it. Start it first');

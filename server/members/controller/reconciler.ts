@@ -22,11 +22,13 @@ import { planMoves, type Ring } from '#ring';
 import { addressOf } from '../../ports.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { DataPlaneInternals } from '../member-hooks.ts';
+import { findLackOfSpace } from './lack-of-space.ts';
 
 /** A wave costs two maps whatever it moves, so small partitions move in larger waves. */
 const waveBytes = 256 * 1024 * 1024;
 /** The size of a change is estimated from so many partitions. */
 const sampledMax = 64;
+const spaceCheckMs = 60_000;
 
 const idsOf = (members: readonly MemberEntry[]) =>
   members.flatMap(({ devices }) => devices.map(({ id }) => id));
@@ -36,8 +38,9 @@ const hasAny = (ring: Ring | undefined, ids: readonly number[]) =>
 export class Reconciler {
   /** Held by every change of the members or their devices. */
   readonly turns = new Gate({ name: 'member changes', inFlightMax: 1, waitingMax: 100 });
-  /** The members have too few devices for the ring that they should have. */
+  /** The members have too few devices or too little space for the ring that they should have. */
   isBlocked = false;
+  private fullUntilMs = 0;
   private readonly core: MemberCore;
   private readonly data: DataPlaneInternals;
 
@@ -149,7 +152,13 @@ export class Reconciler {
     const leaving = idsOf([...removed, ...members.filter(({ state }) => state === 'leaving')]);
     const unplaced = members.filter(({ state, isPlaced }) => state === 'active' && !isPlaced);
     const isNeeded = hasAny(goal, leaving) || (unplaced.length > 0 && core.mesh.list().length > 1);
-    this.isBlocked = isNeeded && this.plan(core.record.value) === undefined;
+    const nowMs = core.membership.clock.monotonicMs();
+    if (isNeeded && unplaced.length === 0 && nowMs < this.fullUntilMs) return;
+    const target = isNeeded ? this.plan(core.record.value) : undefined;
+    const lack =
+      target && unplaced.length === 0 ? await findLackOfSpace(core.membership, target) : undefined;
+    this.fullUntilMs = lack === undefined ? 0 : nowMs + spaceCheckMs;
+    this.isBlocked = isNeeded && (target === undefined || lack !== undefined);
     if (!isNeeded || this.isBlocked) return;
     await data.change.redirect(async () => {
       // A wave cannot end while one of its owners is dead.

@@ -1,0 +1,36 @@
+/** Whether the remaining members can hold a departing one's data. A wave that fills a device cannot end, and would also keep a replacement from being filled. */
+import { isFailure } from '#common';
+import { deviceName } from '#membership/device-ids';
+import { type Membership, nodeName } from '#membership/membership';
+import type { Ring } from '#ring';
+import { type DeviceSpace, findSpaceObstacle } from '../../maintenance/drain/drain-obstacles.ts';
+import { unlessLate } from '../../planes/unless-late.ts';
+
+const answerMsMax = 3_000;
+
+/** Each device counts as a file system of its own. */
+export async function findLackOfSpace(
+  membership: Membership,
+  target: Ring,
+): Promise<string | undefined> {
+  const living = new Map<number, DeviceSpace>();
+  const asked = [...membership.devices].map(async ([id, device]) => {
+    try {
+      const status = await unlessLate(answerMsMax, device.status());
+      if (status === undefined) return;
+      const [name, { usedBytes, freeBytes }] = [deviceName(id), status];
+      living.set(id, {
+        name,
+        node: nodeName(membership, id),
+        fileSystem: name,
+        usedBytes,
+        freeBytes,
+      });
+    } catch (error) {
+      // The estimate rests on the devices that answer.
+      if (!isFailure(error)) throw error;
+    }
+  });
+  await Promise.all(asked);
+  return findSpaceObstacle({ ring: membership.map.ring, target, codes: [] }, living);
+}
