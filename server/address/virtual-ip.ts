@@ -90,11 +90,12 @@ export class VirtualIp {
   /** False while it is too early to say that keepalived works. */
   private async step(): Promise<boolean> {
     const { member, address } = this;
-    if (this.listeners?.address !== address) {
+    const wanted = member.isServing() ? address : undefined;
+    // Before the address moves: afterwards a client that awaits a response could not be told.
+    if (this.listeners?.address !== wanted) {
       this.listeners?.close();
       this.listeners = undefined;
     }
-    const wanted = member.isServing() ? address : undefined;
     if (this.keepalived?.address !== wanted) await this.stopKeepalived();
     if (wanted === undefined) return true;
     const hosts = member.peers
