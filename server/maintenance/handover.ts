@@ -12,11 +12,14 @@ export async function whyNeeded(member: MemberContext, name: string): Promise<st
 /** Moves the controller off the machine. Returns what is still pending. */
 export async function handOver(member: MemberContext, name: string): Promise<string[]> {
   const { peers, leadership } = member;
+  const { isListening, failedStarts } = leadership.controlPlane();
+  // A control plane cannot stop in order before it has started.
+  if (!isListening && failedStarts === 0) return ['the control plane is starting'];
   if (name === peers.self.name) {
     await findFailover(member)?.switchover();
     return ['the controller is moving'];
   }
-  if (!leadership.controlPlane().isListening) return ['the control plane is starting'];
+  if (!isListening) return [`the control plane fails to start on ${peers.self.name}`];
   if (!peers.isReachable(name)) return [];
   const held = await peers.of<{ held(): Promise<string | undefined> }>(name, 'address').held();
   return held === undefined ? [] : [`the virtual IP ${held} is moving`];

@@ -37,6 +37,8 @@ export interface UpgradeEntry extends UpgradeRequest {
   /** `step` applies to the first. */
   readonly remaining: readonly string[];
   readonly step: UpgradeStep;
+  /** When the step began. Stored, so that a controller that keeps restarting still times out. */
+  readonly sinceUs?: number;
   /** That member's launch ID before its restart. */
   readonly launch?: string;
   /** The cloud's problems before the upgrade, which do not stop it. */

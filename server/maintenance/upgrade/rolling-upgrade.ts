@@ -19,7 +19,7 @@ const pendingCharactersMax = 2_000;
 
 export class RollingUpgrade {
   private readonly member: MemberContext;
-  private current = { key: '', sinceMs: 0, pending: '' };
+  private current = { key: '', pending: '' };
 
   constructor(member: MemberContext) {
     this.member = member;
@@ -50,16 +50,14 @@ export class RollingUpgrade {
     const entry = findUpgrade(this.member.shared);
     if (entry?.state !== 'running') return;
     const key = this.keyOf(entry);
-    if (this.current.key !== key)
-      this.current = { key, sinceMs: systemClock.monotonicMs(), pending: '' };
     const outcome = await runStep(entry, this.cluster()).catch((error: unknown) => ({
       pending: asPending(error),
     }));
     // The next controller may have advanced it.
     if (!this.member.leadership.isLeading() || key !== this.keyOf(entry)) return;
     if ('next' in outcome) return this.save(outcome.next);
-    this.current.pending = outcome.pending.join('; ').slice(0, pendingCharactersMax);
-    if (systemClock.monotonicMs() - this.current.sinceMs < entry.timeoutS * 1000) return;
+    this.current = { key, pending: outcome.pending.join('; ').slice(0, pendingCharactersMax) };
+    if (systemClock.nowUs() - (entry.sinceUs ?? 0) < entry.timeoutS * 1e6) return;
     const failure = `timed out after ${entry.timeoutS} s: ${this.current.pending}`;
     await this.save({ ...entry, state: 'failed', failure });
   }
@@ -98,7 +96,7 @@ export class RollingUpgrade {
   }
 
   private async save(entry: UpgradeEntry): Promise<void> {
-    await this.member.shared.set(upgradeKey, entry);
+    await this.member.shared.set(upgradeKey, { ...entry, sinceUs: systemClock.nowUs() });
     this.member.context.log.info(this.describe(entry));
   }
 

@@ -22,7 +22,7 @@ import { Releases } from './releases.ts';
 
 const drainAfterMs = 10_000;
 const settings = {
-  cloud: { partPower: 6, drainAfterMs },
+  cloud: { partPower: 5, drainAfterMs },
   proxy: { erasurePolicies: 'coded=4+2', classPolicies: 'STANDARD_IA=coded' },
   replicator: {
     settleMs: 200,
