@@ -4,6 +4,7 @@ import * as http from 'node:http';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { systemClock } from '#common';
 import { SwiftClient } from '../testing/swift-client.ts';
+import { deletionSet } from './containers/synced-writes.ts';
 import { readNote, writeNote } from './notes.ts';
 import { noteExpiry } from './objects/expirer.ts';
 
@@ -133,6 +134,20 @@ describe('container sync', () => {
     await until(async () => heard.some(({ name }) => name === 'good'));
     await source.close();
     target.close();
+  });
+
+  test('notes no deletion for a refused request, and carries a bulk deletion', async () => {
+    await here.put('/original/kept', 'x');
+    await until(async () => (await there.status('HEAD', '/copy/kept')) === 200);
+    expect(await here.status('DELETE', '/original/kept', { as: null })).toBe(401);
+    const { objects } = here.door;
+    const container = await objects.containers.open('AUTH_id-demo', 'original');
+    expect(await readNote(objects, deletionSet(container), 'kept')).toBeUndefined();
+    await here.ask('POST', '?bulk-delete', {
+      headers: { 'Content-Type': 'text/plain' },
+      body: '/original/kept',
+    });
+    await until(async () => (await there.status('HEAD', '/copy/kept')) === 404);
   });
 
   test('lets nobody in without both keys', async () => {

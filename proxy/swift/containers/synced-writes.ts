@@ -3,9 +3,10 @@
 import { isFailure } from '#common';
 import type { Container, ObjectRef } from '#objects';
 import type { Reply } from '../../exchange.ts';
-import { readNote } from '../notes.ts';
+import { readNote, writeNote } from '../notes.ts';
 import { page } from '../refusal.ts';
 import { headerOf, type SwiftRequest, type SwiftServices } from '../swift-request.ts';
+import { syncToField } from './container-fields.ts';
 
 export const syncedSet = 'synced-container';
 
@@ -27,6 +28,34 @@ export function writtenUs({ exchange, internal }: SwiftRequest): number | undefi
 export function writtenAt(request: SwiftRequest): { readonly modifiedUs?: number } {
   const modifiedUs = writtenUs(request);
   return modifiedUs === undefined ? {} : { modifiedUs };
+}
+
+export async function writeDeletionNote(
+  objects: SwiftServices['objects'],
+  { container, name }: ObjectRef,
+  timeUs: number,
+): Promise<void> {
+  const note = { key: name, value: `${timeUs}` };
+  await writeNote(objects, deletionSet(container), note, { frees: true });
+}
+
+/** After authorization and before the deletion, which the feed reports at once. The note is sent only if the object is gone. */
+export async function noteDeletion(
+  { objects, clock, offers, swift }: SwiftServices,
+  ref: ObjectRef,
+  syncedUs: number | undefined,
+): Promise<void> {
+  if (ref.container.system[syncToField] === undefined) return;
+  if (!offers.has('container-sync') || swift.syncRealms.trim() === '') return;
+  const present = await objects.objects.head(ref).catch((error: unknown) => {
+    if (isFailure(error, 'missing')) return undefined;
+    throw error;
+  });
+  if (present === undefined) return;
+  // Times travel in steps of 10 µs. A note of a synced request's own time would refuse its retry.
+  const timeUs =
+    syncedUs === undefined ? Math.max(clock.nowUs(), present.modifiedUs + 10) : syncedUs - 1;
+  await writeDeletionNote(objects, ref, timeUs);
 }
 
 /** The answer when something newer happened here already. */

@@ -3,7 +3,7 @@ import { isFailure } from '#common';
 import { linkEtagField, linkTarget, type ObjectRef, versioningOf } from '#objects';
 import { authorize } from '../access/access.ts';
 import { openContainer } from '../containers/open-container.ts';
-import { refuseOlder, writtenUs } from '../containers/synced-writes.ts';
+import { noteDeletion, refuseOlder, writtenUs } from '../containers/synced-writes.ts';
 import { readMetadata, toFields } from '../metadata.ts';
 import { htmlType, page, refusal, textReply } from '../refusal.ts';
 import {
@@ -84,6 +84,7 @@ export const deleteObject: Operation<ObjectRequest> = async (request, services) 
     ...(timeUs === undefined ? {} : { ifUnmodifiedSinceUs: timeUs }),
     ...(ifMatch === undefined ? {} : { ifMatch }),
   };
+  await noteDeletion(services, ref, timeUs);
   const outcome = await services.objects.objects.delete(ref, {
     mode: 'available',
     ...(Object.keys(conditions).length === 0 ? {} : { conditions }),

@@ -9,7 +9,7 @@ import type { Grant } from '../../access/caller.ts';
 import type { Reply } from '../../exchange.ts';
 import { syncKeyField, syncToField } from '../containers/container-fields.ts';
 import { isSameText, parseRealms, syncSignature } from '../containers/sync-realms.ts';
-import { deletionSet, syncedSet, writtenUs } from '../containers/synced-writes.ts';
+import { syncedSet, writeDeletionNote, writtenUs } from '../containers/synced-writes.ts';
 import { removeNote, writeNote } from '../notes.ts';
 import { isSuccess, page, refusal } from '../refusal.ts';
 import { granted } from '../sub-request.ts';
@@ -35,7 +35,7 @@ export function createContainerSync(services: SwiftServices): SwiftStage | undef
       return await noteContainer(known, next, services);
     try {
       if (isObjectRequest(known) && method === 'DELETE')
-        return await noteDeletion(known, next, services);
+        return await noteSyncedDeletion(known, next, services);
       return await next(known);
     } catch (error) {
       // Something newer was written here while the request was under way: as if it had been there before.
@@ -106,36 +106,18 @@ async function noteContainer(
   return reply;
 }
 
-/** The note comes first, since the feed reports the deletion at once. It is sent only if the object is gone. */
-async function noteDeletion(
+/** After a synced deletion, its note gets the exact time. */
+async function noteSyncedDeletion(
   request: ObjectRequest,
   next: SwiftHandler,
-  { objects, clock }: SwiftServices,
+  { objects }: SwiftServices,
 ): Promise<Reply> {
-  const { path } = request;
-  const container = await openIfThere(request, objects);
-  if (container?.system[syncToField] === undefined) return await next(request);
-  const note = (timeUs: number) =>
-    writeNote(
-      objects,
-      deletionSet(container),
-      { key: path.object, value: `${timeUs}` },
-      { frees: true },
-    );
   const syncedUs = writtenUs(request);
-  const present = await objects.objects
-    .head({ container, name: path.object })
-    .catch((error: unknown) => {
-      if (isFailure(error, 'missing')) return undefined;
-      throw error;
-    });
-  // Times travel in steps of 10 µs. A note of a synced request's own time would refuse that request.
-  if (present !== undefined)
-    await note(
-      syncedUs === undefined ? Math.max(clock.nowUs(), present.modifiedUs + 10) : syncedUs - 1,
-    );
+  if (syncedUs === undefined) return await next(request);
+  const container = await openIfThere(request, objects);
   const reply = await next(request);
-  if (isSuccess(reply) && syncedUs !== undefined) await note(syncedUs);
+  if (isSuccess(reply) && container?.system[syncToField] !== undefined)
+    await writeDeletionNote(objects, { container, name: request.path.object }, syncedUs);
   return reply;
 }
 
