@@ -12,6 +12,8 @@ export interface Identity {
   readonly domainName: string | undefined;
   /** Of the user; the two above are the project's. */
   readonly userDomainId?: string;
+  /** Names that do not match in ACLs, because they meant someone else before this region joined others. */
+  readonly ambiguousNames?: readonly ('user' | 'project')[];
   readonly roles: readonly string[];
   /** May act on any account: an administrator of the whole cloud. */
   readonly reseller: boolean;

@@ -19,9 +19,15 @@ export function namesCaller(caller: Caller, entry: string, account: string): boo
   }
   const [project, user] = [grant.slice(0, cut), grant.slice(cut + 1)];
   const named = rulesOf(caller).namesInAcls && namesCount(caller, account);
-  const projects = ['*', identity.projectId, ...(named ? [identity.projectName] : [])];
-  const users = ['*', identity.userId, ...(named ? [identity.userName] : [])];
+  const projects = ['*', identity.projectId, ...(named ? [aclName(caller, 'project')] : [])];
+  const users = ['*', identity.userId, ...(named ? [aclName(caller, 'user')] : [])];
   return projects.includes(project) && users.includes(user);
+}
+
+/** The name by which ACLs can refer to the caller's user or project. */
+export function aclName({ identity }: Caller, kind: 'user' | 'project'): string | undefined {
+  if (identity?.ambiguousNames?.includes(kind)) return undefined;
+  return kind === 'user' ? identity?.userName : identity?.projectName;
 }
 
 /** Whether names say who the caller is: all of user, project and account are of the default domain. */
@@ -39,9 +45,8 @@ export function namesAreDefault({ identity }: Caller): boolean {
 
 /** A project's name, which must not be that of a role that ACLs are likely to mean. */
 function isOwnProject(caller: Caller, entry: string): boolean {
-  const { identity } = caller;
   const rules = rulesOf(caller);
-  if (!rules.projectsInAcls || identity?.projectName !== entry) return false;
+  if (!rules.projectsInAcls || aclName(caller, 'project') !== entry) return false;
   const role = entry.toLowerCase();
   return ![rules.operators, rules.readers, rules.resellers].some((roles) => roles.has(role));
 }

@@ -97,6 +97,7 @@ function identityOf(context: Context, expiresAtUs: number | undefined): Identity
     domainId: project?.domain.id,
     domainName: project?.domain.name,
     userDomainId: user.domain.id,
+    ...(context.ambiguousNames && { ambiguousNames: context.ambiguousNames }),
     roles,
     reseller: overAll && roles.includes('admin'),
     ...(context.applicationCredential?.accessRules === undefined

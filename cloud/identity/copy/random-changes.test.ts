@@ -86,6 +86,7 @@ describe.each(engines)('the copy of identity on %s', (engine) => {
       if (random.below(20) === 0) await crash(planes, changes, random);
       await compare(step % 40 === 0 ? Number.POSITIVE_INFINITY : 2);
     }
-    expect(factKinds.filter((kind) => !kinds.has(kind))).toEqual([]);
+    // Only a join writes former names: see regions/replication.test.ts.
+    expect(factKinds.filter((kind) => !kinds.has(kind))).toEqual(['former_name']);
   });
 });

@@ -43,6 +43,8 @@ export const factColumns = {
   provider: ['id', 'enabled'],
   token_key: ['kid', 'public_key'],
   revocation: ['id', 'audit_id', 'audit_chain_id', 'user_id', 'issued_before_us'],
+  // Only in joined regions, which no earlier release can be part of. The join logs its changes without a trigger.
+  former_name: ['name', 'kind', 'id'],
 } as const;
 
 export type FactKind = keyof typeof factColumns;

@@ -47,6 +47,11 @@ describe('joining', () => {
       for (const { s3 } of [ours, theirs])
         expect((await follower.s3Secret(s3?.accessKey ?? ''))?.secretKey).toBe(s3?.secretKey);
     }
+    const ambiguous = async ({ follower }: Planes, { s3 }: typeof ours) =>
+      (await follower.s3Secret(s3?.accessKey ?? ''))?.ambiguousNames;
+    expect(await ambiguous(oslo, ours)).toEqual(['user', 'project']);
+    expect(await ambiguous(oslo, theirs)).toBeUndefined();
+    expect(await ambiguous(paris, ours)).toBeUndefined();
     expect(await oslo.cloud.identity.tokenOf(delegation)).toBeDefined();
     expect(await oslo.cloud.identity.projectId('service')).toBe(service);
     expect(

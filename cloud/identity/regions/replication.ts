@@ -11,6 +11,7 @@ import { deleteRows, findRow } from '#cloud/state';
 import { Gate, isFailure, messageOf, type RunningWorker, startWorker } from '#common';
 import { type CatalogEntry, publishCatalog } from '../bootstrap.ts';
 import type { IdentityCore, Tx } from '../core.ts';
+import { storedEpoch } from '../facts/stored-facts.ts';
 import { identityFailure } from '../failures.ts';
 import type { FormerName } from '../tables.ts';
 import { regionId } from './former-names.ts';
@@ -206,12 +207,18 @@ export class IdentityReplication {
       const store = new RowStore(db, core.sealer);
       const rows = await store.readAll();
       await store.apply(difference(rows, withRegionName(rows, region)));
-      for (const name of [own, ...names])
+      const epoch = (await storedEpoch(db)) + 1;
+      for (const name of [own, ...names]) {
         await db
           .insertInto('identity_former_name')
           .values(name)
           .onConflict((conflict) => conflict.columns(['kind', 'name']).doUpdateSet(name))
           .execute();
+        await db
+          .insertInto('identity_change')
+          .values({ kind: 'former_name', row_key: name.name, epoch })
+          .execute();
+      }
     });
     await core.formerNames.reload(core.db);
     this.published = undefined;

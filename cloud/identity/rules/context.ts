@@ -35,6 +35,8 @@ export interface Context {
   readonly user: UserRef;
   readonly scope: ScopeInfo;
   readonly roles: readonly RoleRef[];
+  /** Names that another user or project had in this region before it joined others. */
+  readonly ambiguousNames?: readonly ('user' | 'project')[];
   readonly applicationCredential:
     | {
         readonly id: string;
@@ -86,7 +88,13 @@ export async function resolveContext(
   const user = await findUser(facts, question.userId);
   const scope = user === undefined ? undefined : await findScope(facts, question.scope);
   if (user === undefined || scope === undefined) return undefined;
-  const bare = { user, scope, roles: [], ...unlimited };
+  const bare = {
+    user,
+    scope,
+    roles: [],
+    ...unlimited,
+    ...(await findAmbiguous(facts, user, scope)),
+  };
   if (trustId !== undefined) return narrowToTrust(facts, bare, { id: trustId, nowUs });
   // A provider that is disabled or gone takes back what it said of its users.
   if (
@@ -172,6 +180,21 @@ async function narrowToCredential(
     expiresAtUs: credential.expires_at_us ?? undefined,
     applicationCredential: { id, name, unrestricted: unrestricted === 1, accessRules },
   };
+}
+
+async function findAmbiguous(
+  facts: Facts,
+  user: UserRef,
+  scope: ScopeInfo,
+): Promise<Pick<Context, 'ambiguousNames'>> {
+  const own = { user, project: scope.kind === 'project' ? scope : undefined };
+  const rows = await facts.find('former_name', [user.name, own.project?.name ?? user.name]);
+  const ambiguousNames = (['user', 'project'] as const).filter((kind) =>
+    rows.some(
+      (row) => row.kind === kind && row.name === own[kind]?.name && row.id !== own[kind]?.id,
+    ),
+  );
+  return ambiguousNames.length === 0 ? {} : { ambiguousNames };
 }
 
 async function findUser(facts: Facts, userId: string): Promise<UserRef | undefined> {

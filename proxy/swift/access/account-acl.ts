@@ -3,7 +3,7 @@
 import type { Account } from '#objects';
 import type { AccountRight } from '../../access/caller.ts';
 import { type Caller, isOwnAccount, isOwner, projectOf, rulesOf } from '../../access/caller.ts';
-import { namesAreDefault } from '../../access/entries.ts';
+import { aclName, namesAreDefault } from '../../access/entries.ts';
 import { repeatedKey } from '../../repeated-key.ts';
 import { refusal } from '../refusal.ts';
 import type { SwiftServices } from '../swift-request.ts';
@@ -73,8 +73,9 @@ function rightOf(caller: Caller, account: string, acl: Acl): AccountRight | unde
   if (identity === undefined) return undefined;
   const names = [`${identity.projectId}:${identity.userId}`, `${identity.projectId}:*`];
   const named = namesAreDefault(caller) && caller.namelessAccounts?.has(account) !== true;
-  if (rulesOf(caller).namesInAcls && named)
-    names.push(`${identity.projectName}:${identity.userName}`, String(identity.projectName));
+  const [project, user] = [aclName(caller, 'project'), aclName(caller, 'user')];
+  if (rulesOf(caller).namesInAcls && named && project !== undefined)
+    names.push(project, ...(user === undefined ? [] : [`${project}:${user}`]));
   const holds = (grantees: readonly string[] = []) =>
     grantees.some((grantee) => names.includes(grantee));
   return rights.find((right) => holds(acl[right]));
