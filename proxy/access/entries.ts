@@ -18,7 +18,9 @@ export function namesCaller(caller: Caller, entry: string, account: string): boo
     return identity.roles.some((held) => held.toLowerCase() === role);
   }
   const [project, user] = [grant.slice(0, cut), grant.slice(cut + 1)];
-  const named = rulesOf(caller).namesInAcls && namesCount(caller, account);
+  // Tenants choose the names of IAM users and role sessions, so those count only with the project's ID.
+  const isUnique = identity.policies === undefined || project === identity.projectId;
+  const named = isUnique && rulesOf(caller).namesInAcls && namesCount(caller, account);
   const projects = ['*', identity.projectId, ...(named ? [aclName(caller, 'project')] : [])];
   const users = ['*', identity.userId, ...(named ? [aclName(caller, 'user')] : [])];
   return projects.includes(project) && users.includes(user);
