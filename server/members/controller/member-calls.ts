@@ -24,6 +24,7 @@ import { memberOf } from '../mesh/mesh.ts';
 import type { CallRouter } from './call-router.ts';
 import type { ControllerClient } from './controller-client.ts';
 import { findLackOfSpace } from './lack-of-space.ts';
+import { losesMajority } from './loses-majority.ts';
 import type { Reconciler } from './reconciler.ts';
 
 export interface MemberCallsParts {
@@ -93,7 +94,7 @@ function lineOf({ mesh, membership, record }: MemberCore, member: MemberEntry): 
 
 /** A living member is drained first. A dead one loses its vote and its name at once, and its replicas are rebuilt where there is room. */
 async function removeMember(
-  { core, reconciler, removalChecks }: MemberCallsParts,
+  { core, data, reconciler, removalChecks }: MemberCallsParts,
   member: MemberEntry,
 ): Promise<CallResult<'node-remove'>> {
   const { name, id, state } = member;
@@ -107,7 +108,9 @@ async function removeMember(
   if (lack !== undefined) throw refuse(`cannot be drained: ${lack}. Join its replacement first`);
   if (isDrained && target === undefined)
     throw refuse('holds data for which the others have no devices. Join its replacement first');
-  if (!isDrained && holdsMajority(core, rest.removed))
+  const removed = rest.removed.flatMap(({ devices }) => devices.map((device) => device.id));
+  const { refilling } = data.replicator.status();
+  if (!isDrained && losesMajority(core.membership.map.ring, { removed, refilling }))
     throw refuse('is down, and some partitions have no majority without it. Start it first');
   if (state !== 'joining') for (const check of removalChecks) await check(memberOf(member));
   await core.commit((record) =>
@@ -115,16 +118,6 @@ async function removeMember(
   );
   await reconciler.updateMap(core.closing.signal);
   return { draining: isDrained };
-}
-
-function holdsMajority({ membership }: MemberCore, members: readonly MemberEntry[]): boolean {
-  const { ring } = membership.map;
-  const ids = new Set(members.flatMap(({ devices }) => devices.map(({ id }) => id)));
-  for (let partition = 0; partition < ring.partitionCount; partition++) {
-    const owners = ring.primaries(partition);
-    if (2 * owners.filter(({ id }) => ids.has(id)).length >= owners.length) return true;
-  }
-  return false;
 }
 
 async function addDevice({ core, controller, openDevice }: MemberCallsParts, wish: DeviceWish) {

@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import type { Ring } from '#ring';
+import { losesMajority } from './loses-majority.ts';
+
+const ring = {
+  partitionCount: 2,
+  primaries: (partition: number) => [0, 1, 2].map((at) => ({ id: 3 * partition + at })),
+} as unknown as Ring;
+
+test.each([
+  { removed: [0, 3], refilling: [], loses: false },
+  { removed: [3, 4], refilling: [], loses: true },
+  { removed: [3], refilling: [4], loses: true },
+  { removed: [3], refilling: [3], loses: false },
+  { removed: [0], refilling: [3, 4], loses: false },
+])('removing $removed while $refilling refill loses a majority: $loses', ({ loses, ...absent }) => {
+  expect(losesMajority(ring, absent)).toBe(loses);
+});
