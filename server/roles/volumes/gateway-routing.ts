@@ -9,6 +9,7 @@ import { Failure } from '#common';
 import type { Consequence } from '../../machines/machine-types.ts';
 import type { Member, MemberRole, Peers } from '../../members/member-interfaces.ts';
 import { gatewayName } from '../gateway.ts';
+import { refuseRemovalWithLocalVolumes } from './member-removal.ts';
 
 const service = 'volumes';
 const relayProtocol = 'nbd-relay-1';
@@ -27,6 +28,7 @@ export const gatewayRouting: MemberRole = async (member, opened) => {
   gateway.noteRouting((name) => findMember(peers, context.clusterId, name));
   peers.offer(service, volumes.routerParts.local);
   peers.accept(relayProtocol, (stream, from) => acceptRelay(gateway, stream, from.name));
+  refuseRemovalWithLocalVolumes(member, volumes.routerParts);
   member.addStatus(async () => ({
     machines: [{ name: peers.self.name, ifLost: ifLost(volumes) }],
   }));
