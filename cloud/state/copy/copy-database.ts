@@ -1,5 +1,5 @@
 /** Copies all rows between two databases that have run the same migrations, and verifies the copy before it commits. */
-import { hash } from 'node:crypto';
+import { crc32 } from 'node:zlib';
 import { Failure, messageOf, Undo } from '#common';
 import { postgresTables } from './postgres-tables.ts';
 import { sqliteTables } from './sqlite-tables.ts';
@@ -38,11 +38,16 @@ export async function copyTables(source: TableStore, target: TableStore): Promis
     try {
       // Migrations insert rows too.
       await target.clear(table);
+      let inserting: Promise<void> | undefined;
       for await (const rows of source.read(table)) {
         makePortable(table, rows, report);
         sent.add(rows);
-        await target.insert(table, rows);
+        await inserting;
+        // The target works while the next batch is read. A failure is thrown by the next await.
+        inserting = target.insert(table, rows);
+        inserting.catch(() => undefined);
       }
+      await inserting;
       for await (const rows of target.read(table)) stored.add(rows);
     } catch (error) {
       throw copyFailed(table, messageOf(error));
@@ -69,12 +74,11 @@ function makePortable(table: Table, rows: readonly Row[], { adjusted }: CopyRepo
 /** Independent of the order of rows, which the engines sort differently. */
 class Digest {
   rows = 0;
-  private sum = 0n;
+  private sum = 0;
 
   add(rows: readonly Row[]): void {
     this.rows += rows.length;
-    for (const row of rows)
-      this.sum += BigInt(`0x${hash('sha256', JSON.stringify(row)).slice(0, 16)}`);
+    for (const row of rows) this.sum = (this.sum + crc32(JSON.stringify(row))) % 2 ** 52;
   }
 
   toString(): string {

@@ -32,14 +32,12 @@ export async function postgresTables(url: string, direction: Direction): Promise
   const byTable = Map.groupBy(columns, (column) => column.table_name);
 
   /** SQLite's `integer` has 64 bits, PostgreSQL's 32. */
-  async function widen(table: Table, rows: readonly Row[]): Promise<void> {
+  function* widenings(table: Table, rows: readonly Row[]): Iterable<string> {
     for (const column of byTable.get(table.name) ?? []) {
       if (column.data_type !== 'integer') continue;
       const at = table.columns.indexOf(column.column_name);
       if (!rows.some((row) => Math.abs(Number(row[at])) >= 2 ** 31)) continue;
-      await client.query(
-        `alter table ${quoted(table.name)} alter ${quoted(column.column_name)} type bigint`,
-      );
+      yield `alter table ${quoted(table.name)} alter ${quoted(column.column_name)} type bigint`;
       column.data_type = 'bigint';
     }
   }
@@ -61,13 +59,13 @@ export async function postgresTables(url: string, direction: Direction): Promise
     },
     clear: async ({ name }) => void (await client.query(`delete from ${quoted(name)}`)),
     insert: async (table, rows) => {
-      await widen(table, rows);
+      for (const statement of widenings(table, rows)) await client.query(statement);
       const typeOf = (name: string) =>
         byTable.get(table.name)?.find((column) => column.column_name === name)?.data_type;
-      const arrays = table.columns.map((name, at) => `$${at + 1}::${typeOf(name)}[]`);
+      const values = table.columns.map((name, at) => `(item ->> ${at})::${typeOf(name)}`);
       await client.query(
-        `insert into ${quoted(table.name)} (${table.columns.map(quoted)}) select * from unnest(${arrays})`,
-        table.columns.map((_, at) => rows.map((row) => row[at])),
+        `insert into ${quoted(table.name)} (${table.columns.map(quoted)}) select ${values} from jsonb_array_elements($1) as item`,
+        [JSON.stringify(rows)],
       );
     },
     commit: async () => {

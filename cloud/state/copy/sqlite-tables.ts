@@ -31,6 +31,7 @@ export function sqliteTables(path: string, direction: Direction): TableStore {
     async *read(table) {
       const select = db.prepare(selectAll(table));
       select.setReadBigInts(true);
+      select.setReturnArrays(true);
       let batch: Row[] = [];
       for (const row of select.iterate()) {
         batch.push(

@@ -19,7 +19,7 @@ export interface TableStore {
 
 export type Direction = 'source' | 'target';
 
-export const batchRowsMax = 500;
+export const batchRowsMax = 1_000;
 
 export const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 

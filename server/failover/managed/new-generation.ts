@@ -47,7 +47,7 @@ export async function createFromSqlite(parts: GenerationParts, signal: AbortSign
     const copy = async () => {
       const startedMs = systemClock.monotonicMs();
       context.log.info('copying the database to PostgreSQL');
-      await ask({ migrate: source });
+      if (!isLive) await ask({ migrate: source });
       const report = await ask({
         copy: { source, target: { url: engines.files.url(logins.copier) } },
       });
