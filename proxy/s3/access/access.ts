@@ -151,6 +151,23 @@ export function mayTagNew(request: S3Request, container: Container, key: string)
   return lists.every((policy) => policyVerdict(policy, question) !== 'deny');
 }
 
+/** Whether the bucket's policy, the caller's or its session's has an explicit Deny. */
+export function isDenied(
+  request: S3Request,
+  container: Container,
+  action: Action,
+  object: AskedObject,
+): boolean {
+  const { caller } = request;
+  const session = caller?.identity.sessionPolicy;
+  const question = { request, container, action, object, effort: effortOf(request.head) };
+  return [
+    rightsOf(container).policy,
+    ...(caller === undefined ? [] : identityPolicies(caller)),
+    session === undefined ? [] : parsePolicy(session, {}),
+  ].some((policy) => policyVerdict(policy, question) === 'deny');
+}
+
 const ofPolicy: ReadonlySet<string> = new Set([
   's3:GetBucketPolicy',
   's3:PutBucketPolicy',
@@ -185,6 +202,7 @@ function policyVerdict(
       principal: request.caller === undefined ? undefined : principalOf(request.caller),
       action,
       resource: `arn:aws:s3:::${container.name}${path}`,
+      isPrefix: object?.isPrefix === true,
       context: contextOf(request, container, object),
     },
     effort,

@@ -1,7 +1,7 @@
 /** What a policy says of a request: an explicit denial beats everything, and nothing said is nothing allowed. Pure. */
 import { accountOfArn, withProjectId } from './account-number.ts';
 import { holds, takesPatterns } from './condition-operators.ts';
-import { Effort, literally, matchesGlob } from './glob.ts';
+import { coversPrefix, Effort, literally, matchesGlob, overlapsPrefix } from './glob.ts';
 import type { PrincipalSet, Statement } from './policy-document.ts';
 
 /** Who asks, in the names that policies use. */
@@ -19,6 +19,8 @@ export interface PolicyQuestion {
   readonly action: string;
   /** `arn:aws:s3:::bucket/key`. */
   readonly resource: string;
+  /** Asks about all objects under `resource`: an Allow must cover them all, and a Deny applies if it could match one. */
+  readonly isPrefix?: boolean;
   /** Lower-case keys. */
   readonly context: (key: string) => readonly string[] | undefined;
 }
@@ -50,14 +52,17 @@ function applies(statement: Statement, question: Asked): boolean {
   const { actions, notActions, resources, notResources, principals, conditions } = statement;
   if (actions.some((pattern) => matchesGlob(pattern, action, effort)) === notActions) return false;
   if (principals !== undefined && !includes(principals, question.principal)) return false;
-  const { resource } = question;
+  const { resource, isPrefix = false } = question;
+  const matchesPrefix = statement.allows === notResources ? overlapsPrefix : coversPrefix;
+  const matches = isPrefix ? matchesPrefix : matchesGlob;
   const ofAccount = accountOfArn(resource);
   const named = (pattern: string): boolean => {
     const own = ofAccount === undefined ? pattern : withProjectId(pattern, [ofAccount]);
-    return matchesGlob(substitute(own, question, literally), resource, effort);
+    return matches(substitute(own, question, literally), resource, effort);
   };
   if (resources.some(named) === notResources) return false;
   return conditions.every(({ operator, key, values }) => {
+    if (isPrefix && key.startsWith('s3:existingobjecttag/')) return !statement.allows;
     const quote = takesPatterns(operator) ? literally : asItIs;
     const own = accountKeys.test(key) ? inOwnTerms(values, question) : values;
     const wanted = own.map((value) => substitute(value, question, quote));

@@ -70,6 +70,18 @@ export function matchesGlob(pattern: string, text: string, effort = new Effort()
   return from === pattern.length;
 }
 
+/** Whether the pattern matches every text that starts with `prefix`. */
+export function coversPrefix(pattern: string, prefix: string, effort: Effort): boolean {
+  return pattern.endsWith('*') && matchesGlob(pattern, prefix, effort);
+}
+
+/** Whether the pattern matches some text that starts with `prefix`. */
+export function overlapsPrefix(pattern: string, prefix: string, effort: Effort): boolean {
+  const head = pattern.slice(0, prefix.length);
+  const starAt = head.indexOf('*');
+  return matchesGlob(starAt < 0 ? head : head.slice(0, starAt + 1), prefix, effort);
+}
+
 const isSame = (wanted: number, given: number): boolean =>
   wanted === given ||
   (wanted === literalStar && given === star) ||

@@ -6,6 +6,8 @@ import type { PrincipalNames } from './evaluate-policy.ts';
 
 export interface AskedObject {
   readonly key: string;
+  /** Stands for all objects whose keys start with `key`. */
+  readonly isPrefix?: boolean;
   readonly info?: ObjectInfo | undefined;
 }
 

@@ -1,10 +1,20 @@
 /** Finds a rule's destination in this cloud, and checks that the source's project may replicate into it. */
 import { Readable } from 'node:stream';
 import { isFailure } from '#common';
-import { type Container, keepsLocks, type ObjectService, versioningOf } from '#objects';
+import {
+  type Container,
+  type Fields,
+  keepsLocks,
+  legalHoldField,
+  lockUntilField,
+  type ObjectService,
+  versioningOf,
+} from '#objects';
 import { mayDo, ownerId } from '../access/access.ts';
 import { accountNumber } from '../access/account-number.ts';
 import type { Action } from '../access/actions.ts';
+import type { AskedObject } from '../access/request-context.ts';
+import { lockHeaders } from '../config/object-lock.ts';
 import { invalidRequest, type ReplicationRule } from '../config/replication.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { S3Request } from '../request/request.ts';
@@ -28,7 +38,7 @@ export async function getDestination(
       throw isFailure(error, 'missing') ? invalidRequest('Destination bucket must exist.') : error;
     });
   const action = asked.isDeleteMarker === true ? 's3:ReplicateDelete' : 's3:ReplicateObject';
-  checkMayReplicate(requestOfOwner(asked), target, action, key);
+  checkMayReplicate(requestOfOwner(asked), target, action, { key });
   const owner = ownerId(target.account);
   // Without this, whoever takes the name of a deleted destination would receive the objects.
   if (![owner, accountNumber(owner)].includes(rule.account ?? ownerId(source.account)))
@@ -46,13 +56,23 @@ export async function getDestination(
   return target;
 }
 
+/** A lock binds the destination's owner, so replicating one takes the same permission as setting it. */
+export function checkMayLock(asked: Replicating, target: Container, system: Fields): void {
+  const { key, nowMs } = asked;
+  const request = { ...requestOfOwner(asked), requestLock: lockHeaders(system) };
+  if (Number(system[lockUntilField] ?? 0) * 1000 > nowMs)
+    checkMayReplicate(request, target, 's3:PutObjectRetention', { key });
+  if (system[legalHoldField] === 'ON')
+    checkMayReplicate(request, target, 's3:PutObjectLegalHold', { key });
+}
+
 export function checkMayReplicate(
   request: S3Request,
   target: Container,
   action: Action,
-  key: string,
+  object: AskedObject,
 ): void {
-  if (mayDo(request, target, action, { key })) return;
+  if (mayDo(request, target, action, object)) return;
   throw new S3Failure('AccessDenied', {
     message: `Replication to ${target.name} requires ${action}. Allow it in that bucket's policy.`,
   });

@@ -19,7 +19,7 @@ import { withChanges } from '../config/bucket-document.ts';
 import { defaultLock } from '../config/object-lock.ts';
 import { tagsField } from '../config/tags.ts';
 import { standardClass, storageClassOf } from '../storage-class.ts';
-import { getDestination } from './destination-bucket.ts';
+import { checkMayLock, getDestination } from './destination-bucket.ts';
 import type { ReplicaSource, ReplicationParts } from './replica-source.ts';
 import { replicaField } from './status.ts';
 
@@ -33,6 +33,7 @@ export async function writeLocalReplica(
   const nowUs = clock.nowUs();
   const asked = { source: ref.container, rule, key: ref.name, nowMs: nowUs / 1000, isDeleteMarker };
   const target = await getDestination(objects, asked);
+  if (!isDeleteMarker) checkMayLock(asked, target, info.system);
   if (source.replicaId === '' && !isDeleteMarker) await quotas.check(target, info.size);
   const fields = await fieldsOfReplica(parts, source, target);
   await objects.versions.copy({
@@ -66,10 +67,11 @@ async function fieldsOfReplica(
   return await encryption.wrap(await encryption.unwrap(fields), rule.kmsKey);
 }
 
-/** The source cannot shorten or weaken a retention that is in force at the destination. */
+/** The source cannot release a legal hold, or shorten or weaken a retention, that is in force at the destination. */
 function updated(present: ObjectInfo, source: Fields, nowUs: number): Fields {
   if (present.system[replicaField] !== present.versionId) return present.system;
   const mode = lockInForce(present, nowUs);
+  const hold = present.system[legalHoldField];
   const isLonger =
     Number(source[lockUntilField] ?? 0) >= Number(present.system[lockUntilField] ?? 1);
   const retention = {
@@ -78,7 +80,7 @@ function updated(present: ObjectInfo, source: Fields, nowUs: number): Fields {
   };
   return withChanges(present.system, {
     [tagsField]: source[tagsField],
-    [legalHoldField]: source[legalHoldField] ?? present.system[legalHoldField],
+    [legalHoldField]: hold === 'ON' ? hold : (source[legalHoldField] ?? hold),
     ...(isLonger ? retention : {}),
   });
 }

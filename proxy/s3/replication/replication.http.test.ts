@@ -141,3 +141,75 @@ test.each([
   expect((await configure('source', rules)).text).toContain(message);
   expect((await ask('GET', '/source?replication')).status).toBe(404);
 });
+
+const policyOf = (statement: object) =>
+  JSON.stringify({
+    Version: '2012-10-17',
+    Statement: [{ Principal: { AWS: 'arn:aws:iam::blue:root' }, ...statement }],
+  });
+
+test.each([
+  ['guarded', { Action: 's3:*', Resource: 'arn:aws:s3:::guarded/secret/*' }],
+  ['guarded', { Action: 's3:GetObject', Resource: 'arn:aws:s3:::guarded/s?cret/a.txt' }],
+  ['guarded', { Action: 's3:GetObject*', NotResource: 'arn:aws:s3:::guarded/public/*' }],
+  [
+    'guarded',
+    {
+      Action: 's3:GetObject',
+      Resource: 'arn:aws:s3:::guarded/s*',
+      Condition: { StringEquals: { 's3:ExistingObjectTag/class': 'secret' } },
+    },
+  ],
+  ['mirror', { Action: 's3:ReplicateObject', Resource: 'arn:aws:s3:::mirror/secret/*' }],
+])('refuses a prefix that overlaps a Deny in %s: %j', async (bucket, statement) => {
+  await buckets(['guarded', 'mirror']);
+  await ask('PUT', `/${bucket}?policy`, { body: policyOf({ Effect: 'Deny', ...statement }) });
+  const statuses: number[] = [];
+  for (const prefix of ['', 'sec', 'secret/a', 'public/']) {
+    const filter = `<Prefix>${prefix}</Prefix>`;
+    statuses.push((await configure('guarded', rule('mirror', { filter }))).status);
+  }
+  await ask('DELETE', `/${bucket}?policy`);
+  expect(statuses).toEqual([403, 403, 403, 200]);
+});
+
+test("locks need the destination's permission, and its legal hold is never released", async () => {
+  const headers = { 'x-amz-bucket-object-lock-enabled': 'true' };
+  await ask('PUT', '/locked', { headers });
+  await ask('PUT', '/vault', { headers, key: redKey });
+  const allow = (...actions: string[]) =>
+    ask('PUT', '/vault?policy', {
+      key: redKey,
+      body: policyOf({ Effect: 'Allow', Action: actions, Resource: 'arn:aws:s3:::vault/*' }),
+    });
+  const hold = async (path: string, status: string, key?: TestKey) => {
+    const body = `<LegalHold><Status>${status}</Status></LegalHold>`;
+    expect((await ask('PUT', `${path}?legal-hold`, { key, body })).status).toBe(200);
+  };
+  const lockOf = async (name: string, part: string) =>
+    (await ask('HEAD', `/vault/${name}`, { key: redKey })).headers[`x-amz-object-lock-${part}`];
+  const allAre = async (status: string) => {
+    for (const name of ['held', 'retained'])
+      await eventually(() => statusOf(`/locked/${name}`)).toBe(status);
+  };
+  await allow('s3:Replicate*');
+  await configure('locked', rule('vault', { destination: '<Account>red</Account>' }));
+  for (const name of ['held', 'retained']) await ask('PUT', `/locked/${name}`, { body: 'x' });
+  await allAre('COMPLETED');
+
+  await hold('/vault/retained', 'ON', redKey);
+  await hold('/locked/retained', 'OFF');
+  await hold('/locked/held', 'ON');
+  await ask('PUT', '/locked/retained?retention', {
+    body: '<Retention><Mode>COMPLIANCE</Mode><RetainUntilDate>2099-01-01T00:00:00Z</RetainUntilDate></Retention>',
+  });
+  await allAre('FAILED');
+  expect(await lockOf('retained', 'mode')).toBeUndefined();
+  expect(await lockOf('held', 'legal-hold')).toBeUndefined();
+
+  await allow('s3:Replicate*', 's3:PutObjectRetention', 's3:PutObjectLegalHold');
+  await allAre('COMPLETED');
+  expect(await lockOf('retained', 'mode')).toBe('COMPLIANCE');
+  expect(await lockOf('retained', 'legal-hold')).toBe('ON');
+  expect(await lockOf('held', 'legal-hold')).toBe('ON');
+});

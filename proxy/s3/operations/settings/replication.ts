@@ -1,6 +1,6 @@
 /** PutBucketReplication. */
 import { type Container, placeOf, versioningOf } from '#objects';
-import { mayDo, openBucket } from '../../access/access.ts';
+import { isDenied, mayDo, openBucket } from '../../access/access.ts';
 import { readDocument } from '../../body/read-document.ts';
 import {
   invalidRequest,
@@ -48,11 +48,16 @@ async function checkRule(
   request: S3Request,
   { objects, settings, foreignStores }: S3Services,
 ): Promise<void> {
-  const key = `${rule.prefix}*`;
-  if (!mayDo(request, source, 's3:GetObjectVersionForReplication', { key }))
+  const selected = { key: rule.prefix, isPrefix: true };
+  if (!mayDo(request, source, 's3:GetObjectVersionForReplication', selected))
     throw new S3Failure('AccessDenied', {
-      message: `Replicating ${source.name} requires s3:GetObjectVersionForReplication on its objects.`,
+      message: `Replicating ${source.name} requires s3:GetObjectVersionForReplication on all objects under the rule's prefix.`,
     });
+  for (const action of ['s3:GetObject', 's3:GetObjectVersion'] as const)
+    if (isDenied(request, source, action, selected))
+      throw new S3Failure('AccessDenied', {
+        message: `A policy denies you ${action} on objects of ${source.name} under the rule's prefix. Choose a prefix that excludes them.`,
+      });
   if (rule.destination.target !== '') {
     if ((await foreignStores?.find(source.account, rule.destination)) !== undefined) return;
     throw invalidRequest(
@@ -60,7 +65,8 @@ async function checkRule(
     );
   }
   if (rule.storageClass !== undefined) checkStorageClass(rule.storageClass, settings);
+  const key = `${rule.prefix}*`;
   const target = await getDestination(objects, { source, rule, key, nowMs: request.nowMs });
-  checkMayReplicate(request, target, 's3:ReplicateObject', key);
-  if (rule.takesMarkers) checkMayReplicate(request, target, 's3:ReplicateDelete', key);
+  checkMayReplicate(request, target, 's3:ReplicateObject', selected);
+  if (rule.takesMarkers) checkMayReplicate(request, target, 's3:ReplicateDelete', selected);
 }
