@@ -1,6 +1,7 @@
 /** The storage cluster seen as one: replicated rows and blobs. */
 
 export { absentDevice } from './absent-device.ts';
+export { countJournalsOnce } from './blobs/journal-records.ts';
 export * from './blobs.ts';
 export * from './cluster.ts';
 export {

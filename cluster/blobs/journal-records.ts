@@ -21,6 +21,22 @@ export function recordKey({ id, hash }: BlobKey, index: number): BlobKey {
   return { hash, id: stemOf(id) + number };
 }
 
+/** Counts blobs that are sorted by hash and ID, and all records of a journal as one. Only those share both a hash and a stem. */
+export function countJournalsOnce(blobs: Iterable<BlobKey>): number {
+  let count = 0;
+  let last: BlobKey | undefined;
+  for (const blob of blobs) {
+    if (
+      last === undefined ||
+      last.hash !== blob.hash ||
+      !blob.id.startsWith(last.id.slice(0, stemDigits))
+    )
+      count += 1;
+    last = blob;
+  }
+  return count;
+}
+
 export async function listRecords(device: DeviceService, journal: BlobKey): Promise<BlobInfo[]> {
   const stem = stemOf(journal.id);
   const records: BlobInfo[] = [];

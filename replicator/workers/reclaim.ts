@@ -14,6 +14,7 @@
  */
 import {
   codeOfId,
+  countJournalsOnce,
   fragmentId,
   fragmentOf,
   isFragmentId,
@@ -129,7 +130,7 @@ export class Reclaim {
     const { generation } = this.parts.layout;
     await this.checkHome();
     const { candidates, next, within } = await this.listCandidates(rest);
-    const lookedAt = candidates.size;
+    const lookedAt = countJournalsOnce(Array.from(candidates, ([id, hash]) => ({ id, hash })));
     this.tombstones.begin();
     const orphans = orphanRows?.begin();
     await readRoots({
@@ -148,7 +149,7 @@ export class Reclaim {
     await this.suspects.save();
     if (settings.reclaim === 'report') this.report(over);
     else {
-      this.checkShare(over.length, lookedAt);
+      this.checkShare(countJournalsOnce(over), lookedAt);
       await this.freeAll(over, rest);
       this.parts.tally.forgottenRows += await this.tombstones.forget(rest);
       await orphans?.sweep(rest);
@@ -170,7 +171,7 @@ export class Reclaim {
     if (ids.length > 0) this.parts.log.info({ count: blobs.length, ids }, 'unreferenced blobs');
   }
 
-  /** So much garbage at once is more likely a mistake of ours. */
+  /** So much garbage at once is more likely a mistake of ours. A journal counts as one blob, since one missed trim orphans thousands of records. */
   private checkShare(due: number, lookedAt: number): void {
     const { reclaimShareMax } = this.parts.settings;
     if (due <= dueAlways || due * 100 <= lookedAt * reclaimShareMax) return;

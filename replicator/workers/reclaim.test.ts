@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest';
+import { World } from '../testing/world.ts';
+
+/** Collects on a device that has a journal of 1,200 records, and so many unreferenced blobs. */
+async function collect(journal: 'live' | 'orphaned', orphans: number) {
+  const world = new World({ devices: 3 });
+  const ids = (digit: string, length: number) =>
+    Array.from({ length }, (_, at) => digit.repeat(26) + (at + 1).toString(16).padStart(6, '0'));
+  const records = ids('a', 1200);
+  const keys = [
+    ...records.map((id) => ({ id, hash: 7 })),
+    ...ids('b', orphans).map((id) => world.blobKey(id)),
+  ];
+  for (const key of keys) await world.memory(0).putBlob(key, [Buffer.alloc(10)], {});
+  const row = { meta: Buffer.from('head'), bytes: 0, body: Buffer.alloc(0) };
+  await world.cluster().tables.put({ table: 't', partition: 'p', sort: 's' }, row);
+  const replicator = world.replicator(
+    { orphanGraceMs: 0, reclaimRestRatio: 0 },
+    {
+      t: (_, found) => {
+        if (journal === 'live') for (const id of records) found(id);
+      },
+    },
+  );
+  for (let pass = 0; pass < 3; pass++) await replicator.reclaimOnce();
+  const left = await world.memory(0).listBlobs({ limit: 4096 });
+  return { left: left.length, blocked: replicator.status().reclaim.blocked };
+}
+
+test('an orphaned journal does not block garbage collection', async () => {
+  expect(await collect('orphaned', 10)).toEqual({ left: 0, blocked: undefined });
+});
+
+test('a live journal does not weaken the limit for other blobs', async () => {
+  expect(await collect('live', 1100)).toEqual({
+    left: 2300,
+    blocked: expect.stringContaining('share'),
+  });
+});
