@@ -1,6 +1,8 @@
 /** The data plane's authenticator. */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
+import type { ObjectIdentity } from '#cloud/identity/follower';
+import { adaptIdentity } from './authenticator.ts';
 
 test('loads no library of the control plane', () => {
   const program = `
@@ -15,3 +17,22 @@ test('loads no library of the control plane', () => {
     ),
   ).toBeNull();
 });
+
+test.each([
+  ['admin', false, true],
+  ['admin@oslo', true, true],
+  ['admin@oslo', false, false],
+])(
+  'an admin of %s (renamed by a join: %s) has all accounts: %s',
+  async (name, wasAdminProject, reseller) => {
+    const domain = { id: 'default', name: 'Default' };
+    const access = {
+      user: { id: 'u', name: 'ann', domain },
+      scope: { kind: 'project', id: 'p', name, domain },
+      roles: [{ name: 'admin' }],
+      wasAdminProject,
+    };
+    const source = new Proxy({} as ObjectIdentity, { get: () => async () => access });
+    expect((await adaptIdentity(source).s3Secret('key'))?.identity.reseller).toBe(reseller);
+  },
+);

@@ -13,8 +13,8 @@ import type { Authenticator, Identity } from '#proxy';
 import type { MemberSlot } from '../members/member-hooks.ts';
 import type { RoleContext } from './context.ts';
 
-/** Administrators of the whole cloud: the `admin` role on the system or on the project `admin`, which a joining region renames to `admin@REGION`. */
-const cloudProject = /^admin(@|$)/;
+/** Administrators of the whole cloud: the `admin` role on the system or on the project `admin`, or on this region's former one if a join renamed it. */
+const cloudProject = 'admin';
 
 /** The control plane writes these files, and the data plane reads them. */
 export const identityFiles = (folder: DataFolder) => ({
@@ -88,7 +88,8 @@ function identityOf(context: Context, expiresAtUs: number | undefined): Identity
   const roles = context.roles.map((role) => role.name);
   const overAll =
     scope.kind === 'system' ||
-    (project?.domain.id === 'default' && cloudProject.test(project.name));
+    (project?.domain.id === 'default' &&
+      (project.name === cloudProject || context.wasAdminProject === true));
   return {
     userId: user.id,
     userName: user.name,

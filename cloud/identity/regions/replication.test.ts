@@ -70,6 +70,17 @@ describe('joining', () => {
     ]);
   });
 
+  test("recognizes the newcomer's admin project by its ID", async () => {
+    await regions.join('oslo');
+    const { cloud, follower } = oslo;
+    const user = { project: 'admin@shop', name: 'eve', password: 'secret', s3: true };
+    const { s3 } = await cloud.identity.createUser(user);
+    const other = await follower.s3Secret(s3?.accessKey ?? '');
+    expect([other?.user.name, other?.wasAdminProject]).toEqual(['eve', undefined]);
+    expect((await follower.s3Secret(cloud.admin.accessKey))?.wasAdminProject).toBe(true);
+    expect((await follower.validateToken(await adminToken(cloud)))?.wasAdminProject).toBe(true);
+  });
+
   test('is refused for a shared access key, and can be repeated after an interruption', async () => {
     const { userId, projectId } = await addUser(oslo, 'bob');
     const token = await adminToken(oslo.cloud);

@@ -37,6 +37,8 @@ export interface Context {
   readonly roles: readonly RoleRef[];
   /** Names that another user or project had in this region before it joined others. */
   readonly ambiguousNames?: readonly ('user' | 'project')[];
+  /** The scope was this region's project `admin` until a join renamed it. */
+  readonly wasAdminProject?: boolean;
   readonly applicationCredential:
     | {
         readonly id: string;
@@ -94,6 +96,7 @@ export async function resolveContext(
     roles: [],
     ...unlimited,
     ...(await findAmbiguous(facts, user, scope)),
+    ...((await wasAdminProject(facts, scope)) ? { wasAdminProject: true } : {}),
   };
   if (trustId !== undefined) return narrowToTrust(facts, bare, { id: trustId, nowUs });
   // A provider that is disabled or gone takes back what it said of its users.
@@ -195,6 +198,12 @@ async function findAmbiguous(
     ),
   );
   return ambiguousNames.length === 0 ? {} : { ambiguousNames };
+}
+
+async function wasAdminProject(facts: Facts, scope: ScopeInfo): Promise<boolean> {
+  if (scope.kind !== 'project' || !scope.name.startsWith('admin@')) return false;
+  const rows = await facts.find('former_name', ['admin']);
+  return rows.some((row) => row.kind === 'project' && row.id === scope.id);
 }
 
 async function findUser(facts: Facts, userId: string): Promise<UserRef | undefined> {
