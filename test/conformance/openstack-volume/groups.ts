@@ -42,7 +42,7 @@ export function groupVerbs(of: Of): void {
       `${failover} --allow-attached-volume`,
       `${failover} --disallow-attached-volume`,
     ])
-      expect(await admin.refused(command)).toContain('HTTP 501');
+      expect(await admin.refused(command)).toMatch(/Invalid Group: .*replicat.*HTTP 400/);
     await admin.ok('volume group delete --force h');
     await admin.emptied('volume group list');
     await admin.ok('volume group type delete duo');

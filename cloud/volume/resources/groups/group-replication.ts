@@ -63,8 +63,8 @@ async function setReplication(
   group: GroupRow,
   replication: 'enabled' | 'disabled',
 ): Promise<void> {
-  if (group.replication === replication) return;
   if (group.replication !== 'enabled') await getTarget(core, group);
+  if (group.replication === replication) return;
   await core.change(async (transaction) => {
     for (const volume of await volumesOf(transaction, group.id)) refuseMirror(volume);
     await updateRows(transaction, 'volume_group', { id: group.id }, { replication });
