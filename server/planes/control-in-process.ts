@@ -7,7 +7,8 @@ import type { ControlInput, ControlLife } from './control-process.ts';
 import { type ServedControlPlane, socketsOf } from './handover.ts';
 import { receiveHosts } from './host-connections.ts';
 
-const stopMsMax = 20_000;
+/** An orderly stop has no successor yet, so it may take longer before storage pays with a restart. */
+const stopMsMax = { orderly: 60_000, kill: 20_000 };
 const requestsMsMax = 5_000;
 
 export class ControlInProcess implements ControlLife {
@@ -22,6 +23,7 @@ export class ControlInProcess implements ControlLife {
   /** The step of the start that is under way: a stop waits for it. */
   private step: Promise<unknown> = Promise.resolve();
   private stopping: Promise<void> | undefined;
+  private waitsFor = 'its start';
   private requests = 0;
 
   constructor(folder: DataFolder, context: RoleContext) {
@@ -38,7 +40,13 @@ export class ControlInProcess implements ControlLife {
 
   stop(how: 'orderly' | 'kill'): Promise<void> {
     this.stopping ??= this.close(how === 'kill' ? 0 : requestsMsMax);
-    return this.stopping;
+    // It cannot be killed alone, and must not act beside its successor.
+    const limit = systemClock.after(stopMsMax[how], () => {
+      const facts = { how, waitsFor: this.waitsFor, requests: this.requests };
+      this.context.log.error(facts, 'the control plane did not stop in time; ending the process');
+      process.exit(1);
+    });
+    return this.stopping.finally(() => limit.cancel());
   }
 
   private async openNow(input: ControlInput): Promise<ServedControlPlane> {
@@ -78,18 +86,13 @@ export class ControlInProcess implements ControlLife {
 
   private async close(graceMs: number): Promise<void> {
     const { log } = this.context;
-    // It cannot be killed alone, and must not act beside its successor.
-    const limit = systemClock.after(stopMsMax, () => {
-      log.error('the control plane did not stop in time; ending the process');
-      process.exit(1);
-    });
     await Promise.allSettled([this.step]);
     const endMs = systemClock.monotonicMs() + graceMs;
     while (this.requests > 0 && systemClock.monotonicMs() < endMs) await systemClock.sleep(20);
+    this.waitsFor = 'its services';
     await this.opened.run().catch((error: unknown) => {
       log.error({ err: error }, 'the control plane did not close cleanly');
     });
-    limit.cancel();
     this.end.resolve('was stopped');
   }
 }
