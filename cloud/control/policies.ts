@@ -26,7 +26,8 @@ export const controlRules: PolicyRules = {
   'ring:undo': 'rule:admin_required',
   'node:add': 'rule:admin_required',
   'node:remove': 'rule:admin_required',
-  'member:invite': 'rule:admin_required',
+  // A member gets every key, and the admin of any project can give itself any role.
+  'member:invite': '!',
   'machine:maintenance': 'rule:admin_required',
   'region:list': '',
   'region:update': 'rule:admin_required',

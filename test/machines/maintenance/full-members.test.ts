@@ -72,9 +72,8 @@ test('a rolling restart applies changed settings, and moves no server', async ()
   await server.reaches('ACTIVE');
 });
 
-test('the control API invites machines', async () => {
-  expect(await api.call('POST', '/control/v1/cloud/invitations', { machines: 1 })).toMatchObject({
-    token: expect.stringMatching(/^pileus-member-/),
-    machines: 1,
-  });
+test('the control API invites no machines by default', async () => {
+  await expect(api.call('POST', '/control/v1/cloud/invitations', { machines: 1 })).rejects.toThrow(
+    '403',
+  );
 });
