@@ -53,9 +53,11 @@ export function nodeCommand(): Command {
     .argument('<name>')
     .addOption(dataOption())
     .action(async (name: string, options: DataOptions) => {
-      const { draining } = await call(folderOf(options), 'node-remove', { name });
+      const { draining, replicas } = await call(folderOf(options), 'node-remove', { name });
       if (draining === true) await waitUntilRemoved(folderOf(options), name);
       print(`Removed ${name}.`);
+      if (replicas !== undefined)
+        print(`The remaining devices hold only ${replicas} replicas until another machine joins.`);
     });
   const mayStop = new Command('may-stop')
     .description(

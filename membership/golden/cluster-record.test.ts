@@ -3,7 +3,14 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { decodeMap } from '../cluster-map.ts';
-import { decodeRecord, encodeRecord, votersOf } from '../record/cluster-record.ts';
+import {
+  decodeRecord,
+  encodeRecord,
+  processNameFor,
+  votersOf,
+  wasRemoved,
+  withoutMembers,
+} from '../record/cluster-record.ts';
 
 const text = fs.readFileSync(join(import.meta.dirname, 'cluster-record-1'), 'utf8');
 
@@ -20,3 +27,13 @@ test.each([text.replace('record 1', 'record 2'), text.replace('"term":1', '"term
   'a newer, damaged or empty record is refused (%#)',
   (wrong) => expect(() => decodeRecord(wrong, 'golden')).toThrow('corrupt or of a newer release'),
 );
+
+test('a removed member is remembered, and its replacement gets another gateway name', () => {
+  const { value } = decodeRecord(text, 'golden').committed;
+  const after = withoutMembers(value, ['b']);
+  expect(value.members.map(({ id }) => wasRemoved(after, id))).toEqual([false, true, false]);
+  expect(['b', 'd'].map((name) => processNameFor(after, { name, id: '01' }))).toEqual([
+    'b.01',
+    'd',
+  ]);
+});

@@ -32,6 +32,8 @@ export interface ClusterRecord {
   readonly members: readonly MemberEntry[];
   /** Former members whose nodes are still in the map. */
   readonly removed: readonly MemberEntry[];
+  /** Every member that was ever removed. */
+  readonly former?: readonly Pick<MemberEntry, 'id' | 'processName'>[];
   readonly map: MapFile;
   /** Base64 contents, by path in the data folder. */
   readonly files: Readonly<Record<string, string>>;
@@ -59,7 +61,24 @@ export function withMember(
 export function withoutMembers(record: ClusterRecord, names: readonly string[]): ClusterRecord {
   const gone = activeMembers(record).filter(({ name }) => names.includes(name));
   const members = record.members.filter(({ name }) => !names.includes(name));
-  return { ...record, members, removed: [...record.removed, ...gone] };
+  const former = [
+    ...(record.former ?? []),
+    ...gone.map(({ id, processName }) => ({ id, processName })),
+  ];
+  return { ...record, members, former, removed: [...record.removed, ...gone] };
+}
+
+export const wasRemoved = ({ former = [] }: ClusterRecord, id: string): boolean =>
+  former.some((one) => one.id === id);
+
+/** A replacement lacks its predecessor's write logs, so its gateway must not pass for that one. */
+export function processNameFor(
+  { former = [] }: ClusterRecord,
+  { name, id }: Pick<MemberEntry, 'name' | 'id'>,
+): string {
+  return former.some(({ processName }) => processName === name)
+    ? `${name}.${id.slice(0, 8)}`
+    : name;
 }
 
 const magic = 'pileus-record 1';

@@ -132,7 +132,7 @@ export const callTable = {
   }>(),
   'node-add': takes({ ...machine, zone, region: ringRegion }).returns<{ token: string }>(),
   'node-list': takes({}).returns<answers.NodeLine[]>(),
-  'node-remove': takes(machine).returns<{ draining?: boolean }>(),
+  'node-remove': takes(machine).returns<{ draining?: boolean; replicas?: number }>(),
   'member-invite': takes({
     machines: optional(integer(1, 32)),
     host: optional(name),

@@ -1,7 +1,9 @@
 /** Failover as any member offers it: status, switchover, recovery and the export for a backup. */
+
 import * as fs from 'node:fs';
 import { pipeline } from 'node:stream/promises';
 import { Failure, Gate, randomHex, systemClock } from '#common';
+import type { ClusterMap } from '#membership/cluster-map';
 import type { MemberContext } from '../members/member-interfaces.ts';
 import type { FailoverMode, FailoverStatus, RecoverReport } from './failover-mode.ts';
 import { forceRing } from './forced-ring.ts';
@@ -124,7 +126,14 @@ export class Failover {
         losses: [],
       };
       if (!hasQuorum(peers)) outcome = await this.force(acceptLoss);
-      else if (before.serving) {
+      else if (acceptLoss && this.hasLostPartitions()) {
+        if (before.serving && before.controller !== name)
+          throw refusal(
+            'controller-runs',
+            `Run this on the controller, ${before.controller}, which has the newest database`,
+          );
+        outcome = await this.force(acceptLoss);
+      } else if (before.serving) {
         if (before.controller !== name)
           throw refusal(
             'controller-runs',
@@ -185,6 +194,13 @@ export class Failover {
     }
   }
 
+  /** With five members or more, a minority of them can hold a majority of a partition. */
+  private hasLostPartitions(): boolean {
+    const { peers, membership } = this.member;
+    const silent = peers.list().flatMap(({ name }) => (peers.isReachable(name) ? [] : name));
+    return silent.length > 0 && withoutMachines(membership.map, silent).losses.length > 0;
+  }
+
   private async force(
     acceptLoss: boolean,
   ): Promise<Pick<RecoverReport, 'removedMembers' | 'losses'>> {
@@ -192,15 +208,7 @@ export class Failover {
     const silent = () => peers.list().flatMap(({ name }) => (peers.isReachable(name) ? [] : name));
     const lost = silent();
     const servers = `servers on ${lost.join(', ')}: their memory, and recent writes to volumes with durability local`;
-    const forced = (map: typeof membership.map) =>
-      forceRing(
-        map,
-        new Set(
-          map.nodes.flatMap(({ name, devices }) =>
-            lost.includes(name) || /-removed-\w{4}$/.test(name) ? devices : [],
-          ),
-        ),
-      );
+    const forced = (map: ClusterMap) => withoutMachines(map, lost);
     let { losses } = forced(membership.map);
     if (!acceptLoss)
       throw refusal(
@@ -265,4 +273,9 @@ export class Failover {
     }, takeoverMsMax);
     return this.status();
   }
+}
+
+function withoutMachines(map: ClusterMap, lost: readonly string[]): ReturnType<typeof forceRing> {
+  const gone = map.nodes.filter(({ name }) => lost.includes(name) || /-removed-\w{4}$/.test(name));
+  return forceRing(map, new Set(gone.flatMap(({ devices }) => devices)));
 }

@@ -9,6 +9,7 @@ import {
   type MemberEntry,
   saveRecord,
   votersOf,
+  wasRemoved,
 } from '#membership/record/cluster-record';
 import { findMemberId } from '#membership/record/member-id';
 import {
@@ -86,6 +87,7 @@ export class MemberCore {
       clock: systemClock,
       timeoutMs: settings.cloud.memberTimeoutMs,
       secureContext: () => this.certificate.secureContext,
+      wasRemoved: (id) => wasRemoved(this.record.value, id),
       answer: (asker) => this.answer(asker),
       heard: (member, heartbeat, sentMs) => this.heard(member, heartbeat, sentMs),
     });

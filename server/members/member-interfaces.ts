@@ -19,7 +19,7 @@ export interface Member {
   readonly name: string;
   /** Random. A machine that replaces a removed member of the same name has another. */
   readonly id: string;
-  /** Its `RoleContext.name`, which names its gateway in volume heads: `pileus` on the first machine, otherwise `name`. */
+  /** Its `RoleContext.name`, which names its gateway in volume heads: `pileus` on the first machine, otherwise `name`, with a suffix if a removed member had it. */
   readonly processName: string;
   readonly host: string;
   readonly portBase: number;
@@ -157,7 +157,7 @@ export interface MemberContext {
   addToControlPlane(part: () => Partial<ControllerMember>): void;
   /** Runs on the controller before a machine is admitted; a failure refuses it. */
   onJoin(check: (applicant: Applicant) => Promise<void>): void;
-  /** Runs on the controller before a member is removed; a failure refuses that. */
+  /** Runs on the controller before a member is removed, and again after its drain; a failure refuses that. */
   onRemove(check: (member: Member) => Promise<void>): void;
   /** `pileus join` waits, and shows the text, while one of these returns what this member still lacks. */
   addJoinStep(pending: () => Promise<string | undefined>): void;

@@ -33,7 +33,6 @@ import type { MemberHooks } from './member-hooks.ts';
 import type {
   Applicant,
   ControllerMember,
-  Member,
   MemberContext,
   SharedAddress,
   SharedState,
@@ -89,7 +88,6 @@ export class RunningMember {
   private readonly roles = new Undo();
   private readonly added = {
     joinChecks: [] as ((applicant: Applicant) => Promise<void>)[],
-    removalChecks: [] as ((member: Member) => Promise<void>)[],
     joinSteps: [] as (() => Promise<string | undefined>)[],
     controlParts: [] as (() => Partial<ControllerMember>)[],
   };
@@ -308,7 +306,7 @@ export class RunningMember {
       addControllerCalls: (handlers) => this.router.add('atController', handlers),
       addToControlPlane: (part) => added.controlParts.push(part),
       onJoin: (check) => added.joinChecks.push(check),
-      onRemove: (check) => added.removalChecks.push(check),
+      onRemove: (check) => this.reconciler.removalChecks.push(check),
       addJoinStep: (pending) => added.joinSteps.push(pending),
     };
   }

@@ -8,11 +8,14 @@ const ring = {
 } as unknown as Ring;
 
 test.each([
-  { removed: [0, 3], refilling: [], loses: false },
-  { removed: [3, 4], refilling: [], loses: true },
-  { removed: [3], refilling: [4], loses: true },
-  { removed: [3], refilling: [3], loses: false },
-  { removed: [0], refilling: [3, 4], loses: false },
-])('removing $removed while $refilling refill loses a majority: $loses', ({ loses, ...absent }) => {
-  expect(losesMajority(ring, absent)).toBe(loses);
-});
+  { removed: [0, 3], unusable: [], loses: false },
+  { removed: [3, 4], unusable: [], loses: true },
+  { removed: [3], unusable: [4], loses: true },
+  { removed: [3], unusable: [3], loses: false },
+  { removed: [0], unusable: [3, 4], loses: false },
+])(
+  'removing $removed while $unusable are unusable loses a majority: $loses',
+  ({ loses, ...absent }) => {
+    expect(losesMajority(ring, absent)).toBe(loses);
+  },
+);

@@ -3,12 +3,12 @@ import type { Ring } from '#ring';
 
 export interface AbsentDevices {
   readonly removed: readonly number[];
-  /** What these have lost may be only on the removed devices. */
-  readonly refilling: readonly number[];
+  /** Down or being refilled: what they lack may be only on the removed devices. */
+  readonly unusable: readonly number[];
 }
 
-export function losesMajority(ring: Ring, { removed, refilling }: AbsentDevices): boolean {
-  const absent = new Set([...removed, ...refilling]);
+export function losesMajority(ring: Ring, { removed, unusable }: AbsentDevices): boolean {
+  const absent = new Set([...removed, ...unusable]);
   for (let partition = 0; partition < ring.partitionCount; partition++) {
     const owners = ring.primaries(partition);
     if (!owners.some(({ id }) => removed.includes(id))) continue;

@@ -9,6 +9,7 @@ import {
   withMember,
   withoutMembers,
 } from '#membership/record/cluster-record';
+import { findUnhealthy } from '#membership/unhealthy-devices';
 import { version } from '#membership/version';
 import type { DeviceService } from '#wire';
 import type { NodeLine } from '../../control/answers.ts';
@@ -18,21 +19,18 @@ import { addressOf } from '../../ports.ts';
 import { newDevice, ringChangeRunning, withDevices } from '../../roles/calls/ring-calls.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { DataPlaneInternals } from '../member-hooks.ts';
-import type { Member } from '../member-interfaces.ts';
 import { measureDevices } from '../member-storage.ts';
-import { memberOf } from '../mesh/mesh.ts';
 import type { CallRouter } from './call-router.ts';
 import type { ControllerClient } from './controller-client.ts';
 import { findLackOfSpace } from './lack-of-space.ts';
-import { losesMajority } from './loses-majority.ts';
 import type { Reconciler } from './reconciler.ts';
+import { findRemovalRisk } from './removal-risk.ts';
 
 export interface MemberCallsParts {
   readonly core: MemberCore;
   readonly controller: ControllerClient;
   readonly reconciler: Reconciler;
   readonly data: DataPlaneInternals;
-  readonly removalChecks: readonly ((member: Member) => Promise<void>)[];
   openDevice(id: number): Promise<DeviceService>;
 }
 
@@ -94,7 +92,7 @@ function lineOf({ mesh, membership, record }: MemberCore, member: MemberEntry): 
 
 /** A living member is drained first. A dead one loses its vote and its name at once, and its replicas are rebuilt where there is room. */
 async function removeMember(
-  { core, data, reconciler, removalChecks }: MemberCallsParts,
+  { core, data, reconciler }: MemberCallsParts,
   member: MemberEntry,
 ): Promise<CallResult<'node-remove'>> {
   const { name, id, state } = member;
@@ -103,21 +101,36 @@ async function removeMember(
     throw refuse('is the controller. Run `pileus failover switchover` first');
   const isDrained = state !== 'joining' && core.mesh.isReachable(name);
   const rest = withoutMembers(core.record.value, [name]);
-  const target = isDrained ? reconciler.plan(rest) : undefined;
-  const lack = target && (await findLackOfSpace(core.membership, target));
+  const target = state === 'joining' ? undefined : reconciler.plan(rest);
+  const lack = isDrained ? target && (await findLackOfSpace(core.membership, target)) : undefined;
   if (lack !== undefined) throw refuse(`cannot be drained: ${lack}. Join its replacement first`);
   if (isDrained && target === undefined)
     throw refuse('holds data for which the others have no devices. Join its replacement first');
-  const removed = rest.removed.flatMap(({ devices }) => devices.map((device) => device.id));
-  const { refilling } = data.replicator.status();
-  if (!isDrained && losesMajority(core.membership.map.ring, { removed, refilling }))
-    throw refuse('is down, and some partitions have no majority without it. Start it first');
-  if (state !== 'joining') for (const check of removalChecks) await check(memberOf(member));
+  const { ring } = core.membership.map;
+  const replicas = target?.replicaCount ?? ring.replicaCount;
+  const isLowered = replicas < ring.replicaCount;
+  if (isDrained && isLowered)
+    throw refuse(
+      `leaves devices for only ${replicas} replicas. Add a device, or accept that with \`pileus ring apply --replicas ${replicas} --wait\``,
+    );
+  if (!isDrained && state !== 'joining') {
+    const { refilling, fragments } = data.replicator.status();
+    const risk = findRemovalRisk(ring, {
+      lost: new Set(rest.removed.flatMap(({ devices }) => devices.map((device) => device.id))),
+      unusable: [...refilling, ...(await findUnhealthy(core.membership.devices)).keys()],
+      codes: fragments.codes,
+    });
+    if (risk !== undefined)
+      throw refuse(
+        `is down, and ${risk} without it. Bring back the machines and disks that \`pileus status\` lists; if several members are lost for good, run \`pileus recover --accept-loss\``,
+      );
+  }
+  if (state !== 'joining') await reconciler.checkRemoval(member);
   await core.commit((record) =>
     isDrained ? withMember(record, id, { state: 'leaving' }) : withoutMembers(record, [name]),
   );
   await reconciler.updateMap(core.closing.signal);
-  return { draining: isDrained };
+  return { draining: isDrained, ...(isLowered && { replicas }) };
 }
 
 async function addDevice({ core, controller, openDevice }: MemberCallsParts, wish: DeviceWish) {

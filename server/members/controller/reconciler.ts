@@ -22,6 +22,8 @@ import { planMoves, type Ring } from '#ring';
 import { addressOf } from '../../ports.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { DataPlaneInternals } from '../member-hooks.ts';
+import type { Member } from '../member-interfaces.ts';
+import { memberOf } from '../mesh/mesh.ts';
 import { findLackOfSpace } from './lack-of-space.ts';
 
 /** A wave costs two maps whatever it moves, so small partitions move in larger waves. */
@@ -40,6 +42,7 @@ export class Reconciler {
   readonly turns = new Gate({ name: 'member changes', inFlightMax: 1, waitingMax: 100 });
   /** The members have too few devices or too little space for the ring that they should have. */
   isBlocked = false;
+  readonly removalChecks: ((member: Member) => Promise<void>)[] = [];
   private fullUntilMs = 0;
   private readonly core: MemberCore;
   private readonly data: DataPlaneInternals;
@@ -58,6 +61,10 @@ export class Reconciler {
       await this.forget(signal);
       return 'idle';
     });
+  }
+
+  async checkRemoval(member: MemberEntry): Promise<void> {
+    for (const check of this.removalChecks) await check(memberOf(member));
   }
 
   async updateMap(signal: AbortSignal): Promise<void> {
@@ -195,8 +202,10 @@ export class Reconciler {
     for (const member of activeMembers(core.record.value)) {
       const devices = member.devices.filter(({ id }) => ring.devices[id] !== undefined);
       if (member.state === 'leaving') {
-        if (devices.length === 0 && member.id !== core.mesh.self.id)
-          await core.commit((record) => withoutMembers(record, [member.name]));
+        if (devices.length > 0 || member.id === core.mesh.self.id) continue;
+        // It may have got a server or a local volume during the drain.
+        await this.checkRemoval(member);
+        await core.commit((record) => withoutMembers(record, [member.name]));
       } else if (member.isPlaced && devices.length < member.devices.length)
         await core.commit((record) => withMember(record, member.id, { devices }));
     }

@@ -1,6 +1,6 @@
 /** The controller's side of `pileus join`. The machine enters the record as `joining`; it votes and gets data only after it has started. */
 import { Failure, systemClock } from '#common';
-import { encodeRecord, type MemberEntry } from '#membership/record/cluster-record';
+import { encodeRecord, type MemberEntry, processNameFor } from '#membership/record/cluster-record';
 import { Invitations } from '#membership/record/invitations';
 import { version, worksWith } from '#membership/version';
 import type { MemberCore } from '../member-core.ts';
@@ -51,7 +51,7 @@ export async function admit(parts: AdmissionParts, application: Application): Pr
   const member = {
     name,
     id,
-    processName: name,
+    processName: processNameFor(core.record.value, { name, id }),
     host,
     portBase,
     region,

@@ -19,6 +19,7 @@ export interface MeshParts {
   readonly log: Logger;
   readonly timeoutMs: number;
   secureContext(): SecureContext;
+  wasRemoved(id: string): boolean;
   /** `asker` is undefined for a machine that is not in this member's record. */
   answer(asker: string | undefined): Heartbeat;
   heard(member: string, heartbeat: Heartbeat, sentMs: number): void;
@@ -114,7 +115,7 @@ export class Mesh implements Peers {
     find()?.track(socket);
     readLine(socket, (protocol) => {
       const [peer, take] = [find(), this.protocols.get(protocol)];
-      if (protocol === callsProtocol) return this.serveCalls(socket, find);
+      if (protocol === callsProtocol) return this.serveCalls(socket, id, find);
       if (peer === undefined || take === undefined) return void socket.destroy();
       socket.allowHalfOpen = true;
       socket.write('\n');
@@ -153,12 +154,13 @@ export class Mesh implements Peers {
     this.others.set(member.name, peer);
   }
 
-  private serveCalls(socket: TLSSocket, find: () => Peer | undefined): void {
+  private serveCalls(socket: TLSSocket, id: string, find: () => Peer | undefined): void {
     const root: PeerRoot = {
       heartbeat: async () => this.parts.answer(find()?.member.name),
       call: async (service, method, args) => {
         // A machine that joined while this member was down proves that with a newer record.
-        if (find() === undefined && `${service}.${method}` !== 'record.learn')
+        const isNews = `${service}.${method}` === 'record.learn' && !this.parts.wasRemoved(id);
+        if (find() === undefined && !isNews)
           throw memberUnreachable(this.self.name, 'it does not know the caller as a member');
         return this.perform(service, method, args);
       },
