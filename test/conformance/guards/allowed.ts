@@ -15,6 +15,12 @@ export const allowed: readonly Allowance[] = [
     why: 'clients find versions and paths before they log in',
   },
   {
+    what: /^GET \/control\/v1\/regions$/,
+    who: ['without roles', 'reader', 'other member', 'other manager'],
+    says: /^200 /,
+    why: "every user may see the regions' names and public addresses",
+  },
+  {
     what: /^GET \/v3\/(domains|projects)\/:(domain|project)_id(\/tags)?$/,
     who: ['reader', 'other member'],
     why: "one's own project, and the domain that it is in",
