@@ -21,8 +21,8 @@ let load: Load;
 beforeAll(async () => {
   machines = await startMachinesForGuests('growth');
   const { folder } = await releasedProgram('9fb59517');
-  const images = 'tools/guest-image/.cache';
-  fs.cpSync(join(root, images), join(folder, images), { recursive: true });
+  const image = 'tools/guest-image/.cache/pileus-guest.qcow2';
+  fs.cpSync(join(root, image), join(folder, image));
   const first = machines.get('m1');
   first.program = join(folder, 'pileus');
   // Otherwise its launcher would install its own versions into our node_modules.
