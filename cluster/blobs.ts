@@ -37,7 +37,7 @@ export interface ClusterBlobWriter {
   readonly id: string;
   /**
    * Resolves when a majority can take more. `onReleased` is called once, when no replica looks at these chunks any more; never
-   * when one of them failed.
+   * when one of them failed while it had them.
    */
   append(chunks: readonly Buffer[], onReleased?: () => void): Promise<void>;
   /** Resolves when a majority has the blob on disk. It has another ID if it had to be replicated instead of erasure-coded. */

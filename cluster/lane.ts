@@ -16,6 +16,8 @@ export interface LaneParts {
 interface Step {
   readonly bytes: number;
   readonly run: () => Promise<void>;
+  /** Releases its chunks if it never runs. */
+  readonly skip: (() => void) | undefined;
 }
 
 export class Lane {
@@ -40,7 +42,9 @@ export class Lane {
   }
 
   append(chunks: readonly Buffer[], bytes: number, released: (() => void) | undefined): void {
-    this.enqueue(bytes, () => this.onWriter(bytes, (writer) => writer.append(chunks, released)));
+    const run = () => this.onWriter(bytes, (writer) => writer.append(chunks, released));
+    if (this.failure === undefined) this.enqueue(bytes, run, released);
+    else released?.();
   }
 
   commit(): void {
@@ -56,14 +60,15 @@ export class Lane {
     if (this.failure !== undefined) return;
     if (this.isCaughtUp) this.abortWriter();
     this.failure = { device: this.replica.device, error };
+    for (const { skip } of this.steps.slice(1)) skip?.();
     this.steps = [];
     this.lagBytes = 0;
   }
 
-  private enqueue(bytes: number, run: Step['run']): void {
+  private enqueue(bytes: number, run: Step['run'], skip?: () => void): void {
     if (this.failure !== undefined) return;
     this.lagBytes += bytes;
-    if (this.steps.push({ bytes, run }) === 1) void this.work();
+    if (this.steps.push({ bytes, run, skip }) === 1) void this.work();
   }
 
   private async work(): Promise<void> {

@@ -106,12 +106,19 @@ export class Lanes {
     this.account(-forgivenShare);
     this.grace = this.core.wheel.add(lane.replica.graceMs - this.heldMs, () => {
       this.endGrace();
-      if (lane.failure === undefined && !lane.isCaughtUp) {
+      if (this.isOverloaded(lane)) this.heldMs = 0;
+      else if (lane.failure === undefined && !lane.isCaughtUp) {
         this.stragglers.push(lane.replica);
         lane.drop(lane.replica.leaveBehind());
       }
       this.update();
     });
+  }
+
+  /** With many streams every disk of this machine is late in turn. Dropping them would leave each blob a replica short. */
+  private isOverloaded({ replica, lagBytes }: Lane): boolean {
+    const isWithinLimit = lagBytes > 0 && lagBytes <= this.core.streamLag.streamBytesMax;
+    return isWithinLimit && !replica.isRemote && replica.isMakingProgress;
   }
 
   private endGrace(): void {

@@ -161,6 +161,17 @@ describe('a straggler', () => {
     expect(await timed(async () => (await blobs.open()).abort())).toBe(0);
   });
 
+  it('releases the chunks that it was never sent', async () => {
+    const settings = { blobLagBytesMax: mebibyte };
+    const { world, blobs, set } = cloudOf({ regions: [1, 1, 1], disks: 1, settings });
+    set(2, { hanging: true });
+    const writer = await world.run(blobs.open());
+    let released = 0;
+    for (let n = 0; n < 4; n++) await world.run(writer.append([body], () => released++));
+    await world.run(writer.commit());
+    expect(released).toBe(4);
+  });
+
   it('gets the blob that it was dropped from', async () => {
     const settings = { blobLagBytesMax: mebibyte };
     const { world, blobs, set, health } = cloudOf({ regions: [1, 1, 1], disks: 1, settings });

@@ -43,6 +43,7 @@ export class Replica {
   private overtakenInRow = 0;
   private asideUntilMs = 0;
   private suspendMs = 0;
+  private blobAnsweredMs = Number.NEGATIVE_INFINITY;
   private stragglerUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: ReplicaParts) {
@@ -98,6 +99,11 @@ export class Replica {
   /** The round trip to its node; zero in this process. */
   get distanceMs(): number {
     return this.parts.service.contact?.roundTripMs ?? 0;
+  }
+
+  get isMakingProgress(): boolean {
+    const { clock, settings } = this.parts;
+    return clock.monotonicMs() - this.blobAnsweredMs < settings.stragglerWaitMs;
   }
 
   get isStraggler(): boolean {
@@ -192,7 +198,9 @@ export class Replica {
   }
 
   private answered(kind: CallClass, startedMs: number): void {
-    this.latency[kind].observe(this.parts.clock.monotonicMs() - startedMs);
+    const nowMs = this.parts.clock.monotonicMs();
+    this.latency[kind].observe(nowMs - startedMs);
+    if (kind === 'blob') this.blobAnsweredMs = nowMs;
     this.failuresInRow = 0;
     this.overtakenInRow = 0;
     this.suspendMs = 0;
