@@ -126,13 +126,13 @@ export interface WriteOutcome {
 /**
  * Decides, from the present row, what is to be there: a value, `delete`, or `keep` (no change). May be called again with a newer row;
  * an update that succeeds has done what the last call said, and throwing ends the update with nothing changed. Where the row was deleted, `deletedAs` is the version of its tombstone for as long as that is kept;
- * `delete` leaves it as it is, and `delete-anew` writes another. `ballot` is the version that the result would get; the read before an update has none.
+ * `delete` leaves it as it is, and `delete-again` writes another. `ballot` is the version that the result would get; the read before an update has none.
  */
 export type RowChange = (
   present: StoredRow | undefined,
   deletedAs?: Version,
   ballot?: Version,
-) => RowValue | 'delete' | 'delete-anew' | 'keep';
+) => RowValue | 'delete' | 'delete-again' | 'keep';
 
 export interface UpdateOutcome {
   /** The version in force after the update; undefined when there was and is no row. */

@@ -53,7 +53,7 @@ export async function settleIndex(
     await tables.update(ref, (present) => {
       isSame = sameVersion(present?.version, seen?.version);
       if (!isSame) return 'keep';
-      return isListed ? rowOf(head) : 'delete-anew';
+      return isListed ? rowOf(head) : 'delete-again';
     });
     if (isSame) return;
   }

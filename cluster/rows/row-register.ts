@@ -321,7 +321,7 @@ export function decide(change: RowChange, row: Row | undefined, ballot?: Version
   const present = liveRow(row);
   try {
     const decided = change(present, present === undefined ? row?.version : undefined, ballot);
-    if (decided === 'delete-anew') return { value: undefined };
+    if (decided === 'delete-again') return { value: undefined };
     if (decided !== 'delete') return { value: decided };
     return { value: present === undefined ? 'keep' : undefined };
   } catch (thrown) {

@@ -42,7 +42,7 @@ export async function recordDeletion(
   await tables.update(
     objectRef(container, name),
     (head) =>
-      head ? { meta: head.meta, bytes: head.bytes, body: head.body ?? noBody } : 'delete-anew',
+      head ? { meta: head.meta, bytes: head.bytes, body: head.body ?? noBody } : 'delete-again',
     { body: true, frees: true },
   );
 }

@@ -9,7 +9,7 @@ export async function writeAgain(tables: Tables, ref: RowRef): Promise<StoredRow
     ref,
     (present) => {
       found = present;
-      return present === undefined ? 'delete-anew' : sameAgain(present);
+      return present === undefined ? 'delete-again' : sameAgain(present);
     },
     { body: true, frees: true, wasRead: true },
   );

@@ -173,8 +173,8 @@ function createTables(
       const next = change(present, deletedAs, ballot);
       const previous = withoutBody(present);
       if (next === 'keep') return { version: present?.version, changed: false, previous };
-      if (next === 'delete' || next === 'delete-anew') {
-        if (present !== undefined || next === 'delete-anew') remove(ref, ballot);
+      if (next === 'delete' || next === 'delete-again') {
+        if (present !== undefined || next === 'delete-again') remove(ref, ballot);
         return { version: undefined, changed: true, previous };
       }
       return { version: write(ref, next, ballot).version, changed: true, previous };

@@ -78,7 +78,7 @@ async function store(
     const change = (present: { readonly version: Version } | undefined, deletedAs?: Version) => {
       allow();
       found = present?.version ?? deletedAs;
-      return sameVersion(found, expected) ? (value ?? 'delete-anew') : 'keep';
+      return sameVersion(found, expected) ? (value ?? 'delete-again') : 'keep';
     };
     const { changed } = await context.tables.update(row, change, { frees, wasRead: true });
     // A head is replaced only after all that it decided is in the table.

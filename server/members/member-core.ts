@@ -48,7 +48,7 @@ export function loadOwnEntry(folder: DataFolder): MemberEntry {
   throw new Failure('conflict', 'member-removed', removedText);
 }
 
-/** Before a start reads any key: one that is missing comes from the record, and is not made anew. */
+/** Before a start reads any key: one that is missing comes from the record, and is not generated again. */
 export function prepareMember(folder: DataFolder, log: Logger): MemberEntry {
   const entry = loadOwnEntry(folder);
   new SharedFiles(folder, log).scan(loadRecord(folder).committed.value.files, {

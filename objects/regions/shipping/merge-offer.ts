@@ -140,7 +140,7 @@ async function mergeUnversioned(
     verdict = planned.verdict ?? 'held';
     if (planned.verdict !== undefined) return 'keep';
     written = present && planned.revised ? { ...present, info: planned.revised } : planned.next;
-    if (written === undefined) return 'delete-anew';
+    if (written === undefined) return 'delete-again';
     const { version, body = Buffer.alloc(0), ...row } = written;
     if (version.order !== impliedOrder(row.info)) throw unaware();
     return { meta: encodeObjectRow(row), bytes: row.info.size, body };

@@ -48,7 +48,7 @@ export async function replaceStamped(
     if (next === 'delete') {
       const only = isConditional && replaced ? justAfter(replaced, regions.self) : stamp;
       await recordDeletion(context, regions, { ...slot, stamp: only });
-      return 'delete-anew';
+      return 'delete-again';
     }
     const row = decodeObjectRow({ ...next, sort: name, version: noVersion, bodyLength: 0 });
     return { ...next, meta: encodeObjectRow({ ...row, info: withStamp(row.info, stamp) }) };

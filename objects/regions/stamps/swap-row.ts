@@ -18,7 +18,7 @@ const attemptsMax = 100;
 export async function swapRow(
   context: ObjectContext,
   request: Swapping,
-  decide: (present: StoredRow | undefined) => Promise<RowValue | 'delete-anew' | 'keep'>,
+  decide: (present: StoredRow | undefined) => Promise<RowValue | 'delete-again' | 'keep'>,
 ): Promise<StoredRow | undefined> {
   const { tables, clock } = context;
   const { frees = false, needsBody = false } = request;
