@@ -62,6 +62,9 @@ export class IdentityReplica {
   private newestHeard: Electorate | undefined;
   /** Set while this member's control plane writes the file. */
   private leading: Position | undefined;
+  /** The calls of `publish`, and how many of them the stored version includes. */
+  private changes = 0;
+  private versionedChanges = 0;
 
   constructor(parts: ReplicaParts) {
     this.parts = parts;
@@ -124,12 +127,9 @@ export class IdentityReplica {
 
   /** The control plane has written a change to the file. Resolves when no member answers without it. */
   async publish(): Promise<void> {
-    const { self, clock, store } = this.parts;
-    const version = await this.turns.within(async () => {
-      if (this.leading?.term !== this.parts.promisedTerm()) throw notTheController();
-      await store.setVersion({ ...this.leading, count: store.version.count + 1 });
-      return store.version;
-    });
+    const { self, clock } = this.parts;
+    const needed = ++this.changes;
+    const version = await this.turns.within(() => this.versionWith(needed));
     const ownAges = this.ages();
     const stored = await this.parts.send(version);
     if (version.term !== this.parts.promisedTerm()) throw notTheController();
@@ -164,6 +164,18 @@ export class IdentityReplica {
     return this.turns.within(async () => {
       if (this.leading === undefined) await repair();
     });
+  }
+
+  /** Changes that wait together share one version. With one each, a slow disk would let the queue grow without end. */
+  private async versionWith(change: number): Promise<CopyVersion> {
+    const { store } = this.parts;
+    if (this.leading?.term !== this.parts.promisedTerm()) throw notTheController();
+    if (change > this.versionedChanges) {
+      const covered = this.changes;
+      await store.setVersion({ ...this.leading, count: store.version.count + 1 });
+      this.versionedChanges = covered;
+    }
+    return store.version;
   }
 
   private catchUp(member: string, version: CopyVersion): Promise<void> {
