@@ -94,7 +94,7 @@ export interface SharedState {
 /** The address or name at which clients reach whichever member is alive. */
 export interface SharedAddress {
   get(): string | undefined;
-  /** The catalog, the endpoints, `openrc` and the public certificates follow it. `SharedState.follow` reports changes. */
+  /** Resolves when the catalog, and the `openrc` and public certificates of every reachable member, have it. `SharedState.follow` reports changes. */
   set(host: string | undefined): Promise<void>;
   /** Makes S3, Swift, NBD, the APIs, the dashboard and the admin port accept on `host` too. The address must be bindable. */
   listen(host: string): Promise<{ close(): void }>;

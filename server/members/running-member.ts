@@ -34,14 +34,14 @@ import type {
   Applicant,
   ControllerMember,
   MemberContext,
-  SharedAddress,
   SharedState,
 } from './member-interfaces.ts';
 import { memberRoles } from './member-roles.ts';
 import { MemberStatus } from './member-status.ts';
 import { openMemberStorage } from './member-storage.ts';
 import { ensureMemberCertificate } from './mesh/member-tls.ts';
-import { openSharedState, sharedAddress } from './shared-state.ts';
+import { MemberAddress } from './shared-address.ts';
+import { openSharedState } from './shared-state.ts';
 
 export interface MemberParts extends ApiNodeParts {
   readonly context: RoleContext;
@@ -82,7 +82,7 @@ export class RunningMember {
   private readonly reconciler: Reconciler;
   private readonly router: CallRouter;
   private readonly shared: SharedState;
-  private readonly address: SharedAddress;
+  private readonly address: MemberAddress;
   private readonly data: () => DataPlane;
   private readonly renewals: Listeners;
   private readonly roles = new Undo();
@@ -93,8 +93,6 @@ export class RunningMember {
   };
   private hasRoles = false;
   private opening: Promise<void> | undefined;
-  /** The shared address that the running control plane has in its catalog. */
-  private publishedAddress: string | undefined;
 
   constructor(parts: MemberParts, core: MemberCore) {
     const { process, local, only, pid, supervisor } = parts;
@@ -112,7 +110,15 @@ export class RunningMember {
     const controller = new ControllerClient(core, process, () => this.leadership.isWorking);
     this.controller = controller;
     this.shared = openSharedState(core, controller);
-    this.address = sharedAddress(this.shared, parts.place);
+    this.address = new MemberAddress({
+      core,
+      controller,
+      leadership: this.leadership,
+      shared: this.shared,
+      place: parts.place,
+      refreshCertificates: async () => internals.tls?.refresh?.(),
+      refreshClientFiles: () => this.access.follow(),
+    });
     const authority = internals.tls?.authority;
     this.access = new MemberAccess({
       core,
@@ -144,7 +150,7 @@ export class RunningMember {
       status: () => this.status.whole(),
       isServing: () => core.isServing() && !this.isOutOfService(),
       runsClusterWork: watchClusterWork(core),
-      sharedAddress: this.address.get,
+      sharedAddress: () => this.address.get(),
       shareFiles: this.shared.shareFiles,
       secureContext: () => core.certificate.secureContext,
       take: (socket) => core.mesh.take(socket),
@@ -154,7 +160,7 @@ export class RunningMember {
 
   /** A member that is still joining opens its roles later. */
   async start(): Promise<void> {
-    const { core, shared, access, parts } = this;
+    const { core, shared } = this;
     if (core.entry?.state !== 'joining') await this.openRoles();
     this.repeat('leadership', 1_000, async () => {
       if (core.entry?.state === 'active') await this.openRoles();
@@ -163,15 +169,7 @@ export class RunningMember {
     this.repeat('distribution of shared files', 3_000, async () => {
       if (core.controller !== undefined && core.hasQuorum()) await shared.shareFiles();
     });
-    let certified: string | undefined;
-    this.repeat('shared address', 1_000, async () => {
-      const address = this.address.get();
-      if (address !== certified) await parts.dataPlane.internals.tls?.refresh?.();
-      certified = address;
-      if (parts.process.find('listening') !== undefined && address !== this.publishedAddress)
-        await this.leadership.whileStopped(async () => undefined);
-      await access.follow();
-    });
+    this.repeat('shared address', 1_000, () => this.address.follow());
     this.repeat('certificate renewal', dayMs, () => this.renew());
   }
 
@@ -194,13 +192,12 @@ export class RunningMember {
 
   controlInput(input: ControlInput): ControlInput {
     const { mesh } = this.core;
-    this.publishedAddress = this.address.get();
     const member: ControllerMember = Object.assign(
       {
         self: mesh.self,
         term: this.leadership.current().term,
         members: async () => mesh.list(),
-        sharedAddress: this.publishedAddress,
+        sharedAddress: this.address.takeForCatalog(),
       },
       ...this.added.controlParts.map((part) => part()),
     );

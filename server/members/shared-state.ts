@@ -1,10 +1,8 @@
-/** `SharedState` and `SharedAddress`, over the cluster record. */
-import { acceptAlsoAt, Failure, Undo } from '#common';
-import { addressOf, type Service } from '../ports.ts';
-import { isWildcard, type Place } from '../start-check.ts';
+/** `SharedState`, over the cluster record. */
+import { Failure } from '#common';
 import type { ControllerClient } from './controller/controller-client.ts';
 import type { MemberCore } from './member-core.ts';
-import type { SharedAddress, SharedState } from './member-interfaces.ts';
+import type { SharedState } from './member-interfaces.ts';
 import { type FileEdit, withEdits } from './shared-files.ts';
 
 interface SharedCalls {
@@ -13,8 +11,6 @@ interface SharedCalls {
 }
 
 const valueBytesMax = 65_536;
-const addressKey = 'shared-address';
-const publicServices: readonly Service[] = ['swift', 's3', 'identity', 'dashboard', 'nbd', 'admin'];
 
 export function openSharedState(core: MemberCore, controller: ControllerClient): SharedState {
   const { record, files } = core;
@@ -45,27 +41,6 @@ export function openSharedState(core: MemberCore, controller: ControllerClient):
       if (record.isLeading) return core.commit();
       const edits = files.scan(record.value.files, { isController: false });
       if (edits.length > 0) await (await controller.of<SharedCalls>('shared')).edit(edits);
-    },
-  };
-}
-
-export function sharedAddress(shared: SharedState, place: Place): SharedAddress {
-  return {
-    get: () => {
-      const host = shared.get(addressKey);
-      return typeof host === 'string' ? host : undefined;
-    },
-    set: (host) => shared.set(addressKey, host),
-    listen: async (host) => {
-      const opened = new Undo();
-      try {
-        for (const service of isWildcard(place.host) ? [] : publicServices)
-          opened.add(await acceptAlsoAt(addressOf(place, service), host));
-      } catch (error) {
-        await opened.run();
-        throw error;
-      }
-      return { close: () => void opened.run() };
     },
   };
 }

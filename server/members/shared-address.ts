@@ -1,0 +1,90 @@
+/** `SharedAddress`: a value in the cluster record, which each member's certificates, client files and control plane follow. */
+import { acceptAlsoAt, Gate, Undo } from '#common';
+import { addressOf, type Service } from '../ports.ts';
+import { isWildcard, type Place } from '../start-check.ts';
+import { type ControllerClient, controllerWaitMs } from './controller/controller-client.ts';
+import type { MemberCore } from './member-core.ts';
+import type { Leadership, SharedAddress, SharedState } from './member-interfaces.ts';
+
+export interface AddressParts {
+  readonly core: MemberCore;
+  readonly controller: ControllerClient;
+  readonly leadership: Leadership;
+  readonly shared: SharedState;
+  readonly place: Place;
+  refreshCertificates(): Promise<unknown>;
+  refreshClientFiles(): Promise<void>;
+}
+
+interface AddressCalls {
+  apply(host: string | undefined): Promise<void>;
+}
+
+const key = 'shared-address';
+const publicServices: readonly Service[] = ['swift', 's3', 'identity', 'dashboard', 'nbd', 'admin'];
+/** A member outside the quorum learns of the change with a later heartbeat. */
+const learnMsMax = 5_000;
+
+export class MemberAddress implements SharedAddress {
+  private readonly parts: AddressParts;
+  private readonly turns = new Gate({ name: 'shared address', inFlightMax: 1, waitingMax: 100 });
+  private inCertificates: string | undefined;
+  private inCatalog: string | undefined;
+
+  constructor(parts: AddressParts) {
+    this.parts = parts;
+    parts.core.mesh.offer<AddressCalls>(key, { apply: (host) => this.apply(host) });
+  }
+
+  get(): string | undefined {
+    const host = this.parts.shared.get(key);
+    return typeof host === 'string' ? host : undefined;
+  }
+
+  async set(host: string | undefined): Promise<void> {
+    const { core, controller, shared } = this.parts;
+    await shared.set(key, host);
+    // A control plane that is still starting may have read the old address.
+    await controller.find('listening', controllerWaitMs);
+    const others = core.mesh.gather(key, (peer: AddressCalls) => peer.apply(host));
+    await Promise.all([this.apply(host), others]);
+    await controller.find('listening', controllerWaitMs);
+  }
+
+  async listen(host: string): Promise<{ close(): void }> {
+    const { place } = this.parts;
+    const opened = new Undo();
+    try {
+      for (const service of isWildcard(place.host) ? [] : publicServices)
+        opened.add(await acceptAlsoAt(addressOf(place, service), host));
+    } catch (error) {
+      await opened.run();
+      throw error;
+    }
+    return { close: () => void opened.run() };
+  }
+
+  /** For a control plane that is starting. It is restarted when the address changes. */
+  takeForCatalog(): string | undefined {
+    this.inCatalog = this.get();
+    return this.inCatalog;
+  }
+
+  /** Brings this member up to date with the record. */
+  follow(): Promise<void> {
+    const { leadership, refreshCertificates, refreshClientFiles } = this.parts;
+    return this.turns.within(async () => {
+      const host = this.get();
+      if (host !== this.inCertificates) await refreshCertificates();
+      this.inCertificates = host;
+      if (leadership.controlPlane().isListening && host !== this.inCatalog)
+        await leadership.whileStopped(async () => undefined);
+      await refreshClientFiles();
+    });
+  }
+
+  private async apply(host: string | undefined): Promise<void> {
+    await this.parts.core.waitUntil(() => this.get() === host, learnMsMax);
+    await this.follow();
+  }
+}
