@@ -24,6 +24,8 @@ import {
   untilRecovered,
 } from './failover/loaded-cluster.ts';
 import { machineFaults } from './failover/machine-faults.ts';
+import { CloudApi } from './guests/cloud-api.ts';
+import { createRoutedNetwork } from './guests/floating-server.ts';
 
 const cases = process.env.PILEUS_FAULTS?.split(',') ?? [
   ...['m1 power off', 'm2 frozen', 'm3 cut off', 'm1 cannot receive'],
@@ -48,6 +50,8 @@ afterAll(async () => {
 
 test('four commands make a cluster whose idle members take at most 600 MB', async () => {
   await formFullCluster(machines);
+  // The first network starts OVN.
+  await createRoutedNetwork(new CloudApi(machines, await machines.get('m1').info()));
   const megabytes = await idleMegabytes(machines.all);
   load = await startLoad(machines);
   expect(Math.max(...megabytes)).toBeLessThanOrEqual(600);
