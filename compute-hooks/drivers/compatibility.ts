@@ -32,7 +32,8 @@ export const VirtualCpu = Type.Object({
 export type VirtualCpu = Static<typeof VirtualCpu>;
 
 /**
- * The virtual hardware that a guest's memory state depends on: device name → slot, `machine` → machine type, `cpu` → `VirtualCpu` as JSON.
+ * The virtual hardware that a guest's memory state depends on: device name → slot, `machine` → machine type, `cpu` → `VirtualCpu` as JSON,
+ * and `memory` → `padded` as in `qemu/dirty-tracking.ts`.
  * It is flat text so that a controller of an older release passes it on unchanged.
  */
 export type Places = Readonly<Record<string, string>>;

@@ -29,3 +29,11 @@ test('what a guest had in memory goes on in the machine that it began in', () =>
   // It comes from another host.
   expect(machineOf('pc-q35-7.2,dumpdtb=/tmp/x')).toMatch(/^q35,/);
 });
+
+test('an emulated guest boots with padded memory, and every guest keeps its size when it moves', () => {
+  expect(argument('-m')).toBe('size=65544K');
+  expect(argument('-m', { ...spec, places: { memory: 'padded' } })).toBe('size=65544K');
+  expect(argument('-m', { ...spec, places: {} })).toBe('size=64M');
+  expect(argument('-m', { ...spec, memoryMib: 8192 })).toBe('size=8192M');
+  expect(qemuArguments(spec, 'kvm', 'max')).toContain('size=64M');
+});

@@ -2,8 +2,10 @@
  * A guest's command line. Paths are relative to its folder, so that they stay short and nothing of the data folder shows. Everybody on the machine can
  * read it, so the secrets that disks are opened by are in a file beside it.
  */
+
 import { basename } from 'node:path';
 import type { GuestDisk, GuestPort, GuestSpec, Places } from '../driver.ts';
+import { memorySize } from './dirty-tracking.ts';
 
 export type Accelerator = 'kvm' | 'tcg';
 
@@ -57,7 +59,7 @@ export function qemuArguments(spec: GuestSpec, accelerator: Accelerator, cpu: st
     ...['-smbios', productOf(spec.id)],
     ...['-cpu', cpu],
     ...['-smp', String(spec.vcpus)],
-    ...['-m', `size=${spec.memoryMib}M`],
+    ...['-m', `size=${memorySize(spec, accelerator === 'tcg')}`],
     // Nothing but what is named here: no default disks, NICs or drives.
     ...['-nodefaults', '-no-user-config'],
     ...['-rtc', 'base=utc,driftfix=slew'],

@@ -1,10 +1,12 @@
 /** A guest's devices, by its monitor: which there are, and how they come and go while it runs. */
+
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';
 import { type Clock, Failure, isFailure } from '#common';
 import type { GuestDisk, GuestPort, Places } from '../driver.ts';
 import { blockDevice, diskDevice, diskName, nodeOf, slotNames } from './arguments.ts';
+import { hasPaddedMemory } from './dirty-tracking.ts';
 import type { Monitor } from './monitor.ts';
 
 export async function hasDevice(monitor: Monitor, name: string): Promise<boolean> {
@@ -21,6 +23,7 @@ export async function isStill(monitor: Monitor): Promise<boolean> {
 export async function placesOf(monitor: Monitor): Promise<Places> {
   const type = await monitor.run('qom-get', { path: '/machine', property: 'type' });
   const places: Record<string, string> = { machine: String(type).replace(/-machine$/, '') };
+  if (await hasPaddedMemory(monitor)) places.memory = 'padded';
   for (const name of await deviceNames(monitor)) {
     const at = { path: `/machine/peripheral/${name}`, property: 'parent_bus' };
     const slot = /\/(slot\d+)\//.exec(String(await monitor.run('qom-get', at)))?.[1];

@@ -2,6 +2,7 @@
  * A guest's memory to a file and back, and to its twin on another host. QEMU may start no programs (its sandbox forbids it), so it streams to a unix socket of ours, and
  * from one.
  */
+
 import * as fs from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { basename, dirname, join } from 'node:path';
@@ -11,11 +12,14 @@ import { type Clock, Failure, isFailure, listenPrivately, type Net, systemDisk }
 import type { Sending } from '../driver.ts';
 import { files } from './arguments.ts';
 import { connectToGuest, letGuestIn } from './confinement.ts';
+import { tracksAllWrites } from './dirty-tracking.ts';
 import type { Monitor } from './monitor.ts';
 
 const everyMs = 50;
 /** How long a guest may stand still for the last of its memory. */
 const downtimeMs = 300;
+/** QEMU's maximum: it pauses the guest at once, and copies the memory in one pass. */
+const downtimeMsMax = 2_000_000;
 /** Bytes a second: as fast as it goes. */
 const bandwidthMax = 2 ** 40;
 const hangUps: ReadonlySet<unknown> = new Set([
@@ -115,7 +119,7 @@ export async function sendMemory(
         });
         await monitor.run('migrate-set-parameters', {
           'max-bandwidth': bandwidthMax,
-          'downtime-limit': downtimeMs,
+          'downtime-limit': (await tracksAllWrites(monitor)) ? downtimeMs : downtimeMsMax,
         });
         await monitor.run('migrate', { uri: `unix:${files.stream}` });
         await untilMigrated(monitor, clock, signal, progress);
