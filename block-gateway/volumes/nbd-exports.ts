@@ -89,7 +89,7 @@ class VolumeExports implements NbdExports {
       const snapshots = await this.volumes.listSnapshots(volume);
       const one = snapshots.find(({ id }) => id === snapshot);
       if (snapshot !== undefined && one === undefined) return undefined;
-      const readOnly = granted.readOnly || info.sealed;
+      const readOnly = granted.readOnly || info.sealed || info.mirror === true;
       const contexts = snapshots
         .slice(-contextsMax)
         .map(({ id }) => `${dirtyBitmapPrefix}${id}`)
@@ -116,7 +116,7 @@ class VolumeExports implements NbdExports {
     if (granted === undefined) throw missingVolume(name.slice(0, 36));
     const info = await this.volumes.get(granted.volume);
     const opened: Opened =
-      granted.readOnly || info.sealed
+      granted.readOnly || info.sealed || info.mirror === true
         ? await this.openPoint(granted)
         : await this.openVolume(granted, options);
     if (options.client.host !== undefined) this.replace(granted);
@@ -131,7 +131,10 @@ class VolumeExports implements NbdExports {
         await this.volumes.router.writers.admit(opened.writer);
       }
       // What was granted may have ended before this connection was there to be cut.
-      if ((await this.grant(name, options.client)) === undefined)
+      if (
+        (await this.grant(name, options.client)) === undefined ||
+        opened.writer?.volume.head.mirror
+      )
         throw missingVolume(name.slice(0, 36));
     } catch (error) {
       release();

@@ -84,6 +84,8 @@ export interface VolumeInfo {
   readonly createdUs: number;
   readonly state: VolumeState;
   readonly sealed: boolean;
+  /** New NBD connections are read-only. */
+  readonly mirror?: boolean;
   readonly durability: Durability;
   /** Absent when the durability is the cluster's default. */
   readonly durabilityChosen?: boolean;
@@ -176,7 +178,8 @@ export interface VolumePage {
 }
 
 export type ChangeVolume = Partial<
-  Pick<CreateVolume, 'name' | 'project' | 'qos' | 'retentionS' | 'durability' | 'sealed'>
+  Pick<CreateVolume, 'name' | 'project' | 'qos' | 'retentionS' | 'durability' | 'sealed'> &
+    Pick<VolumeInfo, 'mirror'>
 >;
 
 export interface DeleteVolume {

@@ -22,6 +22,7 @@ export function infoOf(head: VolumeHead, cluster: ClusterTraits): VolumeInfo {
     epoch,
     gateway,
     sealed,
+    ...(head.mirror === true && { mirror: true }),
     qos,
     retentionS,
     ...(encryption === undefined

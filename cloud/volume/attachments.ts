@@ -81,7 +81,10 @@ export async function connect(
   row: AttachmentRow,
   connector: Connector,
 ): Promise<AttachmentRow> {
-  if (core.regions?.isJoined()) await refuseMirrorById(core.db, row.volume_id);
+  if (core.regions?.isJoined()) {
+    await refuseMirrorById(core.db, row.volume_id);
+    await (await core.mirrors()).ensureWritable(row.volume_id);
+  }
   const mode = connector.mode === 'ro' || row.mode === 'ro' ? 'ro' : 'rw';
   const host = typeof connector.host === 'string' ? connector.host.slice(0, 255) : row.host;
   await core.engine.attach({

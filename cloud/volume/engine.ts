@@ -49,6 +49,8 @@ export interface EngineVolume {
   readonly state: string;
   /** It is the disk of an image, and only read. */
   readonly sealed: boolean;
+  /** Clients can only read it. */
+  readonly mirror?: boolean;
   readonly durabilityChosen?: boolean;
   readonly encryption?: EngineEncryption;
   /** The oldest instant that it can be read as of, in milliseconds since 1970; absent when it keeps no past. */
@@ -143,7 +145,11 @@ export interface VolumeEngine {
   extend(id: string, sizeBytes: number): Promise<EngineVolume>;
   change(
     id: string,
-    change: Partial<EngineTerms> & { readonly name?: string; readonly project?: string },
+    change: Partial<EngineTerms> & {
+      readonly name?: string;
+      readonly project?: string;
+      readonly mirror?: boolean;
+    },
   ): Promise<EngineVolume>;
   /** Another key for what is encrypted; no data is written again. */
   rekey(id: string, keyId: string): Promise<EngineVolume>;

@@ -82,6 +82,8 @@ export interface VolumeHead extends Manifest, Lent {
   readonly durabilityChosen?: boolean;
   /** Never written again. */
   readonly sealed?: boolean;
+  /** Only another region's updates may change it, so NBD exports are read-only. */
+  readonly mirror?: boolean;
   readonly qos?: VolumeQos;
   readonly encryption?: HeadEncryption;
   readonly retentionS?: number;
@@ -190,6 +192,7 @@ function decodeNewer(fields: Fields): Partial<VolumeHead> {
     ...(fields.flag('journal') ? { journal: true } : {}),
     ...(fields.flag('durabilityChosen') ? { durabilityChosen: true } : {}),
     ...(contentOf === undefined ? {} : { contentOf }),
+    ...(fields.flag('mirror') ? { mirror: true } : {}),
     ...(fields.flag('sealed') ? { sealed: true } : {}),
     ...(qos === undefined ? {} : { qos: decodeQos(qos) }),
     ...(encryption === undefined ? {} : { encryption: decodeEncryption(new Fields(encryption)) }),

@@ -12,6 +12,9 @@ import type { Failover } from './mirror-link.ts';
 import { type ListedMirror, listMirrors } from './mirror-list.ts';
 import { isSending, type MirrorStore } from './mirror-store.ts';
 
+const busyAttemptsMax = 8;
+const busyPauseMs = 50;
+
 const invalidTarget = (why: string): Failure =>
   volumeFailure('refused', { why: `Invalid Replication Target: ${why}.` });
 
@@ -29,7 +32,9 @@ export async function failOver(store: MirrorStore, request: Failover): Promise<v
   for (const [peer, rows] of Map.groupBy(incoming, (row) => row.peer)) {
     let forced = idsOf(rows);
     try {
-      forced = await store.link.peer(peer, true).handOver(forced, request.allowsAttached);
+      forced = await whileBusy(store, () =>
+        store.link.peer(peer, true).handOver(idsOf(rows), request.allowsAttached),
+      );
     } catch (error) {
       if (!isFailure(error, 'unreachable') && !isFailure(error, 'busy')) throw error;
       if (request.backendId === 'default')
@@ -50,6 +55,18 @@ export async function failOver(store: MirrorStore, request: Failover): Promise<v
   }
   for (const [peer, rows] of Map.groupBy(outgoing, (row) => row.peer))
     await handOver(store, { to: peer, ids: idsOf(rows), allowsAttached: request.allowsAttached });
+}
+
+/** A region that is overloaded or starting gets about 6 s, because forcing the failover loses writes. */
+async function whileBusy<T>({ core }: MirrorStore, call: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!isFailure(error, 'busy') || attempt === busyAttemptsMax) throw error;
+    }
+    await core.clock.sleep(busyPauseMs * 2 ** (attempt - 1));
+  }
 }
 
 /** Which mirrors get their primary here, and which give it away. */

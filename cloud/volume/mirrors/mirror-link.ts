@@ -22,6 +22,8 @@ export interface MirrorEngine {
   /** Equal tags mean equal content. */
   findContentTag(volume: string): Promise<string | undefined>;
   listAttachments(volume: string): Promise<readonly { readonly id: string }[]>;
+  /** Closes all NBD connections. */
+  reconnect(volume: string): Promise<void>;
 }
 
 export interface RegionView {
@@ -72,7 +74,7 @@ export interface MirrorPeer {
   write(batch: ChangeBatch & { id: string; pin: string; doneOffset: number }): Promise<void>;
   commit(commit: Commit): Promise<void>;
   /** False if the receiver's copy has become the primary, and stays. */
-  remove(id: string): Promise<boolean>;
+  remove(id: string, term: number): Promise<boolean>;
   /** Begins a planned failover to the caller. Returns the volumes that the receiver has no primary of. */
   handOver(ids: readonly string[], allowsAttached: boolean): Promise<string[]>;
 }
@@ -98,6 +100,8 @@ export interface VolumeMirrors {
   /** What the region `from` may call. */
   peer(from: string): MirrorPeer;
   failOver(request: Failover): Promise<void>;
+  /** A restored database may have a volume as usable that the gateway still has as a mirror. */
+  ensureWritable(id: string): Promise<void>;
   lag(): Promise<MirrorLag[]>;
   close(): Promise<void>;
 }

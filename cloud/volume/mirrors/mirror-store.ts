@@ -1,4 +1,5 @@
 /** The rows and pins of this region's mirrors. Whoever changes a mirror's role, or deletes its pins, holds its lock. */
+import { unlessMissing } from '#cloud/operations';
 import { deleteRows, findRows, updateRows } from '#cloud/state';
 import { KeyedLocks } from '#common';
 import { disconnect } from '../attachments.ts';
@@ -14,6 +15,8 @@ const waitingMax = 10_000;
 
 export const isSending = ({ role }: Pick<MirrorRow, 'role'>): boolean =>
   role === 'primary' || role === 'demoting';
+
+export const isUsable = ({ role }: MirrorRow): boolean => role === 'primary' || role === 'ended';
 
 /** Cinder's `replication_status`. */
 function statusOf({ role, pin, is_origin }: MirrorRow): string {
@@ -51,6 +54,8 @@ export class MirrorStore {
   /** Changes all rows in one transaction, and returns them. */
   async update(rows: readonly MirrorRow[], change: Partial<MirrorRow>): Promise<MirrorRow[]> {
     const changed = rows.map((row) => ({ ...row, ...change }));
+    if (change.role !== undefined)
+      for (const { id } of changed.filter(isUsable)) await this.setAccess(id, 'read-write');
     await this.core.change(async (transaction) => {
       for (const row of changed) await this.save(transaction, row);
     });
@@ -64,13 +69,16 @@ export class MirrorStore {
       .values(row)
       .onConflict((conflict) => conflict.column('id').doUpdateSet(row))
       .execute();
-    const isUsable = row.role === 'primary' || row.role === 'ended';
-    const columns = { replication_status: statusOf(row), mirror_of: isUsable ? null : row.peer };
+    const columns = {
+      replication_status: statusOf(row),
+      mirror_of: isUsable(row) ? null : row.peer,
+    };
     await updateRows(transaction, 'volume', { id: row.id }, columns);
   }
 
   async forget(id: string): Promise<void> {
     await this.dropPins(id, []);
+    await this.setAccess(id, 'read-write');
     await this.core.change(async (transaction) => {
       await deleteRows(transaction, 'volume_mirror', { id });
       await updateRows(
@@ -87,9 +95,20 @@ export class MirrorStore {
       if (!kept.includes(pin)) await missingIsDone(() => this.core.engine.deleteSnapshot(id, pin));
   }
 
+  /** The gateway enforces it for new connections, including those that this service has no attachment for. */
+  async setAccess(id: string, access: 'read-only' | 'read-write'): Promise<void> {
+    const { engine } = this.core;
+    const mirror = access === 'read-only';
+    const stored = await unlessMissing(engine.get(id));
+    if (stored?.state === 'ready' && (stored.mirror ?? false) !== mirror)
+      await engine.change(id, { mirror });
+  }
+
   /** Closes all connections and revokes their secrets. Servers keep their attachments, to start again after the failback. */
   async cutClients(id: string): Promise<void> {
     const { core, link } = this;
+    await this.setAccess(id, 'read-only');
+    await link.engine.reconnect(id);
     for (const attachment of await link.engine.listAttachments(id))
       await missingIsDone(() => core.engine.detach(id, attachment.id));
     for (const attachment of await findRows(core.db, 'volume_attachment', { volume_id: id }))

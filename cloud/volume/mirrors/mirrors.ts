@@ -13,7 +13,7 @@ import type {
 } from './mirror-link.ts';
 import { addMirrors, type ListedMirror, listMirrors } from './mirror-list.ts';
 import { targetOf } from './mirror-rules.ts';
-import { isSending, MirrorStore, noTransfer } from './mirror-store.ts';
+import { isSending, isUsable, MirrorStore, noTransfer } from './mirror-store.ts';
 import { Receiver } from './receiver.ts';
 import { Sender } from './sender.ts';
 
@@ -55,7 +55,7 @@ export class Mirrors implements VolumeMirrors {
       begin: (pin, volume) => receiver.begin(pin, volume),
       write: (batch) => receiver.write(batch),
       commit: (commit) => receiver.commit(commit),
-      remove: (id) => receiver.remove(id),
+      remove: (id, term) => receiver.remove(id, term),
       handOver: (ids, allowsAttached) => handOver(this.store, { to: from, ids, allowsAttached }),
     };
   }
@@ -63,6 +63,12 @@ export class Mirrors implements VolumeMirrors {
   async failOver(request: Failover): Promise<void> {
     await this.list(await this.store.link.view());
     await failOver(this.store, request);
+  }
+
+  ensureWritable(id: string): Promise<void> {
+    return this.store.locked([id], async (rows) => {
+      if (rows.every(isUsable)) await this.store.setAccess(id, 'read-write');
+    });
   }
 
   async lag(): Promise<MirrorLag[]> {
@@ -172,13 +178,14 @@ export class Mirrors implements VolumeMirrors {
     const locked = (work: (current: typeof rows) => Promise<unknown>) =>
       store.locked(ids, (current) => work(current.filter((row) => row.role === role)));
     if (role === 'promoting') await locked((current) => store.promote(current));
-    else if (role === 'secondary') await new Receiver(store, first.row.peer).remove(first.row.id);
+    else if (role === 'secondary')
+      await new Receiver(store, first.row.peer).remove(first.row.id, first.row.term);
     else if (!first.isWanted) {
       if (await store.core.operations.restore.holdsDeletions()) return false;
       const isRemoved =
         role === 'ended' ||
         peer === undefined ||
-        (await store.link.peer(peer.name, true).remove(first.row.id));
+        (await store.link.peer(peer.name, true).remove(first.row.id, first.row.term));
       if (isRemoved || first.specsJson === undefined)
         await locked((current) => Promise.all(current.map(({ id }) => store.forget(id))));
     } else if (peer === undefined) {

@@ -17,7 +17,7 @@ import { removeData, removeRows } from '../workflows/delete-volume.ts';
 import { keepDivergence } from './divergence.ts';
 import type { Commit, MirrorPeer, OfferedVolume, Wanted } from './mirror-link.ts';
 import { pinPrefix, storedPins } from './mirror-rules.ts';
-import { type MirrorStore, noTransfer } from './mirror-store.ts';
+import { isSending, type MirrorStore, noTransfer } from './mirror-store.ts';
 import { saveOffered } from './mirror-volume.ts';
 
 /** As `next_pin`: the content must be reset before any batch is applied. */
@@ -89,12 +89,13 @@ export class Receiver {
     });
   }
 
-  /** A copy with snapshots or servers of its own stays, as a volume that is not replicated. */
-  remove(id: string): Promise<boolean> {
+  /** A copy with snapshots, servers or possibly unsent writes stays, as a volume that is not replicated. */
+  remove(id: string, term: number): Promise<boolean> {
     const { store } = this;
     return store.locked([id], async ([mirror]) => {
       if (mirror?.peer !== this.from || mirror.role === 'ended') return true;
-      if (mirror.role !== 'secondary' && mirror.role !== 'yielding') return false;
+      const isPassive = mirror.role === 'secondary' || mirror.role === 'yielding';
+      if (!isPassive && !(isSending(mirror) && mirror.term < term)) return false;
       if (mirror.role === 'secondary' && !(await this.isNeeded(id))) await this.delete(mirror);
       else {
         if (mirror.role === 'secondary') await store.rollBack(mirror);
@@ -130,8 +131,9 @@ export class Receiver {
       pin_at_us: 0,
       next_pin: resetting,
     };
+    const isStored = (await unlessMissing(core.engine.get(id))) !== undefined;
     let mirror =
-      before === undefined
+      before === undefined || !isStored
         ? empty
         : await this.keepOwnWrites(before, found ?? { ...empty, role: 'ended' }, { pin, offered });
     if (before !== undefined && isEncrypted(before) !== isEncrypted(offered.row)) {
@@ -144,7 +146,7 @@ export class Receiver {
       mirror = empty;
     }
     // A volume that only the engine knows, as after `unmanage`, is not ours to overwrite.
-    if (before === undefined && (await unlessMissing(core.engine.get(id))) !== undefined)
+    if (before === undefined && isStored)
       throw refusal(id, 'is not managed by its volume service. Manage or delete it there');
     const volume = await core.changeOf(project, async (transaction) => {
       const saved = await saveOffered(core, transaction, { from, offered });
@@ -166,6 +168,7 @@ export class Receiver {
       (before.type_id !== volume.type_id || before.project_id !== project)
     )
       await core.engine.change(id, { ...(await termsOf(core, volume.type_id)), project });
+    await store.setAccess(id, 'read-only');
     return mirror;
   }
 

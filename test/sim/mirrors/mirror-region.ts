@@ -1,6 +1,6 @@
 /** One region's volume API over a real gateway in memory. Calls between regions pass a hook that may fail them. */
 import { expect } from 'vitest';
-import { mirrorCalls, type VolumesOfGateway } from '#block-gateway';
+import { mirrorCalls, type VolumesOfGateway, volumeExports } from '#block-gateway';
 import type { MirrorLink, VolumeEngine } from '#cloud/volume';
 import { Failure } from '#common';
 import { invoke, remoteCalls } from '#server/regions/link/remote-calls';
@@ -92,6 +92,18 @@ export class MirrorRegion {
     await volume.write(offset, data, 0, data.length).finally(release);
   }
 
+  /** Connects by the volume's ID, as on the operator's socket, and stays until it is cut off. */
+  async connect(id: string): Promise<{ readonly readOnly: boolean; isCut: boolean }> {
+    const cut = () => {
+      connection.isCut = true;
+      release();
+    };
+    const options = { client: { local: true, tls: false }, contexts: [], cut };
+    const { readOnly, release } = await volumeExports(this.volumes).attach(id, options);
+    const connection = { readOnly, isCut: false };
+    return connection;
+  }
+
   /** The first word of the sector at each offset. */
   async read(id: string, offsets: readonly number[], snapshot?: string): Promise<number[]> {
     const { volume, release } = await this.volumes.openReadOnly(
@@ -132,7 +144,11 @@ export class MirrorRegion {
       if (network.isCut || network.loses(method)) throw unreachable();
     };
     return {
-      engine: { ...mirrorCalls(volumes), listAttachments: (id) => volumes.listAttachments(id) },
+      engine: {
+        ...mirrorCalls(volumes),
+        listAttachments: (id) => volumes.listAttachments(id),
+        reconnect: (id) => volumes.reconnect(id),
+      },
       isJoined: () => true,
       view: async () => ({
         self,

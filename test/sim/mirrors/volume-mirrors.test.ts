@@ -1,7 +1,7 @@
 /** Volume mirrors between two regions. `PILEUS_TEST_SEED` and `PILEUS_TEST_ROUNDS` vary the random failovers. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { seededRandom } from '#common';
+import { Failure, seededRandom } from '#common';
 import { eventually, MirrorNetwork, MirrorRegion } from './mirror-region.ts';
 
 const seed = Number(process.env.PILEUS_TEST_SEED ?? 1);
@@ -106,6 +106,64 @@ test('a forced failover keeps the divergent writes, and the failback sends only 
   await oslo.ok('POST', `/volumes/${id}/action`, { 'os-retype': { new_type: '__DEFAULT__' } });
   for (const region of [paris, oslo])
     await eventually(() => region.stateOf(id)).toBe('available disabled');
+});
+
+test('only the primary is writable, also for clients without an attachment', async () => {
+  const id = await create();
+  await paris.synced();
+  const writer = await paris.connect(id);
+  expect([writer.readOnly, (await oslo.connect(id)).readOnly]).toEqual([false, true]);
+  await failOver(paris, 'oslo');
+  await eventually(() => paris.stateOf(id)).toBe('maintenance failed-over');
+  expect(writer.isCut).toBe(true);
+  expect([(await paris.connect(id)).readOnly, (await oslo.connect(id)).readOnly]).toEqual([
+    true,
+    false,
+  ]);
+
+  // As after a restore of the database.
+  await oslo.volumes.change(id, { mirror: true });
+  await oslo.ok('POST', '/attachments', {
+    attachment: { volume_uuid: id, connector: { host: 'h' } },
+  });
+  expect((await oslo.connect(id)).readOnly).toBe(false);
+});
+
+test('a failover is not forced because the primary was busy for a moment', async () => {
+  const id = await create();
+  await paris.synced();
+  let requests = 0;
+  network.loses = (method) => {
+    if (method === 'handOver' && ++requests === 1) throw new Failure('busy', 'starting', 'Busy');
+    return requests < 2;
+  };
+  await paris.write(id, 0, filled(1));
+  await failOver(oslo, 'oslo');
+  await eventually(() => oslo.stateOf(id)).toBe('available failed-over');
+  expect(await oslo.read(id, [0])).toEqual([1]);
+});
+
+test('a volume that is deleted after a forced failover does not return with the old primary', async () => {
+  const id = await create();
+  await paris.synced();
+  network.isCut = true;
+  await paris.write(id, 0, filled(1));
+  await failOver(oslo, 'oslo');
+  await oslo.ok('DELETE', `/volumes/${id}`);
+  network.isCut = false;
+  await eventually(() => paris.stateOf(id)).toBe('available disabled');
+  expect([await oslo.stateOf(id), await paris.read(id, [0])]).toEqual(['missing', [1]]);
+});
+
+test('a mirror that was deleted in the gateway is copied again', async () => {
+  const id = await create();
+  await paris.write(id, 0, filled(1));
+  await paris.synced();
+  network.isCut = true;
+  await oslo.volumes.delete(id, { cascade: true, force: true });
+  network.isCut = false;
+  await paris.synced();
+  expect(await oslo.read(id, [0])).toEqual([1]);
 });
 
 test('a revert and a restore reach the mirror, and an incomplete first copy never fails over', async () => {
