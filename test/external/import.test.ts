@@ -338,9 +338,9 @@ test('imports from Swift under writes, with large objects, symlinks and versions
   await compare();
   await load.run();
   await command('limit', 'admin', 'files', '0');
-  for (const name of ['files', 'files_segments']) await command('finish', 'admin', name);
-  for (const name of ['files', 'files_segments', 'kept'])
-    console.log(await command('status', 'admin', name, '--wait'));
+  const finished = await command('finish', 'admin', 'files', '--wait');
+  expect(finished).toContain('old:files_segments\n  completed');
+  console.log(finished, await command('finish', 'admin', 'kept', '--wait'));
   await compare();
   daemon.freeze();
   await load.verify();

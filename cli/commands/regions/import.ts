@@ -28,6 +28,8 @@ interface StartOptions extends Options {
   readonly again?: boolean;
 }
 
+type Place = Pick<ImportStatus, 'account' | 'container'>;
+
 const pollMs = 1_000;
 const projectAbout = "the project's name or ID, or its account (AUTH_…)";
 const containerAbout = 'the container, or bucket, in Pileus';
@@ -80,7 +82,7 @@ export function importCommand(): Command {
           const account = project && (await accountOf(project, options));
           const all =
             account && container
-              ? [await call(folderOf(options), 'import-show', { account, container })]
+              ? await withSegments({ account, container }, options)
               : await call(folderOf(options), 'import-list', {});
           await report(
             all.filter((status) => !account || status.account === account),
@@ -92,22 +94,26 @@ export function importCommand(): Command {
       .argument('<size>', rateAbout, rateArgument)
       .action(
         async (project: string, container: string, bytesPerSecond: number, options: Options) => {
-          const request = { account: await accountOf(project, options), container, bytesPerSecond };
-          await report([await call(folderOf(options), 'import-change', request)], options);
+          const request = { account: await accountOf(project, options), container };
+          await change(request, options, (one) =>
+            call(folderOf(options), 'import-change', { ...one, bytesPerSecond }),
+          );
         },
       ),
     ofContainer('finish', 'let an import that follows its source complete')
       .addOption(waitOption())
       .action(async (project: string, container: string, options: Options) => {
-        const request = { account: await accountOf(project, options), container, follows: false };
-        await report([await call(folderOf(options), 'import-change', request)], options);
+        const request = { account: await accountOf(project, options), container };
+        await change(request, options, (one) =>
+          call(folderOf(options), 'import-change', { ...one, follows: false }),
+        );
       }),
     ofContainer(
       'cancel',
       'stop an import; objects that were not copied are no longer served',
     ).action(async (project: string, container: string, options: Options) => {
       const request = { account: await accountOf(project, options), container };
-      await report([await call(folderOf(options), 'import-cancel', request)], options);
+      await change(request, options, (one) => call(folderOf(options), 'import-cancel', one));
     }),
   ]).addCommand(start.exitOverride(), { isDefault: true });
 }
@@ -124,6 +130,31 @@ const accountOf = async (project: string, options: Options): Promise<string> =>
   project.startsWith('AUTH_')
     ? project
     : await call(folderOf(options), 'user-account', { project });
+
+/** An import, and those of its Swift segment containers: its large objects are not complete before them. */
+async function withSegments(place: Place, options: Options): Promise<ImportStatus[]> {
+  const main = await call(folderOf(options), 'import-show', place);
+  const names = [`${main.bucket}_segments`, `${main.bucket}+segments`];
+  const segments = (await call(folderOf(options), 'import-list', {})).filter(
+    ({ account, source, bucket }) =>
+      account === main.account && source === main.source && names.includes(bucket),
+  );
+  return [main, ...segments];
+}
+
+/** An import that has ended is only shown. */
+async function change(
+  place: Place,
+  options: Options,
+  apply: (one: Place) => Promise<ImportStatus>,
+): Promise<void> {
+  const all: ImportStatus[] = [];
+  for (const status of await withSegments(place, options)) {
+    const { account, container, state } = status;
+    all.push(state === 'active' ? await apply({ account, container }) : status);
+  }
+  await report(all, options);
+}
 
 async function report(given: readonly ImportStatus[], options: Options): Promise<void> {
   const all: ImportStatus[] = [];
