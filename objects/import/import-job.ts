@@ -26,12 +26,11 @@ import {
   progressRow,
 } from './import-rows.ts';
 import { importingField } from './import-service.ts';
-import { runPass } from './run-pass.ts';
+import { pauseMsMax, runPass } from './run-pass.ts';
 
 const renewMs = 1_000;
 const leaseMs = 10_000;
 const retryMs = 5_000;
-const pauseMsMax = 300_000;
 
 interface JobParts extends ImportParts {
   readonly containers: ContainerService;

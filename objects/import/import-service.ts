@@ -1,5 +1,5 @@
 /** Importing a container from a foreign store: what a source provides, and what the operator can do. */
-import { Failure, type FailureOptions } from '#common';
+import { Failure, type FailureOptions, isFailure } from '#common';
 import type {
   Container,
   ObjectSummary,
@@ -26,6 +26,10 @@ export const sourceFailureCode = 'import-source-failed';
 /** Whatever a source does wrong is `unreachable`, so that clients get 503 and never 404 or 403. */
 export const sourceFailure = (message: string, options?: FailureOptions): Failure =>
   new Failure('unreachable', sourceFailureCode, message, { ...options, worded: true });
+
+/** The object was overwritten or deleted at the source between its lookup and its download. */
+export const isChangedAtSource = (error: unknown): boolean =>
+  isFailure(error) && error.facts.hasChanged === true;
 
 export interface SourceVersion extends ObjectSummary {
   /** `null` in a listing of current objects. */
@@ -54,7 +58,7 @@ export interface SourceObject {
   readonly hasMd5Etag: boolean;
   /** Undefined if the source does not tell. Unless `isExact`, parts that add up are taken to be equal. */
   partSizes?(isExact: boolean): Promise<readonly number[] | undefined>;
-  /** Fails if the object has been replaced. */
+  /** Fails with the fact `hasChanged` if the object has been replaced or deleted. */
   read(offset: number, length: number): AsyncIterable<Buffer>;
 }
 

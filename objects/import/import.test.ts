@@ -264,6 +264,32 @@ test('a corrupt object is reported, and prevents completion until it is deleted'
   expect(await list()).toEqual(['good']);
 });
 
+test.each(['new', undefined])(
+  'a read that meets a change at the source returns %s',
+  async (body) => {
+    const { source, read } = await importing('off');
+    source.put('k', 'old');
+    source.before = onceAt('read', () => {
+      if (body === undefined) source.keys.delete('k');
+      else source.put('k', body);
+      throw sourceFailure('changed', { facts: { hasChanged: true } });
+    });
+    expect(await read('k')).toBe(body);
+  },
+);
+
+test('an object that always answers with Retry-After does not hold up the others', async () => {
+  const { source, clock, imports } = await importing('off');
+  for (const name of ['damaged', 'good']) source.put(name, 'old');
+  const find = source.find.bind(source);
+  const slowDown = sourceFailure('slow down', { facts: { retryAfterMs: 5_000 } });
+  source.find = (name, id) => (name === 'damaged' ? Promise.reject(slowDown) : find(name, id));
+  await clock.advance(10_000);
+  expect(await imports.show(place)).toMatchObject({
+    lastPass: { differences: 1, failures: [{ name: 'damaged' }] },
+  });
+});
+
 test('the bandwidth limit holds, and another node continues when the first is cut off', async () => {
   const { source, clock, copier, imports, complete } = await importing('off', {
     bytesPerSecond: 100,

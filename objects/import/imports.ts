@@ -77,6 +77,8 @@ export class Imports {
     const { context } = this.parts;
     const { account, name } = request;
     await this.containers.create({ account, name });
+    // Before the update in case of a crash, and after it because a duty without an import is dropped.
+    await createDuties(context).ensure(importDuty, { account, name });
     const container = await this.containers.update(account, name, (present) =>
       planStart(context, present, { ...request, found }),
     );

@@ -17,7 +17,7 @@ import { versioningOf } from '../versions/versioning.ts';
 import type { ActiveImport } from './active-import.ts';
 import { deletedVersions } from './deletion-records.ts';
 import { download, type Throttle } from './download.ts';
-import { type SourceObject, sourceFailure } from './import-service.ts';
+import { isChangedAtSource, type SourceObject, sourceFailure } from './import-service.ts';
 import { listedDigest, originFor, originOf, withOrigin } from './origin.ts';
 import {
   findAtSource,
@@ -32,11 +32,18 @@ export interface ReconcileOptions {
   /** Stops after this version. */
   readonly through?: string | undefined;
   /** That version, if the caller has just looked it up. */
-  readonly found?: SourceObject;
+  readonly found?: SourceObject | undefined;
   /** Also compares what listings do not show: metadata, tags and locks. */
   readonly verifies?: boolean;
   readonly throttle?: Throttle;
 }
+
+interface Outcome {
+  readonly differences: number;
+  readonly superseded: number;
+}
+
+const attemptsMax = 5;
 
 export async function localVersions(
   { context, container }: ActiveImport,
@@ -49,11 +56,29 @@ export async function localVersions(
   return byId;
 }
 
+/** Starts over when the source changes the object during its download. */
 export async function reconcileKey(
+  active: ActiveImport,
+  key: SourceKey,
+  options: ReconcileOptions,
+): Promise<Outcome> {
+  const { name } = key;
+  let [history, found] = [key.history, options.found];
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await reconcileOnce(active, { name, history }, { ...options, found });
+    } catch (error) {
+      if (!isChangedAtSource(error) || attempt === attemptsMax) throw error;
+    }
+    [history, found] = [await historyOf(active, name), undefined];
+  }
+}
+
+async function reconcileOnce(
   active: ActiveImport,
   { name, history: listed }: SourceKey,
   options: ReconcileOptions,
-): Promise<{ readonly differences: number; readonly superseded: number }> {
+): Promise<Outcome> {
   checkName(name);
   const [local, deleted] = await Promise.all([
     localVersions(active, name),

@@ -1,5 +1,6 @@
 /** One pass over the keys of the source and of the container, from the cursor on. */
 import { compareUtf8, type Gate, isFailure, messageOf } from '#common';
+import { requestedDelayMs } from '#common/http/retry-after';
 import { inParallel } from '../replication/in-parallel.ts';
 import { listVersions } from '../versions/list-versions.ts';
 import type { ActiveImport } from './active-import.ts';
@@ -18,6 +19,7 @@ export interface Pass {
   readonly signal: AbortSignal;
 }
 
+export const pauseMsMax = 300_000;
 const pageMax = 1_000;
 const batchMax = 100;
 const inFlightMax = 8;
@@ -88,9 +90,15 @@ async function reconcileInto(
     tally.differences += outcome.differences;
     tally.superseded += outcome.superseded;
   } catch (error) {
-    if (!isFailure(error) || error.facts.retryAfterMs !== undefined) throw error;
+    if (!isFailure(error)) throw error;
     if (error.code !== sourceFailureCode && error.kind !== 'invalid' && error.kind !== 'conflict')
       throw error;
+    // Also sent for a single damaged object, which must not hold up the keys after it.
+    const delayMs = Math.min(requestedDelayMs(error), pauseMsMax);
+    if (delayMs > 0) {
+      progress.error = messageOf(error);
+      await active.context.clock.sleep(delayMs, signal);
+    }
     if ((await active.source.inspect()) === undefined)
       throw sourceFailure(
         `The source bucket ${active.config.bucket} no longer exists. Restore it, or cancel the import`,

@@ -32,9 +32,14 @@ interface HttpParts {
   readonly clock: Clock;
 }
 
-const attemptsMax = 3;
-const pauseMs = 200;
+const quickRetries = { attemptsMax: 3, durationMsMax: 2_500 };
+const patientRetries = { attemptsMax: 7, durationMsMax: 30_000 };
+const firstPauseMs = 200;
 const documentBytesMax = 16 * 2 ** 20;
+/** 498 and 529 are from Swift's rate limiters. */
+const throttling = [429, 498, 503, 529];
+
+const isTransient = (status: number) => isTransientStatus(status) || throttling.includes(status);
 
 export class SourceHttp {
   readonly name: string;
@@ -49,19 +54,23 @@ export class SourceHttp {
     this.signal = signal;
   }
 
-  /** Retries only what fails fast, because a client may be waiting. */
+  /** Retries only what fails fast, because a client may be waiting. The background copy, which has a signal, also waits out throttling. */
   async send(request: SourceRequest): Promise<SourceResponse> {
-    const untilMs = this.clock.monotonicMs() + 10 * pauseMs;
+    const startedMs = this.clock.monotonicMs();
     for (let attempt = 1; ; attempt++) {
-      const isLast = () => attempt === attemptsMax || this.clock.monotonicMs() > untilMs;
+      let pauseMs = firstPauseMs * 2 ** (attempt - 1);
+      const exceeds = ({ attemptsMax, durationMsMax }: typeof quickRetries) =>
+        attempt >= attemptsMax || this.clock.monotonicMs() + pauseMs - startedMs > durationMsMax;
       try {
         const response = await this.sendOnce(request);
-        if (!isTransientStatus(response.status) || response.headers['retry-after'] || isLast())
-          return response;
+        if (!isTransient(response.status)) return response;
+        pauseMs = Math.max(pauseMs, parseRetryAfterMs(response.headers) ?? 0);
+        const isPatient = this.signal !== undefined && throttling.includes(response.status);
+        if (exceeds(isPatient ? patientRetries : quickRetries)) return response;
       } catch (error) {
-        if (isLast()) throw this.unreachable(error);
+        if (exceeds(quickRetries)) throw this.unreachable(error);
       }
-      await this.clock.sleep(pauseMs * attempt, this.signal);
+      await this.clock.sleep(pauseMs, this.signal);
     }
   }
 
@@ -91,8 +100,8 @@ export class SourceHttp {
   /** Throws unless the request succeeded. */
   check({ request, status, code, headers }: SourceResponse): void {
     if (status < 300) return;
-    const remedy = isTransientStatus(status)
-      ? 'Check its health'
+    const remedy = isTransient(status)
+      ? 'Check its health and its rate limits'
       : 'Check its address, region, credentials and permissions';
     throw sourceFailure(
       `Import source ${this.name} answered ${request} with ${code ?? `HTTP ${status}`}. ${remedy}`,
@@ -128,14 +137,15 @@ export class SourceHttp {
     const open = async (at: number, end: number) => {
       const isWhole = at === 0 && end === object.size;
       const response = await get(isWhole ? {} : { range: `bytes=${at}-${end - 1}` });
-      const { headers, body, request } = response;
-      this.check(response);
+      const { status, headers, body, request } = response;
+      if (status !== 404 && status !== 416) this.check(response);
       const isRange =
         isWhole || headers['content-range'] === `bytes ${at}-${end - 1}/${object.size}`;
-      if (isRange && etagOf(headers.etag) === object.etag) return body;
-      await body.dump();
+      if (status < 300 && isRange && etagOf(headers.etag) === object.etag) return body;
+      if (status < 300) await body.dump();
       throw sourceFailure(
         `The object changed at import source ${this.name} during ${request}. Retry the request`,
+        { facts: { hasChanged: true } },
       );
     };
     return (offset: number, length: number): AsyncIterable<Buffer> =>

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { systemClock } from '#common';
+import { systemClock, VirtualClock } from '#common';
 import { readImportSources } from './import-sources.ts';
 import { S3Source } from './s3-source.ts';
 import { SourceHttp } from './source-http.ts';
@@ -30,6 +30,13 @@ async function serve(listener: RequestListener): Promise<SourceHttp> {
   };
   return new SourceHttp({ name: 'old', settings, clock: systemClock });
 }
+
+const swiftSource = (http: SourceHttp) =>
+  new SwiftSource(http, new SwiftSession(http), {
+    source: 'old',
+    bucket: 'b',
+    isImported: async () => false,
+  });
 
 test.each([
   [200, '<html>Maintenance</html>'],
@@ -62,7 +69,54 @@ test('a short transfer continues with a range, unless the object has changed', a
   );
   expect(await text(read(0, 6))).toBe('abcdef');
   etag = 'two';
-  await expect(text(read(0, 6))).rejects.toMatchObject(unreachable);
+  await expect(text(read(0, 6))).rejects.toMatchObject({
+    ...unreachable,
+    facts: { hasChanged: true },
+  });
+});
+
+test.each([
+  [498, {}, [200, 400, 800, 1_600]],
+  [503, { 'retry-after': '3' }, [3_000, 3_000, 3_000, 3_000]],
+])(
+  'the background copy waits out throttling with %i, and a client does not',
+  async (status, headers, expected) => {
+    const pauses: number[] = [];
+    const { name, settings } = await serve((_, response) =>
+      response.writeHead(pauses.length < 4 ? status : 204, headers).end(),
+    );
+    const clock = Object.assign(new VirtualClock(), {
+      sleep: async (ms: number) => void pauses.push(ms),
+    });
+    const send = (signal?: AbortSignal) =>
+      new SourceHttp({ name, settings, clock }, signal).send({
+        origin: settings.endpoint ?? '',
+        method: 'GET',
+        path: '/b',
+        headers: {},
+      });
+    expect((await send(new AbortController().signal)).status).toBe(204);
+    expect(pauses.splice(0)).toEqual(expected);
+    expect((await send()).status).toBe(status);
+  },
+);
+
+test.each([
+  ['a', 'plain'],
+  ['foreign', 'symlink'],
+])('a chain of symlinks that ends in account %s is imported as %s', async (account, kind) => {
+  const common = {
+    'x-auth-token': 't',
+    'content-length': 0,
+    'last-modified': new Date(0).toUTCString(),
+  };
+  const http = await serve(({ url = '' }, response) => {
+    const own = url.includes('symlink=get')
+      ? { 'x-symlink-target': 'c/next' }
+      : { 'content-location': `/v1/${account}/c/o` };
+    response.writeHead(200, { ...common, ...own }).end();
+  });
+  expect((await swiftSource(http).find('link'))?.info.kind).toBe(kind);
 });
 
 test('requests share one new login when their token expires', async () => {
@@ -72,11 +126,7 @@ test('requests share one new login when their token expires', async () => {
       ? response.writeHead(200, { 'x-auth-token': String(++logins) }).end()
       : response.writeHead(headers['x-auth-token'] === '1' ? 401 : 204).end(),
   );
-  const source = new SwiftSource(http, new SwiftSession(http), {
-    source: 'old',
-    bucket: 'b',
-    isImported: async () => false,
-  });
+  const source = swiftSource(http);
   expect(await Promise.all([source.inspect(), source.inspect()])).toMatchObject([
     { versioning: 'off' },
     { versioning: 'off' },

@@ -139,11 +139,14 @@ export class SwiftSource implements ImportSource {
     const target = decodePercent(headers['x-symlink-target'] ?? '');
     const account = decodePercent(headers['x-symlink-target-account'] ?? '');
     const { storage } = await this.session.login();
-    const isForeign =
-      account !== '' && !decodePercent(storage.pathname).split('/').includes(account);
+    const isOwn = (name = '') =>
+      name === '' || decodePercent(storage.pathname).split('/').includes(name);
+    const isForeign = !isOwn(account);
     if (!isForeign && !(await this.opened.isImported(containerOf(target)))) {
       const content = await this.head(info.name, query);
-      if (content !== undefined) return content;
+      // The target may be another link. Swift names the end of the chain.
+      const end = /\/v1(?:\.0)?\/([^/]+)/.exec(content?.headers['content-location'] ?? '')?.[1];
+      if (content !== undefined && isOwn(end && decodePercent(end))) return content;
     }
     const system = definedFields({
       [linkTargetField]: target,
