@@ -4,6 +4,7 @@ import * as fs from 'node:fs';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { type Clock, Failure, type Random, randomHex } from '#common';
+import { decodeToken, encodeToken } from '#common/documents/pasted-token';
 import { type DataFolder, writePrivate } from './data-folder.ts';
 
 const Token = Type.Object({
@@ -80,20 +81,15 @@ export class JoinTokens {
 export const hashOf = (secret: string): string => createHash('sha256').update(secret).digest('hex');
 
 export const renderToken = (kind: TokenKind, invitation: Invitation): string =>
-  `${prefixes[kind]}${Buffer.from(JSON.stringify(invitation)).toString('base64url')}`;
+  encodeToken(prefixes[kind], invitation);
 
 export function parseToken(token: string): Invitation & { readonly kind: TokenKind } {
-  const kind = token.startsWith(prefixes.member) ? 'member' : 'node';
-  const prefix = prefixes[kind];
-  const bad = () =>
-    new Failure('invalid', 'bad-token', 'Invalid join token. Copy the complete token');
-  if (!token.startsWith(prefix)) throw bad();
-  let document: unknown;
-  try {
-    document = JSON.parse(Buffer.from(token.slice(prefix.length), 'base64url').toString());
-  } catch {
-    throw bad();
+  for (const kind of ['member', 'node'] as const) {
+    const document = decodeToken(prefixes[kind], token);
+    if (Value.Check(Invitation, document)) return { ...document, kind };
   }
-  if (!Value.Check(Invitation, document)) throw bad();
-  return { ...document, kind };
+  const remedy = token.includes('pileus-region-')
+    ? 'This one is for pileus region join'
+    : 'Copy the complete token';
+  throw new Failure('invalid', 'bad-token', `Invalid join token. ${remedy}`);
 }

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { type Clock, Failure, type Random, randomHex } from '#common';
+import { decodeToken, encodeToken } from '#common/documents/pasted-token';
 import { addressesMax } from './directory.ts';
 import type { RegionRecord, RegionStore } from './region-store.ts';
 
@@ -37,21 +38,14 @@ export async function createInvitation(
   }));
   const { name: region, addresses, fingerprint } = store.self;
   const invitation: Invitation = { region, addresses, fingerprint, secret };
-  return prefix + Buffer.from(JSON.stringify(invitation)).toString('base64url');
+  return encodeToken(prefix, invitation);
 }
 
 export function parseInvitation(token: string): Invitation {
+  const document = decodeToken(prefix, token);
+  if (Value.Check(Invitation, document)) return document;
   const message = 'Invalid region token. Copy the complete token that pileus region invite printed';
-  try {
-    const json = token.startsWith(prefix)
-      ? Buffer.from(token.slice(prefix.length), 'base64url')
-      : '';
-    const document: unknown = JSON.parse(json.toString());
-    Value.Assert(Invitation, document);
-    return document;
-  } catch {
-    throw new Failure('invalid', 'bad-token', message);
-  }
+  throw new Failure('invalid', 'bad-token', message);
 }
 
 /** Returns the invitations with this one marked as used; throws if it is not valid for this newcomer. */
