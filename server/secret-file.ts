@@ -30,8 +30,15 @@ export function readSecretFile<const S extends TSchema>(
     // What is wrong and where, never the value: it may be a key.
     const [first] = Value.Errors(schema, document);
     throw refused(
-      `${path}: expected ${expected}; ${first?.instancePath || '/'} ${first?.message ?? ''}`,
+      `${path}: expected ${expected}; ${first?.instancePath || '/'} ${explain(first?.message)}`,
     );
   };
   return readYamlFile(path, { code, read, hasSecrets: true });
+}
+
+function explain(message = ''): string {
+  if (message === 'schema is false') return 'is an unknown key. Check its spelling';
+  // Without quotes, YAML reads 0123 as a number, and !abc, &abc and #abc as empty.
+  const needsQuotes = /^must (be string|not have fewer than 1 characters)$/.test(message);
+  return needsQuotes ? `${message}. Give its value in single quotes` : message;
 }

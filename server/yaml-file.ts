@@ -27,7 +27,7 @@ export function readYamlFile<T>(path: string, file: YamlFile<T>): T {
 
 function documentOf(text: string, path: string, { code, hasSecrets }: YamlFile<unknown>): unknown {
   try {
-    return parse(text, { maxAliasCount: 0 });
+    return parse(text, { maxAliasCount: 0, logLevel: hasSecrets === true ? 'error' : 'warn' });
   } catch (error) {
     const refused = (why: string, line?: number) =>
       new Failure('invalid', code, `${path} ${why}`, { facts: { line } });

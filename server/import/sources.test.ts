@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { systemClock, VirtualClock } from '#common';
 import { readImportSources } from './import-sources.ts';
 import { S3Source } from './s3-source.ts';
@@ -137,6 +137,9 @@ test('requests share one new login when their token expires', async () => {
 test.each([
   ['{ endpoint: "http://s3.example", secretKey: hunter2 }', 'needs accessKey'],
   ['{ authUrl: "http://id.example/v3", user: u, password: hunter2 }', 'needs project'],
+  ['{ password: !hunter2 }', 'single quotes'],
+  ['{ password: 0123 }', 'single quotes'],
+  ['{ secret_key: hunter2 }', '/old/secret_key is an unknown key'],
   ['{ password: hunter2 }', 'needs either'],
   ['{ endpoint: "http://u:hunter2@s3.example" }', '/old/endpoint'],
 ])('the source %s is refused without quoting its secret', (source, reason) => {
@@ -144,6 +147,9 @@ test.each([
   onTestFinished(() => fs.rmSync(folder, { recursive: true }));
   const path = join(folder, 'import-sources.yaml');
   fs.writeFileSync(path, `old: ${source}`, { mode: 0o600 });
+  const warn = vi.spyOn(process, 'emitWarning');
+  onTestFinished(() => warn.mockRestore());
   expect(() => readImportSources(path)).toThrow(reason);
+  expect(warn).not.toHaveBeenCalled();
   expect(() => readImportSources(path)).not.toThrow('hunter2');
 });
