@@ -29,6 +29,10 @@ const awkward = [
   '007',
   'tab\there',
   '.hidden',
+  'line\nbreak\r',
+  `~*()'!;=,:@$"[\\]%`,
+  'e\u0301\uffee',
+  `${'long'.repeat(60)}/`.repeat(4).concat('end'),
 ].map((key) => uriEncode(key, true));
 const content = {
   'content-type': 'text/x-old',
@@ -219,10 +223,26 @@ test('imports from MinIO under writes, across an outage and kill -9', async () =
     paths.push(`${path}?versionId=${headers['x-amz-version-id']}`);
     await minio('DELETE', path);
   }
+  await minio('PUT', '/mixed');
+  for (const key of ['a', 'b', 'c']) await minio('PUT', `/mixed/${key}`, 'unversioned');
+  for (const [status, keys] of [
+    ['Enabled', 'abc'],
+    ['Suspended', 'b'],
+  ] as const) {
+    await minio(
+      'PUT',
+      '/mixed?versioning',
+      `<VersioningConfiguration><Status>${status}</Status></VersioningConfiguration>`,
+    );
+    for (const key of keys) await minio('PUT', `/mixed/${key}`, status);
+  }
+  await minio('DELETE', '/mixed/c');
+  paths.unshift('/mixed/a', '/mixed/a?versionId=null', '/mixed/b');
   const [load, s3] = [await workload(minio, 'plain'), s3Store()];
   const compare = async () => {
     const listings = [
       '/history?versions',
+      '/mixed?versions',
       '/history?delimiter=%20',
       '/plain/007?tagging',
       '/plain?prefix=007',
@@ -247,6 +267,7 @@ test('imports from MinIO under writes, across an outage and kill -9', async () =
   nameSource({ endpoint, accessKey: 'reader', secretKey: secret, timeoutSeconds: 5 });
   await command('admin', 'plain', '--from', 'old', '--bandwidth', '20KiB', '--follow');
   await command('admin', 'history', '--from', 'old', '--bandwidth', '4KiB');
+  await command('admin', 'mixed', '--from', 'old');
   await compare();
   await load.run();
   daemon.freeze();
