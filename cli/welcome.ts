@@ -119,7 +119,8 @@ export const renderMissing = (lacks: readonly MissingRequirement[]): string[] =>
 /** The services behind the one address. */
 function paths({ endpoints }: CloudInfo): string {
   const first = (url: string) => new URL(url).pathname.split('/')[1] ?? '';
-  return [...new Set(catalogAt(endpoints).map(({ url }) => `/${first(url)}`))].join(' ');
+  const running = catalogAt(endpoints).filter(({ type }) => type !== 'image' || type in endpoints);
+  return [...new Set(running.map(({ url }) => `/${first(url)}`))].join(' ');
 }
 
 /** How clients come to trust the cloud's own CA. */

@@ -10,6 +10,8 @@ export interface UnavailableService {
   readonly publicMessage: string;
   /** The names under which the operator may have replaced its policy rules. */
   readonly policies: readonly string[];
+  /** Its version document, if clients of other services need that. */
+  readonly versions?: readonly object[];
 }
 
 export interface UnavailableServices {
@@ -26,7 +28,9 @@ export function mountUnavailable(app: FastifyInstance, services: UnavailableServ
   };
   for (const [prefix, service] of Object.entries(services.byPrefix)) {
     const refuse = async (request: FastifyRequest, reply: FastifyReply) => {
-      const { status: code } = service;
+      const { status: code, versions } = service;
+      if (versions && request.method === 'GET' && [prefix, `${prefix}/`].includes(request.url))
+        return reply.code(300).send({ versions });
       const message = (await isTrusted(request)) ? service.message : service.publicMessage;
       return reply.code(code).send({ error: { code, title: STATUS_CODES[code], message } });
     };

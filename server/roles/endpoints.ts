@@ -64,10 +64,13 @@ export function publishedEndpoints(endpoints: Endpoints, only: Only): PublishedE
   return Object.fromEntries(kept) as PublishedEndpoints;
 }
 
-/** What clients find by logging in: the enabled services, all at the one address. */
+/**
+ * What clients find by logging in: the enabled services, all at the one address. The image service is always listed, because
+ * `openstack volume create` discovers its version even when it is given no image.
+ */
 export const catalogAt = (endpoints: PublishedEndpoints): readonly CatalogEntry[] =>
   fullCatalog(endpoints.api).filter(
-    ({ type }) => !beyondStorage.includes(type) || type in endpoints,
+    ({ type }) => !beyondStorage.includes(type) || type in endpoints || type === 'image',
   );
 
 /** Without a common address, a client is sent back to the API node that it asked, which is known to be alive. */

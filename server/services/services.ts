@@ -32,6 +32,11 @@ import { isEnabled, serviceNames, serviceTable } from './service-table.ts';
 
 type Joined = 'apis' | 'rawHandlers' | 'upgrades' | 'doubtful';
 
+/** `openstack volume create` fails without them. */
+const imageVersions = (url: string) => [
+  { id: 'v2.0', status: 'CURRENT', links: [{ rel: 'self', href: `${url}/v2/` }] },
+];
+
 export class Services implements OtherServices {
   private readonly parts: Omit<ServiceParts, 'opened'>;
   private readonly opened: Undo;
@@ -164,6 +169,7 @@ export class Services implements OtherServices {
           message: `The ${outageText(outage)}`,
           publicMessage: `The ${publicOutageText(outage)}`,
           policies: serviceTable[name].policies ?? [],
+          ...(name === 'image' && { versions: imageVersions(this.parts.data.endpoints.image) }),
         };
     return all;
   }

@@ -158,7 +158,7 @@ test('a storage folder has encrypted volumes, explains what it lacks, is restore
       ({ name }: { name: string }) => name,
     );
   const command = (...args: string[]) => pileus([...args, '--data', cloud.data]);
-  const stored = ['barbican', 'cinder', 'cinderv3', 'keystone', 'pileus', 's3', 'swift'];
+  const stored = ['barbican', 'cinder', 'cinderv3', 'glance', 'keystone', 'pileus', 's3', 'swift'];
   expect((await catalog()).toSorted()).toEqual(stored);
   expect(cloud.info.endpoints).not.toHaveProperty('compute');
 
@@ -182,6 +182,9 @@ test('a storage folder has encrypted volumes, explains what it lacks, is restore
   const remedy = /not enabled: .* up --only all/;
   const servers = await get('/compute/v2.1/servers');
   expect([servers.status, await servers.text()]).toEqual([501, expect.stringMatching(remedy)]);
+  expect([(await get('/image')).status, (await get('/image/v2/images')).status]).toEqual([
+    300, 501,
+  ]);
   const fromImage = await volumes.call('POST', '/volumes', {
     volume: { size: 1, imageRef: volume.id },
   });
