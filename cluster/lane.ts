@@ -104,7 +104,9 @@ export class Lane {
   private onWriter(bytes: number, run: (writer: BlobWriter) => Promise<void>): Promise<void> {
     const { writer } = this;
     if (writer === undefined) return Promise.reject(deviceSuspended(this.replica.device));
-    return this.replica.call('blob', bytes, () => run(writer));
+    // Backpressure bounds the chunks of a device that keeps up. A straggler's stay in flight after their lanes are dropped.
+    const countedBytes = this.replica.isStraggler ? bytes : 0;
+    return this.replica.call('blob', countedBytes, () => run(writer));
   }
 
   // Not waited for: a device that hangs would hold up the caller.

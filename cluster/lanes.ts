@@ -21,6 +21,8 @@ export interface StreamLag {
 
 /** Waiting time that a stream earns back per millisecond in which no straggler holds it. */
 const forgivenShare = 0.5;
+/** A node with at least this share of another's throughput is busy, not slow. */
+const paceShareMin = 0.25;
 
 export class Lanes {
   readonly all: readonly Lane[];
@@ -115,10 +117,21 @@ export class Lanes {
     });
   }
 
-  /** With many streams every disk of this machine is late in turn. Dropping them would leave each blob a replica short. */
+  /** With many streams every device is late in turn. Dropping them would leave each blob a replica short. */
   private isOverloaded({ replica, lagBytes }: Lane): boolean {
     const isWithinLimit = lagBytes > 0 && lagBytes <= this.core.streamLag.streamBytesMax;
-    return isWithinLimit && !replica.isRemote && replica.isMakingProgress;
+    return isWithinLimit && replica.isMakingProgress && this.keepsPace(replica);
+  }
+
+  /** Compares throughput, not latency: the queue of all streams forms at the slowest node, however small the difference is. */
+  private keepsPace(replica: Replica): boolean {
+    if (!replica.isRemote) return true;
+    const others = this.all
+      .filter((lane) => lane.isCaughtUp && lane.replica.isRemote)
+      .map((lane) => lane.replica.uploadBytesPerMs);
+    if (others.length > 0) return replica.uploadBytesPerMs > paceShareMin * Math.min(...others);
+    const { streamLag, settings } = this.core;
+    return replica.uploadBytesPerMs * settings.stragglerWaitMs > streamLag.streamBytesMax;
   }
 
   private endGrace(): void {

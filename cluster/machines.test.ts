@@ -161,6 +161,21 @@ describe('a straggler', () => {
     expect(await timed(async () => (await blobs.open()).abort())).toBe(0);
   });
 
+  it.each([
+    { bytesPerMs: 50_000, isDropped: false },
+    { bytesPerMs: 10_000, isDropped: true },
+  ])('is told from a busy machine by its throughput: %j', async ({ bytesPerMs, isDropped }) => {
+    const settings = { blobLagTotalBytesMax: 65_536, inFlightBytesMax: mebibyte };
+    const { world, blobs, set, contact } = cloudOf({ regions: [1, 1, 1], disks: 1, settings });
+    for (const machine of [1, 2]) contact(machine, true);
+    world.device(1).service.uploadBytesPerMs = 100_000;
+    world.device(2).service.uploadBytesPerMs = bytesPerMs;
+    set(2, { delayMsMax: 900 });
+    await world.run(Promise.all([0, 1, 2].map(() => streamed(blobs, {}, 6))));
+    expect(world.clock.monotonicMs() < 1100).toBe(isDropped);
+    expect((world.device(2).calls.get('append') ?? 0) < 18).toBe(isDropped);
+  });
+
   it('releases the chunks that it was never sent', async () => {
     const settings = { blobLagBytesMax: mebibyte };
     const { world, blobs, set } = cloudOf({ regions: [1, 1, 1], disks: 1, settings });

@@ -101,6 +101,10 @@ export class Replica {
     return this.parts.service.contact?.roundTripMs ?? 0;
   }
 
+  get uploadBytesPerMs(): number {
+    return this.parts.service.uploadBytesPerMs ?? 0;
+  }
+
   get isMakingProgress(): boolean {
     const { clock, settings } = this.parts;
     return clock.monotonicMs() - this.blobAnsweredMs < settings.stragglerWaitMs;

@@ -208,6 +208,8 @@ export interface NodeContact {
 export interface DeviceService {
   /** Of a device in another process. */
   readonly contact?: NodeContact | undefined;
+  /** Of a device in another process: how fast its node has lately accepted streamed blobs, while it had any to accept. */
+  readonly uploadBytesPerMs?: number | undefined;
   /** Of a device on another machine: how often there has been a connection. What failed over an earlier one says nothing of this one. */
   readonly connections?: number;
   /** The row, tombstones included, or undefined when this device never saw it. `body`: also the inline body. */

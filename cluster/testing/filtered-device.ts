@@ -29,6 +29,7 @@ export class FilteredDevice implements DeviceService {
   bodiesRead = 0;
   connections = 1;
   contact: DeviceService['contact'];
+  uploadBytesPerMs: number | undefined;
   private inner: DeviceService;
   private readonly through: Filter;
 

@@ -22,6 +22,7 @@ import type { SharedSecret, Tls } from '../tls.ts';
 import { Exchange, type ExchangeParts } from './exchange.ts';
 import { Heartbeat } from './heartbeat.ts';
 import { type Channel, RemoteDevice } from './remote-device.ts';
+import { UploadWindow } from './upload-window.ts';
 
 export interface NodeClientParts {
   readonly address: Address;
@@ -72,6 +73,7 @@ class Connection implements NodeClient {
   connected = false;
   private readonly parts: NodeClientParts;
   private readonly wholeBlobs: Gate;
+  private readonly uploads: UploadWindow;
   private readonly heartbeat: Heartbeat;
   private main: Exchange | undefined;
   private route: Route = 'framed';
@@ -87,6 +89,7 @@ class Connection implements NodeClient {
     this.ringEpoch = parts.ringEpoch ?? 0;
     const { pendingBytesMax, inFlightMax: waitingMax, heartbeatMs } = parts.settings;
     this.wholeBlobs = new Gate({ name: 'blobs', inFlightMax: pendingBytesMax / 4, waitingMax });
+    this.uploads = new UploadWindow(parts.clock, parts.settings);
     this.connect();
     const probe = async () => this.connected && (await this.current('rows').probe());
     this.heartbeat = new Heartbeat({ clock: parts.clock, heartbeatMs, probe });
@@ -102,6 +105,7 @@ class Connection implements NodeClient {
       connections: () => this.heartbeat.returns,
       contact: this.heartbeat,
       wholeBlobs: this.wholeBlobs,
+      uploads: this.uploads,
     };
     return new RemoteDevice(device, way, this.parts.settings);
   }

@@ -7,11 +7,13 @@ import type { BlobWriter } from '../device-service.ts';
 import { lentBytesMin } from '../lent-view.ts';
 import type { WireSettings } from '../settings.ts';
 import type { Exchange } from './exchange.ts';
+import type { UploadWindow } from './upload-window.ts';
 
 export interface WriterTarget {
   readonly exchange: Exchange;
   readonly device: number;
   readonly roundTripMs: number;
+  readonly uploads: UploadWindow;
 }
 
 /** The window is multiplied by the round trip in these units, up to `windowsMax`. */
@@ -22,16 +24,18 @@ export class RemoteBlobWriter implements BlobWriter {
   private readonly exchange: Exchange;
   private readonly device: number;
   private readonly settings: WireSettings;
+  private readonly uploads: UploadWindow;
   private readonly windows: number;
   private writer = 0;
   private unansweredBytes = 0;
   private failure: { readonly error: unknown } | undefined;
   private wake: (() => void) | undefined;
 
-  constructor({ exchange, device, roundTripMs }: WriterTarget, settings: WireSettings) {
+  constructor({ exchange, device, roundTripMs, uploads }: WriterTarget, settings: WireSettings) {
     this.windows = Math.min(windowsMax, 1 + Math.floor(roundTripMs / windowMs));
     this.exchange = exchange;
     this.device = device;
+    this.uploads = uploads;
     this.settings = settings;
   }
 
@@ -53,6 +57,7 @@ export class RemoteBlobWriter implements BlobWriter {
     };
     for (const part of partsOf(chunks, this.settings.batchBytesMax)) {
       await this.room();
+      await this.uploads.enter(part.length);
       unanswered += 1;
       this.sendPart(part, answered);
     }
@@ -90,11 +95,13 @@ export class RemoteBlobWriter implements BlobWriter {
       this.wake?.();
     };
     const answered = () => {
+      this.uploads.leave(length, 'acknowledged');
       settled();
       taken();
     };
     this.step(write, undefined, length >= lentBytesMin).then(answered, (error: unknown) => {
       this.failure ??= { error };
+      this.uploads.leave(length, 'failed');
       settled();
     });
   }

@@ -46,6 +46,7 @@ import type { Version } from '../versions.ts';
 import type { Exchange, TakeReply } from './exchange.ts';
 import { PartReader } from './part-reader.ts';
 import { RemoteBlobWriter } from './remote-blob-writer.ts';
+import type { UploadWindow } from './upload-window.ts';
 
 /** `blobs`: calls that carry or delete a blob. `rows`: all others. */
 export type Channel = 'rows' | 'blobs';
@@ -58,6 +59,7 @@ export interface DeviceWay {
   readonly connections: () => number;
   /** Counts the bytes of whole blobs that the node has not answered yet: they wait here, and leave room in the connection for others. */
   readonly wholeBlobs: Gate;
+  readonly uploads: UploadWindow;
 }
 
 interface Sending {
@@ -80,6 +82,10 @@ export class RemoteDevice implements DeviceService {
     this.number = number;
     this.way = way;
     this.settings = settings;
+  }
+
+  get uploadBytesPerMs(): number {
+    return this.way.uploads.bytesPerMs;
   }
 
   get connections(): number {
@@ -150,7 +156,7 @@ export class RemoteDevice implements DeviceService {
       to.chunks(2, chunks, length);
       to.end(start);
     };
-    if (length < lentBytesMin) return this.changeBlob(write);
+    if (length < lentBytesMin) return await this.changeBlob(write);
     return this.way.wholeBlobs.within(() => this.changeBlob(write, true), length);
   }
 
@@ -249,8 +255,12 @@ export class RemoteDevice implements DeviceService {
 
   private newWriter(): RemoteBlobWriter {
     const { roundTripMs = 0 } = this.way.contact;
+    const { uploads } = this.way;
     const exchange = this.way.exchange('blobs');
-    return new RemoteBlobWriter({ exchange, device: this.number, roundTripMs }, this.settings);
+    return new RemoteBlobWriter(
+      { exchange, device: this.number, roundTripMs, uploads },
+      this.settings,
+    );
   }
 
   private changeBlob(write: (to: Encoder) => void, alone = false): Promise<void> {

@@ -1,0 +1,50 @@
+/**
+ * The unacknowledged parts of all streamed blobs on one connection. Each stream has a window of its own, but many streams together would overflow
+ * the connection's queue, so they wait here. The window also measures the node's throughput.
+ */
+import { type Clock, Gate } from '#common';
+import type { WireSettings } from '../settings.ts';
+
+/** The time constant of the moving average. Only time with parts in flight counts. */
+const averageMs = 1000;
+
+export class UploadWindow {
+  private readonly clock: Clock;
+  private readonly gate: Gate;
+  private bytes = 0;
+  private busyMs = 0;
+  private countedMs = 0;
+
+  constructor(clock: Clock, { pendingBytesMax, inFlightMax }: WireSettings) {
+    this.clock = clock;
+    this.gate = new Gate({
+      name: 'blob parts',
+      inFlightMax: pendingBytesMax / 2,
+      waitingMax: inFlightMax,
+    });
+  }
+
+  get bytesPerMs(): number {
+    this.count();
+    return this.bytes / Math.max(1, this.busyMs);
+  }
+
+  enter(bytes: number): Promise<void> {
+    this.count();
+    return this.gate.enter(bytes);
+  }
+
+  leave(bytes: number, outcome: 'acknowledged' | 'failed'): void {
+    this.count();
+    if (outcome === 'acknowledged') this.bytes += bytes;
+    this.gate.leave(bytes);
+  }
+
+  private count(): void {
+    const nowMs = this.clock.monotonicMs();
+    const kept = this.gate.inUse > 0 ? Math.exp((this.countedMs - nowMs) / averageMs) : 1;
+    this.bytes *= kept;
+    this.busyMs = this.busyMs * kept + averageMs * (1 - kept);
+    this.countedMs = nowMs;
+  }
+}
