@@ -1,8 +1,10 @@
 /** `pileus run ROLE… --config FILE`: one process of a cluster whose roles run apart; `pileus prepare` writes such files. */
+
 import { Argument, Command } from 'commander';
 import { Failure } from '#common/failure';
 import { systemRandom } from '#common/random';
 import { self } from '#server/command-name';
+import { ensureDataPlaneFlags } from '#server/planes/supervisor';
 import { integerArgument, print } from './options.ts';
 
 /** Roles that share the control plane's database file and so run in one process for the time being. */
@@ -27,6 +29,7 @@ export function runCommand(): Command {
         const { runComputeHost } = await import('#server/roles/hosts/compute-host');
         return runComputeHost(readHostConfig(options.config), print);
       }
+      ensureDataPlaneFlags();
       const { readNodeConfig } = await import('#server/roles/node-config');
       const { runApiNode, runStorage } = await import('#server/roles/processes');
       const config = readNodeConfig(options.config);

@@ -44,6 +44,14 @@ export function becomeSupervisor(only: Only): never {
   throw new Error('this Node.js cannot replace its process');
 }
 
+/** For `pileus run`, which has no supervisor. V8 takes these flags only at its start, so the process is replaced once, under the same ID. */
+export function ensureDataPlaneFlags(): void {
+  const { execPath, execArgv, argv } = process;
+  const missing = flagsFor('storage').filter((flag) => !execArgv.includes(flag));
+  if (missing.length > 0)
+    process.execve?.(execPath, [execPath, ...missing, ...execArgv, ...argv.slice(1)]);
+}
+
 /** Undefined in a process that has none. The processes that this one starts are not told of it. */
 export function takeSupervisor(): Supervisor | undefined {
   const { PILEUS_SUPERVISOR: pid, PILEUS_RESTARTS: restarts } = process.env;
