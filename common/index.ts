@@ -42,6 +42,7 @@ export * from './time/steady-time.ts';
 export * from './undo.ts';
 export * from './utf8.ts';
 export { Budget, type BudgetLimits, type Usage } from './work/budget.ts';
+export { shrinkCaches, shrinkWhenIdle } from './work/idle-caches.ts';
 export { type RepeatableTask, runInlineFirst } from './work/inline-first.ts';
 export {
   inProcessPool,

@@ -10,6 +10,7 @@
 
 import { Buffer } from 'node:buffer';
 import { assert } from './failure.ts';
+import { shrinkWhenIdle } from './work/idle-caches.ts';
 
 /** To whom memory comes back. */
 export interface Lender {
@@ -39,6 +40,14 @@ export class LentBuffers implements Lender {
   /** `freeBytesMax` limits the unused memory in the pool. */
   constructor(freeBytesMax: number) {
     this.freeBytesMax = freeBytesMax;
+    shrinkWhenIdle(this);
+  }
+
+  shrink(): number {
+    const { freeBytes } = this;
+    this.free.clear();
+    this.freeBytes = 0;
+    return freeBytes;
   }
 
   get unusedBytes(): number {

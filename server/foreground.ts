@@ -13,9 +13,15 @@ import { sayStep, tellReady } from './start-steps.ts';
 /** After a signal everything is closed in order; after this long the process ends at once. */
 const closeMsMax = 30_000;
 
+interface RunOptions extends StartChoice {
+  readonly supervisor: Supervisor;
+  /** Whether by `only` or as the data folder records it. */
+  readonly isStorageOnly: boolean;
+}
+
 export async function runCloud(
   folder: DataFolder,
-  { supervisor, ...choice }: StartChoice & { readonly supervisor: Supervisor },
+  { supervisor, isStorageOnly, ...choice }: RunOptions,
   ready: (info: CloudInfo, status: CloudStatus) => Promise<void>,
 ): Promise<void> {
   dieWithParent(supervisor.pid);
@@ -37,7 +43,10 @@ export async function runCloud(
     isLast = false;
     if (isFirst) await ready(await cloud.info(), await cloud.status());
     tellReady();
-    const idleMemory = watchIdleMemory(systemClock, dropAlignedMemory);
+    const idleMemory = watchIdleMemory(systemClock, {
+      dropPools: dropAlignedMemory,
+      shrinksCaches: isStorageOnly,
+    });
     await stopped.promise;
     idleMemory.close();
     const limit = setTimeout(() => process.exit(process.exitCode ?? 1), closeMsMax);

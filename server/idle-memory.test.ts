@@ -16,7 +16,7 @@ test('the heap is collected once after the start and once after each busy spell'
   };
   const returnedAfter: number[] = [];
   const returnFree = () => void returnedAfter.push(collected);
-  const watch = new IdleMemory({ clock, cpuMs: () => cpuMs, collect, returnFree });
+  const watch = new IdleMemory({ clock, cpuMs: () => cpuMs, shrink: () => 0, collect, returnFree });
   const pass = async (seconds: number, share: number) => {
     for (let at = 0; at < seconds; at++) {
       cpuMs += 1_000 * share;
@@ -33,6 +33,17 @@ test('the heap is collected once after the start and once after each busy spell'
   expect(await pass(40, 0.9)).toBe(2);
   expect(await pass(300, 0)).toBe(2);
   expect(returnedAfter).toEqual([1, 2]);
+});
+
+test('caches that keep emptying cause collections at doubling intervals, up to five minutes', async () => {
+  const clock = new VirtualClock();
+  const seconds: number[] = [];
+  const collect = () => void seconds.push(clock.monotonicMs() / 1000);
+  const parts = { clock, cpuMs: () => 0, shrink: () => 8_000_000, collect, returnFree: () => {} };
+  const watch = new IdleMemory(parts);
+  await clock.advance(1_000_000);
+  watch.close();
+  expect(seconds).toEqual([20, 40, 80, 160, 320, 620, 920]);
 });
 
 test('a process gives back the buffers that lay between others which it keeps', async () => {

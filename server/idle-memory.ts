@@ -3,23 +3,29 @@
  * behind would stay for as long as nobody comes: a third of all an idle cloud holds.
  *
  *  1. Every `lookMs` it looks at the processor time used since the last look.
- *  2. Two quiet looks after a busy one the heap is collected, once: 289 → 205 MB in 0.2 s of processor time, which nobody waits for then.
- *  3. By the next quiet look V8's threads have freed the buffers, and what the C library's heap has free goes back to the system.
+ *  2. Each quiet look shrinks the caches and buffer pools, if the process is one that does so.
+ *  3. Two quiet looks after a busy one the heap is collected, once: 289 → 205 MB in 0.2 s of processor time, which nobody waits for then.
+ *     Caches that empty later cause further collections, at doubling intervals.
+ *  4. By the next quiet look V8's threads have freed the buffers, and what the C library's heap has free goes back to the system.
  */
 import { flushCompileCache } from 'node:module';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { type Clock, returnFreeMemory, type Timer } from '#common';
+import { type Clock, returnFreeMemory, shrinkCaches, type Timer } from '#common';
 
 const lookMs = 10_000;
 const quietLooks = 2;
 /** Of one core. An idle cloud uses 1-3 % for its watches, and a cluster's controller up to twice that. */
 const busyShare = 0.1;
+const shrunkBytesMin = 4 * 1024 * 1024;
+const intervalLooksMax = 30;
 
 export interface IdleMemoryParts {
   readonly clock: Clock;
   /** Milliseconds of processor time this process has used. */
   cpuMs(): number;
+  /** Returns the bytes that caches have dropped. */
+  shrink(): number;
   collect(): void;
   returnFree(): void;
 }
@@ -29,6 +35,9 @@ export class IdleMemory {
   private timer: Timer;
   private before: { readonly atMs: number; readonly cpuMs: number };
   private quiet = 0;
+  /** The quiet look of the last collection. */
+  private collectedAt = 0;
+  private shrunkBytes = 0;
 
   constructor(parts: IdleMemoryParts) {
     this.parts = parts;
@@ -56,15 +65,33 @@ export class IdleMemory {
     const share = (now.cpuMs - this.before.cpuMs) / (now.atMs - this.before.atMs);
     this.before = now;
     this.quiet = share > busyShare ? 0 : this.quiet + 1;
-    if (this.quiet === quietLooks) this.parts.collect();
-    else if (this.quiet === quietLooks + 1) this.parts.returnFree();
+    if (this.quiet > 0) this.release();
     // Its own work is not what it waits for.
     this.before = this.now();
   }
+
+  private release(): void {
+    const { quiet, collectedAt } = this;
+    this.shrunkBytes += this.parts.shrink();
+    if (quiet < quietLooks) return;
+    const isDue = quiet >= collectedAt + Math.min(collectedAt, intervalLooksMax);
+    if (quiet === quietLooks || (isDue && this.shrunkBytes >= shrunkBytesMin)) {
+      this.collectedAt = quiet;
+      this.shrunkBytes = 0;
+      this.parts.collect();
+    } else if (quiet === collectedAt + 1) this.parts.returnFree();
+  }
 }
 
-/** `dropPools` lets go of buffers that are kept for reuse. */
-export function watchIdleMemory(clock: Clock, dropPools?: () => void): IdleMemory {
+export interface IdleMemoryOptions {
+  /** Runs before each collection. */
+  readonly dropPools?: () => void;
+  /** Not where guests run: they boot from the volume cache. */
+  readonly shrinksCaches?: boolean;
+}
+
+export function watchIdleMemory(clock: Clock, options: IdleMemoryOptions = {}): IdleMemory {
+  const { dropPools, shrinksCaches = false } = options;
   let gc: NodeJS.GCFunction | undefined;
   return new IdleMemory({
     clock,
@@ -72,6 +99,7 @@ export function watchIdleMemory(clock: Clock, dropPools?: () => void): IdleMemor
       const { user, system } = process.cpuUsage();
       return (user + system) / 1000;
     },
+    shrink: () => (shrinksCaches ? shrinkCaches() : 0),
     collect: () => {
       dropPools?.();
       // Otherwise Node.js keeps the compile cache in memory until the process ends.

@@ -5,7 +5,7 @@
 
 import { nextTick } from 'node:process';
 import type { Duplex } from 'node:stream';
-import { giveBack, lendForeign } from '#common';
+import { giveBack, lendForeign, shrinkWhenIdle } from '#common';
 import type { StatusRun } from './exports.ts';
 import { chunk, replyFlagDone, simpleReplyMagic, structuredReplyMagic } from './protocol.ts';
 
@@ -15,6 +15,14 @@ const sparesMax = 24;
 /** Buffers for replies and for payloads that come in pieces, shared by all connections; they spare the collector a megabyte a request. */
 export class IoBuffers {
   private readonly spares: Buffer[] = [];
+
+  constructor() {
+    shrinkWhenIdle(this);
+  }
+
+  shrink(): number {
+    return this.spares.splice(0).length * bufferBytes;
+  }
 
   /** At least so long; a longer one than usual is made for the purpose and won't come back. */
   take(bytes = bufferBytes): Buffer {

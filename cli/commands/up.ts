@@ -111,7 +111,11 @@ export function upCommand(): Command {
             if (supervisor === undefined) becomeSupervisor(only);
             // Every module is loaded only in the process that runs them.
             const { runCloud } = await import('#server/foreground');
-            return runCloud(folder, { ...choice, supervisor }, show);
+            return runCloud(
+              folder,
+              { ...choice, supervisor, isStorageOnly: only === 'storage' },
+              show,
+            );
           }
           await startDetached(folder, options, only);
         } else {

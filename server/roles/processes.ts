@@ -92,7 +92,7 @@ async function live(
     await open(opened);
     say(`${config.name} is ready`);
     tellReady();
-    const idleMemory = watchIdleMemory(systemClock, dropAlignedMemory);
+    const idleMemory = watchIdleMemory(systemClock, { dropPools: dropAlignedMemory });
     opened.add(() => idleMemory.close());
     await stopped;
   } finally {

@@ -2,6 +2,7 @@
  * The read cache: lines of segments in slabs of fixed size, replaced by the clock rule (Corbató, 1968). Shared by all
  * volumes, keyed by segment, so that what one clone read is there for the others.
  */
+import { shrinkWhenIdle } from '#common';
 import { lineBytes, segmentBytesMax } from '../units.ts';
 
 const slabLines = 64;
@@ -15,6 +16,7 @@ export class LineCache {
   private readonly used: Uint8Array;
   private filled = 0;
   private hand = 0;
+  private hitsAtShrink = 0;
   hits = 0;
   misses = 0;
 
@@ -22,6 +24,19 @@ export class LineCache {
     this.linesMax = Math.max(1, Math.floor(bytesMax / lineBytes));
     this.keys = new Float64Array(this.linesMax).fill(-1);
     this.used = new Uint8Array(this.linesMax);
+    shrinkWhenIdle(this);
+  }
+
+  /** Keeps its lines if any was read since the last call. */
+  shrink(): number {
+    const { bytes, hits, hitsAtShrink } = this;
+    this.hitsAtShrink = hits;
+    if (hits !== hitsAtShrink) return 0;
+    this.slabs.length = 0;
+    this.places.clear();
+    this.filled = 0;
+    this.hand = 0;
+    return bytes;
   }
 
   get bytes(): number {

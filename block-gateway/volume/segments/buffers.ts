@@ -1,5 +1,5 @@
 /** The pool of segment buffers that all volumes share. An uploaded segment's buffer serves reads until it is reused. */
-import { assert, type Clock, type Timer } from '#common';
+import { assert, type Clock, shrinkWhenIdle, type Timer } from '#common';
 import type { Segment } from './segments.ts';
 
 /** Who fills a segment and can be asked to send it off early. */
@@ -56,6 +56,13 @@ export class BufferPool {
     this.bufferBytes = options.bufferBytes;
     this.buffersMax = options.buffersMax;
     this.keptMax = options.keptMax;
+    shrinkWhenIdle(this);
+  }
+
+  shrink(): number {
+    const { made, options } = this;
+    if (options.clock.monotonicMs() - this.takenMs >= options.idleMs) this.trim(0);
+    return (made - this.made) * this.bufferBytes;
   }
 
   /** From 0, there is memory enough, to 1, all of it waits for the store. */
@@ -131,13 +138,13 @@ export class BufferPool {
     this.trimming ??= clock.after(idleMs, () => {
       this.trimming = undefined;
       if (clock.monotonicMs() - this.takenMs < idleMs) this.trimLater();
-      else this.trim();
+      else this.trim(this.keptMax);
     });
   }
 
   /** Lets go of what is beyond what is kept and nobody needs now. */
-  private trim(): void {
-    while (this.made > this.keptMax) {
+  private trim(keptMax: number): void {
+    while (this.made > keptMax) {
       const buffer = this.free.pop() ?? this.unkeep();
       if (buffer === undefined) return;
       this.drop(buffer);

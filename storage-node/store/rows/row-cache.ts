@@ -2,6 +2,7 @@
  * A size-limited cache of rows and small bodies, in two generations. When the young generation fills half of the cache it replaces the old one.
  * A hit costs one lookup; a true LRU would delete and reinsert Map entries, which is slow in V8.
  */
+import { shrinkWhenIdle } from '#common';
 import type { RowState } from './row-state.ts';
 
 // Key, object and map entry, measured roughly.
@@ -12,9 +13,11 @@ export class RowCache {
   private young = new Map<string, RowState>();
   private old = new Map<string, RowState>();
   private youngBytes = 0;
+  private oldBytes = 0;
 
   constructor(bytesMax: number) {
     this.generationBytesMax = bytesMax / 2;
+    shrinkWhenIdle(this);
   }
 
   get(key: string): RowState | undefined {
@@ -51,10 +54,17 @@ export class RowCache {
   private add(key: string, state: RowState): void {
     this.young.set(key, state);
     this.youngBytes += costOf(key, state);
-    if (this.youngBytes <= this.generationBytesMax) return;
+    if (this.youngBytes > this.generationBytesMax) this.shrink();
+  }
+
+  /** Drops the old generation, and starts a new young one. */
+  shrink(): number {
+    const { oldBytes } = this;
+    this.oldBytes = this.youngBytes;
     this.old = this.young;
     this.young = new Map();
     this.youngBytes = 0;
+    return oldBytes;
   }
 }
 
