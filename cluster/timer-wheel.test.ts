@@ -17,7 +17,7 @@ describe('TimerWheel', () => {
         expect(fired.map(({ delayMs }) => delayMs).sort()).toEqual([...wanted].sort());
         for (const { delayMs, atMs } of fired) {
           expect(atMs).toBeGreaterThanOrEqual(delayMs);
-          expect(atMs).toBeLessThanOrEqual(delayMs + 10);
+          expect(atMs).toBeLessThanOrEqual(delayMs + 2 * (delayMs < 2000 ? 5 : 50));
         }
       }),
       { numRuns: 30 },

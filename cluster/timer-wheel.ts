@@ -7,8 +7,11 @@
  */
 import type { Clock } from '#common';
 
-const tickMs = 5;
-const slotCount = 1024;
+const fineTickMs = 5;
+/** Every call has a timeout of seconds, which need not wake the process 200 times a second. */
+const coarseTickMs = 50;
+const coarseDelayMsMin = 2000;
+const slotCount = 64;
 const lateTicksMax = 4;
 
 class Link {
@@ -54,19 +57,35 @@ export class Deadline extends Link {
 }
 
 export class TimerWheel {
+  private readonly fine: Wheel;
+  private readonly coarse: Wheel;
+
+  constructor(clock: Clock) {
+    this.fine = new Wheel(clock, fineTickMs);
+    this.coarse = new Wheel(clock, coarseTickMs);
+  }
+
+  /** Calls `expire` once, about `delayMs` from now, unless cancelled. */
+  add(delayMs: number, expire: () => void): Deadline {
+    return (delayMs < coarseDelayMsMin ? this.fine : this.coarse).add(delayMs, expire);
+  }
+}
+
+class Wheel {
   private readonly clock: Clock;
+  private readonly tickMs: number;
   private readonly slots: readonly Link[] = Array.from({ length: slotCount }, () => new Link());
   private at = 0;
   private turnedMs = 0;
   private turning = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, tickMs: number) {
     this.clock = clock;
+    this.tickMs = tickMs;
   }
 
-  /** Calls `expire` once, about `delayMs` from now, unless cancelled. */
   add(delayMs: number, expire: () => void): Deadline {
-    const ticks = Math.max(1, Math.ceil(delayMs / tickMs));
+    const ticks = Math.max(1, Math.ceil(delayMs / this.tickMs));
     const entry = new Deadline(Math.floor((ticks - 1) / slotCount), expire);
     const head = this.slots[(this.at + ticks) % slotCount];
     if (head !== undefined) entry.insertBefore(head);
@@ -77,16 +96,16 @@ export class TimerWheel {
   private start(): void {
     this.turning = true;
     this.turnedMs = this.clock.monotonicMs();
-    this.clock.after(tickMs, this.turn);
+    this.clock.after(this.tickMs, this.turn);
   }
 
   private readonly turn = (): void => {
     const nowMs = this.clock.monotonicMs();
-    const ticks = Math.min(lateTicksMax, Math.round((nowMs - this.turnedMs) / tickMs));
+    const ticks = Math.min(lateTicksMax, Math.round((nowMs - this.turnedMs) / this.tickMs));
     this.turnedMs = nowMs;
     for (let tick = 0; tick < ticks; tick++) this.tick();
     this.turning = this.slots.some((head) => head.linked);
-    if (this.turning) this.clock.after(tickMs, this.turn);
+    if (this.turning) this.clock.after(this.tickMs, this.turn);
   };
 
   private tick(): void {

@@ -181,6 +181,7 @@ const flagsOf: Readonly<Record<OpenMode, string>> = { read: 'r', write: 'r+', cr
 
 const { O_DIRECT, O_DSYNC, O_WRONLY } = fs.constants;
 const isLinux = O_DIRECT !== undefined;
+const spareSyncedMs = 1000;
 
 /** Returns how many bytes the system took. */
 type WriteSome = (pieces: readonly Uint8Array[], position: number) => Promise<number>;
@@ -188,6 +189,9 @@ type WriteSome = (pieces: readonly Uint8Array[], position: number) => Promise<nu
 class SystemFile implements DiskFile {
   readonly path: string;
   private readonly handle: FileHandle;
+  /** An `O_DSYNC` descriptor that no write is using. A log writes thousands of times a second, and reopening costs a tenth of that. */
+  private spareSynced: number | undefined;
+  private spareTimer: NodeJS.Timeout | undefined;
 
   constructor(path: string, handle: FileHandle) {
     this.path = path;
@@ -201,17 +205,40 @@ class SystemFile implements DiskFile {
   }
 
   async writeSynced(chunks: readonly Uint8Array[], position: number): Promise<void> {
-    const synced = this.openAgain(O_DSYNC);
+    const synced = this.spareSynced ?? this.openAgain(O_DSYNC);
+    this.spareSynced = undefined;
     if (synced === undefined) {
       await this.write(chunks, position);
       await this.sync();
       return;
     }
     try {
-      await this.writeAll((pieces, at) => writev(synced, pieces, at), chunks, position);
+      const only = chunks.length === 1 ? chunks[0] : undefined;
+      const taken = only === undefined ? 0 : await write(synced, only, position);
+      if (taken === only?.length) return;
+      const some: WriteSome = (pieces, at) => writev(synced, pieces, at);
+      await this.writeAll(some, withoutFirst(chunks, taken), position + taken);
+    } catch (error) {
+      throw diskFailure(error, this.path);
     } finally {
-      fs.closeSync(synced);
+      // A file that is written from its start is not a log.
+      if (position > 0 && this.handle.fd >= 0) this.keepSynced(synced);
+      else fs.closeSync(synced);
     }
+  }
+
+  private keepSynced(synced: number): void {
+    if (this.spareSynced !== undefined) fs.closeSync(this.spareSynced);
+    this.spareSynced = synced;
+    this.spareTimer ??= setTimeout(() => this.closeSpare(), spareSyncedMs).unref();
+  }
+
+  private closeSpare(): void {
+    const { spareSynced } = this;
+    clearTimeout(this.spareTimer);
+    this.spareTimer = undefined;
+    this.spareSynced = undefined;
+    if (spareSynced !== undefined) fs.closeSync(spareSynced);
   }
 
   private async writeAll(some: WriteSome, chunks: readonly Uint8Array[], position: number) {
@@ -323,12 +350,24 @@ class SystemFile implements DiskFile {
   }
 
   close(): Promise<void> {
-    return guarded(this.path, () => this.handle.close());
+    return guarded(this.path, () => {
+      this.closeSpare();
+      return this.handle.close();
+    });
   }
 }
 
 /** What a file system says that writes through the page cache only, or wants other blocks. */
 const refusedDirect = ['EINVAL', 'ENOTSUP', 'EOPNOTSUPP'];
+
+function write(file: number, bytes: Uint8Array, position: number): Promise<number> {
+  return new Promise((resolve, reject) => {
+    fs.write(file, bytes, 0, bytes.length, position, (error, written) => {
+      if (error === null) resolve(written);
+      else reject(error);
+    });
+  });
+}
 
 function writev(file: number, chunks: readonly Uint8Array[], position: number): Promise<number> {
   return new Promise((resolve, reject) => {

@@ -10,7 +10,7 @@ const help = `node bench/volumes/replicated-flush.ts [--rounds 5] [--writes 5000
 
 Starts three members on this machine, and runs fio with one flush for each 4 KiB write. Prints the processor time of the servers per write, including
 the upload of segments and the trimming of journals. With --rbd, rounds alternate with that image, whose content is overwritten; CEPH_CONF selects the
-cluster, and DIR has the .pid files of its daemons. The exit status is 1 if Pileus needs more than half of Ceph's time.`;
+cluster, and DIR has the .pid files of its daemons. The exit status is 1 if the servers of Pileus need more than half the time of Ceph's.`;
 
 const { values } = parseArgs({
   options: {
@@ -23,11 +23,18 @@ const { values } = parseArgs({
   },
 });
 
+/** Milliseconds of processor time per write. */
+interface Cost {
+  readonly servers: number;
+  /** With fio, in which librbd does the work that is the gateway's in Pileus. */
+  readonly total: number;
+}
+
 interface Contender {
   readonly name: string;
   readonly fio: readonly string[];
   readonly pids: number[];
-  readonly cpuMs: number[];
+  readonly costs: Cost[];
 }
 
 const run = promisify(execFile);
@@ -61,7 +68,7 @@ async function startPileus(folders: readonly [string, ...string[]]): Promise<Con
   ];
   const { nbd } = JSON.parse(await pileus(first, 'volume', 'create', ...volume));
   const pids = folders.flatMap((data) => serverRoots({ pid_folder: join(data, 'run') }));
-  return { name: 'Pileus', fio: ['--ioengine=nbd', `--uri=${nbd}`], pids, cpuMs: [] };
+  return { name: 'Pileus', fio: ['--ioengine=nbd', `--uri=${nbd}`], pids, costs: [] };
 }
 
 function findCeph(): Contender[] {
@@ -70,10 +77,10 @@ function findCeph(): Contender[] {
   if (folder === undefined) throw new Error('--rbd needs --ceph-pids');
   const [pool, image] = rbd.split('/');
   const fio = ['--ioengine=rbd', '--clientname=admin', `--pool=${pool}`, `--rbdname=${image}`];
-  return [{ name: 'Ceph RBD', fio, pids: serverRoots({ pid_folder: folder }), cpuMs: [] }];
+  return [{ name: 'Ceph RBD', fio, pids: serverRoots({ pid_folder: folder }), costs: [] }];
 }
 
-async function measure({ name, fio, pids }: Contender, round: number): Promise<number> {
+async function measure({ name, fio, pids }: Contender, round: number): Promise<Cost> {
   const job = [
     '--name=flush',
     '--rw=randwrite',
@@ -95,22 +102,27 @@ async function measure({ name, fio, pids }: Contender, round: number): Promise<n
   console.log(
     `${round === 0 ? 'warm-up' : `round ${round}`}  ${name.padEnd(8)}  servers ${perWrite(serverCpuS).toFixed(2)} ms, client ${perWrite(generatorCpuS).toFixed(2)} ms, ${Math.round(iops)} writes/s, other load ${Math.round(otherPct)} %`,
   );
-  return perWrite(serverCpuS);
+  return { servers: perWrite(serverCpuS), total: perWrite(serverCpuS + generatorCpuS) };
 }
 
 async function compare(contenders: readonly Contender[]): Promise<void> {
   for (const one of contenders) await measure(one, 0);
   for (let round = 1; round <= Number(values.rounds); round++)
-    for (const one of contenders) one.cpuMs.push(await measure(one, round));
+    for (const one of contenders) one.costs.push(await measure(one, round));
+  report(contenders, 'total');
+  const ratio = report(contenders, 'servers');
+  if (ratio !== undefined && !(ratio <= ratioMax)) process.exitCode = 1;
+}
+
+function report(contenders: readonly Contender[], part: keyof Cost): number | undefined {
   const [ours = Number.NaN, theirs] = contenders.map(
-    ({ cpuMs }) => cpuMs.toSorted((a, b) => a - b)[cpuMs.length >> 1],
+    ({ costs }) => costs.map((cost) => cost[part]).sort((a, b) => a - b)[costs.length >> 1],
   );
-  console.log(`median: Pileus ${ours.toFixed(2)} ms`);
-  if (theirs === undefined) return;
-  console.log(
-    `median: Ceph RBD ${theirs.toFixed(2)} ms; ratio ${(ours / theirs).toFixed(2)}, limit ${ratioMax}`,
-  );
-  if (!(ours / theirs <= ratioMax)) process.exitCode = 1;
+  const ratio = theirs === undefined ? undefined : ours / theirs;
+  const versus =
+    ratio === undefined ? '' : `, Ceph RBD ${theirs?.toFixed(2)} ms, ratio ${ratio.toFixed(2)}`;
+  console.log(`median, ${part}: Pileus ${ours.toFixed(2)} ms${versus}`);
+  return ratio;
 }
 
 if (values.help) console.log(help);

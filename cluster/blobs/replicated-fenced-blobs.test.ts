@@ -54,8 +54,20 @@ describe('a journal', () => {
     const { world, append, copies } = start();
     for (let index = 0; index < 5; index++) await append(index);
     expect(await copies()).toEqual([5, 5, 1, 0, 0, 0]);
-    await world.run(world.clock.sleep(20));
+    await world.run(world.clock.sleep(21));
     expect(await copies()).toEqual([5, 5, 5, 0, 0, 0]);
+  });
+
+  it('keeps the slowest replica within 100 ms of a steady writer', async () => {
+    const { world, append, copies } = start();
+    const lags: number[] = [];
+    for (let index = 0; index < 60; index++) {
+      await append(index);
+      await world.run(world.clock.sleep(5));
+      lags.push(index + 1 - Math.min(...(await copies()).slice(0, 3)));
+    }
+    expect(Math.max(...lags)).toBeGreaterThan(15);
+    expect(Math.max(...lags)).toBeLessThanOrEqual(20);
   });
 
   it.each([
@@ -113,7 +125,7 @@ describe('a journal', () => {
   it('is trimmed on a device that was down, when that returns', async () => {
     const { world, blobs, append, down, copies } = start();
     for (let index = 0; index < 200; index++) await append(index);
-    await world.run(world.clock.sleep(20));
+    await world.run(world.clock.sleep(21));
     down(1);
     await world.run(blobs.fenced.trim(journal));
     await world.run(world.clock.sleep(25_000));

@@ -6,7 +6,7 @@ import type { Core } from '../core.ts';
 import { askHedged, gather, readOrder } from '../gather.ts';
 import { Quorum, quorumFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
-import { AppendWindow, appendWindowMs } from './append-window.ts';
+import { AppendWindow } from './append-window.ts';
 import { blobKeyOf } from './blob-key.ts';
 import type { BlobRepair } from './blob-repair.ts';
 import { type Lookup, lookUpFenced } from './fenced-lookup.ts';
@@ -35,8 +35,9 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
     const { core } = this;
     return core.epochs.within(async () => {
       const { placement } = core;
-      const key = recordKey(this.keyOf(journal), index);
       const window = this.windows.get(journal);
+      const journalKey = window?.journal ?? this.keyOf(journal);
+      const key = recordKey(journalKey, index);
       const replicas = core.primariesOf(key.hash);
       const quorum = new Quorum<Replica>(replicas.length);
       const [chunks, options] = [[record], { fence }];
@@ -48,10 +49,11 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
       const sort = (replica: Replica) => quorum.yes(replica.device, replica);
       if ((await gather<void>({ quorum, replicas, send, sort })) !== 'enough')
         throw quorumFailure('blob', quorum.failures);
-      const holders = quorum.answers.map(({ value }) => value);
-      if (core.placement !== placement) await this.repair.settle(key, record.length, holders);
-      else if (window === undefined)
-        this.openWindow(journal, holders.slice(0, quorum.thresholds.majority));
+      window?.noteCompleted();
+      const holders = () => quorum.answers.map(({ value }) => value);
+      if (core.placement !== placement) await this.repair.settle(key, record.length, holders());
+      else if (window === undefined && !this.windows.has(journal))
+        this.openWindow(journalKey, holders().slice(0, quorum.thresholds.majority));
     });
   }
 
@@ -75,16 +77,14 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
   }
 
   close(): void {
+    for (const window of this.windows.values()) window.close();
     this.trimmer.close();
   }
 
-  private openWindow(journal: string, fastest: readonly Replica[]): void {
-    const window = new AppendWindow(fastest);
-    this.windows.set(journal, window);
-    this.core.wheel.add(appendWindowMs, () => {
-      this.windows.delete(journal);
-      window.close();
-    });
+  private openWindow(journal: BlobKey, fastest: readonly Replica[]): void {
+    const { clock } = this.core;
+    const onCaughtUp = () => this.windows.delete(journal.id);
+    this.windows.set(journal.id, new AppendWindow({ journal, fastest, clock, onCaughtUp }));
   }
 
   /** Each record may be on a different majority, so no single device need have the whole prefix. */

@@ -3,6 +3,9 @@ import { crc32c } from '#common';
 
 export const blockBytes = 64 * 1024;
 
+/** Below this, computing a sum again costs less than sharing it between replicas. */
+const sharedBytesMin = 16 * 1024;
+
 /** What adding one list of chunks to the sums of one blob came to. */
 interface Added {
   readonly id: string;
@@ -78,13 +81,19 @@ export class BlockSums {
   /** The table so far, four bytes a block, little-endian. */
   finish(): Buffer {
     if (this.filled > 0) this.endBlock();
-    const table = Buffer.allocUnsafe(this.sums.length * 4);
+    const table = Buffer.alloc(this.sums.length * 4);
     for (const [at, sum] of this.sums.entries()) table.writeUInt32LE(sum, at * 4);
     return table;
   }
 }
 
 export function sumsOf(id: string, chunks: readonly Buffer[]): Buffer {
+  const only = chunks.length === 1 ? chunks[0] : undefined;
+  if (only !== undefined && only.length > 0 && only.length < sharedBytesMin) {
+    const table = Buffer.alloc(4);
+    table.writeUInt32LE(crc32c(only));
+    return table;
+  }
   const sums = new BlockSums(id);
   sums.addAll(chunks);
   return sums.finish();

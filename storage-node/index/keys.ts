@@ -5,6 +5,13 @@ function hex(value: number, digits: number): string {
   return value.toString(16).padStart(digits, '0');
 }
 
+const hexBytes = Array.from({ length: 256 }, (_, byte) => hex(byte, 2));
+
+/** Equals `hex(value, 8)`, which V8 computes in floating point from 2^31 on. */
+function hex32(value: number): string {
+  return `${hexBytes[value >>> 24]}${hexBytes[(value >>> 16) & 255]}${hexBytes[(value >>> 8) & 255]}${hexBytes[value & 255]}`;
+}
+
 export const formatKey = 'i';
 export const indexFormat = '3';
 /** The same, but what is counted in it may be wrong: `store/recount.ts`. */
@@ -64,7 +71,7 @@ export function quarantineKey(name: string): string {
 }
 
 export function blobKeyText(key: BlobKey): string {
-  return `b${hex(key.hash, 8)}${key.id}`;
+  return `b${hex32(key.hash)}${key.id}`;
 }
 
 export function blobKeyOf(text: string): BlobKey {
@@ -76,7 +83,7 @@ export function fenceKey(scope: string): string {
 }
 
 export function fileKey(number: number): string {
-  return `f${hex(number, 8)}`;
+  return `f${hex32(number)}`;
 }
 
 /** The chain of batches: a number without a gap for each batch since the checkpoint. */

@@ -134,8 +134,8 @@ export class Log {
   /** Writes one group and syncs it; returns where it begins. On failure nothing of it will be found later. */
   async append(bytes: Buffer): Promise<LogPosition> {
     if (this.closed) throw refusalOf('closed');
-    await this.repairTail();
-    const tail = await this.tailFor(bytes.length);
+    if (this.dirtyTail) await this.repairTail();
+    const tail = this.tailWithRoom(bytes.length) ?? (await this.nextTail());
     const offset = tail.end;
     this.dirtyTail = true;
     // Zeroes on their way must not land on the group.
@@ -181,14 +181,18 @@ export class Log {
     if (this.closed) throw refusalOf('closed');
     await this.repairTail();
     this.leave(this.tailNumber);
-    await this.tailFor(0);
+    if (this.tailWithRoom(0) === undefined) await this.nextTail();
   }
 
-  private async tailFor(bytes: number): Promise<LogFile> {
+  private tailWithRoom(bytes: number): LogFile | undefined {
     const { tail, isLeft } = this;
     const fits = tail !== undefined && !isLeft && tail.end + bytes <= this.options.fileBytes;
     // A group larger than a file gets one to itself.
-    if (tail !== undefined && (fits || tail.end === logHeaderBytes)) return tail;
+    return fits || tail?.end === logHeaderBytes ? tail : undefined;
+  }
+
+  private async nextTail(): Promise<LogFile> {
+    const { tail } = this;
     if (tail !== undefined) await this.seal(tail);
     return this.begin((tail?.number ?? this.numbers().at(-1) ?? 0) + 1);
   }

@@ -10,7 +10,7 @@
  * they were decided upon it. When 3 fails, the group is kept and goes first next time: the log has it already. While the index
  * cannot write its batches, groups are refused before 2.
  */
-import { Failure, isFailure } from '#common';
+import { Failure, isFailure, shrinkWhenIdle } from '#common';
 import type { GatheredIndex } from '../index/gathered-index.ts';
 import { chainKey } from '../index/keys.ts';
 import type { Log, LogPosition } from '../log/log.ts';
@@ -103,6 +103,11 @@ export class Committer {
     this.options = options;
     this.nextGroup = options.nextGroup;
     this.nextBatch = options.nextBatch;
+    shrinkWhenIdle(this);
+  }
+
+  shrink(): number {
+    return this.spare.splice(0).reduce((bytes, { length }) => bytes + length, 0);
   }
 
   /** The number of the last batch that is in the index. */
@@ -163,7 +168,7 @@ export class Committer {
     for (const { effect, place } of replayed) effect.stage(batch, place);
     ledger.reach(reached);
     ledger.write(batch);
-    const link = writeLink({ ...reached, group, ...ledger.counters });
+    const link = writeLink(reached, group, ledger.counters);
     batch.set(chainKey(this.nextBatch++), link);
     await this.options.index.apply(batch);
     for (const { effect } of replayed) effect.publish();
@@ -221,11 +226,7 @@ export class Committer {
   }
 
   private start(): void {
-    if (this.running !== undefined) return;
-    this.running = this.run().finally(() => {
-      this.running = undefined;
-      if (this.waiting.length > 0) this.start();
-    });
+    this.running ??= this.run();
   }
 
   private async run(): Promise<void> {
@@ -243,6 +244,7 @@ export class Committer {
       }
       this.recycle(group.buffer);
     }
+    this.running = undefined;
   }
 
   private async commit(group: Group): Promise<void> {
@@ -277,7 +279,7 @@ export class Committer {
     const reached = { file: start.file, offset: start.offset + group.used };
     if (group.used > 0) ledger.reach(reached);
     ledger.write(batch);
-    const link = writeLink({ ...reached, group: group.number, ...ledger.counters });
+    const link = writeLink(reached, group.number, ledger.counters);
     // A batch has one link, that of its last group.
     if (!index.isGathering) this.nextBatch++;
     batch.set(chainKey(this.lastBatch), link);

@@ -15,8 +15,8 @@ interface FenceState {
   offset: number;
 }
 
-/** More than the object service uses. */
-const rowScopesMax = 1_024;
+/** More than the object service and the busy volumes use. */
+const cachedScopesMax = 4_096;
 const nothing = Buffer.alloc(0);
 
 function fieldsOf(scope: string, epoch: number): RecordFields {
@@ -52,8 +52,8 @@ export class Fences {
   private readonly index: IndexStore;
   private readonly ledger: Ledger;
   private readonly pending = new Map<string, FenceChange>();
-  /** Epochs in force of the scopes that row requests carry, which saves an index lookup for each. */
-  private readonly rowEpochs = new Map<string, number>();
+  /** Epochs in force of the scopes that requests carry, which saves an index lookup for each. */
+  private readonly epochs = new Map<string, number>();
   private forgotten: number | undefined;
 
   constructor(index: IndexStore, ledger: Ledger) {
@@ -75,20 +75,24 @@ export class Fences {
   /** Refuses a write of an older epoch; a fence on its way counts already. */
   check(options: BlobWriteOptions): void {
     if (options.fence === undefined) return;
-    const inForce = this.current(options.fence.scope)?.epoch ?? 0;
+    const inForce = this.inForce(options.fence.scope);
     if (options.fence.epoch < inForce) throw fenced(options.fence, inForce);
   }
 
   /** The same for a read or write of rows. */
   checkRow(fence: Fence | undefined): void {
     if (fence === undefined) return;
-    let inForce = this.rowEpochs.get(fence.scope);
-    if (inForce === undefined) {
-      inForce = this.current(fence.scope)?.epoch ?? 0;
-      if (this.rowEpochs.size >= rowScopesMax) this.rowEpochs.clear();
-      this.rowEpochs.set(fence.scope, inForce);
-    }
+    const inForce = this.inForce(fence.scope);
     if (fence.epoch < inForce) throw rowFenced(fence, inForce);
+  }
+
+  private inForce(scope: string): number {
+    const known = this.epochs.get(scope) ?? this.pending.get(scope)?.after.epoch;
+    if (known !== undefined) return known;
+    const epoch = this.committed(scope)?.epoch ?? 0;
+    if (this.epochs.size >= cachedScopesMax) this.epochs.clear();
+    this.epochs.set(scope, epoch);
+    return epoch;
   }
 
   async raise(fence: Fence, committer: Committer): Promise<number> {
@@ -120,7 +124,7 @@ export class Fences {
       },
     );
     this.pending.set(scope, change);
-    this.rowEpochs.delete(scope);
+    this.epochs.delete(scope);
     // Should it be refused by the disk, what is held in memory is only stricter.
     if (scope === forgottenScope) this.forgotten = Math.max(epoch, this.forgotten ?? 0);
     return change;

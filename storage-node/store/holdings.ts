@@ -26,6 +26,8 @@ export class Holdings {
   readonly parts: HoldingsParts;
   readonly pending = new Map<string, BlobChange>();
   private readonly cache = new Map<string, BlobState>();
+  /** The last name that the index did not have. A write asks for its blob more than once. */
+  private absent: string | undefined;
 
   constructor(parts: HoldingsParts) {
     this.parts = parts;
@@ -34,8 +36,12 @@ export class Holdings {
   committed(key: BlobKey, name = blobKeyText(key)): BlobState | undefined {
     const cached = this.cache.get(name);
     if (cached !== undefined) return cached;
+    if (name === this.absent) return undefined;
     const text = this.parts.index.get(name);
-    if (text === undefined) return undefined;
+    if (text === undefined) {
+      this.absent = name;
+      return undefined;
+    }
     const state = decodeBlobState(name, text);
     if (state === undefined) {
       this.parts.onIndexDamage();
@@ -45,21 +51,22 @@ export class Holdings {
     return state;
   }
 
-  current(key: BlobKey): BlobState | undefined {
-    const name = blobKeyText(key);
+  current(key: BlobKey, name = blobKeyText(key)): BlobState | undefined {
     const pending = this.pending.get(name);
     return pending === undefined ? this.committed(key, name) : pending.after;
   }
 
   change(key: BlobKey, after: BlobState | undefined, recordLength: number): BlobChange {
-    const before = this.current(key);
-    const change = new BlobChange(this, blobKeyText(key), { before, after, recordLength });
-    this.pending.set(blobKeyText(key), change);
+    const name = blobKeyText(key);
+    const before = this.current(key, name);
+    const change = new BlobChange(this, name, { before, after, recordLength });
+    this.pending.set(name, change);
     return change;
   }
 
   /** Oldest entries go first; a table of a 64 MiB blob is 4 KiB. */
   remember(name: string, state: BlobState | undefined): void {
+    this.absent = undefined;
     this.cache.delete(name);
     if (state === undefined) return;
     this.cache.set(name, state);

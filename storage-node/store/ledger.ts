@@ -29,7 +29,7 @@ export class Ledger {
   readonly dead = new DeadRecords();
   /** Files that changed since the last `write`, and what was known of them then. */
   private readonly touched = new Map<number, FileStats | undefined>();
-  private written: Counters & { readonly healed: number } = { ...this.counters, healed: 0 };
+  private written = { counters: { ...this.counters }, healed: 0 };
 
   statsOf(file: number): FileStats {
     this.touch(file);
@@ -44,7 +44,7 @@ export class Ledger {
   /** As it was left. */
   start(counters: Counters): void {
     this.counters = counters;
-    this.written = { ...counters, healed: 0 };
+    this.written = { counters: { ...counters }, healed: 0 };
   }
 
   private touch(file: number): void {
@@ -60,9 +60,8 @@ export class Ledger {
       else this.files.set(file, stats);
     }
     this.touched.clear();
-    const { healed, ...counters } = this.written;
-    this.counters = counters;
-    this.healed = healed;
+    this.counters = { ...this.written.counters };
+    this.healed = this.written.healed;
   }
 
   /** The record there is referred to. */
@@ -107,7 +106,7 @@ export class Ledger {
       batch.set(fileKey(file), text);
     }
     this.touched.clear();
-    this.written = { ...this.counters, healed: this.healed };
+    this.written = { counters: { ...this.counters }, healed: this.healed };
   }
 
   readFile(number: number, text: string): void {
@@ -127,9 +126,13 @@ export interface Link extends Counters, LogPosition {
   readonly group: number;
 }
 
-export function writeLink(link: Link): string {
-  const { file, offset, group, rows, blobs, blobFileBytes, promises, quarantined } = link;
-  return [file, offset, group, rows, blobs, blobFileBytes, promises, quarantined].join(' ');
+export function writeLink(
+  { file, offset }: LogPosition,
+  group: number,
+  counters: Counters,
+): string {
+  const { rows, blobs, blobFileBytes, promises, quarantined } = counters;
+  return `${file} ${offset} ${group} ${rows} ${blobs} ${blobFileBytes} ${promises} ${quarantined}`;
 }
 
 export function readLink(text: string): Link {

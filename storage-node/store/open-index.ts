@@ -70,7 +70,7 @@ export async function openIndex(
 }
 
 async function begin(index: GatheredIndex): Promise<OpenedIndex> {
-  await index.apply(new Map([[checkpointKey, `0 ${writeLink(noLink)}`]]));
+  await index.apply(new Map([[checkpointKey, `0 ${writeLink(noLink, noLink.group, noLink)}`]]));
   return {
     index,
     ledger: new Ledger(),

@@ -11,7 +11,7 @@ export interface BlobState {
   readonly recordLength: number;
   /** From the record's start to the bytes of an inline blob. */
   readonly bodyAt: number;
-  /** CRC32C of each block, four bytes little-endian. */
+  /** CRC32C of each block, four bytes little-endian. It is cached, so it should not pin a slab of Node's buffer pool. */
   readonly table: Buffer;
   file: number;
   offset: number;
@@ -42,7 +42,7 @@ export function decodeBlobState(key: string, text: string): BlobState | undefine
   if (value.length < fixedUnits || numberAt(text, 0, crcUnits) !== crc32c(key + value))
     return undefined;
   const blocks = (value.length - fixedUnits) / 5;
-  const table = Buffer.allocUnsafe(blocks * 4);
+  const table = Buffer.alloc(blocks * 4);
   for (let block = 0; block < blocks; block++)
     table.writeUInt32LE(numberAt(value, fixedUnits + block * 5, 5), block * 4);
   return {

@@ -14,7 +14,7 @@ import { flagLost, type RecordFields, recordTypes } from '../../log/record.ts';
 import type { RecordHeads } from '../../log/record-heads.ts';
 import type { Committer } from '../committer.ts';
 import type { Fences } from '../fences.ts';
-import type { Holdings } from '../holdings.ts';
+import type { BlobChange, Holdings } from '../holdings.ts';
 import { type BlobState, encodeDescriptor, lengthOf } from './blob-state.ts';
 import { type BlobSink, StreamedBlob } from './blob-writer.ts';
 
@@ -37,7 +37,12 @@ export interface BlobsOptions {
 
 const nothing = Buffer.alloc(0);
 
-function fieldsOf(key: BlobKey, type: number, meta: Buffer, body: readonly Buffer[]): RecordFields {
+function fieldsOf(
+  key: BlobKey,
+  type: number,
+  meta: Buffer,
+  body: readonly Buffer[],
+): RecordFields & { bodyCrc?: number } {
   return {
     type,
     flags: 0,
@@ -70,19 +75,27 @@ export class Blobs implements BlobSink {
     this.reader = new BlockReader(options.gate);
   }
 
-  async put(key: BlobKey, chunks: readonly Buffer[], options: BlobWriteOptions): Promise<void> {
-    const { ownFileBytesMin, fences, direct } = this.options;
+  /** A new small blob joins the next group in this turn, so a deletion that arrives after it is also ordered after it. */
+  put(key: BlobKey, chunks: readonly Buffer[], options: BlobWriteOptions): Promise<void> {
+    const { ownFileBytesMin, fences, holdings } = this.options;
     fences.check(options);
     const length = totalLength(chunks);
-    const table = sumsOf(key.id, chunks);
+    const content = { length, table: sumsOf(key.id, chunks), chunks, slot: undefined };
+    if (length >= ownFileBytesMin) return this.putFile(key, content, options);
+    if (holdings.current(key) !== undefined) return this.name(key, content, options);
+    return this.appendContent(key, content);
+  }
+
+  private async putFile(
+    key: BlobKey,
+    content: BlobContent,
+    options: BlobWriteOptions,
+  ): Promise<void> {
+    const { length, table, chunks } = content;
     if (await this.isThere(key, length, table)) return;
-    if (length < ownFileBytesMin) {
-      await this.name(key, { length, table, chunks, slot: undefined }, options);
-      return;
-    }
     const header = encodeBlobHeader({ ...key, length, table });
     const name = `${key.id} ${length} ${table.toString('base64')}`;
-    const ready = direct.prepare({
+    const ready = this.options.direct.prepare({
       chunks: [header, ...chunks],
       position: 0,
       blobBytes: length,
@@ -139,7 +152,7 @@ export class Blobs implements BlobSink {
 
   /** Has a log record name what was written; from here on the blob exists. */
   async name(key: BlobKey, content: BlobContent, options: BlobWriteOptions): Promise<void> {
-    const { length, table, chunks, slot } = content;
+    const { length, table, slot } = content;
     try {
       if (await this.isThere(key, length, table)) {
         if (slot !== undefined) await this.returnSlot(slot);
@@ -152,12 +165,8 @@ export class Blobs implements BlobSink {
       if (slot !== undefined) await this.returnSlot(slot);
       throw error;
     }
-    const type = slot === undefined ? recordTypes.blobInline : recordTypes.blobFile;
-    const meta = encodeDescriptor(length, slot?.slot ?? 0, table);
-    const fields = fieldsOf(key, type, meta, chunks);
-    const summed = slot === undefined ? { ...fields, bodyCrc: sumOfWhole(table, length) } : fields;
     try {
-      await this.append(key, summed, { length, table, lost: false });
+      await this.appendContent(key, content);
     } catch (error) {
       // A process that ends before the log is cut back may find the record at its next start, and then the file must be there.
       if (slot !== undefined && this.options.holdings.current(key)?.slot !== slot.slot)
@@ -165,6 +174,14 @@ export class Blobs implements BlobSink {
         this.options.log.onceCut(() => void this.returnSlot(slot).catch(() => {}));
       throw error;
     }
+  }
+
+  private appendContent(key: BlobKey, { length, table, chunks, slot }: BlobContent): Promise<void> {
+    const type = slot === undefined ? recordTypes.blobInline : recordTypes.blobFile;
+    const meta = encodeDescriptor(length, slot?.slot ?? 0, table);
+    const fields = fieldsOf(key, type, meta, chunks);
+    if (slot === undefined) fields.bodyCrc = sumOfWhole(table, length);
+    return this.append(key, fields, { length, table, lost: false });
   }
 
   private append(
@@ -175,12 +192,14 @@ export class Blobs implements BlobSink {
     const { committer, holdings } = this.options;
     const slot = fields.type === recordTypes.blobFile ? fields.meta.readUIntLE(8, 6) : 0;
     const flagged = what.lost ? { ...fields, flags: flagLost } : fields;
-    const done = committer.append(flagged, (encoded) => {
-      const bodyAt = encoded.headBytes + fields.meta.length;
-      const record = { recordLength: encoded.length, bodyAt, file: 0, offset: 0 };
-      return holdings.change(key, { ...what, slot, ...record }, encoded.length);
+    const { length, table, lost } = what;
+    let change: BlobChange | undefined;
+    const done = committer.append(flagged, ({ headBytes, length: recordLength }) => {
+      const bodyAt = headBytes + fields.meta.length;
+      const state = { length, lost, slot, recordLength, bodyAt, file: 0, offset: 0, table };
+      change = holdings.change(key, state, recordLength);
+      return change;
     });
-    const change = holdings.pending.get(blobKeyText(key));
     if (change !== undefined) change.done = done;
     return done;
   }
