@@ -2,7 +2,6 @@
  * A guest's command line. Paths are relative to its folder, so that they stay short and nothing of the data folder shows. Everybody on the machine can
  * read it, so the secrets that disks are opened by are in a file beside it.
  */
-
 import { basename } from 'node:path';
 import type { GuestDisk, GuestPort, GuestSpec, Places } from '../driver.ts';
 import { memorySize } from './dirty-tracking.ts';

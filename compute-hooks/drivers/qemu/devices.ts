@@ -1,5 +1,4 @@
 /** A guest's devices, by its monitor: which there are, and how they come and go while it runs. */
-
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';

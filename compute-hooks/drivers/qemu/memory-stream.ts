@@ -2,7 +2,6 @@
  * A guest's memory to a file and back, and to its twin on another host. QEMU may start no programs (its sandbox forbids it), so it streams to a unix socket of ours, and
  * from one.
  */
-
 import * as fs from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { basename, dirname, join } from 'node:path';
