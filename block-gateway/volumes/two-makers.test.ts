@@ -13,6 +13,7 @@ import {
   silentLogger,
   VirtualClock,
 } from '#common';
+import { casesOf } from '../../common/testing/cases.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { compressInTurn, smallSettings } from '../testing/world.ts';
 import { listPins } from '../volume/points/pin-rows.ts';
@@ -254,6 +255,7 @@ async function isDone(work: Promise<unknown>): Promise<boolean> {
 }
 
 async function atAllSteps(fails: boolean, race: (stalls: readonly Stall[]) => Promise<void>) {
+  const stride = casesOf({ usual: 3, all: 1 });
   let races = 0;
   for (let one = 0, two = 0; ; races++) {
     const stalls = [new Stall(one, fails), new Stall(two)] as const;
@@ -261,9 +263,9 @@ async function atAllSteps(fails: boolean, race: (stalls: readonly Stall[]) => Pr
       throw new Error(`stalled at steps ${one} and ${two}`, { cause });
     });
     if (!stalls[0].isReached) break;
-    [one, two] = stalls[1].isReached ? [one, two + 1] : [one + 1, 0];
+    [one, two] = stalls[1].isReached ? [one, two + stride] : [one + 1, (one + 1) % stride];
   }
-  expect(races).toBeGreaterThan(20);
+  expect(races).toBeGreaterThan(20 / stride);
 }
 
 const kinds = Object.keys(sources) as Kind[];

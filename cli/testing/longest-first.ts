@@ -6,8 +6,6 @@ const longest = [
   'test/conformance/dashboard.test.ts',
   'test/conformance/openstack-server.test.ts',
   'cloud/network/ovn.test.ts',
-  'test/conformance/demo.test.ts',
-  'test/conformance/openstack-server-verbs.test.ts',
   'test/conformance/openstack-volume.test.ts',
   'test/cluster/ring-change.test.ts',
   'test/conformance/guards.test.ts',
