@@ -8,7 +8,11 @@ import { CloudApi } from './cloud-api.ts';
 import { DatabaseServer } from './database-server.ts';
 import { createRoutedNetwork, FloatingServer } from './floating-server.ts';
 
-export const guestSettings = { cloud: { partPower: 6 }, compute: { accelerator: 'tcg' } };
+export const guestSettings = {
+  // The probe's dashboard session is idle for longer than the default of 30 minutes.
+  cloud: { partPower: 6, dashboardIdleMs: 86_400_000 },
+  compute: { accelerator: 'tcg' },
+};
 
 export type Guests = Awaited<ReturnType<typeof startGuests>>;
 
