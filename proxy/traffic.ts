@@ -18,6 +18,8 @@ type Counting = { -readonly [Name in keyof Traffic]: Traffic[Name] };
 export type TrafficByContainer = ReadonlyMap<string, ReadonlyMap<string, Traffic>>;
 
 export class TrafficCounts {
+  /** Since the start; `take` does not reset it. */
+  readonly total = { incomingBytes: 0, outgoingBytes: 0 };
   private accounts = new Map<string, Map<string, Counting>>();
 
   /** Only for a moment: `take` puts others in their place. */
@@ -66,14 +68,18 @@ export function counted(counts: TrafficCounts, handler: Handler): Handler {
     const counting = counts.of(account, container);
     counting.requests += 1;
     counting.incomingBytes += body.takenBytes ?? 0;
+    counts.total.incomingBytes += body.takenBytes ?? 0;
     const content = reply.body;
     if (content === undefined || method === 'HEAD') return reply;
     if (typeof content === 'string' || content instanceof Uint8Array) {
-      counting.outgoingBytes += Buffer.byteLength(content);
+      const bytes = Buffer.byteLength(content);
+      counting.outgoingBytes += bytes;
+      counts.total.outgoingBytes += bytes;
       return reply;
     }
     const sent = (bytes: number) => {
       counts.of(account, container).outgoingBytes += bytes;
+      counts.total.outgoingBytes += bytes;
     };
     return { ...reply, body: countedStream(content, sent) };
   };

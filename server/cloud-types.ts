@@ -4,7 +4,12 @@ import type { NodeWork } from '#membership/peer-work';
 import type { RingProgress } from '#membership/ring-change';
 import type { ShardState } from '#objects';
 import type { DeviceState } from '#wire';
-import type { MachineLine, RedundancyLine, RingRegionLine } from './machines/machine-types.ts';
+import type {
+  CapacityLine,
+  MachineLine,
+  RedundancyLine,
+  RingRegionLine,
+} from './machines/machine-types.ts';
 import type { RegionLine } from './regions/region-lines.ts';
 
 /** Where each service listens; printed names are part of the command line's contract. */
@@ -188,6 +193,7 @@ export interface CloudStatus {
   /** Of the ring. Their `ifLost` covers stored data. */
   readonly regions: readonly RingRegionLine[];
   readonly redundancy: RedundancyLine;
+  readonly capacity: CapacityLine;
   readonly devices: readonly DeviceLine[];
   readonly copies: CopiesLine;
   readonly ring: RingProgress;

@@ -47,6 +47,7 @@ function cloudWith(failing: readonly NodeWork[], weighted = 4) {
     links: { problems: () => [] },
     restored: () => [],
     notes: () => [],
+    sharedFileSystems: async () => [],
     control: async () => joinStatus([]),
   } as unknown as StatusParts);
   const metrics = createMetrics();

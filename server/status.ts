@@ -18,6 +18,7 @@ import type {
   PublishedEndpoints,
 } from './cloud-types.ts';
 import { workProblem } from './failing-work.ts';
+import { capacityOf } from './machines/capacity.ts';
 import { deviceLines, problemsOf, remoteWaitMs, repairsOf } from './machines/device-status.ts';
 import { machineProblems, placementProblems } from './machines/machine-problems.ts';
 import { type MachineStatus, machineStatus } from './machines/machine-status.ts';
@@ -42,6 +43,8 @@ export interface StatusParts {
   /** Files of the data folder that were corrupt and have been restored. */
   restored(): readonly string[];
   notes(): readonly string[];
+  /** Of this machine. Members report theirs through `control`. */
+  sharedFileSystems(): Promise<string[][]>;
   control(): Promise<ControlStatus>;
 }
 
@@ -69,6 +72,8 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       codes: codesInUse(parts),
       repaired: parts.replicator.status().done,
     });
+    const reported = control.machines.flatMap(({ sharedFileSystems = [] }) => sharedFileSystems);
+    const shared = reported.length > 0 ? reported : await parts.sharedFileSystems();
     const healed = devices.reduce((sum, device) => sum + device.healed, 0);
     const copies = { ...copiesOf(parts), healed };
     const storage = storageProblems(parts, devices, found);
@@ -118,6 +123,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       processes: [ownLine(control, parts.supervisor), ...control.processes],
       version,
       ...found,
+      capacity: capacityOf(membership.map.ring, lines, shared),
       devices,
       copies,
       ring: parts.ring(),

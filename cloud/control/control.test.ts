@@ -234,6 +234,11 @@ describe('the control service', () => {
     const routes: readonly (readonly [Verb, string, object?])[] = [
       ['GET', 'cloud/status'],
       ['GET', 'cloud/machines'],
+      ['GET', 'cloud/history'],
+      ['GET', 'cloud/buckets'],
+      ['GET', 'cloud/devices/d1/if-lost'],
+      ['GET', 'cloud/zones/r1z1/if-lost'],
+      ['POST', 'cloud/ring/plan-join', { device_bytes: [1] }],
       ['GET', 'cloud/devices'],
       ['POST', 'cloud/devices', { zone: 1 }],
       ['GET', 'cloud/ring'],

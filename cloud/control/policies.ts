@@ -16,6 +16,7 @@ export const controlRules: PolicyRules = {
   'usage:list_all': 'rule:admin_required',
   'search:own': 'rule:admin_required or role:reader',
   'search:all': 'rule:admin_required',
+  'replication:get': 'rule:admin_required or role:reader',
   // The cloud's own parts. Whoever may look at them sees where things lie, and no secret.
   'cloud:get': 'rule:admin_required',
   'device:add': 'rule:admin_required',

@@ -18,6 +18,7 @@ import { journalRoutes } from './journal.ts';
 import { meRoutes } from './me.ts';
 import { operationRoutes } from './operations.ts';
 import { controlRules } from './policies.ts';
+import { replicationRoutes } from './replication.ts';
 import { type FindContainers, searchRoutes } from './search.ts';
 import { type ListUsage, usageRoutes } from './usage.ts';
 
@@ -55,6 +56,7 @@ export function controlRoutes(parts: ControlParts): Route<Caller>[] {
     ...cloudRoutes(parts.call),
     ...hostRoutes(parts),
     ...meRoutes(parts),
+    ...replicationRoutes(parts),
     ...searchRoutes(parts),
     ...usageRoutes(parts.listUsage),
   ];

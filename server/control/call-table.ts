@@ -7,8 +7,11 @@ import { RingChangeRequest, type RingPlan } from '#membership/ring-plan';
 import type { ImportStatus, RegionPolicy, ShardState } from '#objects';
 import type { CloudInfo, CloudStatus, HostAdded, HostLine, NetworkStatus } from '../cloud-types.ts';
 import type { FailoverStatus, RecoverReport } from '../failover/failover-mode.ts';
-import type { MaintenanceLine } from '../machines/machine-types.ts';
+import type { LossForecast, MaintenanceLine } from '../machines/machine-types.ts';
 import type { UpgradeReport } from '../maintenance/planned-work.ts';
+import type { HistoryReport } from '../overview/history-report.ts';
+import type { LargestBuckets } from '../overview/largest-buckets.ts';
+import type { ReplicationBacklog } from '../overview/replication-backlog.ts';
 import type { ActionLine, DifferenceLine, RecoveryReport } from '../recovery/report.ts';
 import type { BucketCopies, ConflictPage } from '../regions/buckets/bucket-lines.ts';
 import type * as regions from '../regions/region-lines.ts';
@@ -90,6 +93,14 @@ export const callTable = {
   'missing-buckets': takes({ names: Type.Array(text(63)) }).returns<string[]>(),
   'stop-guests': takes({ graceMs: Type.Number({ minimum: 0 }) }).returns<object>(),
   'network-status': takes({}).returns<NetworkStatus>(),
+
+  history: takes({ span: Type.Enum(['minutes', 'hour', 'day', 'week']) }).returns<HistoryReport>(),
+  'forecast-loss': takes({ of: Type.Enum(['device', 'zone']), name }).returns<LossForecast>(),
+  'forecast-join': takes({
+    deviceBytes: Type.Array(integer(2 ** 30, 2 ** 50), { minItems: 1, maxItems: 100 }),
+  }).returns<RingPlan>(),
+  'largest-buckets': takes({ limit: integer(1, 1_000) }).returns<LargestBuckets>(),
+  'replication-backlog': takes(container).returns<ReplicationBacklog>(),
 
   'container-show': takes(container).returns<answers.ContainerState>(),
   'container-split': takes({ ...container, shards }).returns<ShardState>(),

@@ -38,6 +38,7 @@ import type { Bundler } from './bundle.ts';
 import type { Downloads } from './downloads.ts';
 import type { Live } from './live.ts';
 import { Accounts, LogIn } from './log-in.ts';
+import { refuse, send, sendPage, setSecurityHeaders } from './responses.ts';
 import type { Session, SessionCookies } from './session.ts';
 import type { SingleSignOn } from './single-sign-on.ts';
 
@@ -72,22 +73,6 @@ const ownNames = new Set(['cookie', 'origin', 'referer', 'x-auth-token', ownHead
 const bodyBytesMax = 16_384;
 const bodyMsMax = 30_000;
 const connectionsMax = 2_048;
-
-const policy = [
-  "default-src 'none'",
-  "script-src 'self'",
-  "style-src 'self'",
-  // Consoles show the guest's pointer and its pictures by `data:`.
-  "img-src 'self' blob: data:",
-  "font-src 'self'",
-  // Previews of videos and PDF files; the page sets the type of their blobs.
-  'media-src blob:',
-  'frame-src blob:',
-  "connect-src 'self'",
-  "form-action 'none'",
-  "base-uri 'none'",
-  "frame-ancestors 'none'",
-].join('; ');
 
 const Offer = Type.Object({
   path: Type.String({
@@ -152,10 +137,7 @@ class DashboardRoutes {
   }
 
   async answer(request: Request, response: Response): Promise<void> {
-    response.setHeader('Content-Security-Policy', policy);
-    response.setHeader('X-Content-Type-Options', 'nosniff');
-    response.setHeader('Referrer-Policy', 'no-referrer');
-    response.setHeader('Cross-Origin-Opener-Policy', 'same-origin');
+    setSecurityHeaders(response);
     try {
       await this.route(request, response);
     } catch (error) {
@@ -200,29 +182,7 @@ class DashboardRoutes {
         'method-not-allowed',
         'Dashboard pages accept only GET and HEAD. Send API requests to the API port',
       );
-    const { assets, page } = await this.parts.bundler.bundle();
-    const asset = assets.get(path);
-    if (asset !== undefined) {
-      const zips = /\bgzip\b/.test(String(request.headers['accept-encoding'] ?? ''));
-      response.writeHead(200, {
-        'Content-Type': asset.type,
-        'Cache-Control': 'public, max-age=31536000, immutable',
-        Vary: 'Accept-Encoding',
-        ...(zips ? { 'Content-Encoding': 'gzip' } : {}),
-      });
-      return void response.end(zips ? asset.gzipped : asset.body);
-    }
-    if (path.startsWith('/assets/'))
-      throw new Failure(
-        'missing',
-        'no-such-file',
-        'This dashboard asset does not exist. Reload the page',
-      );
-    response.writeHead(200, {
-      'Content-Type': 'text/html; charset=utf-8',
-      'Cache-Control': 'no-store',
-    });
-    response.end(page);
+    sendPage(request, response, await this.parts.bundler.bundle());
   }
 
   private forward(request: Request, response: Response): void {
@@ -421,35 +381,4 @@ async function readJson(request: Request): Promise<unknown> {
       { cause: error },
     );
   }
-}
-
-function send(response: Response, status: number, body: unknown): void {
-  response.writeHead(status, {
-    'Content-Type': 'application/json',
-    'Cache-Control': 'no-store',
-  });
-  response.end(JSON.stringify(body));
-}
-
-const statusOf: Readonly<Record<string, number>> = {
-  'foreign-request': 403,
-  'method-not-allowed': 405,
-  'body-too-large': 413,
-};
-const statusOfKind: Readonly<Record<string, number>> = {
-  invalid: 400,
-  denied: 401,
-  missing: 404,
-  busy: 503,
-};
-
-function refuse(response: Response, error: unknown): void {
-  if (response.headersSent) return void response.destroy();
-  const known = isFailure(error) && error.kind !== 'bug';
-  const code = known ? error.code : 'bug';
-  const message = known
-    ? error.message
-    : 'Internal error in the dashboard server. Ask the operator to check log/pileus.log.';
-  const status = known ? (statusOf[code] ?? statusOfKind[error.kind] ?? 500) : 500;
-  send(response, status, { error: { code, message } });
 }

@@ -2,9 +2,11 @@
  * Who is logged in at the dashboard. The browser holds the token encrypted in a cookie that scripts cannot read; this process puts it back into
  * each request. There is no list of sessions: any API node can open the cookie, also after a restart.
  */
+
+import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Sealer } from '#cloud/identity';
-import { type Clock, isFailure } from '#common';
+import { Sealer } from '#cloud/identity/follower';
+import { type Clock, isFailure, type Random } from '#common';
 
 export interface Session {
   readonly token: string;
@@ -24,6 +26,7 @@ export interface CookieOptions {
 const purpose = 'dashboard session';
 /** The cookie is renewed when it is older than this. */
 const renewAfterMs = 60_000;
+const cookiesMax = 16;
 
 export class SessionCookies {
   private readonly options: CookieOptions;
@@ -35,10 +38,7 @@ export class SessionCookies {
   /** The session that a request belongs to, if there is one and it has not lain idle for too long. */
   read(request: IncomingMessage): Session | undefined {
     const sealed = cookieIn(request.headers.cookie ?? '', this.nameFor(request));
-    if (sealed === undefined) return undefined;
-    const session = this.open(sealed);
-    if (session === undefined) return undefined;
-    return this.nowMs() - session.activeAtMs > this.options.idleMs ? undefined : session;
+    return sealed === undefined ? undefined : openSession(sealed, this.options);
   }
 
   write(response: ServerResponse, token: string): void {
@@ -68,18 +68,36 @@ export class SessionCookies {
     );
   }
 
-  private open(sealed: string): Session | undefined {
-    try {
-      return JSON.parse(this.options.sealer.open(purpose, sealed)) as Session;
-    } catch (error) {
-      // Made by another cloud at this address, or by nobody: whoever sends it is not logged in.
-      if (isFailure(error, 'corrupt')) return undefined;
-      throw error;
-    }
-  }
-
   private nowMs(): number {
     return Math.floor(this.options.clock.nowUs() / 1_000);
+  }
+}
+
+type Opening = Pick<CookieOptions, 'sealer' | 'clock' | 'idleMs'>;
+
+/** `salt` is the same in the whole cluster, so that each node opens the others' cookies. */
+export const sessionSealer = (salt: Buffer, random: Random): Sealer =>
+  new Sealer(
+    createHash('sha256').update('pileus dashboard sessions').update(salt).digest(),
+    random,
+  );
+
+/** For a process that only reads sessions, and does not know the name under which the controller set the cookie. */
+export function findAnySession(request: IncomingMessage, options: Opening): Session | undefined {
+  return [...(request.headers.cookie ?? '').matchAll(/\bpileus-\d+=([^;]+)/g)]
+    .slice(0, cookiesMax)
+    .map(([, sealed = '']) => openSession(sealed, options))
+    .find((session) => session !== undefined);
+}
+
+function openSession(sealed: string, { sealer, clock, idleMs }: Opening): Session | undefined {
+  try {
+    const session = JSON.parse(sealer.open(purpose, sealed)) as Session;
+    return Math.floor(clock.nowUs() / 1_000) - session.activeAtMs > idleMs ? undefined : session;
+  } catch (error) {
+    // Made by another cloud at this address, or by nobody: whoever sends it is not logged in.
+    if (isFailure(error, 'corrupt')) return undefined;
+    throw error;
   }
 }
 

@@ -67,6 +67,7 @@ async function clusterOf({
     links: { problems: () => [] },
     restored: () => [],
     notes: () => [],
+    sharedFileSystems: async () => [],
     control: async () => joinStatus([{ machines: reports }]),
   } as unknown as StatusParts);
   await expect.poll(status).toMatchObject({ healthy: true });

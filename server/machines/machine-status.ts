@@ -46,13 +46,20 @@ const soleController: MachineReport = {
   ],
 };
 
-export function machineStatus(facts: MachineFacts): MachineStatus {
+export function storageStateOf(
+  facts: Pick<MachineFacts, 'membership' | 'devices' | 'codes'>,
+): StorageState {
   const { view, map } = facts.membership;
   const unusable = idsOf(
     facts,
     ({ state, refilled }) => state === 'failed' || refilled !== undefined,
   );
-  const storage = { view, unusable, replicas: map.ring.replicaCount, codes: facts.codes };
+  return { view, unusable, replicas: map.ring.replicaCount, codes: facts.codes };
+}
+
+export function machineStatus(facts: MachineFacts): MachineStatus {
+  const { map } = facts.membership;
+  const storage = storageStateOf(facts);
   const hasMembers = facts.reports.some(({ kind }) => kind === 'member');
   const reports = hasMembers ? facts.reports : [soleController, ...facts.reports];
   const namesOf = (kind: MachineReport['kind']) =>
@@ -66,7 +73,7 @@ export function machineStatus(facts: MachineFacts): MachineStatus {
   return {
     machines,
     regions: regionLines(facts, storage, machines),
-    redundancy: redundancyOf(facts, unusable),
+    redundancy: redundancyOf(facts, storage.unusable),
   };
 }
 
@@ -99,6 +106,7 @@ function machineLine(name: string, facts: MachineFacts, storage: StorageState): 
       ...reports.flatMap(({ ifLost = [] }) => ifLost),
     ]),
     ...(reported.maintenance && { maintenance: reported.maintenance }),
+    ...(reported.dashboard && { dashboard: reported.dashboard }),
     ...(reported.drain && { drain: reported.drain }),
   };
 }
@@ -142,7 +150,7 @@ function redundancyOf(facts: MachineFacts, unusable: ReadonlySet<number>): Redun
 }
 
 /** Several members may report the same consequence. */
-function forecastOf(all: readonly Consequence[]): LossForecast {
+export function forecastOf(all: readonly Consequence[]): LossForecast {
   const consequences = [...new Map(all.map((one) => [one.text, one])).values()];
   return { survives: consequences.every(({ severity }) => severity === 'degraded'), consequences };
 }
@@ -150,5 +158,7 @@ function forecastOf(all: readonly Consequence[]): LossForecast {
 const isBeingRepaired = ({ catchingUp, refilled }: DeviceLine): boolean =>
   catchingUp === true || refilled !== undefined;
 
-const idsOf = ({ devices }: MachineFacts, matches: (device: DeviceLine) => boolean): Set<number> =>
-  new Set([...devices].flatMap(([id, device]) => (matches(device) ? id : [])));
+const idsOf = (
+  { devices }: Pick<MachineFacts, 'devices'>,
+  matches: (device: DeviceLine) => boolean,
+): Set<number> => new Set([...devices].flatMap(([id, device]) => (matches(device) ? id : [])));

@@ -55,6 +55,8 @@ export interface MachineLine {
   readonly ifLost: LossForecast;
   readonly maintenance?: MaintenanceLine;
   readonly drain?: DrainLine;
+  /** The dashboard's URL on this member, while it responds. */
+  readonly dashboard?: string;
 }
 
 export interface RingRegionLine {
@@ -64,7 +66,7 @@ export interface RingRegionLine {
 }
 
 /** What a role contributes about one machine, in `ControlStatus.machines`. Reports with the same name are merged. */
-export interface MachineReport extends Pick<MachineLine, 'maintenance' | 'drain'> {
+export interface MachineReport extends Pick<MachineLine, 'maintenance' | 'drain' | 'dashboard'> {
   readonly name: string;
   /** A report with a kind also lists a machine that has no devices. */
   readonly kind?: MachineKind;
@@ -72,6 +74,7 @@ export interface MachineReport extends Pick<MachineLine, 'maintenance' | 'drain'
   readonly controller?: boolean;
   /** Used for a machine without devices. */
   readonly up?: boolean;
+  readonly sharedFileSystems?: CapacityLine['sharedFileSystems'];
   readonly ifLost?: readonly Consequence[];
 }
 
@@ -88,4 +91,16 @@ export interface RedundancyLine {
     readonly done: number;
     readonly partitions: number;
   } | null;
+}
+
+/** Failed devices are not counted. */
+export interface CapacityLine {
+  readonly rawUsedBytes: number;
+  readonly rawFreeBytes: number;
+  /** Stored data, counting one replica. */
+  readonly usedBytes: number;
+  /** The replicated data that fits until the first file system is full. */
+  readonly freeBytes: number;
+  /** The names of the devices on each file system that has several. */
+  readonly sharedFileSystems: readonly (readonly string[])[];
 }

@@ -1,4 +1,4 @@
-/** The consequences for stored data of losing a machine or a region. Pure. */
+/** The consequences for stored data of losing a device, a machine, a zone or a region. Pure. */
 import type { Code } from '#cluster';
 import { machineOf, type RingView, redundantDomainsMin } from '#ring';
 import type { Consequence } from './machine-types.ts';
@@ -14,7 +14,7 @@ export interface StorageState {
 }
 
 export interface Loss {
-  readonly of: 'machine' | 'region';
+  readonly of: 'device' | 'machine' | 'zone' | 'region';
   readonly devices: ReadonlySet<number>;
 }
 
@@ -68,7 +68,8 @@ function ofReplicas(state: StorageState, loss: Loss, missing: ReadonlySet<number
 function remedyFor({ view, replicas }: StorageState, { of }: Loss): string {
   const domains = view.devices.flatMap((device) => {
     if (device === undefined || device.weight === 0) return [];
-    return of === 'machine' ? machineOf(device) : String(device.region);
+    const { id, zone, region } = device;
+    return { device: id, machine: machineOf(device), zone: `${region} ${zone}`, region }[of];
   });
   if (new Set(domains).size < redundantDomainsMin)
     return `store data in three ${of}s: docs/operator/machines.md`;
@@ -78,7 +79,8 @@ function remedyFor({ view, replicas }: StorageState, { of }: Loss): string {
 function ofCode({ k, m }: Code, effect: CodeEffect, { of }: Loss): Effect {
   const objects = `objects with the erasure code ${k}+${m}`;
   const needed = Math.max(redundantDomainsMin, Math.ceil((k + m) / m));
-  const remedy = `${k}+${m} needs ${needed} ${of}s with ${m} devices each: add some, or use another code`;
+  const domains = of === 'device' ? `${k + m} devices` : `${needed} ${of}s with ${m} devices each`;
+  const remedy = `${k}+${m} needs ${domains}: add some, or use another code`;
   switch (effect) {
     case 'lost':
       return {

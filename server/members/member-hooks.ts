@@ -9,6 +9,7 @@ import type { RingChange } from '#membership/ring-change';
 import type { ObjectService } from '#objects';
 import type { Replicator } from '#replicator';
 import type { CloudStatus } from '../cloud-types.ts';
+import type { HistoryRecorder } from '../overview/history-recorder.ts';
 import type { Gateway } from '../roles/gateway.ts';
 import type { ListenersTls } from '../roles/public-tls.ts';
 
@@ -17,6 +18,7 @@ export interface DataPlaneInternals {
   readonly objects: ObjectService;
   readonly identity: ObjectIdentity;
   readonly gateway: Gateway;
+  readonly recorder: HistoryRecorder;
   readonly replicator: Replicator;
   readonly links: Links;
   readonly change: RingChange;

@@ -9,6 +9,7 @@ import type { Membership } from '#membership/membership';
 import type { ObjectService } from '#objects';
 import type { CertificateAndKey, TlsIdentity } from '#wire';
 import type { CloudStatus, Only } from '../cloud-types.ts';
+import type { HistoryRecorder } from '../overview/history-recorder.ts';
 import type { RoleContext } from '../roles/context.ts';
 import type { Gateway } from '../roles/gateway.ts';
 import type { ControlCalls, ControlPlane, ControlStatus } from '../roles/plane-interfaces.ts';
@@ -134,6 +135,7 @@ export interface MemberContext {
   readonly cluster: Cluster;
   readonly objects: ObjectService;
   readonly gateway: Gateway;
+  readonly recorder: HistoryRecorder;
   /** The controller's control plane, on whichever member it runs. */
   readonly control: ControlPlane;
   /** This member's current certificate, for its address, with the common name `ID.member`. Also in `secrets/member.pem` and `member.key`. */

@@ -8,6 +8,7 @@ export const memberRoles: readonly MemberRole[] = [
   async (...role) => (await import('../failover/open-failover.ts')).openFailover(...role),
   async (...role) => (await import('../address/address-role.ts')).addressRole(...role),
   async (...role) => (await import('../maintenance/maintenance-role.ts')).maintenanceRole(...role),
+  async (...role) => (await import('../overview/overview-role.ts')).overviewRole(...role),
   async (member, opened) => {
     if (member.only === 'all')
       await (await import('../hosts/members/member-host.ts')).openMemberHost(member, opened);

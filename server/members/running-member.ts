@@ -271,7 +271,7 @@ export class RunningMember {
   private roleContext(): MemberContext {
     const { core, added, leadership, shared, address, control } = this;
     const { folder, place, only, context, salt, membership, dataPlane } = this.parts;
-    const { cluster, objects, gateway } = dataPlane.internals;
+    const { cluster, objects, gateway, recorder } = dataPlane.internals;
     return {
       folder,
       place,
@@ -282,6 +282,7 @@ export class RunningMember {
       cluster,
       objects,
       gateway,
+      recorder,
       leadership,
       shared,
       address,

@@ -25,7 +25,7 @@ export interface HttpRoute {
   /** If it is known to listen. */
   find(): HttpTarget | undefined;
   /** Waits for it; fails when that takes too long. */
-  get(hasLeft: () => boolean): Promise<HttpTarget>;
+  get(hasLeft: () => boolean, request?: IncomingMessage): Promise<HttpTarget>;
 }
 
 export interface ApiListenerParts {
@@ -59,7 +59,7 @@ export async function listenForApi(parts: ApiListenerParts): Promise<{ close(): 
     const hasLeft = () => !request.socket.readable;
     const giveUp = () => refuse(response, 503, unavailable);
     route()
-      .get(hasLeft)
+      .get(hasLeft, request)
       .then((to) => (hasLeft() ? giveUp() : forward(to)), giveUp);
   };
   const options = {

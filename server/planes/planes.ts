@@ -189,10 +189,12 @@ export class Planes {
 
   private async startMember(member: RunningMember, parts: MemberParts): Promise<void> {
     const forwarder = new Forwarder(socketsOf(parts.folder).dashboard);
-    const route = member.controller.route(
+    const toController = member.controller.route(
       'dashboard',
       this.localRoute(() => forwarder),
     );
+    const { withoutController } = await import('../dashboard/without-controller.ts');
+    const route = withoutController(toController, member, parts);
     await this.listenAt('dashboard', parts, () => route).catch((error: unknown) => {
       const outages = [`the dashboard does not listen on ${parts.place.host}: ${messageOf(error)}`];
       member.status.roles.push(async () => ({ outages }));

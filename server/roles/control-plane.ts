@@ -7,6 +7,7 @@ import { findCluster } from '../cluster-file.ts';
 import { dispatch } from '../control/dispatch.ts';
 import { readFirstStart } from '../first-start.ts';
 import type { ControllerMember } from '../members/member-interfaces.ts';
+import { largestBuckets } from '../overview/largest-buckets.ts';
 import { addressOf } from '../ports.ts';
 import { openControlSide } from '../regions/control-side.ts';
 import { isEnabled } from '../services/service-table.ts';
@@ -112,6 +113,7 @@ export async function openControlPlane(
     ...userCalls(identity, access),
     ...operationCalls(controller),
     ...firstBucketCalls({ identity, admin, objects }),
+    'largest-buckets': largestBuckets({ identity, objects, clock: systemClock }),
     ...services.calls(),
     ...(await openControlSide({ identity, data, mirrors }, opened)),
   };

@@ -1,15 +1,13 @@
 /** The dashboard of this cloud: a port of its own before the API of the same process. */
-import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { trustedProxiesOf } from '#cloud/api/settings';
-import { Sealer } from '#cloud/identity';
 import { type Address, clientOf, originOf, type ServerTls, systemClock } from '#common';
 import type { Only } from '../cloud-types.ts';
 import { Bundler } from '../dashboard/bundle.ts';
 import { Downloads } from '../dashboard/downloads.ts';
 import { type DashboardListener, listenDashboard } from '../dashboard/listener.ts';
 import { Live } from '../dashboard/live.ts';
-import { SessionCookies } from '../dashboard/session.ts';
+import { SessionCookies, sessionSealer } from '../dashboard/session.ts';
 import { followSignOns } from '../dashboard/sign-ons.ts';
 import { SingleSignOn } from '../dashboard/single-sign-on.ts';
 import type { RoleContext } from './context.ts';
@@ -35,7 +33,6 @@ export function dashboardOf(
   { address, socketPath, tls, only, s3Endpoint, salt, signOnsPath, followStores }: DashboardOptions,
 ): Promise<DashboardListener> {
   const log = parent.child({ room: 'dashboard' });
-  const key = createHash('sha256').update('pileus dashboard sessions').update(salt).digest();
   const { api, events, authenticate, identity } = controller;
   const live = new Live({ events, authenticate, clock: systemClock, log });
   controller.onAnswered((record) => live.answered(record));
@@ -51,7 +48,7 @@ export function dashboardOf(
     return isPublic ? publicUrl.origin : own;
   };
   const sealing = {
-    sealer: new Sealer(key, random),
+    sealer: sessionSealer(salt, random),
     clock: systemClock,
     // API nodes behind one load balancer must agree on the names of cookies.
     port: publicUrl === null ? address.port : Number(publicUrl.port),

@@ -34,7 +34,9 @@ import { serveControl } from '../control/server.ts';
 import { HostsListener } from '../hosts/listener.ts';
 import { importCalls } from '../import/import-calls.ts';
 import { addressWarnings } from '../listeners/address-warnings.ts';
+import { watchFileSystems } from '../machines/shared-file-systems.ts';
 import type { DataPlaneInternals, MemberSlot } from '../members/member-hooks.ts';
+import { openOverview } from '../overview/open-overview.ts';
 import { gatewayCalls, objectCalls, rowCalls } from '../planes/storage-calls.ts';
 import { type Supervisor, tellSupervisorReady } from '../planes/supervisor.ts';
 import { addressOf } from '../ports.ts';
@@ -186,6 +188,7 @@ export async function openDataPlane(
     restored: () => restoredFiles(folder),
     shards: objects.shards,
     notes: () => warnings,
+    sharedFileSystems: watchFileSystems(folder, membership),
     control: async () =>
       joinStatus([await control().status(), tls?.report() ?? {}, regions.status() ?? {}]),
   });
@@ -208,8 +211,12 @@ export async function openDataPlane(
     address: addressOf(place, 'hosts'),
     shareFiles: async () => member()?.shareFiles(),
   };
+  const traffic = new TrafficCounts();
+  const overviewParts = { folder, membership, replicator, objects, policies, traffic, status };
+  const overview = await openOverview(overviewParts, context, opened);
   const calls = {
     status: () => status(),
+    ...overview.calls,
     ...containerCalls(objects),
     ...importCalls(objects),
     ...keyCalls(objects),
@@ -246,7 +253,6 @@ export async function openDataPlane(
       admit: (socket) => admit(socket, nodeParts),
     },
   });
-  const traffic = new TrafficCounts();
   const { authenticator, identity, changed } = followIdentity(parts, control, context, opened);
   let listeners: Pick<DataPlane, 'swift' | 's3'> | undefined;
   const listening = () => {
@@ -264,6 +270,7 @@ export async function openDataPlane(
       change,
       tls,
       identity,
+      recorder: overview.recorder,
       deviceIds: nodeParts.deviceIds,
     },
     data: {

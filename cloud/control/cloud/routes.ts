@@ -4,6 +4,7 @@ import { type ApiReply, type Caller, closedObject, type Route, routesFor } from 
 import { isFailure } from '#common';
 import { machineRoutes } from './machines.ts';
 import { asked, type OperatorCall } from './operator-calls.ts';
+import { overviewRoutes } from './overview.ts';
 import { regionRoutes } from './regions.ts';
 
 const route = routesFor<Caller>();
@@ -47,6 +48,7 @@ export function cloudRoutes(call: OperatorCall): Route<Caller>[] {
     ...nodeRoutes(call),
     ...machineRoutes(call),
     ...regionRoutes(call),
+    ...overviewRoutes(call),
   ];
 }
 

@@ -15,10 +15,10 @@ export const allowed: readonly Allowance[] = [
     why: 'clients find versions and paths before they log in',
   },
   {
-    what: /^GET \/control\/v1\/regions$/,
+    what: /^GET \/control\/v1\/(regions|replication\/policies)$/,
     who: ['without roles', 'reader', 'other member', 'other manager'],
     says: /^200 /,
-    why: "every user may see the regions' names and public addresses",
+    why: "every user may see the regions' names, public addresses and storage policies",
   },
   {
     what: /^GET \/v3\/(domains|projects)\/:(domain|project)_id(\/tags)?$/,

@@ -1,0 +1,103 @@
+/** The replication state of a project's own buckets and volumes, for which S3 and Cinder have no call. */
+import { type ApiRequest, type AskNeighbour, type Caller, type Route, routesFor } from '#cloud/api';
+import { asked, type OperatorCall } from './cloud/operator-calls.ts';
+import { askAs, type Json } from './neighbours.ts';
+
+const route = routesFor<Caller>();
+type Request = ApiRequest<Caller, unknown>;
+
+interface Backlog {
+  readonly error: string | null;
+}
+
+interface RegionLine {
+  readonly name: string;
+  readonly state: string;
+  readonly replication: {
+    readonly lag_seconds: number;
+    readonly resources: readonly (Backlog & { readonly kind: string; readonly name: string })[];
+  } | null;
+}
+
+interface BucketCopies {
+  readonly policy: string;
+  readonly home: string | null;
+  readonly regions: readonly string[];
+  readonly leaving: readonly string[];
+}
+
+export function replicationRoutes({
+  call,
+  ask,
+}: {
+  readonly call: OperatorCall;
+  readonly ask: AskNeighbour;
+}): Route<Caller>[] {
+  const regionLines = async () => (await asked(call, 'region-status')) as readonly RegionLine[];
+  return [
+    route.get('/v1/replication/policies', {
+      policy: 'region:list',
+      handle: async () => ({ body: { policies: await asked(call, 'policy-list') } }),
+    }),
+    route.get('/v1/replication/buckets/:name', {
+      policy: 'replication:get',
+      handle: async (request) => {
+        const place = {
+          account: `AUTH_${request.caller?.projectId}`,
+          container: request.params.name,
+        };
+        const { policy, home, regions, leaving } = (await asked(
+          call,
+          'policy-show',
+          place,
+        )) as BucketCopies;
+        const resource = { kind: 'bucket', name: `${place.account}/${place.container}` };
+        const copies = (await regionLines())
+          .filter(({ name }) => regions.includes(name) || leaving.includes(name))
+          .map((line) => ({
+            // The region's lag is an upper bound for a bucket that it does not list.
+            ...(findCopy(request, line, resource) ?? {
+              region: line.name,
+              state: line.state,
+              lag_seconds: line.replication?.lag_seconds ?? null,
+            }),
+            leaving: leaving.includes(line.name),
+          }));
+        const rules = (await asked(call, 'replication-backlog', place)) as Backlog;
+        return { body: { policy, home, copies, rules: backlogView(request, rules) } };
+      },
+    }),
+    route.get('/v1/replication/volumes/:volume_id', {
+      policy: 'replication:get',
+      handle: async (request) => {
+        const path = `/volume/v3/volumes/${encodeURIComponent(request.params.volume_id ?? '')}`;
+        const { volume } = await askAs(ask, request, { path });
+        const resource = { kind: 'volume', name: String((volume as Json | undefined)?.id) };
+        const copies = (await regionLines()).flatMap(
+          (line) => findCopy(request, line, resource) ?? [],
+        );
+        return { body: { copies } };
+      },
+    }),
+  ];
+}
+
+function findCopy(
+  request: Request,
+  line: RegionLine,
+  wanted: { readonly kind: string; readonly name: string },
+): Json | undefined {
+  const found = line.replication?.resources.find(
+    ({ kind, name }) => kind === wanted.kind && name === wanted.name,
+  );
+  if (found === undefined) return undefined;
+  const { kind: _kind, name: _name, ...backlog } = found;
+  return { region: line.name, state: line.state, ...backlogView(request, backlog) };
+}
+
+/** An error can name the operator's hosts, and objects that a bucket policy hides from the caller. */
+const backlogView = (request: Request, backlog: Backlog): Json => ({
+  ...backlog,
+  failing: backlog.error !== null,
+  error: request.may('cloud:get') ? backlog.error : null,
+});

@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest';
+import { capacityOf, type DeviceUsage } from './capacity.ts';
+
+const ring = { partitionCount: 2, rows: [0, 1, 2].map((id) => Uint16Array.of(id, id)) };
+
+const devices = (...changes: readonly Partial<DeviceUsage>[]) =>
+  new Map<number, DeviceUsage>(
+    changes.map((change, id) => [
+      id,
+      { name: `d${id + 1}`, state: 'ok', usedBytes: 10, freeBytes: 90, ...change },
+    ]),
+  );
+
+test('devices on one file system share its free space', () => {
+  expect(capacityOf(ring, devices({}, {}, {}), [['d1', 'd2', 'd3']])).toMatchObject({
+    rawUsedBytes: 30,
+    rawFreeBytes: 90,
+    usedBytes: 10,
+    freeBytes: 30,
+  });
+});
+
+test('the fullest device limits the usable space, unless it has no partitions', () => {
+  const found = capacityOf(ring, devices({}, {}, { freeBytes: 20 }, { freeBytes: 1 }), []);
+  expect(found).toMatchObject({ rawFreeBytes: 201, freeBytes: 20 });
+});
+
+test('a failed or refilling device does not change the amount of stored data', () => {
+  const failed = { state: 'failed', usedBytes: 0, freeBytes: 0 } as const;
+  const refilling = { usedBytes: 1, refilled: { done: 0, partitions: 2 } };
+  expect(capacityOf(ring, devices({}, failed, refilling), [])).toMatchObject({
+    usedBytes: 10,
+    freeBytes: 90,
+  });
+  expect(capacityOf(ring, devices(failed, failed, failed), [])).toMatchObject({
+    usedBytes: 0,
+    freeBytes: 0,
+  });
+});

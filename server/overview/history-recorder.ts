@@ -1,0 +1,118 @@
+/** Records the traffic of the whole cluster. Every member does so, and fills its gaps from the others (docs/decisions/0074-operator-overview.md). */
+import { type Clock, type Disk, type Logger, readWhole, replaceWhole } from '#common';
+import {
+  addCounts,
+  decodeHistory,
+  emptyHistory,
+  encodeHistory,
+  type History,
+  mergeHistories,
+  spans,
+  withSample,
+} from './history.ts';
+
+export interface Reading {
+  /** Changes when the process restarts, and its counters with it. */
+  readonly run: string;
+  readonly counts: readonly number[];
+}
+
+export interface HistoryPeer {
+  reading(): Promise<Reading>;
+  history(): Promise<History>;
+}
+
+/** Returns the answers of the other members that respond in time. */
+export type AskPeers = <T>(ask: (peer: HistoryPeer) => Promise<T>) => Promise<T[]>;
+
+export interface RecorderParts {
+  readonly path: string;
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly log: Logger;
+  reading(): Promise<Reading>;
+  usedBytes(): Promise<number>;
+}
+
+const fileBytesMax = 4 * 1024 * 1024;
+const everyMs = { usage: 30_000, merge: 600_000, save: 600_000 } as const;
+/** What a member counted during a longer silence is dropped, since it would appear as one spike. */
+const silenceMsMax = 60_000;
+
+export class HistoryRecorder {
+  history: History = emptyHistory;
+  askPeers: AskPeers = async () => [];
+  private readonly parts: RecorderParts;
+  private readonly previous = new Map<string, Reading & { readonly atMs: number }>();
+  private readonly dueMs = { usage: 0, merge: 0, save: 0 };
+  private sampledMs: number | undefined;
+  private usedBytes = 0;
+
+  constructor(parts: RecorderParts) {
+    this.parts = parts;
+    this.postpone('save');
+  }
+
+  asPeer(): HistoryPeer {
+    return { reading: this.parts.reading, history: async () => this.history };
+  }
+
+  /** Graphs are no reason to refuse a start, so a file that cannot be read is only logged. */
+  async load(): Promise<void> {
+    const { disk, path, log } = this.parts;
+    try {
+      if (await disk.exists(path))
+        this.history = decodeHistory(await readWhole(disk, path, fileBytesMax));
+    } catch (error) {
+      log.warn({ err: error, path }, 'cannot read the metrics history; starting a new one');
+    }
+  }
+
+  async save(): Promise<void> {
+    const { disk, path, log } = this.parts;
+    this.postpone('save');
+    if (this.history === emptyHistory) return;
+    await replaceWhole(disk, path, encodeHistory(this.history)).catch((error: unknown) =>
+      log.warn({ err: error, path }, 'cannot save the metrics history; it stays in memory'),
+    );
+  }
+
+  async sample(): Promise<void> {
+    const { clock } = this.parts;
+    const [atMs, endS] = [clock.monotonicMs(), Math.floor(clock.nowUs() / 1e6)];
+    const [own, others] = await Promise.all([
+      this.parts.reading(),
+      this.askPeers((peer) => peer.reading()),
+    ]);
+    const counts = [own, ...others].map((one) => this.increaseOf(one, atMs)).reduce(addCounts);
+    for (const [run, last] of this.previous)
+      if (atMs - last.atMs > silenceMsMax) this.previous.delete(run);
+    const seconds = Math.round(atMs - (this.sampledMs ?? atMs)) / 1_000;
+    this.sampledMs = atMs;
+    if (seconds === 0) return;
+    if (atMs >= this.dueMs.usage) {
+      this.usedBytes = await this.parts.usedBytes();
+      this.postpone('usage');
+    }
+    this.history = withSample(this.history, { endS, seconds, counts, usedBytes: this.usedBytes });
+    if (atMs >= this.dueMs.merge && others.length > 0) await this.merge(endS - spans.minutes.stepS);
+    if (atMs >= this.dueMs.save) await this.save();
+  }
+
+  /** The first reading of a process is only its baseline. */
+  private increaseOf(reading: Reading, atMs: number): number[] {
+    const last = this.previous.get(reading.run);
+    this.previous.set(reading.run, { ...reading, atMs });
+    return reading.counts.map((count, at) => count - (last?.counts[at] ?? count));
+  }
+
+  private async merge(untilS: number): Promise<void> {
+    this.postpone('merge');
+    for (const other of await this.askPeers((peer) => peer.history()))
+      this.history = mergeHistories(this.history, other, untilS);
+  }
+
+  private postpone(work: keyof typeof everyMs): void {
+    this.dueMs[work] = this.parts.clock.monotonicMs() + everyMs[work];
+  }
+}

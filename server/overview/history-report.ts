@@ -1,0 +1,68 @@
+/** Turns the history into rates, latency percentiles and the growth of stored data. Pure. */
+import { durationBuckets } from '#common';
+import { counterNames } from './counters.ts';
+import { type History, type Sample, type Span, spans } from './history.ts';
+
+export interface HistoryReport {
+  /** Seconds since 1970, like `times`. */
+  readonly now: number;
+  readonly step_seconds: number;
+  readonly times: readonly number[];
+  /** One value for each of `times`. Counters are per second; a latency is null without requests. */
+  readonly series: Readonly<Record<string, readonly (number | null)[]>>;
+  /** Null until there are enough samples. */
+  readonly growth: { readonly bytes_per_second: number; readonly observed_seconds: number } | null;
+}
+
+const trendSamplesMin = 4;
+
+export function reportOf(history: History, span: Span, nowS: number): HistoryReport {
+  const samples = history[span].filter(({ endS }) => endS > nowS - spans[span].lengthS);
+  const rates = counterNames.map((name, at) => [
+    name,
+    samples.map(({ counts, seconds }) => rounded((counts[at] ?? 0) / seconds)),
+  ]);
+  return {
+    now: nowS,
+    step_seconds: spans[span].stepS,
+    times: samples.map(({ endS }) => endS),
+    series: {
+      ...Object.fromEntries(rates),
+      latency_p50_seconds: samples.map((sample) => percentile(sample, 0.5)),
+      latency_p99_seconds: samples.map((sample) => percentile(sample, 0.99)),
+      used_bytes: samples.map(({ usedBytes }) => usedBytes),
+    },
+    growth: growthOf(history),
+  };
+}
+
+const rounded = (value: number): number => Number(value.toPrecision(4));
+
+/** Interpolates within a bucket, as Prometheus' `histogram_quantile` does. */
+function percentile({ counts }: Sample, share: number): number | null {
+  const rank = share * (counts[0] ?? 0);
+  if (rank === 0) return null;
+  let [lowerS, below] = [0, 0];
+  for (const [at, upperS] of durationBuckets.entries()) {
+    const count = counts[counterNames.length + at] ?? 0;
+    if (count >= rank)
+      return rounded(lowerS + ((upperS - lowerS) * (rank - below)) / (count - below));
+    [lowerS, below] = [upperS, count];
+  }
+  return lowerS;
+}
+
+/** A least-squares line through the longest span that has enough samples. */
+function growthOf({ week, day, hour }: History): HistoryReport['growth'] {
+  const samples = [week, day, hour].find(({ length }) => length >= trendSamplesMin);
+  if (samples === undefined) return null;
+  const mean = (of: (sample: Sample) => number) =>
+    samples.reduce((sum, sample) => sum + of(sample), 0) / samples.length;
+  const [meanS, meanBytes] = [mean(({ endS }) => endS), mean(({ usedBytes }) => usedBytes)];
+  const covariance = mean(({ endS, usedBytes }) => (endS - meanS) * (usedBytes - meanBytes));
+  const times = samples.map(({ endS }) => endS);
+  return {
+    bytes_per_second: rounded(covariance / mean(({ endS }) => (endS - meanS) ** 2)),
+    observed_seconds: Math.max(...times) - Math.min(...times),
+  };
+}

@@ -1,0 +1,82 @@
+import { expect, test } from 'vitest';
+import { type Clock, durationBuckets, silentLogger, systemDisk } from '#common';
+import { counterNames } from './counters.ts';
+import { emptyHistory, type History, mergeHistories, type Sample, withSample } from './history.ts';
+import { HistoryRecorder } from './history-recorder.ts';
+import { reportOf } from './history-report.ts';
+
+const sampleAt = (endS: number): Sample => ({
+  endS,
+  seconds: 5,
+  usedBytes: 7 * endS,
+  counts: [10],
+});
+const historyOf = (times: readonly number[]): History =>
+  times.map(sampleAt).reduce(withSample, emptyHistory);
+
+test('coarse spans sum the fine samples, and old ones expire', () => {
+  const history = historyOf(Array.from({ length: 120 }, (_, at) => 5 * at));
+  expect(history.minutes).toHaveLength(60);
+  const report = reportOf(history, 'day', 600);
+  expect([report.times, report.series.requests]).toEqual([
+    [295, 595],
+    [2, 2],
+  ]);
+  expect(report.growth).toEqual({ bytes_per_second: 7, observed_seconds: 540 });
+  expect(reportOf(history, 'minutes', 2_000).times).toEqual([]);
+  expect(reportOf(historyOf([5, 10]), 'hour', 10).growth).toBeNull();
+});
+
+test('times stay in order when the clock is set back', () => {
+  expect(reportOf(historyOf([5, 100, 50]), 'minutes', 50).times).toEqual([5, 50]);
+});
+
+test("a member fills its gaps from another's history, and counts nothing twice", () => {
+  const merged = mergeHistories(historyOf([5, 20]), historyOf([6, 11, 16, 21, 26]), 20);
+  expect(merged.minutes).toEqual([5, 11, 16, 20].map(sampleAt));
+});
+
+test('percentiles are interpolated within their bucket', () => {
+  const counts = [
+    ...counterNames.map(() => 100),
+    ...durationBuckets.map((bound) => (bound >= 0.01 ? 100 : 0)),
+  ];
+  const samples = [
+    { ...sampleAt(5), counts },
+    { ...sampleAt(10), counts: [0] },
+  ];
+  const { series } = reportOf(samples.reduce(withSample, emptyHistory), 'minutes', 10);
+  expect([series.latency_p50_seconds, series.latency_p99_seconds]).toEqual([
+    [0.0075, null],
+    [0.00995, null],
+  ]);
+});
+
+test('members are summed, also when one is late or restarts', async () => {
+  let nowMs = 0;
+  const recorder = new HistoryRecorder({
+    path: '',
+    disk: systemDisk,
+    log: silentLogger,
+    clock: { monotonicMs: () => nowMs, nowUs: () => nowMs * 1_000 } as Clock,
+    reading: async () => ({ run: 'own', counts: [nowMs / 5_000] }),
+    usedBytes: async () => 0,
+  });
+  for (const [run, count] of [
+    ['a', 500],
+    ['a', 510],
+    ['late', 0],
+    ['a', 530],
+    ['b', 0],
+    ['b', 10],
+  ] as const) {
+    const peer = {
+      reading: async () => ({ run, counts: [count] }),
+      history: async () => emptyHistory,
+    };
+    recorder.askPeers = async (ask) => (run === 'late' ? [] : [await ask(peer)]);
+    await recorder.sample();
+    nowMs += 5_000;
+  }
+  expect(recorder.history.minutes.flatMap(({ counts }) => counts)).toEqual([11, 1, 21, 1, 11]);
+});

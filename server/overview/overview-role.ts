@@ -1,0 +1,37 @@
+/** On a member: exchanges counters and histories with the others, and reports what only this machine knows. */
+import { isFailure } from '#common';
+import { watchFileSystems } from '../machines/shared-file-systems.ts';
+import type { MemberRole } from '../members/member-interfaces.ts';
+import { unlessLate } from '../planes/unless-late.ts';
+import { addressOf } from '../ports.ts';
+import type { HistoryPeer } from './history-recorder.ts';
+
+const service = 'metrics-history';
+const answerMsMax = 2_000;
+
+export const overviewRole: MemberRole = async (member) => {
+  const { peers, recorder, folder, membership, context } = member;
+  peers.offer<HistoryPeer>(service, recorder.asPeer());
+  recorder.askPeers = async (ask) => {
+    const others = peers
+      .list()
+      .filter(({ name }) => name !== peers.self.name && peers.isReachable(name));
+    const answers = await Promise.all(
+      others.map(({ name }) =>
+        unlessLate(answerMsMax, ask(peers.of<HistoryPeer>(name, service))).catch(
+          (error: unknown) => {
+            if (isFailure(error, 'unreachable')) return undefined;
+            throw error;
+          },
+        ),
+      ),
+    );
+    return answers.filter((answer) => answer !== undefined);
+  };
+  const fileSystems = watchFileSystems(folder, membership);
+  const { host, port } = addressOf(peers.self, 'dashboard');
+  const dashboard = `${context.settings.api.tls ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${port}/`;
+  member.addStatus(async () => ({
+    machines: [{ name: peers.self.name, dashboard, sharedFileSystems: await fileSystems() }],
+  }));
+};
