@@ -5,6 +5,7 @@ import type { BlockGatewaySettings } from '../settings.ts';
 import type { NbdExports, NbdOrigin } from './exports.ts';
 import { type Handshake, handshakeBytesMax, type Negotiated } from './handshake.ts';
 import { HandshakeInput } from './input.ts';
+import type { IoCounts } from './io-counts.ts';
 import { Link } from './link.ts';
 import { type IoBuffers, ReplyWriter } from './reply-writer.ts';
 import type { NbdTls } from './tls.ts';
@@ -21,6 +22,7 @@ export interface ConnectionOptions {
   readonly log: Logger;
   readonly tls?: NbdTls;
   readonly buffers: IoBuffers;
+  readonly counts: IoCounts;
   /** The handshake is over, one way or the other. */
   readonly negotiated: () => void;
   /** The client is gone. */
@@ -137,7 +139,7 @@ export class Connection {
   }
 
   private transmit(done: Negotiated): void {
-    const { settings, buffers, log } = this.options;
+    const { settings, buffers, counts, log } = this.options;
     if (this.closed) {
       done.attachment.release();
       return;
@@ -155,6 +157,7 @@ export class Connection {
       contexts: done.contexts,
       replies,
       buffers,
+      counts,
       structured: done.structured,
       requestsMax: settings.requestsInFlightMax,
       bytesMax: settings.requestBytesInFlightMax,

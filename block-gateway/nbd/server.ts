@@ -1,11 +1,19 @@
 /** The NBD server: listens, counts, and gives each connection a receive buffer of its own that is used again and again. */
 import { createServer, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { type Address, type Clock, type Logger, type Net, renderAddress } from '#common';
+import {
+  type Address,
+  type Clock,
+  type Logger,
+  type Metrics,
+  type Net,
+  renderAddress,
+} from '#common';
 import type { BlockGatewaySettings } from '../settings.ts';
 import { Connection } from './connection.ts';
 import type { NbdExports, NbdOrigin } from './exports.ts';
 import { type Handshake, negotiate } from './handshake.ts';
+import { countIo } from './io-counts.ts';
 import { IoBuffers } from './reply-writer.ts';
 import { sharedExports } from './shared-exports.ts';
 import type { NbdTls } from './tls.ts';
@@ -16,6 +24,7 @@ export interface NbdServerOptions {
   readonly net: Net;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly metrics?: Metrics;
   /** Without it STARTTLS is refused. */
   readonly tls?: NbdTls;
 }
@@ -42,6 +51,7 @@ export function createNbdServer(options: NbdServerOptions): NbdServer {
   const servers: ReturnType<typeof createServer>[] = [];
   const buffers = new IoBuffers();
   const exports = sharedExports(options.exports, settings.connectionsMax);
+  const counts = options.metrics === undefined ? {} : countIo(options.metrics);
   let handshakes = 0;
   let isClosed = false;
 
@@ -66,6 +76,7 @@ export function createNbdServer(options: NbdServerOptions): NbdServer {
       client,
       handshake,
       buffers,
+      counts,
       negotiated: () => {
         handshakes--;
       },

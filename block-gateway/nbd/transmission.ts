@@ -5,6 +5,7 @@
 import { Failure, isFailure, type Logger } from '#common';
 import { around, ByteDevice, inside, within } from './byte-device.ts';
 import type { NbdAttachment, NbdDevice, StatusRun } from './exports.ts';
+import type { IoCounts } from './io-counts.ts';
 import {
   baseAllocationId,
   blockSizes,
@@ -31,6 +32,7 @@ export interface TransmissionOptions {
   readonly contexts: readonly (string | undefined)[];
   readonly replies: ReplyWriter;
   readonly buffers: IoBuffers;
+  readonly counts: IoCounts;
   readonly structured: boolean;
   readonly requestsMax: number;
   readonly bytesMax: number;
@@ -158,6 +160,11 @@ export class Transmission {
   /** Carries a request out; returns how many bytes of `bytes` its payload took. */
   private begin(request: Request, bytes: Buffer, at: number): number {
     const error = this.refusal(request);
+    const counts = this.options.counts[request.type];
+    if (counts !== undefined && error === 0) {
+      counts.requests.value += 1;
+      counts.bytes.value += request.length;
+    }
     if (request.type === command.write) return this.beginWrite(request, error, bytes, at);
     if (error !== 0) this.refuse(request, error);
     else this.carryOut(request);

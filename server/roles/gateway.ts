@@ -146,6 +146,7 @@ export async function openGateway(
       const pskOf = (identity: string) => volumes.attachments.pskOf(identity);
       const { openExports } = settings;
       server = createNbdServer({
+        metrics,
         exports: volumeExports(volumes, {
           openExports,
           ready: routing?.promise,

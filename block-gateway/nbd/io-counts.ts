@@ -1,0 +1,20 @@
+/** Reads and writes of all NBD connections. A relayed connection counts at the volume's holder. */
+import { type Count, Counts, type Metrics } from '#common';
+import { command } from './protocol.ts';
+
+/** By NBD command. */
+export type IoCounts = Readonly<
+  Record<number, { readonly requests: Count; readonly bytes: Count }>
+>;
+
+export function countIo(registry: Metrics): IoCounts {
+  const counter = (name: string, help: string) =>
+    new Counts({ name, help, type: 'counter', registry });
+  const requests = counter('pileus_volume_requests_total', 'NBD reads and writes');
+  const bytes = counter('pileus_volume_bytes_total', 'Bytes of NBD reads and writes');
+  const lines = (direction: string) => ({
+    requests: requests.line({ direction }),
+    bytes: bytes.line({ direction }),
+  });
+  return { [command.read]: lines('read'), [command.write]: lines('write') };
+}
