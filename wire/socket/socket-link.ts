@@ -30,6 +30,8 @@ interface Waiting {
 const nonceBytes = 32;
 /** Intervals of silence after which the other end is given up. */
 const silenceMax = 2;
+/** Node.js encrypts a TLS socket's whole backlog into one buffer that it never shrinks, so further messages wait in the link. */
+const tlsBacklogBytesMax = 512 * 1024;
 const alive = Buffer.alloc(lengthBytes);
 const neverSent = new Failure(
   'unreachable',
@@ -49,6 +51,7 @@ export class SocketLink implements Link {
   private events: LinkEvents | undefined;
   private proof: Proof | undefined;
   private waiting: Waiting[] = [];
+  private backlogBytesMax = Number.POSITIVE_INFINITY;
   private ending = false;
   private failure: unknown;
   private paused = false;
@@ -85,7 +88,9 @@ export class SocketLink implements Link {
     socket.on('error', (error) => {
       this.failure ??= error;
     });
-    socket.on('end', () => socket.end());
+    if ('encrypted' in socket) this.backlogBytesMax = tlsBacklogBytesMax;
+    socket.on('drain', () => this.writeWaiting());
+    socket.on('end', () => this.endWriting());
     socket.on('close', () => this.finish());
     this.proof?.start();
     this.beatLater();
@@ -101,8 +106,8 @@ export class SocketLink implements Link {
   }
 
   write(pieces: readonly Buffer[], sent: Sent): void {
-    if (this.proof !== undefined) this.waiting.push({ pieces, sent });
-    else this.writeNow(pieces, sent);
+    if (this.waiting.length === 0 && this.hasRoom) this.writeNow(pieces, sent);
+    else this.waiting.push({ pieces, sent });
   }
 
   pause(): void {
@@ -120,7 +125,7 @@ export class SocketLink implements Link {
     if (this.proof === undefined) {
       const encoder = new Encoder(1024, lengthBytes);
       writeFrame(encoder, 0, 0, (to) => writeFailed(to, why));
-      this.writeNow(encoder.pieces(), () => undefined);
+      this.write(encoder.pieces(), () => undefined);
     }
     this.end();
   }
@@ -128,7 +133,7 @@ export class SocketLink implements Link {
   end(): void {
     this.ending = true;
     this.reader.stop();
-    this.socket?.end();
+    this.endWriting();
     // So that the other end's goodbye is noticed.
     this.resume();
   }
@@ -153,9 +158,7 @@ export class SocketLink implements Link {
     const rest = this.proof.push(bytes);
     if (rest === undefined) return;
     this.proof = undefined;
-    const { waiting } = this;
-    this.waiting = [];
-    for (const { pieces, sent } of waiting) this.writeNow(pieces, sent);
+    this.writeWaiting();
     if (rest.length > 0) this.reader.push(rest);
   }
 
@@ -168,6 +171,27 @@ export class SocketLink implements Link {
       if (error instanceof Failure) this.refuse(error);
       else this.destroy();
     }
+  }
+
+  /** Also true of a closed socket, where a write fails at once. */
+  private get hasRoom(): boolean {
+    const { proof, socket } = this;
+    if (proof !== undefined) return false;
+    return socket?.writable !== true || socket.writableLength < this.backlogBytesMax;
+  }
+
+  private writeWaiting(): void {
+    while (this.hasRoom) {
+      const next = this.waiting.shift();
+      if (next === undefined) return;
+      this.writeNow(next.pieces, next.sent);
+    }
+  }
+
+  private endWriting(): void {
+    this.backlogBytesMax = Number.POSITIVE_INFINITY;
+    this.writeWaiting();
+    this.socket?.end();
   }
 
   private writeNow(pieces: readonly Buffer[], sent: Sent): void {
