@@ -128,8 +128,7 @@ async function statusOf(
     // A member that has just gone silent must not delay `status`.
     const late = systemClock.sleep(300).then(() => []);
     const holders = await Promise.race([holdersOf(member, held), late]);
-    if (holders.length > 1) return { outages: [holderProblem(held, holders)] };
-    return { notes: [`The virtual IP ${held} is on ${name}`] };
+    return holders.length > 1 ? { outages: [holderProblem(held, holders)] } : {};
   }
   if (member.address.get() !== undefined || member.peers.list().length < 3) return {};
   return {
