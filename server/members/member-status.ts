@@ -48,18 +48,18 @@ export class MemberStatus {
   }
 
   async whole(): Promise<CloudStatus> {
-    const { compose, supervisor, endpoints } = this.parts;
+    const { core, compose, supervisor, endpoints } = this.parts;
     const asked = this.ofController();
-    let theirs = await unlessLate(hedgeMs, asked);
-    if (theirs === undefined) {
+    let status = await unlessLate(hedgeMs, asked);
+    if (status === undefined) {
       const own = await compose();
       const isDown = own.machines.some(({ controller, state }) => controller && state === 'down');
-      theirs = isDown ? undefined : await asked;
-      if (theirs === undefined) return { ...own, endpoints: endpoints() };
+      if (core.record.isLeading) return { ...own, endpoints: endpoints() };
+      status = isDown ? own : ((await asked) ?? own);
     }
     const { pid, restarts } = supervisor;
     return {
-      ...theirs,
+      ...status,
       pid,
       endpoints: endpoints(),
       uptimeSeconds: Math.round(process.uptime()),
