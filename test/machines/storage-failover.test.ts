@@ -32,6 +32,15 @@ afterAll(async () => {
   await machines?.remove();
 });
 
+test('a volume is described with the shared address and the local socket', async () => {
+  const third = machines.get('m3');
+  const create = 'volume create --name early --size 1MiB --export --json'.split(' ');
+  const { nbd, nbd_unix } = JSON.parse(await third.pileus(create));
+  expect(new URL(nbd).hostname).toBe(machines.sharedAddress);
+  expect(nbd_unix).toContain(third.data);
+  expect(await third.sh(`nbdinfo --size '${nbd_unix}'`)).toContain('1048576');
+});
+
 test('an idle member takes at most 200 MB and runs no database daemon', async () => {
   expect(Math.max(...(await idleMegabytes(machines.all)))).toBeLessThanOrEqual(200);
   const programs = machines.all.flatMap((machine) => machine.usage()).map(({ name }) => name);

@@ -61,9 +61,10 @@ export class CallRouter {
       throw new Failure('invalid', 'not-the-controller', message);
     }
     const remote = core.mesh.of<RouterCalls>(leader, 'operator');
-    return typeof file === 'string'
+    const result = await (typeof file === 'string'
       ? remote.callWithFile(contentOf(file), ...call)
-      : remote.call(...call);
+      : remote.call(...call));
+    return withOwnSocket(result, core.folder.path('run', 'nbd.sock'));
   }
 
   /** The calls that the control API can make. */
@@ -98,6 +99,14 @@ export class CallRouter {
       await fs.promises.rm(scratch, { recursive: true, force: true });
     }
   }
+}
+
+/** The controller describes volumes with its own NBD socket, which this machine cannot reach. */
+function withOwnSocket(result: unknown, socket: string): unknown {
+  if (Array.isArray(result)) return result.map((line) => withOwnSocket(line, socket));
+  if (typeof result !== 'object' || result === null || !('nbd_unix' in result)) return result;
+  const [volume] = String(result.nbd_unix).split('?');
+  return { ...result, nbd_unix: `${volume}?socket=${socket}` };
 }
 
 async function* contentOf(path: string): AsyncGenerator<Buffer> {
