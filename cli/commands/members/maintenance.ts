@@ -1,7 +1,7 @@
 /** `pileus maintenance …`: takes one machine out of service, and returns it. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
-import { Failure } from '#common/failure';
+import { Failure, isFailure } from '#common/failure';
 import { self } from '#server/command-name';
 import { call } from '#server/control/client';
 import type { MaintenanceLine } from '#server/machines/machine-types';
@@ -38,7 +38,13 @@ export function maintenanceCommand(): Command {
     .addOption(jsonOption())
     .action(async (name: string, options: StartOptions) => {
       const { reason, leaveServers } = options;
-      await call(folderOf(options), 'maintenance-start', { name, reason, leaveServers });
+      const begin = () =>
+        call(folderOf(options), 'maintenance-start', { name, reason, leaveServers });
+      await begin().catch((error: unknown) => {
+        // An earlier request for this maintenance has moved the controller meanwhile.
+        if (!isFailure(error) || error.code !== 'not-the-controller') throw error;
+        return pollController(folderOf(options), begin);
+      });
       const maintenance = await waitUntilActive(name, options);
       const text = `${name} is in maintenance and may be stopped. Afterwards, run: ${self} maintenance end ${name}`;
       print(options.json === true ? maintenance : text);
