@@ -2,7 +2,10 @@
  * Regions of a simulated cluster: a bridge for each, and between each two a link that vde's `wirefilter` delays.
  * This machine reaches every region without delay. Ports between bridges are isolated, so no frame takes a second hop.
  */
-import { spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { ensurePackages } from '#server/packages';
 import { bridgeOf, ip, type Namespaces, remove } from './namespaces.ts';
 
@@ -23,22 +26,29 @@ export function makeRegions(network: Namespaces, regions: number, roundTripMs: n
     ip('link', 'add', near, 'type', 'veth', 'peer', 'name', far);
     attachIsolated(near, bridgeOf(network));
     attachIsolated(far, bridge);
-    for (const other of numbers(region - 1)) {
-      const plugs = [plug(network, region, other), plug(network, other, region)] as const;
-      const delay = ['=', 'wirefilter', '--delay', String(roundTripMs / 2), '='];
-      const pipeline = [...plugs[0], ...delay, ...plugs[1]];
-      // dpipe creates a process group, which a session leader cannot.
-      spawn('sh', ['-c', 'dpipe "$@" &', 'sh', ...pipeline], {
-        cwd: '/',
-        detached: true,
-        stdio: 'ignore',
-      }).unref();
-    }
+    for (const other of numbers(region - 1))
+      startFilter(
+        [addTap(network, region, other), addTap(network, other, region)],
+        roundTripMs / 2,
+      );
+  }
+}
+
+/** The filter opens the taps itself: a pipeline with `vde_plug` deadlocks once its pipes are full in both directions. */
+function startFilter(taps: readonly string[], delayMs: number): void {
+  const cwd = fs.mkdtempSync(join(tmpdir(), 'pileus-link-'));
+  try {
+    // The option cannot hold a URL because of its colon, but it can name a file that does.
+    for (const tap of taps) fs.writeFileSync(join(cwd, tap), `tap://${tap}\n`);
+    const options = ['--vde-plug', taps.join(':'), '--delay', String(delayMs), '--daemon'];
+    execFileSync('wirefilter', options, { cwd, stdio: 'ignore' });
+  } finally {
+    fs.rmSync(cwd, { recursive: true });
   }
 }
 
 export function removeRegions(network: Namespaces, regions: number): void {
-  spawnSync('pkill', ['--full', `^vde_plug tap://pcl${network.tag}-`]);
+  spawnSync('pkill', ['--full', `^wirefilter --vde-plug pcl${network.tag}-`]);
   for (const region of numbers(regions)) {
     for (const other of [0, ...numbers(regions)])
       remove('link', 'del', linkEnd(network, region, other));
@@ -46,13 +56,13 @@ export function removeRegions(network: Namespaces, regions: number): void {
   }
 }
 
-function plug(network: Namespaces, from: number, to: number): string[] {
+function addTap(network: Namespaces, from: number, to: number): string {
   const tap = linkEnd(network, from, to);
   addSilent(tap, ['tuntap', 'add', tap, 'mode', 'tap']);
   // The default of 1,000 frames drops packets as soon as the filter waits for a processor.
   ip('link', 'set', tap, 'txqueuelen', '20000');
   attachIsolated(tap, regionBridge(network, from));
-  return ['vde_plug', `tap://${tap}`];
+  return tap;
 }
 
 /** Linux answers ARP for its addresses on every interface; this machine must answer only at its own bridge. */
