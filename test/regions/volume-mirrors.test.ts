@@ -2,6 +2,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Agent, setGlobalDispatcher } from 'undici';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { mountDisk, unmountDisk } from '../../cli/test-cluster/disks.ts';
 import { DatabaseFiles, DatabaseGuest } from '../cluster/database/database-guest.ts';
@@ -25,6 +26,8 @@ let oslo: TestMachine;
 let folder: string;
 
 beforeAll(async () => {
+  // A connection that is kept alive across a power cut would be reset at its next use.
+  setGlobalDispatcher(new Agent({ pipelining: 0 }));
   folder = scratchFolder('mirrored-database');
   machines = await TestMachines.start('volume-mirrors', { count: 2, regions: 2, disks: 0 });
   [paris, oslo] = [machines.get('m1'), machines.get('m2')];
@@ -102,6 +105,30 @@ test('the link holds a bandwidth limit, adds little to the payload, and resumes 
   expect(resumed.tcp()).toBeLessThan(180 * mib);
   await expectEqualContent(id);
 });
+
+test('a planned failover under writes loses nothing when either region crashes during it', async () => {
+  const id = await createMirrored(paris, 'moving');
+  const io = (at: TestMachine, command: string) =>
+    runOk('qemu-io', ['-f', 'raw', '-c', command, nbdUri(at, id)]);
+  for (const [round, victim] of [paris, paris, oslo, oslo].entries()) {
+    const [from, to] = round % 2 === 0 ? [paris, oslo] : [oslo, paris];
+    await io(from, `write -P ${round + 1} 0 8M`);
+    const writer = fio(nbdUri(from, id), '--rw=randwrite --offset=8m --size=64m --rate_iops=20');
+    const disconnected = expect(writer).rejects.toThrow();
+    await sleep(3_000);
+    await failOver(from, to === oslo ? 'oslo' : 'default');
+    await disconnected;
+    await sleep(1_500 - 400 * round);
+    await victim.powerOff();
+    await victim.boot();
+    await untilState(from, id, to === oslo ? 'maintenance failed-over' : 'maintenance enabled');
+    await to.pileus(['region', 'wait']);
+    await io(to, `read -P ${round + 1} 0 8M`);
+    await expect(io(from, 'write 0 4k')).rejects.toThrow();
+    await expectEqualContent(id);
+    expect((await (await volumeApi(from)).ok('GET', '/snapshots')).snapshots).toEqual([]);
+  }
+}, 1_800_000);
 
 /** Lets the file system and the database recover, as a server would. Returns the last entry. */
 async function recover(file: string): Promise<number> {
