@@ -1,7 +1,7 @@
 /** What happens to regions and their links. */
 import { account } from './history.ts';
 import type { Region } from './region.ts';
-import type { RegionsWorld } from './regions-world.ts';
+import { type RegionsWorld, stallMsMax } from './regions-world.ts';
 
 type Fault = (world: RegionsWorld, region: Region) => unknown;
 
@@ -32,7 +32,7 @@ export const faults: Readonly<Record<string, Fault>> = {
   stall: async (world, region) => {
     const { clock } = region.member();
     clock.stall();
-    await world.time.sleep(world.random.unit() * 20_000);
+    await world.time.sleep(world.random.unit() * stallMsMax);
     clock.wake();
   },
   'clock-jump': (world, region) =>

@@ -22,6 +22,7 @@ export interface Call {
 }
 
 const callMsMax = 60_000;
+export const stallMsMax = 20_000;
 
 export class RegionsWorld implements Surroundings {
   readonly time = new VirtualClock();
@@ -109,11 +110,14 @@ export class RegionsWorld implements Surroundings {
 
   /** All processes stand still meanwhile, which spares their polls. */
   async skip(ms: number): Promise<void> {
-    const clocks = this.regions.flatMap(({ members }) => members.map(({ clock }) => clock));
-    for (const clock of clocks) clock.stall();
-    await this.time.sleep(ms);
+    const clocks = () => this.regions.flatMap(({ members }) => members.map(({ clock }) => clock));
+    // Twice, because a fault that is under way may wake or start a member.
+    for (const partMs of [stallMsMax, ms - stallMsMax]) {
+      for (const clock of clocks()) clock.stall();
+      await this.time.sleep(partMs);
+    }
     if (ms > 7 * 86_400_000) for (const region of this.regions) await region.purgeTombstones();
-    for (const clock of clocks) clock.wake();
+    for (const clock of clocks()) clock.wake();
   }
 
   /** Delivers offers again, as a stalled process or connection would. */
