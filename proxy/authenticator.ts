@@ -14,6 +14,8 @@ export interface Identity {
   readonly userDomainId?: string;
   /** Names that do not match in ACLs, because they meant someone else before this region joined others. */
   readonly ambiguousNames?: readonly ('user' | 'project')[];
+  /** The name before a region join changed it. S3 policies still match it. */
+  readonly formerUserName?: string;
   readonly roles: readonly string[];
   /** May act on any account: an administrator of the whole cloud. */
   readonly reseller: boolean;

@@ -304,6 +304,7 @@ export type FormerName = {
 
 export type IdentityTables = {
   identity_former_name: FormerName;
+  identity_provider_alias: Omit<FormerName, 'id'> & { idp_id: string };
   identity_journal: ChangeRow;
   identity_change: ChangeRow;
   identity_project: ProjectRow;

@@ -99,6 +99,7 @@ function identityOf(context: Context, expiresAtUs: number | undefined): Identity
     domainName: project?.domain.name,
     userDomainId: user.domain.id,
     ...(context.ambiguousNames && { ambiguousNames: context.ambiguousNames }),
+    ...(context.formerUserName && { formerUserName: context.formerUserName }),
     roles,
     reseller: overAll && roles.includes('admin'),
     ...(context.applicationCredential?.accessRules === undefined

@@ -17,6 +17,7 @@ import { identityFailure } from '../failures.ts';
 import type { MappingRow, ProtocolRow, ProviderRow } from '../tables.ts';
 import { assertionOf, type Mapped, mapAssertion } from './mapping.ts';
 import { type Claims, loginRefused, type OpenIdProviders } from './openid.ts';
+import { withProviderAliases } from './provider-aliases.ts';
 import { ensureShadowUser, provisionProjects, renewMemberships } from './shadow-users.ts';
 
 interface Trusted {
@@ -66,11 +67,12 @@ export class FederatedLogIns {
     const map = () => mapAssertion(JSON.parse(trusted.mapping.rules), assertionOf(claims));
     // A signed access token need not carry the user's claims.
     if (map() === undefined) claims = await this.providers.withUserinfo(claims, bearer);
-    const mapped = map();
-    if (mapped === undefined)
+    const named = map();
+    if (named === undefined)
       throw loginRefused(
         `No rule of mapping ${trusted.mapping.id} matches the claims ${Object.keys(claims).join(', ')}. Change the mapping or the scope`,
       );
+    const mapped = await withProviderAliases(this.core.db, trusted.provider, named);
     return mapped.user.type === 'local'
       ? this.asLocalUser(trusted, mapped)
       : this.asShadowUser(trusted, mapped, claims);

@@ -8,6 +8,7 @@ import { addOrderOfRules } from './0004-order-of-rules.ts';
 import { createChangeLog } from './0005-change-log.ts';
 import { createUserCutoffs } from './0006-user-cutoffs.ts';
 import { createRegionTables } from './0007-joined-regions.ts';
+import { createProviderAliases } from './0008-provider-aliases.ts';
 
 export const identityMigrations: ModuleMigrations = {
   room: 'identity',
@@ -19,5 +20,6 @@ export const identityMigrations: ModuleMigrations = {
     { number: 5, name: 'change-log', apply: createChangeLog },
     { number: 6, name: 'user-cutoffs', apply: createUserCutoffs },
     { number: 7, name: 'joined-regions', apply: createRegionTables },
+    { number: 8, name: 'provider-aliases', apply: createProviderAliases },
   ],
 };

@@ -69,7 +69,14 @@ export function planMerge(
   const mergedRoles = [...roles].map(
     ([name, id]): FormerName => ({ kind: 'role', name, id, new_name: id }),
   );
-  return { changes, formerNames: [...renamed, ...mergedRoles] };
+  const aliases = rowsOf(added, 'provider').flatMap(({ id }) =>
+    renamed.map(({ kind, name, new_name }) =>
+      changeOf('provider_alias', { idp_id: String(id), kind, name, new_name }),
+    ),
+  );
+  // A region that was once joined with others may bring aliases of its own, which stay.
+  const all = new Map([...aliases, ...changes].map((change) => [addressOf(change), change]));
+  return { changes: [...all.values()], formerNames: [...renamed, ...mergedRoles] };
 }
 
 /** Moves everything from `RegionOne` to the region's new name. The region `RegionOne` itself stays, as the alias. */

@@ -86,6 +86,7 @@ export const replicatedTables: Readonly<Record<Kind, ReplicatedTable>> = {
     sealed: { column: 'sealed_secret', purpose: (row) => consumerPurpose(String(row.id)) },
   },
   provider: { key, isValidatedWhole: true },
+  provider_alias: { key: ['idp_id', 'kind', 'name'] },
   mapping: { key },
   protocol: { key: ['idp_id', 'id'] },
   service_provider: { key },

@@ -1,5 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { seededRandom } from '#common';
+import { withProviderAliases } from '../federation/provider-aliases.ts';
+import type { IdentityTables } from '../tables.ts';
 import { adminToken, call, inProject, logIn, textAt } from '../testing/client.ts';
 import type { Planes } from '../testing/planes.ts';
 import { RandomChanges } from '../testing/random-changes.ts';
@@ -52,6 +54,9 @@ describe('joining', () => {
     expect(await ambiguous(oslo, ours)).toEqual(['user', 'project']);
     expect(await ambiguous(oslo, theirs)).toBeUndefined();
     expect(await ambiguous(paris, ours)).toBeUndefined();
+    const former = async ({ s3 }: typeof ours) =>
+      (await oslo.follower.s3Secret(s3?.accessKey ?? ''))?.formerUserName;
+    expect([await former(ours), await former(theirs)]).toEqual([undefined, 'ann']);
     expect(await oslo.cloud.identity.tokenOf(delegation)).toBeDefined();
     expect(await oslo.cloud.identity.projectId('service')).toBe(service);
     expect(
@@ -68,6 +73,33 @@ describe('joining', () => {
       { endpoints: [...at(oslo, 'oslo'), ...at(paris, 'paris'), ...at(oslo, 'RegionOne')] },
       {},
     ]);
+  });
+
+  test("makes the mappings of the newcomer's providers follow its renames", async () => {
+    for (const [id, { cloud }] of Object.entries({ paris, oslo })) {
+      const token = await adminToken(cloud);
+      await call(cloud, 'POST', '/v3/groups', { token, body: { group: { name: 'ops' } } });
+      await call(cloud, 'POST', '/v3/domains', { token, body: { domain: { name: 'acme' } } });
+      const body = { identity_provider: { domain_id: 'default' } };
+      await call(cloud, 'PUT', `/v3/OS-FEDERATION/identity_providers/${id}`, { token, body });
+    }
+    await regions.join('oslo');
+    const mapped = (suffix: string) => ({
+      user: { type: 'local' as const, name: `admin${suffix}`, domain: { name: 'Default' } },
+      groupIds: [],
+      groups: [
+        { name: `ops${suffix}`, domain: { id: 'default' } },
+        { name: 'ops', domain: { name: `acme${suffix}` } },
+      ],
+      projects: [{ name: `admin${suffix}`, roles: [] }],
+    });
+    for (const { cloud } of [paris, oslo]) {
+      const db = cloud.state.db.$extendTables<IdentityTables>();
+      const through = (id: string) =>
+        withProviderAliases(db, { id, domain_id: 'default' }, mapped(''));
+      expect(await through('oslo')).toEqual(mapped('@oslo'));
+      expect(await through('paris')).toEqual(mapped(''));
+    }
   });
 
   test("recognizes the newcomer's admin project by its ID", async () => {

@@ -37,6 +37,8 @@ export interface Context {
   readonly roles: readonly RoleRef[];
   /** Names that another user or project had in this region before it joined others. */
   readonly ambiguousNames?: readonly ('user' | 'project')[];
+  /** The user's name in this region until a join renamed it. */
+  readonly formerUserName?: string;
   /** The scope was this region's project `admin` until a join renamed it. */
   readonly wasAdminProject?: boolean;
   readonly applicationCredential:
@@ -96,6 +98,7 @@ export async function resolveContext(
     roles: [],
     ...unlimited,
     ...(await findAmbiguous(facts, user, scope)),
+    ...(await findFormerName(facts, user)),
     ...((await wasAdminProject(facts, scope)) ? { wasAdminProject: true } : {}),
   };
   if (trustId !== undefined) return narrowToTrust(facts, bare, { id: trustId, nowUs });
@@ -198,6 +201,16 @@ async function findAmbiguous(
     ),
   );
   return ambiguousNames.length === 0 ? {} : { ambiguousNames };
+}
+
+async function findFormerName(
+  facts: Facts,
+  { id, name }: UserRef,
+): Promise<Pick<Context, 'formerUserName'>> {
+  if (!name.includes('@')) return {};
+  const formerUserName = name.slice(0, name.lastIndexOf('@'));
+  const rows = await facts.find('former_name', [formerUserName]);
+  return rows.some((row) => row.kind === 'user' && row.id === id) ? { formerUserName } : {};
 }
 
 async function wasAdminProject(facts: Facts, scope: ScopeInfo): Promise<boolean> {

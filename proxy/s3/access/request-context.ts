@@ -18,8 +18,10 @@ export function principalOf(caller: Caller): PrincipalNames {
   // A session's name is of its caller's choosing: it is nobody's user.
   if (roleArn !== undefined && sessionArn !== undefined)
     return { accountId, canonicalId: accountId, arns: [roleArn, sessionArn] };
-  const arn = `arn:aws:iam::${accountId}:user${identity.userPath ?? '/'}${identity.userName}`;
-  return { accountId, canonicalId: accountId, arns: [arn] };
+  const { userName, formerUserName, userPath = '/' } = identity;
+  const names = formerUserName === undefined ? [userName] : [formerUserName, userName];
+  const arns = names.map((name) => `arn:aws:iam::${accountId}:user${userPath}${name}`);
+  return { accountId, canonicalId: accountId, arns };
 }
 
 /** As much of a request as conditions ask about. */
@@ -57,7 +59,7 @@ export function contextOf(
     'aws:useragent': () => one(request.head.headers.get('user-agent')),
     'aws:currenttime': () => [new Date(nowMs).toISOString()],
     'aws:epochtime': () => [String(Math.floor(nowMs / 1000))],
-    'aws:username': () => one(userNameOf(caller)),
+    'aws:username': () => one(caller?.identity.formerUserName ?? userNameOf(caller)),
     'aws:userid': () => one(caller?.identity.userId),
     'aws:principaltype': () => [principalType(caller)],
     'aws:principalaccount': () => one(caller?.identity.projectId),

@@ -1,0 +1,41 @@
+/**
+ * Makes a provider's mappings follow the renames of a region join. Otherwise its users would get the accounts, groups and projects
+ * of their namesakes in the other region. The rules cannot be rewritten instead, because names may come from claims.
+ */
+import { defaultDomainId } from '../resources/projects/domain-rows.ts';
+import type { Db, FormerName, ProviderRow } from '../tables.ts';
+import type { DomainNamed, Mapped } from './mapping.ts';
+
+export async function withProviderAliases(
+  db: Db,
+  provider: Pick<ProviderRow, 'id' | 'domain_id'>,
+  mapped: Mapped,
+): Promise<Mapped> {
+  const aliases = await db
+    .selectFrom('identity_provider_alias')
+    .selectAll()
+    .where('idp_id', '=', provider.id)
+    .execute();
+  if (aliases.length === 0) return mapped;
+  const renamed = (kind: FormerName['kind'], name: string) =>
+    aliases.find((alias) => alias.kind === kind && alias.name === name)?.new_name ?? name;
+  // Only the default domain is merged, so only names within it can collide.
+  const locate = (
+    kind: FormerName['kind'],
+    name: string,
+    domain: DomainNamed = { id: provider.domain_id },
+  ) =>
+    (domain.id === undefined ? domain.name === 'Default' : domain.id === defaultDomainId)
+      ? { name: renamed(kind, name), domain }
+      : { name, domain: { ...domain, name: domain.name && renamed('domain', domain.name) } };
+  const { user, groups, projects } = mapped;
+  return {
+    ...mapped,
+    user:
+      user.type === 'local' && user.name !== undefined
+        ? { ...user, ...locate('user', user.name, user.domain) }
+        : user,
+    groups: groups.map(({ name, domain }) => locate('group', name, domain)),
+    projects: projects.map(({ name, roles }) => ({ name: locate('project', name).name, roles })),
+  };
+}
