@@ -50,12 +50,17 @@ export function parseInvitation(token: string): Invitation {
 
 /** Returns the invitations with this one marked as used; throws if it is not valid for this newcomer. */
 export function claimInvitation(
-  { invitations }: RegionRecord,
+  { invitations, directory }: Pick<RegionRecord, 'invitations' | 'directory'>,
   { secret, fingerprint }: Claim,
   nowUs: number,
 ): RegionRecord['invitations'] {
   const found = invitations.find(({ secretHash }) => secretHash === hashOf(secret));
-  if (found !== undefined && found.untilUs > nowUs && (found.usedBy ?? fingerprint) === fingerprint)
+  const mayRepeat =
+    found?.usedBy === fingerprint &&
+    !directory.removed.some(
+      (gone) => gone.fingerprint === fingerprint && gone.atUs > found.untilUs - lifeUs,
+    );
+  if (found !== undefined && found.untilUs > nowUs && (found.usedBy === undefined || mayRepeat))
     return invitations.map((one) => (one === found ? { ...one, usedBy: fingerprint } : one));
   const message =
     'The region token has expired or was already used. Create another with pileus region invite';
