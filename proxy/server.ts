@@ -29,6 +29,7 @@ import {
 } from './s3/index.ts';
 import type { ForeignStores } from './s3/replication/foreign-stores.ts';
 import type { ProxySettings } from './settings.ts';
+import { withDeletionNotes } from './swift/containers/synced-writes.ts';
 import { createSwiftHandler, type SwiftSettings, startSwiftWorkers } from './swift/index.ts';
 import { counted, type TrafficCounts } from './traffic.ts';
 
@@ -94,7 +95,8 @@ export interface S3Server extends ListeningServer {
 }
 
 /** The S3 listener and its background work: lifecycle rules, inventories, notifications, access logs. */
-export async function createS3Server(options: S3ListenerOptions): Promise<S3Server> {
+export async function createS3Server(given: S3ListenerOptions): Promise<S3Server> {
+  const options = { ...given, objects: withDeletionNotes(given) };
   const { s3: settings, objects, clock, log, random } = options;
   const notifier = createNotifier({ ...options, settings });
   const accessLog = new AccessLog({ objects, clock, log, random, region: settings.region });

@@ -4,7 +4,7 @@ import * as http from 'node:http';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { systemClock } from '#common';
 import { SwiftClient } from '../testing/swift-client.ts';
-import { deletionSet } from './containers/synced-writes.ts';
+import { deletionSet, withDeletionNotes } from './containers/synced-writes.ts';
 import { readNote, writeNote } from './notes.ts';
 import { noteExpiry } from './objects/expirer.ts';
 
@@ -65,6 +65,17 @@ describe('container sync', () => {
       expect(theirs.headers.get(name)).toBe(mine.headers.get(name));
     await here.ask('DELETE', '/original/a b/ö');
     await until(async () => (await there.status('HEAD', '/copy/a b/ö')) === 404);
+  });
+
+  test("carries a deletion by S3's object service", async () => {
+    await here.put('/original/by-s3', 'x');
+    await until(async () => (await there.status('HEAD', '/copy/by-s3')) === 200);
+    const { containers, objects } = withDeletionNotes({
+      objects: here.door.objects,
+      clock: systemClock,
+    });
+    await objects.delete({ container: await containers.open(account, 'original'), name: 'by-s3' });
+    await until(async () => (await there.status('HEAD', '/copy/by-s3')) === 404);
   });
 
   test('carries more deletions than a page of notes holds', async () => {

@@ -1,7 +1,7 @@
 /** Writes that another cluster's container sync sends: what is there and newer stays, and times are kept. */
 
 import { isFailure } from '#common';
-import type { Container, ObjectRef } from '#objects';
+import type { Container, ObjectRef, ObjectService } from '#objects';
 import type { Reply } from '../../exchange.ts';
 import { readNote, writeNote } from '../notes.ts';
 import { page } from '../refusal.ts';
@@ -45,13 +45,37 @@ export async function noteDeletion(
   ref: ObjectRef,
   syncedUs: number | undefined,
 ): Promise<void> {
+  if (offers.has('container-sync') && swift.syncRealms.trim() !== '')
+    await noteIfCurrent({ objects, clock }, ref, { syncedUs });
+}
+
+/** The object service for S3 and its lifecycle rules, whose deletions are synced too. */
+export function withDeletionNotes(
+  services: Pick<SwiftServices, 'objects' | 'clock'>,
+): ObjectService {
+  const { objects } = services.objects;
+  const noting: typeof objects.delete = async (ref, options) => {
+    await noteIfCurrent(services, ref, { versionId: options?.versionId });
+    return await objects.delete(ref, options);
+  };
+  return { ...services.objects, objects: { ...objects, delete: noting } };
+}
+
+async function noteIfCurrent(
+  { objects, clock }: Pick<SwiftServices, 'objects' | 'clock'>,
+  ref: ObjectRef,
+  {
+    syncedUs,
+    versionId,
+  }: { readonly syncedUs?: number | undefined; readonly versionId?: string | undefined },
+): Promise<void> {
   if (ref.container.system[syncToField] === undefined) return;
-  if (!offers.has('container-sync') || swift.syncRealms.trim() === '') return;
   const present = await objects.objects.head(ref).catch((error: unknown) => {
     if (isFailure(error, 'missing')) return undefined;
     throw error;
   });
   if (present === undefined) return;
+  if (versionId !== undefined && versionId !== (present.versionId ?? 'null')) return;
   // Times travel in steps of 10 µs. A note of a synced request's own time would refuse its retry.
   const timeUs =
     syncedUs === undefined ? Math.max(clock.nowUs(), present.modifiedUs + 10) : syncedUs - 1;
