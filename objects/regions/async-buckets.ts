@@ -48,6 +48,7 @@ export class AsyncBuckets {
     const { context, pollMs } = site;
     context.regions.buckets = this;
     context.regions.joined = {
+      regionNames: () => [site.link.self(), ...site.link.peers()].map(({ name }) => name),
       policyNames: () => policies.cached.map(({ name }) => name),
       statusOf: (container, info) => objectStatus(this.progress, container, info),
       createBucket: async (request) =>

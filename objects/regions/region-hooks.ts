@@ -31,6 +31,8 @@ export interface Proposal extends ObjectRef {
 }
 
 export interface JoinedBuckets extends Pick<ObjectOperations, 'restore'> {
+  /** The local region comes first. */
+  regionNames(): readonly string[];
   policyNames(): readonly string[];
   statusOf(container: Container, info: ObjectInfo): 'PENDING' | 'COMPLETED' | 'REPLICA';
   createBucket(request: CreateContainer): ReturnType<ContainerService['create']>;

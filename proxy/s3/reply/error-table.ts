@@ -208,6 +208,11 @@ export const errorTable = {
     'The aws-chunked body has an invalid chunk. Check the chunk sizes.',
   ),
   InvalidDigest: entry(400, 'invalid', 'The Content-MD5 you specified was invalid.'),
+  InvalidLocationConstraint: entry(
+    400,
+    'invalid',
+    'The specified location-constraint is not valid',
+  ),
   InvalidPart: entry(
     400,
     'invalid',

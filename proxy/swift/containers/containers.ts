@@ -32,6 +32,12 @@ import { writeLocation } from './versions-location.ts';
 
 const nameBytesMax = 256;
 
+/** A container that has lost its copies in other regions must not show the policy that it was created with. */
+function policyOf(container: Container, { objects, policies }: SwiftServices): string {
+  const isRegional = objects.regions.joined?.policyNames().includes(container.policy);
+  return regionsOf(container)?.policy ?? (isRegional ? policies.byDefault.name : container.policy);
+}
+
 async function containerHeaders(
   request: ContainerRequest,
   services: SwiftServices,
@@ -43,7 +49,7 @@ async function containerHeaders(
     'X-Container-Bytes-Used': usage.bytes + (usage.versionBytes ?? 0),
     'X-Timestamp': timestamp(container.createdUs),
     'Last-Modified': httpDate(container.modifiedUs),
-    'X-Storage-Policy': regionsOf(container)?.policy ?? container.policy,
+    'X-Storage-Policy': policyOf(container, services),
     'Accept-Ranges': 'bytes',
   };
   writeMetadata(headers, 'container', container.metadata);
@@ -125,7 +131,7 @@ export const putContainer: Operation<ContainerRequest> = async (request, service
     mode: 'available',
   });
   if (made.created) return { status: 201, headers: { 'Content-Type': htmlType }, body: '' };
-  if (policy !== undefined && policy !== (regionsOf(made.container) ?? made.container).policy)
+  if (policy !== undefined && policy !== policyOf(made.container, services))
     throw refusal('conflict');
   await changeContainer(request, services, change);
   return page(202);

@@ -1,7 +1,7 @@
 /** CreateBucket: a container whose name is taken out of the namespace that all projects share. */
 
 import { isFailure } from '#common';
-import type { CreateContainer, Fields } from '#objects';
+import { type CreateContainer, type Fields, regionsOf } from '#objects';
 import { mayDo, mayInProject, ownerId, signedCaller } from '../../access/access.ts';
 import { aclField, decodeAcl, encodeAcl, isPublicAcl } from '../../access/acl.ts';
 import { aclOfHeaders } from '../../access/acl-document.ts';
@@ -63,7 +63,7 @@ async function isMadeAgain(
   const present = await services.objects.containers.open(account, name);
   const { [aclField]: acl, ...others } = system ?? {};
   const isSame =
-    (policy === undefined || policy === present.policy) &&
+    (policy === undefined || policy === (regionsOf(present) ?? present).policy) &&
     Object.entries(others).every(
       ([field, value]) =>
         present.system[field] === value || (field === objectLockDocument.field && hasLock(present)),
@@ -144,6 +144,7 @@ async function configurationOf(
     throw new S3Failure('IllegalLocationConstraintException', {
       message: `The ${place} location constraint is incompatible for the region specific endpoint this request was sent to.`,
     });
+  if (place !== '' && place !== settings.region) checkIsLocal(place, objects);
   const tags = tagsOfConfiguration(configuration);
   if (policy === undefined) return { tags };
   if (!regional.includes(policy) && !objects.codingPolicies.some(({ name }) => name === policy))
@@ -153,6 +154,24 @@ async function configurationOf(
       'The storage policy in LocationConstraint does not exist. Use one from proxy.erasurePolicies or `pileus policy list`, or omit it.',
     );
   return { tags, policy };
+}
+
+/** Names that clients send by default. */
+const anyRegion = /^(RegionOne|default|auto|US|EU|[a-z]{2}(-[a-z]+)+-\d+)$/;
+
+/** A mistyped policy or another region's name must not yield a bucket that is only here. */
+function checkIsLocal(place: string, { regions: { joined } }: S3Services['objects']): void {
+  if (joined === undefined) return;
+  const [[own, ...others], policies] = [joined.regionNames(), joined.policyNames()];
+  if (others.includes(place))
+    throw new S3Failure('IllegalLocationConstraintException', {
+      message: `This endpoint is in region ${own}. Create the bucket at the endpoint of region ${place}.`,
+    });
+  if (others.length === 0 || place === own || anyRegion.test(place)) return;
+  throw new S3Failure('InvalidLocationConstraint', {
+    message: `The specified location-constraint is not valid. Use one of: ${[own, ...policies].join(', ')}.`,
+    details: { LocationConstraint: place },
+  });
 }
 
 function tagsOfConfiguration(configuration: XmlNode): Fields {
