@@ -196,6 +196,13 @@ export async function changeSettings(
   container: Container,
   change: ContainerUpdate,
 ): Promise<Container> {
+  const wantedOf = (present: Container) => settingsOf({ ...present, ...change(present) });
+  // Swift clients PUT the container before each upload, which must not wait for another region.
+  if (
+    change(container).setsVersioning !== true &&
+    isDeepStrictEqual(wantedOf(container), settingsOf(container))
+  )
+    return container;
   if (isAtHome(container)) {
     const changed = await updateBucket(site, container, (regions, present) => {
       const wanted = change(present);
@@ -216,13 +223,6 @@ export async function changeSettings(
     if (fetched === undefined) throw containerMissing(container.account, container.name);
     return fetched;
   };
-  const wantedOf = (present: Container) => settingsOf({ ...present, ...change(present) });
-  // Swift clients PUT the container before each upload, and must be able to while the home is away.
-  if (
-    !site.link.isReachable(region) &&
-    isDeepStrictEqual(wantedOf(container), settingsOf(container))
-  )
-    return container;
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const present = await fetch();
     const wanted = wantedOf(present);
