@@ -190,8 +190,11 @@ test('after a cut, changes on both sides and killed shippers, the copies are equ
   report(
     `${objects / 20} of ${objects} objects changed: equal ${tookS.toFixed(1)} s after the link returned`,
   );
-  for (const site of [paris, oslo])
-    expect([...(await site.list('cut'))].join()).toBe([...expected].join());
+  for (const site of [paris, oslo]) {
+    const listed = await site.list('cut');
+    expect([...listed].filter(([name, etag]) => expected.get(name) !== etag)).toEqual([]);
+    expect(listed.size).toBe(expected.size);
+  }
   expect(tookS).toBeLessThanOrEqual(60);
 }, 1_800_000);
 
