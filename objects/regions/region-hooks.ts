@@ -47,6 +47,8 @@ export class RegionHooks {
   joined: JoinedBuckets | undefined;
   /** For the operator. */
   buckets: AsyncBuckets | undefined;
+  /** The latest clock reading that this process has stamped a write with. */
+  stampedUs = 0;
 
   of({ name }: Container): JoinedBuckets {
     if (this.joined !== undefined) return this.joined;

@@ -70,8 +70,13 @@ export function mergeOffer(context: ObjectContext, merging: Merging): Promise<Ve
     const target = { ...now, name: offer.name };
     const planner: Planner = (present) =>
       plan(context, { ...merging, container: now.container, bytesOf }, present);
-    const merge = versioningOf(now.container) === 'off' ? mergeUnversioned : mergeVersioned;
-    return context.cache.writing(now.container, () => merge(context, target, offer, planner));
+    return context.cache.writing(now.container, () =>
+      versioningOf(now.container) === 'off'
+        ? context.locks.within(`${now.container.id}/${offer.name}`, () =>
+            mergeUnversioned(context, target, offer, planner),
+          )
+        : mergeVersioned(context, target, offer, planner),
+    );
   });
 }
 

@@ -1,11 +1,13 @@
 /** Stamps what clients write to an asynchronous bucket in this region. Nothing here waits for another region. */
 import type { RowValue, StoredRow } from '#cluster';
-import { noVersion } from '#wire';
+import { noVersion, type Version } from '#wire';
 import type { Container } from '../../containers/container-service.ts';
+import { containerChanged } from '../../containers/present-container.ts';
 import type { ObjectContext } from '../../context.ts';
 import { findLive } from '../../live-rows.ts';
 import type { ObjectInfo } from '../../object-service.ts';
 import { decodeObjectRow, encodeObjectRow, type ObjectRow } from '../../rows/object-row.ts';
+import { objectRef } from '../../rows/tables.ts';
 import { publicVersionId } from '../../rows/version-block.ts';
 import type { Change } from '../../versions/change-versions.ts';
 import type { NameVersions } from '../../versions/name-versions.ts';
@@ -13,7 +15,7 @@ import { lockFields } from '../../versions/version-lock.ts';
 import { type BucketRegions, copyOf, getRegions, notYet, regionsOf } from '../bucket-regions.ts';
 import { findDeletion, recordDeletion } from './deletion-records.ts';
 import { justAfter, nextStamp, type Stamp, stampOf, withStamp } from './stamp.ts';
-import { type Swapping, swapRow } from './swap-row.ts';
+import { readUnversioned, type Swapping, swapRow } from './swap-row.ts';
 
 export function writableRegions(container: Container): BucketRegions {
   const regions = getRegions(container);
@@ -26,8 +28,21 @@ export function writableRegions(container: Container): BucketRegions {
   return regions;
 }
 
-const stampNow = ({ clock }: ObjectContext, regions: BucketRegions, replaced: Stamp | undefined) =>
-  nextStamp(replaced, regions.self, Math.max(clock.nowUs(), regions.floorUs + 1));
+/** The clock counts milliseconds, so writes within one get rising times. It falls only if the clock is set back. */
+function timeNow({ clock, regions: { stampedUs } }: ObjectContext): number {
+  const nowUs = clock.nowUs();
+  return stampedUs >= nowUs && stampedUs < nowUs + 1000 ? stampedUs + 2 : nowUs;
+}
+
+function stampNow(
+  context: ObjectContext,
+  regions: BucketRegions,
+  replaced: Stamp | undefined,
+): Stamp {
+  const nowUs = timeNow(context);
+  context.regions.stampedUs = Math.max(context.regions.stampedUs, nowUs);
+  return nextStamp(replaced, regions.self, Math.max(nowUs, regions.floorUs + 1));
+}
 
 /** In place of `replaceOnly`. */
 export async function replaceStamped(
@@ -41,23 +56,57 @@ export async function replaceStamped(
   const stamped = async (present: StoredRow | undefined) => {
     const next = decide(findLive(context, present));
     if (next === 'delete' && isConditional && present === undefined) return 'keep';
-    const replaced = present
-      ? stampOf(decodeObjectRow(present).info)
-      : await findDeletion(context, regions, slot);
+    const replaced = present ? stampOfRow(present) : await findDeletion(context, regions, slot);
     const stamp = stampNow(context, regions, replaced);
     if (next === 'delete') {
       const only = isConditional && replaced ? justAfter(replaced, regions.self) : stamp;
       await recordDeletion(context, regions, { ...slot, stamp: only });
       return 'delete-again';
     }
-    const row = decodeObjectRow({ ...next, sort: name, version: noVersion, bodyLength: 0 });
-    return { ...next, meta: encodeObjectRow({ ...row, info: withStamp(row.info, stamp) }) };
+    return stampedValue(name, next, stamp);
   };
-  return {
-    previous: await context.locks.within(`${container.id}/${name}`, () =>
-      swapRow(context, request, stamped),
-    ),
+  const write = async (isSole: boolean) => {
+    const value = isSole && !isConditional ? decide(undefined) : undefined;
+    const alone = typeof value === 'object' ? await putAlone(context, request, value) : undefined;
+    return alone ?? { previous: await swapRow(context, request, stamped) };
   };
+  return await context.locks.within(`${container.id}/${name}`, () => context.sole.within(write));
+}
+
+function stampedValue(name: string, { meta, bytes, body }: RowValue, stamp: Stamp): RowValue {
+  const row = decodeObjectRow({ sort: name, version: noVersion, meta, bytes, bodyLength: 0 });
+  return { meta: encodeObjectRow({ ...row, info: withStamp(row.info, stamp) }), bytes, body };
+}
+
+const stampOfRow = (row: StoredRow): Stamp => stampOf(decodeObjectRow(row).info);
+
+/**
+ * In a sole coordinator the name's lock excludes other writes and merges, so a plain write replaces the compare-and-set and saves a sync.
+ * A failed write that one device took can still surface after the read. The clock must therefore be past any stamp that such a write
+ * could have; otherwise nothing is written and the result is undefined.
+ */
+async function putAlone(
+  context: ObjectContext,
+  request: Swapping,
+  value: RowValue,
+): Promise<{ readonly previous: StoredRow | undefined } | undefined> {
+  const { container, name, frees = false } = request;
+  const regions = getRegions(container);
+  const allow = (version?: Version) => {
+    request.allow?.();
+    if (!request.isPresent(version)) throw containerChanged();
+  };
+  const { row } = await readUnversioned(context, request);
+  const replaced = row
+    ? stampOfRow(row)
+    : await findDeletion(context, regions, { name, versionId: 'null' });
+  const nowUs = timeNow(context);
+  const { stampedUs } = context.regions;
+  if (nowUs <= Math.max(stampedUs, regions.floorUs + 1, (replaced?.timeUs ?? 0) + 2))
+    return undefined;
+  const next = stampedValue(name, value, stampNow(context, regions, replaced));
+  await context.tables.put(objectRef(container, name), next, { allow, frees });
+  return { previous: row };
 }
 
 /** Stamps the version that a change adds, and records those that it deletes. */

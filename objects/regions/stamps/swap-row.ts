@@ -1,5 +1,5 @@
 /** A compare-and-set of an unversioned object's row whose decision may read and write other rows. */
-import type { RowChange, RowValue, StoredRow, WriteOptions } from '#cluster';
+import type { FoundRow, RowChange, RowValue, StoredRow, WriteOptions } from '#cluster';
 import { sameVersion } from '#wire';
 import { containerChanged, type PresentContainer } from '../../containers/present-container.ts';
 import type { ObjectContext } from '../../context.ts';
@@ -21,13 +21,11 @@ export async function swapRow(
   decide: (present: StoredRow | undefined) => Promise<RowValue | 'delete-again' | 'keep'>,
 ): Promise<StoredRow | undefined> {
   const { tables, clock } = context;
-  const { frees = false, needsBody = false } = request;
+  const { frees = false } = request;
   const ref = objectRef(request.container, request.name);
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const readMs = clock.monotonicMs();
-    const { row, deletedAs } = await tables.lookUp(ref, { body: needsBody });
-    if (row !== undefined && decodeRowVersion(row) !== undefined) throw containerChanged();
-    if (!request.isPresent(row?.version ?? deletedAs)) throw containerChanged();
+    const { row, deletedAs } = await readUnversioned(context, request);
     const next = await decide(row);
     if (next === 'keep') return undefined;
     if (!request.isPresent()) await request.renew();
@@ -41,4 +39,15 @@ export async function swapRow(
     if ((await tables.update(ref, change, { frees, wasRead: true })).changed) return row;
   }
   throw tooManyChanges({ ref: request });
+}
+
+export async function readUnversioned(
+  { tables }: ObjectContext,
+  request: Swapping,
+): Promise<FoundRow> {
+  const { container, name, needsBody = false } = request;
+  const { row, deletedAs } = await tables.lookUp(objectRef(container, name), { body: needsBody });
+  if (row !== undefined && decodeRowVersion(row) !== undefined) throw containerChanged();
+  if (!request.isPresent(row?.version ?? deletedAs)) throw containerChanged();
+  return { row, deletedAs };
 }

@@ -24,9 +24,9 @@ export const faults: Readonly<Record<string, Fault>> = {
     for (const device of region.devices)
       if (world.random.below(2) === 0) await device.survey({ what: 'feed-stop' });
   },
-  kill: (world, region) => region.restart(world.random.below(2)),
+  kill: (world, region) => region.restart(world.random.below(region.size)),
   'sender-moves': (_world, region) => {
-    region.sender = 1 - region.sender;
+    region.sender = (region.sender + 1) % region.size;
     region.update();
   },
   stall: async (world, region) => {

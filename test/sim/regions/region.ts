@@ -1,4 +1,4 @@
-/** One simulated region: three devices in memory, and two members that run the real cluster client, object service and follower. */
+/** One simulated region: three devices in memory, and one or two members that run the real cluster client, object service and follower. */
 import { type Cluster, clusterSettings, createCluster, fixedPlacement } from '#cluster';
 import {
   createMetrics,
@@ -53,6 +53,8 @@ export class Region {
   readonly members: Member[] = [];
   /** The ETags of all that it has kept as losers of conflicts. */
   readonly conflicts = new Set<string>();
+  /** One member, which is the sole coordinator, or two. */
+  readonly size: number;
   sender = 0;
   deviceDown: number | undefined;
   /** The chance that a call to a device, or its answer, is lost. */
@@ -64,6 +66,7 @@ export class Region {
     this.name = name;
     this.id = `id-${name}`;
     this.around = around;
+    this.size = 1 + around.random.below(2);
     for (const device of this.devices) {
       const accept = device.acceptRow.bind(device);
       device.acceptRow = (write) => {
@@ -74,7 +77,7 @@ export class Region {
     }
   }
 
-  member(index = this.around.random.below(2)): Member {
+  member(index = this.around.random.below(this.size)): Member {
     const member = this.members[index];
     if (member === undefined) throw new RangeError(`${this.name} has no member ${index}`);
     return member;
@@ -109,6 +112,7 @@ export class Region {
       settings,
       feed,
       secret: salt,
+      soleCoordinator: this.size === 1,
       mapLifeMs: 5_000,
     });
     const buckets = await objects.joinRegions({

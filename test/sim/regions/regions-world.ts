@@ -54,7 +54,8 @@ export class RegionsWorld implements Surroundings {
   }
 
   async start(): Promise<void> {
-    for (const region of this.all) for (const index of [0, 1]) await region.restart(index);
+    for (const region of this.all)
+      for (let index = 0; index < region.size; index++) await region.restart(index);
   }
 
   pick<T>(items: readonly T[]): T {
