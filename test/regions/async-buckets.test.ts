@@ -75,7 +75,8 @@ test('lag at 100 PUTs a second', async () => {
     await sleep(Math.max(0, beganMs + at * 10 - performance.now()));
     await paris.ok('PUT', `/lag/${at}`, small);
     const acknowledgedMs = performance.now();
-    do await sleep(200);
+    // Past the goal, polls slow down so that they do not add to the lag.
+    do await sleep(performance.now() - acknowledgedMs < 2_000 ? 200 : 2_000);
     while ((await oslo.ask('HEAD', `/lag/${at}`)).status === 404);
     return performance.now() - acknowledgedMs;
   };
