@@ -109,7 +109,8 @@ async function measure(cloud: TestCloud, page: Page): Promise<string[][]> {
     'Images',
     'Credentials',
     'Activity',
-    'Health',
+    'Overview',
+    'Machines',
   ]) {
     await page.getByRole('link', { name, exact: true }).click();
     await page.waitForLoadState('networkidle');

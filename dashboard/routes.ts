@@ -9,6 +9,7 @@ interface Place {
 /** Earlier releases used these page names, and bookmarks still do. */
 const renamedPages = new Map([
   ['files', 'buckets'],
+  ['health', 'overview'],
   ['people', 'projects'],
   ['sizes', 'flavors'],
 ]);

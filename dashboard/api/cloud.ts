@@ -1,8 +1,10 @@
 /** Health, devices, the ring and compute hosts, from the control API. */
 import { Collection } from '../live/collection.ts';
-import { call } from './http.ts';
+import type { LossForecast, Machine } from './cluster/machines.ts';
+import type { JoinedRegion } from './cluster/regions.ts';
+import { call, hasStatus, Problem } from './http.ts';
 
-const root = '/api/control/v1/cloud';
+export const cloudPath = '/api/control/v1/cloud';
 
 export interface Device {
   /** `d1`; what the API calls its name. */
@@ -13,6 +15,11 @@ export interface Device {
   readonly state: string;
   readonly usedBytes: number;
   readonly freeBytes: number;
+  /** With its part of the free space of a shared file system. */
+  readonly sizeBytes: number;
+  readonly offline?: true;
+  readonly catchingUp?: true;
+  readonly refilled?: object;
   readonly error?: string;
   readonly notice?: string;
 }
@@ -25,7 +32,29 @@ export interface Health {
   readonly version: string;
   readonly uptimeSeconds: number;
   readonly devices: readonly Device[];
-  readonly copies: { readonly comparedSecondsAgo?: number | null };
+  readonly degraded: boolean;
+  readonly replicas: number;
+  readonly machines: readonly Machine[];
+  readonly regions: readonly { readonly region: number; readonly ifLost: LossForecast }[];
+  readonly joinedRegions: readonly JoinedRegion[];
+  readonly ring: Ring;
+  readonly capacity: Readonly<
+    Record<'rawUsedBytes' | 'rawFreeBytes' | 'usedBytes' | 'freeBytes', number>
+  > & { readonly sharedFileSystems: readonly (readonly string[])[] };
+  readonly redundancy: Readonly<Record<'partitions' | 'degraded' | 'unavailable', number>> & {
+    readonly repair: {
+      readonly devices: readonly string[];
+      readonly done: number;
+      readonly partitions: number;
+    } | null;
+  };
+  readonly copies: {
+    readonly comparedSecondsAgo?: number | null;
+    readonly fragments: { readonly lacking: number };
+  };
+  /** Another member answered. */
+  readonly isWithoutController: boolean;
+  readonly receivedAt: string;
 }
 
 type Told<T extends { readonly id: string }> = Omit<T, 'id'> & { readonly name: string };
@@ -34,16 +63,44 @@ const byName = <T extends { readonly name: string }>({ name, ...more }: T) => ({
   ...more,
 });
 
-/** A collection of one element. */
-export const health = new Collection<Health>(async () => {
-  const { status } = await call<{
+/** A machine that lost power refuses no connection, so only a time limit notices it. */
+export async function promptly<T>(path: string, limitMs: number): Promise<T> {
+  const signal = AbortSignal.timeout(limitMs);
+  try {
+    return await call<T>(path, { signal }).catch((error: unknown) => {
+      // The controller died during the request. The member answers the next one itself.
+      if (hasStatus(error, 502)) return call<T>(path, { signal });
+      throw error;
+    });
+  } catch (error) {
+    throw signal.aborted ? new Problem(String(error), { status: 0, code: 'unreachable' }) : error;
+  }
+}
+
+/** A collection of one element. After a failure it waits longer, in case the cloud is only slow. */
+export const health: Collection<Health> = new Collection<Health>(async () => {
+  const { status, without_controller } = await promptly<{
     status: Omit<Health, 'id' | 'devices'> & { devices: readonly Told<Device>[] };
-  }>(`${root}/status`);
-  return [{ ...status, id: 'cloud', devices: status.devices.map(byName) }];
-});
+    without_controller?: true;
+  }>(`${cloudPath}/status`, health.items.peek() && !health.problem.peek() ? 6_000 : 20_000);
+  const sharers = (name: string) =>
+    status.capacity.sharedFileSystems.find((names) => names.includes(name))?.length ?? 1;
+  const devices = status.devices.map((device) => ({
+    ...byName(device),
+    sizeBytes: device.usedBytes + device.freeBytes / sharers(device.name),
+  }));
+  return [
+    {
+      ...status,
+      id: 'cloud',
+      devices,
+      isWithoutController: without_controller === true,
+      receivedAt: new Date().toISOString(),
+    },
+  ];
+}, 1_000);
 
 export interface Ring {
-  readonly id: 'ring';
   readonly state: string;
   readonly wave?: number;
   readonly waves?: number;
@@ -53,10 +110,6 @@ export interface Ring {
   readonly last_error?: string | null;
   readonly ended_at?: string | null;
 }
-
-export const ring = new Collection<Ring>(async () => [
-  { ...(await call<{ ring: Omit<Ring, 'id'> }>(`${root}/ring`)).ring, id: 'ring' },
-]);
 
 export const isMoving = (change: Ring | undefined): boolean =>
   ['running', 'paused', 'undoing'].includes(change?.state ?? '');
@@ -75,35 +128,43 @@ export interface Plan {
   readonly partitions: number;
   readonly devices: readonly {
     readonly device: string;
+    readonly node: string;
+    readonly share_after: number;
     readonly arriving_bytes: number;
     readonly leaving_bytes: number;
   }[];
-  readonly exposure: { readonly short_of_copies: number; readonly unwell: readonly string[] };
+  readonly exposure: {
+    readonly short_of_copies: number;
+    readonly unwell: readonly string[];
+    readonly needed: readonly { readonly node: string }[];
+    readonly policies_unusable: readonly string[];
+  };
 }
 
 export const planOf = async (wish: RingRequest): Promise<Plan> =>
-  (await call<{ plan: Plan }>(`${root}/ring/plan`, { method: 'POST', body: wish })).plan;
-
-const touch = (): void => {
-  health.touch();
-  ring.touch();
-};
+  (
+    await call<{ plan: Plan }>(`${cloudPath}/ring/plan`, {
+      method: 'POST',
+      body: wish,
+      mayBeRefused: true,
+    })
+  ).plan;
 
 export async function applyRingChange(wish: RingRequest): Promise<void> {
-  await call(`${root}/ring/apply`, { method: 'POST', body: wish });
-  touch();
+  await call(`${cloudPath}/ring/apply`, { method: 'POST', body: wish });
+  health.touch();
 }
 
 /** Controls the running ring change. */
 export async function steer(how: 'pause' | 'resume' | 'undo'): Promise<void> {
-  await call(`${root}/ring/${how}`, { method: 'POST' });
-  touch();
+  await call(`${cloudPath}/ring/${how}`, { method: 'POST' });
+  health.touch();
 }
 
 export async function addDevice(zone: number, path: string): Promise<string> {
   const body = { zone, ...(path === '' ? {} : { path }) };
-  const made = await call<{ device: string }>(`${root}/devices`, { method: 'POST', body });
-  touch();
+  const made = await call<{ device: string }>(`${cloudPath}/devices`, { method: 'POST', body });
+  health.touch();
   return made.device;
 }
 
@@ -120,10 +181,13 @@ export interface Host {
 }
 
 export const hosts = new Collection<Host>(async () =>
-  (await call<{ hosts: readonly Told<Host>[] }>(`${root}/hosts`)).hosts.map(byName),
+  (await call<{ hosts: readonly Told<Host>[] }>(`${cloudPath}/hosts`)).hosts.map(byName),
 );
 
 export async function enableHost(name: string, enabled: boolean): Promise<void> {
-  await call(`${root}/hosts/${encodeURIComponent(name)}`, { method: 'PUT', body: { enabled } });
+  await call(`${cloudPath}/hosts/${encodeURIComponent(name)}`, {
+    method: 'PUT',
+    body: { enabled },
+  });
   hosts.touch();
 }

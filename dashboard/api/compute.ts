@@ -27,6 +27,8 @@ export interface Server extends Named {
     readonly disk: number;
   };
   readonly image: { readonly id: string } | '';
+  readonly tenant_id: string;
+  readonly 'OS-EXT-SRV-ATTR:host'?: string | null;
   readonly key_name: string | null;
   readonly created: string;
   readonly fault?: { readonly message: string };
@@ -55,8 +57,10 @@ export function ask<T>(method: Method, path: string, body?: unknown, more: Call 
 export async function listServers(
   name: string,
   page: PageRequest<Server>,
+  scope: 'own' | 'all' = 'own',
 ): Promise<readonly Server[]> {
   const query = pageQuery(page);
+  if (scope === 'all') query.set('all_tenants', '1');
   if (name !== '') query.set('name~', name);
   return (await ask<{ servers: readonly Server[] }>('GET', `/servers/detail?${query}`)).servers;
 }

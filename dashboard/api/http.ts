@@ -131,6 +131,8 @@ async function ask(path: string, options: Call): Promise<Response> {
       // A page that only looks after itself does not keep its session open.
       ...headersOf(Date.now() - lastWork < workMs ? 'active' : 'idle'),
       ...(mayBeRefused ? { [refusal]: 'fine' } : {}),
+      // Reads fail at once while a cluster has no controller, and are repeated when the websocket reconnects.
+      ...(method === 'GET' ? { Prefer: 'wait=0' } : {}),
       ...(isKeyed ? { 'Idempotency-Key': newKey() } : {}),
       ...(body === undefined || typeof body === 'string'
         ? {}

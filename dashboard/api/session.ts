@@ -52,8 +52,23 @@ async function present(): Promise<Session | null> {
   return isThere ? found : call<Session>('/session', { method: 'PUT', body: { project_id: last } });
 }
 
+/** Why the session cannot be read: the cluster has no controller. */
+export const outage = signal<string | undefined>(undefined);
+const outageRetryMs = 2_000;
+
 export async function findSession(): Promise<void> {
-  who.value = await present();
+  for (;;) {
+    try {
+      who.value = await present();
+      return;
+    } catch (error) {
+      if (!(error instanceof Problem) || ![502, 503].includes(error.status)) throw error;
+      outage.value = error.message;
+      await new Promise((resolve) => setTimeout(resolve, outageRetryMs));
+    } finally {
+      if (who.value !== undefined) outage.value = undefined;
+    }
+  }
 }
 
 /** Another window has entered another project: what is shown here is out of reach. */

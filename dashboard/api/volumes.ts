@@ -9,6 +9,7 @@ export interface Volume extends Named {
   readonly size: number;
   readonly volume_type: string;
   readonly encrypted: boolean;
+  readonly replication_status: string | null;
   readonly bootable: string;
   readonly created_at: string;
   readonly attachments: readonly { readonly server_id: string }[];
@@ -55,6 +56,12 @@ export const findVolume = async (id: string): Promise<Volume> =>
 
 export const renameVolume = (id: string, name: string): Promise<unknown> =>
   ask(`/volumes/${id}`, { method: 'PUT', body: { volume: { name } } });
+
+export const renameCopy = (
+  kind: 'snapshot' | 'backup',
+  id: string,
+  name: string,
+): Promise<unknown> => ask(`/${kind}s/${id}`, { method: 'PUT', body: { [kind]: { name } } });
 
 export const deletedVolumes = new Collection<Volume>(
   async () => (await ask<{ volumes: readonly Volume[] }>('/volumes/detail?status=deleted')).volumes,

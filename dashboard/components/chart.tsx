@@ -60,14 +60,22 @@ export function Metrics({ id, load }: MetricsProps) {
       {charts?.length === 0 && <Empty icon="usage" text={p.server.notMeasured} />}
       <div class="columns">
         {charts?.map((chart) => (
-          <Chart key={chart.title} data={chart} span={span.value} />
+          <Chart
+            key={chart.title}
+            data={chart}
+            endS={Date.now() / 1_000}
+            lengthS={spans[span.value][0]}
+            stepS={Math.max(spans[span.value][1], sampleS)}
+          />
         ))}
       </div>
     </Card>
   );
 }
 
-const heightPx = 180;
+const tickSeconds = [1, 2, 5, 10, 15, 30, 60, 180, 360, 720, 1_440, 2_880, 5_760].map(
+  (minutes) => 60 * minutes,
+);
 const powersOfTwo = Array.from({ length: 53 }, (_, power) => 2 ** power);
 /** The longest interval at which the cloud samples a metric. */
 const sampleS = 300;
@@ -80,22 +88,28 @@ function alignedData({ series }: ChartData, stepS: number): uPlot.AlignedData {
   const times = [...new Set(lines.flatMap((line) => [...line.keys()]))]
     .sort((a, b) => a - b)
     .flatMap((time, at, all) =>
-      (all[at + 1] ?? time) - time > 2.5 * Math.max(stepS, sampleS) ? [time, time + 1] : [time],
+      (all[at + 1] ?? time) - time > 2.5 * stepS ? [time, time + 1] : [time],
     );
   return [times, ...lines.map((line) => times.map((time) => line.get(time) ?? null))];
 }
 
-function Chart({ data, span }: { readonly data: ChartData; readonly span: SpanName }) {
+interface ChartProps {
+  readonly data: ChartData;
+  readonly endS: number;
+  readonly lengthS: number;
+  readonly stepS: number;
+  readonly heightPx?: number;
+}
+
+export function Chart({ data, endS, lengthS, stepS, heightPx = 180 }: ChartProps) {
   const holder = useRef<HTMLDivElement>(null);
   useEffect(() => {
     const element = holder.current;
     if (element === null) return;
     const style = getComputedStyle(element);
-    const [seconds, stepS] = spans[span];
-    const now = Date.now() / 1_000;
     const clock = new Intl.DateTimeFormat(
       language,
-      span === 'week' ? { weekday: 'short', hour: 'numeric' } : { timeStyle: 'short' },
+      lengthS > 86_400 ? { weekday: 'short', hour: 'numeric' } : { timeStyle: 'short' },
     );
     const axis = {
       stroke: () => style.color,
@@ -109,19 +123,26 @@ function Chart({ data, span }: { readonly data: ChartData; readonly span: SpanNa
         height: heightPx,
         cursor: { y: false, drag: { x: false } },
         scales: {
-          x: { range: [now - seconds, now] },
-          y: { range: (_plot, _min, max) => [0, max * 1.1 || 1] },
+          x: { range: [endS - lengthS, endS] },
+          y: {
+            range: (_plot, _min, max) => [
+              0,
+              Math.max(max * 1.1 || 1, data.format === size ? 1_024 : 0),
+            ],
+          },
         },
         axes: [
           {
             ...axis,
             size: 30,
-            space: 90,
+            space: 70,
+            incrs: tickSeconds,
             values: (_, times) => times.map((time) => clock.format(time * 1_000)),
           },
           {
             ...axis,
-            size: 84,
+            size: 62,
+            space: 24,
             ...(data.format === size && { incrs: powersOfTwo }),
             values: (_, values) => values.map(data.format),
           },
@@ -130,12 +151,14 @@ function Chart({ data, span }: { readonly data: ChartData; readonly span: SpanNa
           {
             label: w.activity.begun,
             value: ({ data: [times] }, time) =>
-              clock.format((time ?? times[times.length - 1]) * 1_000),
+              clock.format((time ?? times[times.length - 1] ?? endS) * 1_000),
           },
           ...Object.entries(data.series).map(
             ([label, points], at): uPlot.Series => ({
               label,
-              width: 2,
+              width: 1.5,
+              points: { show: points.length < 10, size: 4 },
+              ...(at === 0 && { fill: () => style.floodColor }),
               stroke: () => (at === 0 ? style.fill : style.stroke),
               value: (_plot, value, _series, index) => {
                 const shown = index === null ? points.at(-1)?.[1] : value;
@@ -156,7 +179,7 @@ function Chart({ data, span }: { readonly data: ChartData; readonly span: SpanNa
       observer.disconnect();
       plot.destroy();
     };
-  }, [data, span]);
+  }, [data, lengthS]);
   return (
     <div class="field">
       <h3>{data.title}</h3>

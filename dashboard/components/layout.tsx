@@ -153,14 +153,16 @@ interface TileProps {
   readonly icon: IconName;
   readonly value: string | number | undefined;
   readonly href?: string;
+  readonly children?: ComponentChildren;
 }
 
-export function Tile({ label, icon, value = '–', href }: TileProps) {
+export function Tile({ label, icon, value = '–', href, children }: TileProps) {
   const content = (
     <>
       {label}
       <Icon name={icon} />
       <strong>{typeof value === 'number' ? integer(value) : value}</strong>
+      {children}
     </>
   );
   return href === undefined ? (

@@ -52,6 +52,16 @@ const kinds: Readonly<Record<string, StateKind>> = {
   up: 'good',
   down: 'bad',
   awaited: 'off',
+  offline: 'bad',
+  inactive: 'off',
+  enabled: 'good',
+  disabled: 'off',
+  'failed-over': 'good',
+  'failover-error': 'bad',
+  maintenance: 'off',
+  COMPLETED: 'good',
+  FAILED: 'bad',
+  REPLICA: 'off',
 };
 
 interface KnownProps {

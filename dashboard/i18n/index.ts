@@ -91,3 +91,10 @@ export function duration(seconds: number): string {
 }
 
 export const integer = (value: number): string => tenths.format(value);
+
+const digits = new Intl.NumberFormat(language, { maximumSignificantDigits: 3 });
+
+export function latency(seconds: number): string {
+  const text = seconds < 1 ? `${digits.format(seconds * 1_000)} ms` : `${digits.format(seconds)} s`;
+  return isRightToLeft ? together(text) : text;
+}

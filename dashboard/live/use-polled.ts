@@ -1,17 +1,25 @@
-import { useEffect } from 'preact/hooks';
-import { type Collection, useCollection } from './collection.ts';
-
-const everyMs = 5_000;
-
 /** Polls data that changes without an event, such as device usage. */
+import { useEffect } from 'preact/hooks';
+import { type Collection, type Loading, useCollection } from './collection.ts';
+
+export function usePolling(source: Pick<Loading, 'refresh'>, everyMs = 5_000): void {
+  useEffect(() => {
+    const poll = () => {
+      if (!document.hidden) void source.refresh();
+    };
+    const timer = setInterval(poll, everyMs);
+    document.addEventListener('visibilitychange', poll);
+    return () => {
+      clearInterval(timer);
+      document.removeEventListener('visibilitychange', poll);
+    };
+  }, [source, everyMs]);
+}
+
 export function usePolled<T extends { readonly id: string }>(
   collection: Collection<T>,
+  everyMs?: number,
 ): readonly T[] | undefined {
-  useEffect(() => {
-    const timer = setInterval(() => {
-      if (!document.hidden) collection.touch();
-    }, everyMs);
-    return () => clearInterval(timer);
-  }, [collection]);
+  usePolling(collection, everyMs);
   return useCollection(collection);
 }

@@ -4,8 +4,9 @@ import { useSignal } from '@preact/signals';
 import { Fragment } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { health } from '../api/cloud.ts';
+import { regions } from '../api/cluster/regions.ts';
 import { isLocked } from '../api/http.ts';
-import { changeProject, isOperator, logOut, who } from '../api/session.ts';
+import { changeProject, isOperator, logOut, outage, who } from '../api/session.ts';
 import { ActionButtons, Menu } from '../components/actions.tsx';
 import { Dialog, OpenDialogs } from '../components/dialog.tsx';
 import { LanguageSelect } from '../components/fields.tsx';
@@ -15,17 +16,19 @@ import { Name } from '../components/name.tsx';
 import { State } from '../components/state.tsx';
 import { finishAll, report, Toasts } from '../components/toasts.tsx';
 import { w } from '../i18n/index.ts';
+import { useCollection } from '../live/collection.ts';
 import { isLive } from '../live/socket.ts';
 import { usePolled } from '../live/use-polled.ts';
 import { go, place } from '../routes.ts';
 import { TransferPanel } from '../transfers/panel.tsx';
 import { LogIn } from './log-in.tsx';
-import { currentRoute, navigation } from './navigation.tsx';
+import { currentRoute, navigation, Outage } from './navigation.tsx';
 import { Search } from './search.tsx';
 import { showShortcuts, useShortcuts } from './shortcuts.tsx';
 
 export function App() {
-  if (who.value === undefined) return <Toasts />;
+  if (who.value === undefined)
+    return outage.value === undefined ? <Toasts /> : <Outage cause={outage.value} />;
   if (who.value === null)
     return (
       <>
@@ -107,7 +110,9 @@ function Frame() {
           <Icon name="menu" />
         </button>
         <Search />
-        {isLive.value ? isOperator() && <HealthBadge /> : <State word={w.live.off} kind="off" />}
+        {!isLive.value && <State word={w.live.off} kind="off" />}
+        {isOperator() && <HealthBadge />}
+        <RegionSwitch />
         <ProjectSelect />
         <UserMenu />
       </header>
@@ -126,18 +131,49 @@ function HealthBadge() {
   const cloud = usePolled(health)?.[0];
   if (health.problem.value !== undefined)
     return (
-      <a href="/health">
+      <a href="/overview">
         <State word={w.unknown} kind="off" icon="health" />
       </a>
     );
   if (cloud === undefined) return null;
   return (
-    <a href="/health">
-      <State
-        word={cloud.healthy ? w.health.healthy : w.health.unhealthy}
-        kind={cloud.healthy ? 'good' : 'bad'}
-      />
+    <a href="/overview">
+      {cloud.degraded ? (
+        <State word={w.health.degraded} icon="bad" />
+      ) : (
+        <State
+          word={cloud.healthy ? w.health.healthy : w.health.unhealthy}
+          kind={cloud.healthy ? 'good' : 'bad'}
+        />
+      )}
     </a>
+  );
+}
+
+/** Each region serves its own dashboard. The switch opens the same list there. */
+function RegionSwitch() {
+  const all = useCollection(regions) ?? [];
+  const here = all.find(({ local }) => local);
+  if (here === undefined || all.length < 2) return null;
+  return (
+    <Menu
+      label={`${w.region} ${here.name}`}
+      trigger={
+        <>
+          <Icon name="public" />
+          {here.name}
+          <Icon name="expand" />
+        </>
+      }
+    >
+      <ActionButtons
+        of={all.map(({ name, local, dashboard }) => ({
+          label: name,
+          icon: local ? 'check' : 'public',
+          run: () => local || location.assign(new URL(`/${currentRoute().name}`, dashboard)),
+        }))}
+      />
+    </Menu>
   );
 }
 

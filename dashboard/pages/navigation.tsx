@@ -30,8 +30,12 @@ const Alarms = lazy(async () => (await import('./alarms/alarms.tsx')).Alarms);
 const Usage = lazy(async () => (await import('./usage/usage.tsx')).Usage);
 const Costs = lazy(async () => (await import('./costs/costs.tsx')).Costs);
 const Activity = lazy(async () => (await import('./activity/activity.tsx')).Activity);
+const cluster = () => import('./cluster/pages.ts');
+const Overview = lazy(async () => (await cluster()).Overview);
+const Largest = lazy(async () => (await cluster()).LargestPage);
+const Machines = lazy(async () => (await cluster()).Machines);
+export const Outage = lazy(async () => (await cluster()).Outage);
 const admin = () => import('./admin/pages.ts');
-const Health = lazy(async () => (await admin()).HealthPage);
 const Hosts = lazy(async () => (await admin()).Hosts);
 const Projects = lazy(async () => (await admin()).Projects);
 const Users = lazy(async () => (await admin()).Users);
@@ -68,6 +72,23 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
   const operator = isOperator();
   const groups: readonly (readonly [string, readonly (Route | false)[]])[] = [
     ['', [home]],
+    [
+      w.nav.cluster,
+      [
+        operator && {
+          name: 'overview',
+          label: w.nav.overview,
+          icon: 'health',
+          show: ([part]) => (part === 'largest' ? <Largest /> : <Overview />),
+        },
+        operator && {
+          name: 'machines',
+          label: w.nav.machines,
+          icon: 'host',
+          show: () => <Machines />,
+        },
+      ],
+    ],
     [
       w.nav.storage,
       [
@@ -178,13 +199,6 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
     [
       w.nav.operators,
       [
-        operator && {
-          name: 'health',
-          label: w.nav.health,
-          icon: 'health',
-          create: w.forms.device,
-          show: () => <Health />,
-        },
         operator &&
           full && { name: 'hosts', label: w.nav.hosts, icon: 'host', show: () => <Hosts /> },
         operator &&
@@ -225,4 +239,10 @@ export const quickForms = (): readonly QuickForm[] => [
     create ? [{ label: create, icon, href: `/${name}?new` }] : [],
   ),
   { label: w.forms.credential, icon: 'key', href: '/access/applications?new' },
+  ...(isOperator()
+    ? ([
+        { label: w.forms.machine, icon: 'host', href: '/machines?new' },
+        { label: w.forms.device, icon: 'volume', href: '/machines?device' },
+      ] as const)
+    : []),
 ];

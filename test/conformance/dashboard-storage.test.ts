@@ -9,6 +9,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { runOk, TestCloud } from '../support/cloud.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { shareLinkOf } from './dashboard/buckets.ts';
+import { lookAt } from './dashboard/looks.ts';
 import { Person } from './dashboard/person.ts';
 import { fillBuckets, publicPolicy, put } from './dashboard/showcase.ts';
 
@@ -73,7 +74,7 @@ test('has only the storage pages, which are accessible and call no other service
     ),
   );
   expect(paths.join(' ')).toBe(
-    ' buckets volumes access secrets projects users activity health audit',
+    ' overview machines buckets volumes access secrets projects users activity audit',
   );
   for (const path of [...paths, 'servers', 'volumes?new', ...bucketPages]) {
     await person.show(path);
@@ -93,6 +94,8 @@ test('has only the storage pages, which are accessible and call no other service
 });
 
 test('the addresses of earlier releases open their pages', async () => {
+  await person.show('health');
+  await sees('Usable capacity');
   await person.show('people');
   await expect.poll(() => person.page.title()).toBe('Projects · Pileus');
   await person.show('files/media/launch?file=signups.csv');
@@ -354,6 +357,33 @@ test('a cancelled upload leaves no parts, and an interrupted one resumes after a
   await person.row('paused.bin').getByText('20 MiB').waitFor();
 });
 
+test('a replication rule copies objects, shows their status and its failures, and can be deleted', async () => {
+  await put(s3, '/copies');
+  await bucketWith('originals', []);
+  await person.link('Replication').click();
+  await person.button('Add rule').click();
+  await person.field('Destination').selectOption('copies');
+  await person.submit({ Name: 'raw', Prefix: 'raw/' });
+  await person.row('raw').getByText('Replicate existing objects').waitFor();
+  for (const key of ['other', 'raw/a']) await put(s3, `/originals/${key}`, 'a');
+  await expect.poll(() => keysIn('copies')).toEqual(['raw/a']);
+  await sees('No backlog');
+  await person.show('buckets/copies/raw?file=a');
+  await sees(/^Replica$/);
+  await put(
+    s3,
+    '/copies?versioning',
+    '<VersioningConfiguration><Status>Suspended</Status></VersioningConfiguration>',
+  );
+  await put(s3, '/originals/raw/b', 'b');
+  await person.show('buckets/originals?tab=replication');
+  await sees(/Not replicated yet: 1 object.*Failing/);
+  await lookAt(person, 'replication');
+  await person.button('Delete raw').click();
+  await person.submit();
+  expect(await get('/originals?replication')).toContain('ReplicationConfigurationNotFound');
+});
+
 test('large: any of 100,000 objects in one folder is reached', async () => {
   const nameOf = (at: number) => `log-${String(at).padStart(6, '0')}.txt`;
   let next = 0;
@@ -369,7 +399,9 @@ test('large: any of 100,000 objects in one folder is reached', async () => {
   const startMs = performance.now();
   await link.click();
   await sees(nameOf(0));
-  console.log(`first page after ${Math.round(performance.now() - startMs)} ms`);
+  const firstPageMs = Math.round(performance.now() - startMs);
+  console.log(`first page after ${firstPageMs} ms`);
+  expect.soft(firstPageMs).toBeLessThan(1_000);
   for (let page = 1; page <= 10; page++) {
     await person.button('Next page').click();
     await sees(nameOf(page * 100));

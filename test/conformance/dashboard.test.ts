@@ -127,22 +127,28 @@ describe('beside that', () => {
     await dropFolder(person, join(cloud.data, '..', 'holiday'));
   });
 
-  test('volumes have snapshots, clones and backups', async () => {
+  test('volumes have snapshots, clones and backups, each by one click', async () => {
     onTestFailed(keepPicture);
     const available = (name: string) => person.row(name).getByText('Available').waitFor();
     await person.show('volumes?new');
     await person.submit({ Name: 'ledger', 'Size in GiB': '1' });
     await available('ledger');
     await person.button('Create snapshot ledger').click();
+    await person.button(/^Rename ledger 2/).click();
     await person.submit({ Name: 'monday' });
     await person.button('Clone monday').click();
-    await person.submit();
     await available('ledger copy');
-    await person.rowAction('ledger', 'Back up');
+    await person.button('Clone ledger copy').click();
+    await available('ledger copy copy');
+    await person.button('Back up ledger').click();
+    await person.button(/^Rename ledger 2/).click();
     await person.submit({ Name: 'weekly' });
     await person.button('Restore weekly').click();
-    await person.submit({ Name: 'restored' });
-    await available('restored');
+    await person
+      .row('weekly')
+      .filter({ has: person.link('weekly') })
+      .getByText('Available')
+      .waitFor();
     await person.button('Delete ledger').click();
     await person.skipUndo();
     await person.button('Restore ledger').click();
@@ -247,7 +253,7 @@ describe('beside that', () => {
     await other.getByLabel('Project', { exact: true }).selectOption({ label: 'mouse-team' });
     await expect.poll(() => projectIn(page)).not.toBe(before);
     await other.close();
-    expect(await person.link('Health').count()).toBe(0);
+    expect(await person.link('Overview').count()).toBe(0);
     await person.button('Logged in as ada').click();
     await page.getByLabel('Language').selectOption('العربية');
     await person.link('الخوادم').waitFor();

@@ -1,6 +1,8 @@
 /** Creates, deletes and configures buckets. */
 
+import { p } from '../../i18n/pages.ts';
 import { Collection, type Named } from '../../live/collection.ts';
+import { regionPolicies, regions } from '../cluster/regions.ts';
 import { call, hasStatus, reach, unless } from '../http.ts';
 import { listingMax } from './listing.ts';
 import { deleteKeys } from './objects.ts';
@@ -12,7 +14,17 @@ export const storagePolicies = new Collection<Named & { readonly default?: boole
   const { swift } = await call<{ swift: { policies: readonly { name: string }[] } }>(
     '/api/object-store/info',
   );
-  return swift.policies.map((policy) => ({ ...policy, id: policy.name }));
+  const here = (await regions.get()).find(({ local }) => local)?.name;
+  const spanning = (here === undefined ? [] : await regionPolicies())
+    .filter((policy) => policy.regions.some((name) => name === here))
+    .map((policy) => ({
+      name: policy.name,
+      detail: p.replication.inRegions(policy.regions.join(', ')),
+    }));
+  const local = swift.policies.filter(
+    ({ name }) => !spanning.some((policy) => policy.name === name),
+  );
+  return [...local, ...spanning].map((policy) => ({ ...policy, id: policy.name }));
 });
 
 interface BucketSpec {
@@ -65,6 +77,7 @@ export interface BucketInfo {
   readonly quotaBytes: number | undefined;
   readonly quotaCount: number | undefined;
   readonly versioning: string;
+  readonly syncTo: string | null;
 }
 
 const quotaHeaders = {
@@ -81,6 +94,7 @@ export async function bucketInfo(bucket: string): Promise<BucketInfo> {
     count: number('X-Container-Object-Count') ?? 0,
     bytes: number('X-Container-Bytes-Used') ?? 0,
     storagePolicy: headers.get('X-Storage-Policy') ?? '',
+    syncTo: headers.get('X-Container-Sync-To'),
     quotaBytes: number(quotaHeaders.bytes),
     quotaCount: number(quotaHeaders.count),
     versioning: versioning ? xmlText(versioning, 'Status') || 'Disabled' : 'Unknown',

@@ -8,6 +8,7 @@ const roots = {
   lifecycle: 'LifecycleConfiguration',
   cors: 'CORSConfiguration',
   notification: 'NotificationConfiguration',
+  replication: 'ReplicationConfiguration',
 } as const;
 
 export type RuleKind = keyof typeof roots;
@@ -19,6 +20,9 @@ export interface RuleDocument {
   /** Replaces the document; empty text deletes it. */
   readonly save: (text: string) => Promise<void>;
 }
+
+export const rulesIn = (root: Element): readonly Element[] =>
+  [...root.children].filter(({ localName }) => localName !== 'Role');
 
 export async function ruleDocumentOf(bucket: string, kind: RuleKind): Promise<RuleDocument> {
   const path = `${s3Path(bucket)}?${kind}`;
@@ -51,5 +55,5 @@ export async function deleteRule(bucket: string, kind: RuleKind, rule: Element):
   const stored = [...root.children].find((other) => other.isEqualNode(rule));
   if (stored === undefined) throw new Error(p.buckets.ruleChanged);
   stored.remove();
-  await save(root.children.length === 0 ? '' : xmlString(root));
+  await save(rulesIn(root).length === 0 ? '' : xmlString(root));
 }

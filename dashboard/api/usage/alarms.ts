@@ -20,6 +20,7 @@ interface Threshold {
 interface Told {
   readonly alarm_id: string;
   readonly name: string;
+  readonly project_id: string;
   readonly type: string;
   readonly enabled: boolean;
   readonly state: AlarmState;
@@ -32,17 +33,26 @@ export interface Alarm extends Omit<Told, 'alarm_id'> {
   readonly id: string;
 }
 
-export const alarms = new Collection<Alarm>(async () => {
+async function listAlarms(query: string): Promise<readonly Alarm[]> {
   if (isStorageOnly()) return [];
   try {
-    const told = await call<readonly Told[]>(path, { mayBeRefused: true });
+    const told = await call<readonly Told[]>(path + query, { mayBeRefused: true });
     return told.map(({ alarm_id: id, ...alarm }) => ({ id, ...alarm }));
   } catch (error) {
     // A cloud may go without that service.
     if (error instanceof Problem && error.status === 404) return [];
     throw error;
   }
-});
+}
+
+export const alarms = new Collection<Alarm>(() => listAlarms(''));
+
+/** Of all projects. */
+export const firingAlarms = new Collection<Alarm>(async () =>
+  (await listAlarms('?q.field=all_projects&q.value=true&q.field=state&q.value=alarm')).filter(
+    isFiring,
+  ),
+);
 
 export const isFiring = ({ enabled, state }: Alarm): boolean => enabled && state === 'alarm';
 export const ruleOf = (alarm: Alarm): Threshold => alarm[`${alarm.type}_rule`] ?? {};

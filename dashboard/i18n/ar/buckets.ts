@@ -43,6 +43,7 @@ export const buckets: PageWords['buckets'] = {
     access: 'الوصول',
     lifecycle: 'دورة الحياة',
     versions: 'الإصدارات',
+    replication: 'النسخ المتماثل',
     metrics: 'المقاييس',
     settings: 'الإعدادات',
   },

@@ -3,8 +3,10 @@ import type { PageWords } from '../en/pages.ts';
 import { access } from './access.ts';
 import { alarms } from './alarms.ts';
 import { buckets } from './buckets.ts';
+import { cluster } from './cluster.ts';
 import { costs } from './costs.ts';
 import { networks } from './networks.ts';
+import { replication } from './replication.ts';
 import { secrets } from './secrets.ts';
 import { stacks } from './stacks.ts';
 
@@ -15,7 +17,7 @@ export const words: PageWords = {
     compared: (seconds) => (seconds === undefined ? 'لم تُقارن بعد' : `قورنت قبل ${seconds} ث`),
     notes: 'ملاحظات',
     devices: 'أجهزة التخزين',
-    machine: 'العقدة',
+    machine: 'الآلة',
     filled: 'قيد الاستخدام',
     deviceStates: { ok: 'سليم', full: 'ممتلئ', 'read-only': 'للقراءة فقط', failed: 'معطّل' },
     empty: 'إخلاء',
@@ -27,7 +29,6 @@ export const words: PageWords = {
     moves: 'البيانات المنقولة',
     takes: 'المدة المقدّرة',
     parts: 'الأقسام المتأثرة',
-    flow: (arriving, leaving) => `يصل ${arriving}، ويغادر ${leaving}`,
     short: (count) => `أقسام تنقصها نسخة متماثلة: ${count}. انتظر اكتمال الإصلاح إن أمكن.`,
     unhealthy: (names) => `أجهزة غير سليمة: ${names}. افحصها قبل تطبيق الخطة.`,
     moving: 'جارٍ إعادة التوازن',
@@ -54,7 +55,6 @@ export const words: PageWords = {
     requestId: 'معرّف الطلب',
     withLogIns: 'عرض طلبات الرموز',
     healthyDevices: 'الأجهزة السليمة',
-    rawUsed: 'المساحة الخام المستخدمة',
     uptime: 'مدة التشغيل',
     weight: 'الوزن',
     noHosts: 'لا توجد مضيفات حوسبة. أضف مضيفًا لتشغيل الخوادم.',
@@ -134,6 +134,8 @@ export const words: PageWords = {
       'وحدة التخزين مرفقة بخادم محذوف ما زالت استعادته ممكنة. احذف الخادم نهائيًا لفصلها. تُحذف معه الوحدات المضبوطة على الحذف عند الإنهاء.',
   },
   networks,
+  cluster,
+  replication,
   access,
   images: {
     empty: 'لا توجد صور بعد. ارفع صورة قرص لإقلاع الخوادم منها.',

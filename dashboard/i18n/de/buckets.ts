@@ -49,6 +49,7 @@ export const buckets: PageWords['buckets'] = {
     access: 'Zugriff',
     lifecycle: 'Lebenszyklus',
     versions: 'Versionen',
+    replication: 'Replikation',
     metrics: 'Metriken',
     settings: 'Einstellungen',
   },

@@ -3,8 +3,10 @@ import type { PageWords } from '../en/pages.ts';
 import { access } from './access.ts';
 import { alarms } from './alarms.ts';
 import { buckets } from './buckets.ts';
+import { cluster } from './cluster.ts';
 import { costs } from './costs.ts';
 import { networks } from './networks.ts';
+import { replication } from './replication.ts';
 import { secrets } from './secrets.ts';
 import { stacks } from './stacks.ts';
 
@@ -16,7 +18,7 @@ export const words: PageWords = {
       seconds === undefined ? 'noch nicht verglichen' : `vor ${seconds} s verglichen`,
     notes: 'Hinweise',
     devices: 'Speichergeräte',
-    machine: 'Knoten',
+    machine: 'Maschine',
     filled: 'Belegt',
     deviceStates: {
       ok: 'Fehlerfrei',
@@ -33,7 +35,6 @@ export const words: PageWords = {
     moves: 'Zu bewegende Daten',
     takes: 'Geschätzte Dauer',
     parts: 'Betroffene Partitionen',
-    flow: (arriving, leaving) => `${arriving} eingehend, ${leaving} ausgehend`,
     short: (count) =>
       `${count} Partitionen fehlt ein Replikat. Warten Sie möglichst die Reparatur ab.`,
     unhealthy: (names) => `Gestörte Geräte: ${names}. Prüfen Sie sie, bevor Sie den Plan anwenden.`,
@@ -61,7 +62,6 @@ export const words: PageWords = {
     requestId: 'Anfrage-ID',
     withLogIns: 'Token-Anfragen anzeigen',
     healthyDevices: 'Fehlerfreie Geräte',
-    rawUsed: 'Belegter Rohspeicher',
     uptime: 'Betriebszeit',
     weight: 'Gewicht',
     noHosts: 'Keine Compute-Hosts. Fügen Sie einen hinzu, um Server zu betreiben.',
@@ -144,6 +144,8 @@ export const words: PageWords = {
       'Dieser Datenträger hängt an einem gelöschten, noch wiederherstellbaren Server. Löschen Sie den Server endgültig, um ihn zu trennen. Datenträger mit „Löschen bei Beendigung“ werden mitgelöscht.',
   },
   networks,
+  cluster,
+  replication,
   access,
   images: {
     empty: 'Noch keine Abbilder. Laden Sie eines hoch, um Server davon zu starten.',

@@ -49,6 +49,7 @@ export const buckets = {
     access: 'Access',
     lifecycle: 'Lifecycle',
     versions: 'Versions',
+    replication: 'Replication',
     metrics: 'Metrics',
     settings: 'Settings',
   },

@@ -3,8 +3,10 @@
 import { access } from './access.ts';
 import { alarms } from './alarms.ts';
 import { buckets } from './buckets.ts';
+import { cluster } from './cluster.ts';
 import { costs } from './costs.ts';
 import { networks } from './networks.ts';
+import { replication } from './replication.ts';
 import { secrets } from './secrets.ts';
 import { stacks } from './stacks.ts';
 
@@ -16,7 +18,7 @@ export const words = {
       seconds === undefined ? 'not compared yet' : `compared ${seconds} s ago`,
     notes: 'Notices',
     devices: 'Storage devices',
-    machine: 'Node',
+    machine: 'Machine',
     filled: 'Used',
     deviceStates: {
       ok: 'Healthy',
@@ -33,7 +35,6 @@ export const words = {
     moves: 'Data to move',
     takes: 'Estimated time',
     parts: 'Partitions affected',
-    flow: (arriving: string, leaving: string) => `${arriving} in, ${leaving} out`,
     short: (count: number) =>
       `${count} partitions are missing a replica. Let the repair finish first, if possible.`,
     unhealthy: (names: string) =>
@@ -62,7 +63,6 @@ export const words = {
     requestId: 'Request ID',
     withLogIns: 'Show token requests',
     healthyDevices: 'Healthy devices',
-    rawUsed: 'Raw space used',
     uptime: 'Uptime',
     weight: 'Weight',
     noHosts: 'No compute hosts. Join a host to run servers.',
@@ -143,6 +143,8 @@ export const words = {
       'This volume is attached to a deleted server that can still be restored. Delete the server permanently to detach it. Volumes set to delete on termination are deleted with the server.',
   },
   networks,
+  cluster,
+  replication,
   access,
   images: {
     empty: 'No images yet. Upload a disk image to boot servers from.',

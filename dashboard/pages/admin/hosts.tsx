@@ -1,16 +1,26 @@
 /** Compute hosts. */
 
 import { enableHost, type Host, hosts } from '../../api/cloud.ts';
+import { listServers, type Server } from '../../api/compute.ts';
 import { drainHost, type Move, movesFrom } from '../../api/drain.ts';
 import { showDialog } from '../../components/dialog.tsx';
-import { Meter, Page } from '../../components/layout.tsx';
+import { Meter, Page, Section } from '../../components/layout.tsx';
 import { ResourceName } from '../../components/name.tsx';
 import { PlanPreview } from '../../components/plan-preview.tsx';
 import { KnownState } from '../../components/state.tsx';
-import { nameColumn, numberColumn, Table } from '../../components/table.tsx';
+import {
+  nameColumn,
+  numberColumn,
+  Table,
+  textColumn,
+  timeColumn,
+} from '../../components/table.tsx';
 import { gib, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
+import { usePaged } from '../../live/use-loaded.ts';
 import { usePolled } from '../../live/use-polled.ts';
+import { useProjectName } from '../cluster/largest.tsx';
+import { ServerState } from '../servers/server-state.tsx';
 
 export const Hosts = () => (
   <Page title={w.nav.hosts}>
@@ -65,8 +75,28 @@ export const Hosts = () => (
         },
       ]}
     />
+    <AllServers />
   </Page>
 );
+
+function AllServers() {
+  const projectName = useProjectName();
+  return (
+    <Section title={p.cluster.allServers}>
+      <Table<Server>
+        {...usePaged<Server>('all', (page) => listServers('', page, 'all'))}
+        empty={['server', p.cluster.noServers]}
+        columns={[
+          nameColumn('server'),
+          { title: w.status, cell: (row) => <ServerState server={row} /> },
+          textColumn(w.project, (row) => projectName(row.tenant_id)),
+          textColumn(p.cluster.kinds.compute, (row) => row['OS-EXT-SRV-ATTR:host'] ?? ''),
+          timeColumn(w.created, (row) => row.created),
+        ]}
+      />
+    </Section>
+  );
+}
 
 const Migrations = ({ moves }: { readonly moves: readonly Move[] }) => (
   <>

@@ -1,7 +1,6 @@
 /** The administration pages, which are loaded together. */
 export { Audit } from './audit.tsx';
 export { Flavors } from './flavors.tsx';
-export { HealthPage } from './health.tsx';
 export { Hosts } from './hosts.tsx';
 export { Projects } from './projects.tsx';
 export { Users } from './users.tsx';

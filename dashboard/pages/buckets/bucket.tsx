@@ -17,6 +17,7 @@ import { ObjectBrowser } from './objects.tsx';
 import { QuickSettings, SettingsTab } from './settings.tsx';
 import { VersionsTab } from './versions.tsx';
 
+const ReplicationTab = lazy(async () => (await import('./replication.tsx')).ReplicationTab);
 const BucketMetrics = lazy(async () => (await import('./metrics.tsx')).BucketMetrics);
 
 export function BucketPage({
@@ -69,6 +70,7 @@ export function BucketPage({
       {tab === 'access' && <AccessTab bucket={bucket} />}
       {tab === 'lifecycle' && <LifecycleTab bucket={bucket} />}
       {tab === 'versions' && info && <VersionsTab bucket={bucket} status={info.versioning} />}
+      {tab === 'replication' && info && <ReplicationTab bucket={bucket} info={info} />}
       {tab === 'metrics' && info && <BucketMetrics bucket={bucket} info={info} />}
       {tab === 'settings' && info && <SettingsTab bucket={bucket} info={info} />}
       <QueryDialog param="settings">

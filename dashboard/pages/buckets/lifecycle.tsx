@@ -49,7 +49,7 @@ export const ruleActions = (rule: Element): readonly string[] =>
   });
 
 export const ruleStatus = (rule: Element): readonly string[] =>
-  xmlTexts(rule, 'Status').map((status) => p.buckets.statuses[status] ?? status);
+  xmlTexts(rule, ':scope > Status').map((status) => p.buckets.statuses[status] ?? status);
 
 export function LifecycleTab({ bucket }: BucketProps) {
   const [uploads, source] = useLoaded(bucket, () => listUploads(bucket));

@@ -25,6 +25,7 @@ import { Field, plainOptions, Select, tomorrow, useFields } from '../../componen
 import { Form, FormDialog } from '../../components/form.tsx';
 import { Card, Empty, Facts, Section } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
+import { KnownState } from '../../components/state.tsx';
 import { moment, size, w, when } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useAnswer } from '../../live/use-answer.ts';
@@ -136,6 +137,9 @@ function Properties({ object, entry }: ObjectProps & { readonly entry: ObjectEnt
             ETag: headers && <Copyable text={headers.get('ETag')?.replaceAll('"', '') ?? ''} />,
             [p.buckets.storageClass]: headers && (amz('storage-class') ?? 'STANDARD'),
             [p.buckets.encryption]: amz('server-side-encryption'),
+            [p.buckets.tabs.replication]: amz('replication-status') && (
+              <KnownState of={amz('replication-status') ?? ''} words={p.replication.objectStates} />
+            ),
             [p.secrets.ends]: amz('expiration'),
             ACL: grants?.map(({ name, permission }) => `${name}: ${permission}`).join(', '),
           }}

@@ -7,6 +7,7 @@ import {
   type RuleDocument,
   type RuleKind,
   ruleDocumentOf,
+  rulesIn,
 } from '../../api/buckets/rules.ts';
 import { ActionButtons } from '../../components/actions.tsx';
 import { showDialog } from '../../components/dialog.tsx';
@@ -27,13 +28,15 @@ interface RuleTableProps extends BucketProps {
   /** Column title → the lines that describe a rule. */
   readonly columns: Readonly<Record<string, (rule: Element) => readonly string[]>>;
   readonly form: ComponentChildren;
+  /** Shown above the rules, if any is enabled. */
+  readonly summary?: ComponentChildren;
 }
 
-export function RuleTable({ bucket, kind, title, empty, columns, form }: RuleTableProps) {
+export function RuleTable({ bucket, kind, title, empty, columns, form, summary }: RuleTableProps) {
   const [stored, source] = useLoaded(bucket, () => ruleDocumentOf(bucket, kind));
   const rows =
     stored &&
-    [...stored.root.children].map((rule, at) => ({
+    rulesIn(stored.root).map((rule, at) => ({
       id: String(at + 1),
       name: xmlText(rule, 'ID, Id'),
       rule,
@@ -54,6 +57,7 @@ export function RuleTable({ bucket, kind, title, empty, columns, form }: RuleTab
         />
       }
     >
+      {rows?.some(({ rule }) => xmlText(rule, ':scope > Status') === 'Enabled') && summary}
       <Table
         rows={rows}
         source={source}

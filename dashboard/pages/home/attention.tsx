@@ -38,7 +38,12 @@ export function Attention() {
     ...problems
       .slice(0, 1)
       .map((problem) => (
-        <Need key={problem} name={w.health.unhealthy} href="/health" why={problem} />
+        <Need
+          key={problem}
+          name={w.nav.cluster}
+          href="/overview"
+          why={problem.split(/ since \d|\. Remedy/)[0] ?? problem}
+        />
       )),
     ...firing.map(({ id, name, state_timestamp }) => (
       <Need key={id} name={name} href="/alarms" why={w.home.inAlarm(when(state_timestamp))} />

@@ -27,6 +27,7 @@ export function UsageGroups({ spans, period, title, groupOf, nameOf = String }: 
   const rows = [...Map.groupBy(spans, groupOf)]
     .map(([id, all]) => ({ id, ...sumOf(all, period, Date.now()) }))
     .toSorted((a, b) => b.cpus - a.cpus || b.gib - a.gib);
+  if (rows.length === 0) return null;
   return (
     <Table<(typeof rows)[number]>
       rows={rows}

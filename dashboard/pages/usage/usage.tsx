@@ -70,11 +70,12 @@ export function Usage() {
             period={period}
           />
           <Traffic spans={found.all.filter(isCounted)} />
-          {isAll ? (
-            <Projects spans={had} period={period} />
-          ) : (
-            <Resources spans={had} period={period} />
-          )}
+          {had.length > 0 &&
+            (isAll ? (
+              <Projects spans={had} period={period} />
+            ) : (
+              <Resources spans={had} period={period} />
+            ))}
           <UsageByLabel spans={had} period={period} />
         </>
       )}

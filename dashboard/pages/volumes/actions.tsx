@@ -21,11 +21,13 @@ import { Field, plainOptions, Select, useFields } from '../../components/fields.
 import { confirmAction, FormDialog, namingAction } from '../../components/form.tsx';
 import { displayName } from '../../components/name.tsx';
 import { VolumePrice } from '../../components/price.tsx';
-import { w } from '../../i18n/index.ts';
+import { notify } from '../../components/toasts.tsx';
+import { brief, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 
-export function volumeActions(volume: Volume): ActionList {
+/** In the list, a snapshot, backup or clone takes one click and gets a default name. The volume's page asks for a name. */
+export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): ActionList {
   const { id, status } = volume;
   const name = displayName(volume);
   const dated = `${name} ${new Date().toISOString().slice(0, 16).replace('T', ' ')}`;
@@ -33,6 +35,14 @@ export function volumeActions(volume: Volume): ActionList {
   const disabled = !isAvailable && status !== 'in-use';
   const serverId = isStorageOnly() ? undefined : volume.attachments[0]?.server_id;
   const deleted = deletedServers.items.value?.find((server) => server.id === serverId);
+  const copying: typeof namingAction = (label, icon, initial, create) => ({
+    ...namingAction(label, icon, initial, create),
+    ...(place === 'list' && {
+      run: () => create(initial).then(() => notify(`${label}: ${brief(initial)}`)),
+    }),
+    inline: 'icon',
+    disabled,
+  });
   return [
     isAvailable &&
       !isStorageOnly() && {
@@ -50,24 +60,15 @@ export function volumeActions(volume: Volume): ActionList {
             )
           : detach(serverId, id),
     },
-    {
-      ...namingAction(p.server.snapshot, 'snapshot', dated, (chosen) => createSnapshot(id, chosen)),
-      inline: 'icon',
-      disabled,
-    },
-    {
-      ...namingAction(p.volumes.backUp, 'backup', dated, (chosen) => createBackup(volume, chosen)),
-      disabled,
-    },
-    {
-      ...namingAction(p.volumes.copy, 'copy', p.volumes.copyOf(name), (chosen) =>
-        beginVolume({ name: chosen, source_volid: id }),
-      ),
-      disabled,
-    },
+    copying(p.server.snapshot, 'snapshot', dated, (chosen) => createSnapshot(id, chosen)),
+    copying(p.volumes.backUp, 'backup', dated, (chosen) => createBackup(volume, chosen)),
+    copying(p.volumes.copy, 'copy', p.volumes.copyOf(name), (chosen) =>
+      beginVolume({ name: chosen, source_volid: id }),
+    ),
     {
       label: p.volumes.grow,
-      icon: 'add',
+      icon: 'extend',
+      inline: 'icon',
       disabled,
       run: () => showDialog(<ExtendVolume volume={volume} />),
     },

@@ -9,6 +9,7 @@ import {
   deleteSnapshot,
   deleteVolume,
   findVolume,
+  renameCopy,
   revertTo,
   type Snapshot,
   settleDeletedVolume,
@@ -44,6 +45,7 @@ import { useLoaded } from '../../live/use-loaded.ts';
 import { replace } from '../../routes.ts';
 import { ServerLink } from '../servers/server-state.tsx';
 import { NewVolume, volumeActions } from './actions.tsx';
+import { Mirror } from './mirror.tsx';
 
 const Attachments = ({ volume }: { readonly volume: Volume }) => (
   <>
@@ -93,7 +95,7 @@ export function VolumePage({ id }: { readonly id: string }) {
       title={displayName(volume)}
       parents={[parent]}
       status={<KnownState of={volume.status} words={p.volumeStates} />}
-      actions={<ActionButtons of={volumeActions(volume)} />}
+      actions={<ActionButtons of={volumeActions(volume, 'page')} />}
     >
       <LoadProblem of={source} />
       <Card title={w.details}>
@@ -116,6 +118,7 @@ export function VolumePage({ id }: { readonly id: string }) {
           }}
         />
       </Card>
+      {volume.replication_status !== null && <Mirror volume={volume} volumeSource={source} />}
       <Copies isShown={(copy) => copy.volume_id === id} />
     </Page>
   );
@@ -147,6 +150,13 @@ function Copies({ isShown }: { readonly isShown: (copy: Snapshot | Backup) => bo
   ];
   const cloneName = (row: Snapshot | Backup) =>
     p.volumes.copyOf(displayName(byId.get(row.volume_id) ?? row));
+  const rename = (kind: 'snapshot' | 'backup', row: Snapshot | Backup) =>
+    ({
+      ...namingAction(p.buckets.modes.rename, 'edit', displayName(row), (name) =>
+        renameCopy(kind, row.id, name),
+      ),
+      inline: 'icon',
+    }) as const;
   // Only a detached volume can be reverted, and only to its latest snapshot.
   const canRevert = ({ volume_id, created_at }: Snapshot) =>
     byId.get(volume_id)?.status === 'available' &&
@@ -162,9 +172,9 @@ function Copies({ isShown }: { readonly isShown: (copy: Snapshot | Backup) => bo
             columns={[nameColumn('snapshot'), ...columns]}
             actions={(row) => [
               {
-                ...namingAction(p.volumes.copy, 'copy', cloneName(row), (name) =>
-                  beginVolume({ name, snapshot_id: row.id }),
-                ),
+                label: p.volumes.copy,
+                icon: 'copy',
+                run: () => beginVolume({ name: cloneName(row), snapshot_id: row.id }),
                 inline: 'text',
                 disabled: row.status !== 'available',
               },
@@ -179,6 +189,7 @@ function Copies({ isShown }: { readonly isShown: (copy: Snapshot | Backup) => bo
                     () => revertTo(row),
                   ),
               },
+              rename('snapshot', row),
               deleteAction(row, deleteSnapshot),
             ]}
           />
@@ -191,12 +202,13 @@ function Copies({ isShown }: { readonly isShown: (copy: Snapshot | Backup) => bo
             columns={[nameColumn('backup'), ...columns]}
             actions={(row) => [
               {
-                ...namingAction(w.putBack, 'history', cloneName(row), (name) =>
-                  restoreBackup(row.id, name),
-                ),
+                label: w.putBack,
+                icon: 'history',
+                run: () => restoreBackup(row.id, displayName(row)),
                 inline: 'text',
                 disabled: row.status !== 'available',
               },
+              rename('backup', row),
               {
                 ...deleteAction(row, deleteBackup),
                 ...(row.has_dependent_backups && { disabled: true, label: p.volumes.backupNeeded }),

@@ -4,20 +4,30 @@ import { pages } from './pages.ts';
 import type { Person } from './person.ts';
 
 export async function lookAround(person: Person): Promise<void> {
-  const { page } = person;
-  await page.goto(`${person.home}servers?new`);
+  await person.page.goto(`${person.home}servers?new`);
   for (const path of pages) {
-    await page.setViewportSize({ width: 1280, height: 800 });
-    await page.emulateMedia({ colorScheme: 'light' });
     await person.show(path);
-    await page.getByRole('heading').first().waitFor();
-    expect([path, ...(await person.broken())]).toEqual([path]);
-    await page.emulateMedia({ colorScheme: 'dark' });
-    expect([path, ...(await person.broken(['color-contrast']))]).toEqual([path]);
-    await page.setViewportSize({ width: 390, height: 800 });
-    const width = await page.evaluate('document.documentElement.scrollWidth');
-    expect([path, width]).toEqual([path, 390]);
+    await person.page.getByRole('heading').first().waitFor();
+    await lookAt(person, path);
   }
+}
+
+/** Checks the page as it is now. Also saves pictures of it, if `PILEUS_PICTURES` names a folder. */
+export async function lookAt(person: Person, name: string): Promise<void> {
+  const { page } = person;
+  const folder = process.env.PILEUS_PICTURES;
+  const save = (view: string) =>
+    folder &&
+    page.screenshot({ path: `${folder}/${encodeURIComponent(name)}-${view}.png`, fullPage: true });
+  expect.soft([name, ...(await person.broken())]).toEqual([name]);
+  await save('wide');
+  await page.emulateMedia({ colorScheme: 'dark' });
+  expect.soft([name, ...(await person.broken(['color-contrast']))]).toEqual([name]);
+  await page.setViewportSize({ width: 390, height: 800 });
+  expect
+    .soft([name, await page.evaluate('document.documentElement.scrollWidth')])
+    .toEqual([name, 390]);
+  await save('narrow');
   await page.emulateMedia({ colorScheme: 'light' });
   await page.setViewportSize({ width: 1280, height: 800 });
 }

@@ -31,13 +31,13 @@ export class Person {
   /** What a page must never do: errors in its console, and requests to elsewhere. */
   readonly faults: string[] = [];
   private readonly browser: Browser;
-  private readonly cloud: TestCloud;
+  private readonly cloud: Pick<TestCloud, 'info'>;
   private effort = { clicks: 0, fields: 0 };
   private byKeys = false;
   /** Requests that the page waits for. */
   private readonly awaited = new Set<Request>();
 
-  private constructor(browser: Browser, page: Page, cloud: TestCloud) {
+  private constructor(browser: Browser, page: Page, cloud: Pick<TestCloud, 'info'>) {
     this.browser = browser;
     this.page = page;
     this.cloud = cloud;
@@ -59,10 +59,10 @@ export class Person {
       page.on(end as 'requestfinished', (request) => this.awaited.delete(request));
   }
 
-  static async before(cloud: TestCloud): Promise<Person> {
+  static async before(cloud: Pick<TestCloud, 'info'>): Promise<Person> {
     const browser = await chromium.launch({
       executablePath: '/usr/bin/chromium',
-      args: ['--no-sandbox', '--disable-gpu'],
+      args: ['--no-sandbox', '--disable-gpu', '--font-render-hinting=none', '--disable-lcd-text'],
       // Without it the browser reads no folder that has a name beyond ASCII in it.
       env: { ...process.env, LC_ALL: 'C.UTF-8' },
     });

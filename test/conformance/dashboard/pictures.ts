@@ -1,16 +1,58 @@
 /**
- * `npm run pictures` renews the pictures of the README and the manual.
+ * `npm run pictures` renews the pictures of the README and the manual, on three simulated machines. It needs root.
  * `npm run pictures -- FOLDER [VIEW…]` draws every page in the views of `sheets.ts`, for review.
  */
-import { TestCloud } from '../../support/cloud.ts';
+import { join } from 'node:path';
+import { root, TestCloud } from '../../support/cloud.ts';
+import { TestMachines } from '../../support/machines/test-machines.ts';
+import { loadCluster } from './cluster-load.ts';
+import { Person } from './person.ts';
 import { takePictures } from './sheets.ts';
+import { fillBuckets } from './showcase.ts';
+
+async function takeManualPictures(machines: TestMachines): Promise<void> {
+  await machines.formCluster({ cloud: { partPower: 6 } }, ['--only', 'storage']);
+  const cloud = { info: await machines.get('m1').info() };
+  await fillBuckets(cloud);
+  const person = await Person.before(cloud);
+  const { page } = person;
+  const take = async (file: string, path: string, text: string) => {
+    await person.show(path);
+    await page.getByText(text).first().waitFor();
+    await person.settled();
+    await page.evaluate('document.activeElement.blur()');
+    await page.screenshot({ path: join(root, 'docs', file) });
+    console.log(file);
+  };
+  try {
+    await page.setViewportSize({ width: 1360, height: 870 });
+    await person.logIn();
+    await take('dashboard.png', 'buckets/media/launch', 'signups.csv');
+    await take(
+      'user/dashboard-object.png',
+      'buckets/media/launch?file=signups.csv',
+      'team = growth',
+    );
+    await take('user/dashboard-access.png', 'buckets/website?tab=access', 'Policy document');
+    await person.show('account');
+    await loadCluster(machines.get('m1'));
+    await take('overview.png', 'overview', 'Request latency');
+    await machines.get('m3').powerOff();
+    await take('operator/dashboard-machines.png', 'machines', 'Machine m3 is down');
+  } finally {
+    await person.close();
+  }
+}
 
 const [, , folder, ...views] = process.argv;
 
-const settings = 'image: { guest: false }\ncompute: { hypervisor: fake, hosts: 2 }\n';
-const cloud = await TestCloud.start('pictures', settings);
-try {
-  await takePictures(cloud, folder, views);
-} finally {
-  await cloud.remove();
+if (folder === undefined) {
+  const machines = await TestMachines.start('pictures', { diskMib: 32_768 });
+  await takeManualPictures(machines).finally(() => machines.remove());
+} else {
+  const cloud = await TestCloud.start(
+    'pictures',
+    'image: { guest: false }\ncompute: { hypervisor: fake, hosts: 2 }\n',
+  );
+  await takePictures(cloud, folder, views).finally(() => cloud.remove());
 }

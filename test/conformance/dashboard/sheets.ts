@@ -7,8 +7,6 @@ import { ProjectClient } from '../../support/project-client.ts';
 import { pages } from './pages.ts';
 import { changedBy, fill, many, named } from './population.ts';
 
-import { fillBuckets, takeManualPictures } from './showcase.ts';
-
 interface View {
   readonly name: string;
   readonly width: 1280 | 390;
@@ -121,7 +119,7 @@ async function saveSheets(
   all: readonly Picture[],
   folder: string,
 ) {
-  const [columns, rows] = one.width === 390 ? [5, 1] : [2, 2];
+  const [columns, rows] = one.width === 390 ? [7, 2] : [3, 3];
   const sheet = await context.newPage();
   await sheet.setViewportSize({ width: columns * (one.width + 16), height: 800 });
   for (let at = 0; at < all.length; at += columns * rows) {
@@ -144,7 +142,7 @@ async function saveSheets(
 
 export async function takePictures(
   cloud: TestCloud,
-  folder: string | undefined,
+  folder: string,
   wanted: readonly string[],
 ): Promise<void> {
   const isWanted = ({ name }: View) => wanted.length === 0 || wanted.includes(name);
@@ -165,10 +163,6 @@ export async function takePictures(
     await page.getByLabel('Password').fill(cloud.info.admin.password);
     await page.keyboard.press('Enter');
     await page.locator('.bar').waitFor();
-    if (folder === undefined) {
-      await fillBuckets(cloud);
-      return await takeManualPictures(page);
-    }
     mkdirSync(folder, { recursive: true });
     const take = async (some: readonly View[], paths: readonly string[]) => {
       for (const one of some.filter(isWanted))

@@ -1,7 +1,5 @@
-/** Sample buckets, and the pictures of the README and the manual. */
-import { join } from 'node:path';
-import type { Page } from 'playwright-core';
-import { root, type TestCloud } from '../../support/cloud.ts';
+/** Sample buckets, for tests and pictures. */
+import type { TestCloud } from '../../support/cloud.ts';
 import { S3Client } from '../../support/s3-client.ts';
 
 const objects: readonly (readonly [key: string, type: string, kib: number])[] = [
@@ -52,7 +50,7 @@ export async function put(
 }
 
 /** Returns the addresses of their pages. */
-export async function fillBuckets({ info }: TestCloud): Promise<readonly string[]> {
+export async function fillBuckets({ info }: Pick<TestCloud, 'info'>): Promise<readonly string[]> {
   const s3 = new S3Client(info.endpoints.s3, info.s3);
   for (const bucket of ['backups', 'media', 'website']) await put(s3, `/${bucket}`);
   await put(
@@ -75,24 +73,8 @@ export async function fillBuckets({ info }: TestCloud): Promise<readonly string[
     'buckets/media/launch',
     'buckets/media/launch?file=signups.csv',
     'buckets/website?tab=access',
-    ...['lifecycle', 'versions', 'metrics', 'settings'].map((tab) => `buckets/media?tab=${tab}`),
+    ...['lifecycle', 'versions', 'replication', 'metrics', 'settings'].map(
+      (tab) => `buckets/media?tab=${tab}`,
+    ),
   ];
-}
-
-const pictures = {
-  'docs/dashboard.png': 'buckets/media/launch',
-  'docs/user/dashboard-object.png': 'buckets/media/launch?file=signups.csv',
-  'docs/user/dashboard-access.png': 'buckets/website?tab=access',
-};
-
-export async function takeManualPictures(page: Page): Promise<void> {
-  await page.setViewportSize({ width: 1360, height: 870 });
-  for (const [file, path] of Object.entries(pictures)) {
-    await page.goto(new URL(`/${path}`, page.url()).href);
-    await page.locator('main table').first().waitFor();
-    await page.waitForLoadState('networkidle');
-    await page.evaluate('document.activeElement.blur()');
-    await page.screenshot({ path: join(root, file) });
-    console.log(file);
-  }
 }

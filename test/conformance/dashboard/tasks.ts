@@ -201,7 +201,7 @@ export const operatorTasks: readonly Task[] = [
     name: 'see the health',
     effort: effort(0),
     run: async (person) => {
-      await person.page.getByRole('banner').locator('a[href="/health"]').waitFor();
+      await person.page.getByRole('banner').locator('a[href="/overview"]').waitFor();
     },
   },
   {
@@ -280,7 +280,7 @@ export const operatorTasks: readonly Task[] = [
     only: 'keys',
     run: async (person) => {
       const { page } = person;
-      await person.click(person.link('Health'));
+      await person.click(person.link('Machines'));
       await page.getByText('Rebalance complete').waitFor();
       await person.row('d5').getByText('controller').waitFor();
       await person.click(person.button('Drain d5'));

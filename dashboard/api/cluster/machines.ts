@@ -1,0 +1,60 @@
+/** Machines, and what their loss would cause. */
+import { cloudPath, type Plan } from '../cloud.ts';
+import { call } from '../http.ts';
+
+export interface LossForecast {
+  readonly survives: boolean;
+  readonly consequences: readonly {
+    readonly subject: string;
+    readonly severity: 'degraded' | 'outage' | 'data-loss';
+    readonly text: string;
+    readonly remedy?: string;
+  }[];
+}
+
+export interface Machine {
+  readonly name: string;
+  readonly address: string;
+  readonly region: number | null;
+  readonly kind: 'member' | 'storage' | 'compute';
+  readonly state: 'up' | 'catching-up' | 'down';
+  readonly since: string | null;
+  readonly controller: boolean;
+  readonly devices: readonly string[];
+  readonly ifLost: LossForecast;
+  readonly dashboard?: string;
+  readonly maintenance?: {
+    readonly state: 'entering' | 'active';
+    readonly reason: string | null;
+    readonly pending: readonly string[];
+  };
+  readonly drain?: { readonly text: string };
+}
+
+export const lossOf = (kind: 'devices' | 'zones', name: string): Promise<LossForecast> =>
+  call(`${cloudPath}/${kind}/${name}/if-lost`);
+
+export const startMaintenance = (
+  name: string,
+  reason: string,
+  leave_servers: boolean,
+): Promise<unknown> =>
+  call(`${cloudPath}/machines/${name}/maintenance`, {
+    method: 'PUT',
+    body: { leave_servers, ...(reason && { reason }) },
+    mayBeRefused: true,
+  });
+
+export const endMaintenance = (name: string): Promise<unknown> =>
+  call(`${cloudPath}/machines/${name}/maintenance`, { method: 'DELETE' });
+
+export const removeMachine = (name: string): Promise<unknown> =>
+  call(`${cloudPath}/nodes/${name}`, { method: 'DELETE', mayBeRefused: true });
+
+export async function joinPlanOf(device_bytes: readonly number[]): Promise<Plan> {
+  const options = { method: 'POST', body: { device_bytes }, mayBeRefused: true } as const;
+  return (await call<{ plan: Plan }>(`${cloudPath}/ring/plan-join`, options)).plan;
+}
+
+export const invite = (): Promise<{ readonly token: string; readonly expires: string }> =>
+  call(`${cloudPath}/invitations`, { method: 'POST', body: { machines: 1 }, mayBeRefused: true });

@@ -1,0 +1,68 @@
+/** English texts of replication and joined regions. */
+export const replication = {
+  regions: 'Regions',
+  joinedRegions: 'Joined regions',
+  furthestBehind: 'Furthest behind',
+  lag: 'Lag',
+  lagHint: 'Every write made here that is older than the lag has reached the other region.',
+  pendingObjects: 'Pending objects',
+  pendingData: 'Pending data',
+  roundTrip: 'Round trip',
+  role: 'Role',
+  identityHome: 'Identity home',
+  roles: { home: 'Home', copy: 'Copy', leaving: 'Leaving' },
+  states: {
+    local: 'This region',
+    connected: 'Connected',
+    unreachable: 'Unreachable',
+    failing: 'Failing',
+  },
+  askOperator: 'An administrator can see the cause.',
+  asynchronous: (policy: string) => `Asynchronous bucket with the storage policy ${policy}.`,
+  inRegions: (names: string) => `replicated in ${names}`,
+  onlyHere: 'This bucket is stored only in this region. An operator can add copies in others:',
+  rules: 'Replication rules',
+  noRules:
+    'No replication rules. Add one to copy objects to another bucket, here or in another S3 store.',
+  priority: 'Priority',
+  destination: 'Destination',
+  options: 'Options',
+  ruleOptions: {
+    ExistingObjectReplication: 'Replicate existing objects',
+    DeleteMarkerReplication: 'Replicate delete markers',
+    SseKmsEncryptedObjects: 'Replicate KMS-encrypted objects',
+  } as Readonly<Record<string, string>>,
+  noBacklog: 'No backlog',
+  waiting: (objects: string, size: string) => `Not replicated yet: ${objects}, ${size}.`,
+  scanning: 'Looking for objects to replicate.',
+  checkDestination: 'check that the destination exists, has versioning and allows replication.',
+  chooseBucket: 'Choose a bucket',
+  elsewhere: 'Another project or S3 store',
+  arnHint: 'For a store that the operator has configured: arn:aws:s3:TARGET::BUCKET',
+  account: 'Project ID, for a bucket of another project',
+  versioningBoth:
+    'This enables versioning on both buckets. Objects encrypted with KMS need a rule in XML.',
+  versioningSource:
+    'This enables versioning on this bucket; the destination needs it too. Objects encrypted with KMS need a rule in XML.',
+  oldSchema:
+    'The existing rules use the older schema without Filter. Add the rule with “Edit as XML”.',
+  containerSync: 'Container sync',
+  objectStates: {
+    PENDING: 'Pending',
+    COMPLETED: 'Completed',
+    FAILED: 'Failed',
+    REPLICA: 'Replica',
+  },
+  mirrorStates: {
+    enabling: 'First copy: not protected yet',
+    enabled: 'Mirrored',
+    'failing-over': 'Failing over',
+    'failed-over': 'Failed over',
+    error: 'Updates are failing',
+    'failover-error': 'Failover failed',
+    disabled: 'Disabled',
+  },
+  isPrimary: 'This is the primary. A forced failover loses the writes that are newer than the lag.',
+  isMirror:
+    'This is the mirror of a volume in another region. It can be used only after a failover.',
+};

@@ -1,0 +1,131 @@
+/** The table of devices, and the form that adds one. */
+import { addDevice, type Device, type Health, health, isMoving } from '../../api/cloud.ts';
+import { lossOf } from '../../api/cluster/machines.ts';
+import { operands } from '../../command-words.ts';
+import { Commands } from '../../components/command.tsx';
+import { Field, useFields } from '../../components/fields.tsx';
+import { FormDialog } from '../../components/form.tsx';
+import { Meter, Section } from '../../components/layout.tsx';
+import { KnownState } from '../../components/state.tsx';
+import { nameColumn, numberColumn, Table, textColumn } from '../../components/table.tsx';
+import { size, w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
+import { showLoss } from './loss.tsx';
+import { showPlan } from './plan.tsx';
+
+export function deviceStateOf({ state, offline, refilled, catchingUp, weight }: Device): string {
+  if (offline) return 'offline';
+  if (state !== 'ok') return state;
+  if (refilled || catchingUp) return 'repairing';
+  return weight === 0 ? 'inactive' : 'ok';
+}
+
+export const DeviceState = ({ of }: { readonly of: Device }) => (
+  <KnownState
+    of={deviceStateOf(of)}
+    words={{ ...p.cloud.deviceStates, ...p.cluster.deviceStates }}
+  />
+);
+
+/** The same weight per byte as the devices in use have. */
+export function weightsFor(
+  ids: readonly string[],
+  devices: readonly Device[],
+): Record<string, number> {
+  const models = devices.filter(({ weight, sizeBytes }) => weight > 0 && sizeBytes > 0);
+  const sum = (field: 'weight' | 'sizeBytes') =>
+    models.reduce((total, one) => total + one[field], 0);
+  const weightOf = (id: string) =>
+    ((devices.find((one) => one.id === id)?.sizeBytes ?? 0) * sum('weight')) / sum('sizeBytes') ||
+    sum('weight') / models.length ||
+    100;
+  return Object.fromEntries(ids.map((id) => [id, Number(weightOf(id).toPrecision(4))]));
+}
+
+export function Devices({ cloud }: { readonly cloud: Health }) {
+  const disabled = isMoving(cloud.ring) || cloud.isWithoutController;
+  const isShared = cloud.capacity.sharedFileSystems.length > 0;
+  return (
+    <Section title={p.cloud.devices} {...(isShared && { hint: p.cluster.sharedFileSystem })}>
+      <Table<Device>
+        rows={cloud.devices}
+        columns={[
+          nameColumn('volume'),
+          {
+            title: w.status,
+            kind: 'long',
+            sort: deviceStateOf,
+            cell: (row) => (
+              <>
+                <DeviceState of={row} /> {row.state === 'ok' && <small>{row.notice}</small>}
+              </>
+            ),
+          },
+          textColumn(p.cloud.machine, (row) => row.node),
+          numberColumn(p.cloud.zone, (row) => row.zone),
+          numberColumn(p.cloud.weight, (row) => row.weight),
+          {
+            title: p.cloud.filled,
+            sort: (row) => row.usedBytes,
+            cell: (row) =>
+              row.state !== 'failed' && (
+                <Meter used={row.usedBytes} max={row.sizeBytes} format={size} />
+              ),
+          },
+        ]}
+        actions={({ id, weight, state }) => [
+          state !== 'failed' && {
+            label: p.cluster.ifItFails,
+            inline: 'text',
+            disabled: cloud.isWithoutController,
+            run: () => showLoss(id, () => lossOf('devices', id)),
+          },
+          {
+            label: weight === 0 ? p.cloud.fill : p.cloud.empty,
+            inline: 'text',
+            disabled,
+            run: () =>
+              showPlan({ weights: weight === 0 ? weightsFor([id], cloud.devices) : { [id]: 0 } }),
+          },
+          (weight === 0 || state === 'failed') && {
+            label: p.cloud.takeOut,
+            inline: 'text',
+            disabled,
+            run: () => showPlan({ remove: [id] }),
+          },
+        ]}
+      />
+    </Section>
+  );
+}
+
+/** The device gets data only after its rebalance plan is applied. */
+export function NewDevice({ cloud: { devices, machines } }: { readonly cloud: Health }) {
+  const controller = machines.find((one) => one.controller)?.name ?? '';
+  const isAlone = devices.every(({ node }) => node === controller);
+  const ownZone = isAlone ? undefined : devices.find(({ node }) => node === controller)?.zone;
+  const [{ path, zone }, bind] = useFields({
+    path: '',
+    zone: String(ownZone ?? Math.max(0, ...devices.map((device) => device.zone)) + 1),
+  });
+  const add = () => addDevice(Number(zone), path);
+  const submit = async () => {
+    const id = await add();
+    showPlan({ weights: weightsFor([id], (await health.get())[0]?.devices ?? devices) });
+  };
+  return (
+    <FormDialog
+      title={w.forms.device}
+      errors={{ path: /path|folder|director/i, zone: /zone/i }}
+      submit={submit}
+    >
+      {!isAlone && <p class="muted">{p.cluster.deviceOn(controller)}</p>}
+      <Field label={p.cloud.path} placeholder={p.cloud.usualPath} {...bind('path')} focus />
+      <Field label={p.cloud.zone} type="number" min={1} {...bind('zone')} required />
+      <Commands
+        lines={[['pileus', 'ring', 'add-device', '--zone', zone, ...(path ? operands(path) : [])]]}
+        send={add}
+      />
+    </FormDialog>
+  );
+}

@@ -1,0 +1,44 @@
+/** Machines, devices and regions. */
+import { health } from '../../api/cloud.ts';
+import { QueryDialog } from '../../components/dialog.tsx';
+import { Icon } from '../../components/icon.tsx';
+import { Page } from '../../components/layout.tsx';
+import { w } from '../../i18n/index.ts';
+import { usePolled } from '../../live/use-polled.ts';
+import { withQuery } from '../../routes.ts';
+import { Devices, NewDevice } from './devices.tsx';
+import { Incident } from './incident.tsx';
+import { NewMachine } from './new-machine.tsx';
+import { FurthestBehind, JoinedRegions } from './regions.tsx';
+import { LastRingChange, Repair, RingChange } from './ring-change.tsx';
+import { Topology } from './topology.tsx';
+
+export function Machines() {
+  const cloud = usePolled(health, 2_000)?.[0];
+  return (
+    <Page
+      title={w.nav.machines}
+      actions={
+        <a class="button" href={withQuery({ device: '' })}>
+          <Icon name="volume" />
+          {w.forms.device}
+        </a>
+      }
+      create={{ label: w.forms.machine, form: cloud && <NewMachine cloud={cloud} /> }}
+    >
+      <Incident />
+      {cloud && health.problem.value === undefined && (
+        <>
+          <Repair cloud={cloud} />
+          <RingChange change={cloud.ring} />
+          <Topology cloud={cloud} />
+          <JoinedRegions regions={cloud.joinedRegions} />
+          <FurthestBehind regions={cloud.joinedRegions} />
+          <Devices cloud={cloud} />
+          <LastRingChange change={cloud.ring} />
+        </>
+      )}
+      <QueryDialog param="device">{cloud && <NewDevice cloud={cloud} />}</QueryDialog>
+    </Page>
+  );
+}

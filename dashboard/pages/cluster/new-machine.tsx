@@ -1,0 +1,72 @@
+/** How to join a machine, with the plan of the data that it would receive. */
+import { useSignal } from '@preact/signals';
+import type { Health } from '../../api/cloud.ts';
+import { invite, joinPlanOf } from '../../api/cluster/machines.ts';
+import { who } from '../../api/session.ts';
+import { CodeBlock } from '../../components/copy.tsx';
+import { Dialog } from '../../components/dialog.tsx';
+import { Field, useFields } from '../../components/fields.tsx';
+import { Form } from '../../components/form.tsx';
+import { w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
+import { useAnswer } from '../../live/use-answer.ts';
+import { PlanAnswer } from './plan.tsx';
+
+const gib = 1024 ** 3;
+const devicesMax = 100;
+
+export function NewMachine({ cloud: { machines, devices } }: { readonly cloud: Health }) {
+  const model = devices.find(({ sizeBytes }) => sizeBytes > 0);
+  const [{ count, gibs }, bind] = useFields({
+    count: String(devices.filter(({ node }) => node === model?.node).length || 1),
+    gibs: String(Math.ceil((model?.sizeBytes ?? gib) / gib)),
+  });
+  const isValid = Number(count) >= 1 && Number(count) <= devicesMax && Number(gibs) >= 1;
+  const sizes = isValid
+    ? Array.from({ length: Number(count) }, () => Math.round(Number(gibs) * gib))
+    : [];
+  const plan = useAnswer(isValid ? `${count} ${gibs}` : undefined, () => joinPlanOf(sizes));
+  const token = useSignal('TOKEN');
+  const createToken = async () => {
+    token.value = (await invite()).token;
+  };
+  return (
+    <Dialog title={w.forms.machine} kind="side broad">
+      <h3>1. {p.cluster.checkPlan}</h3>
+      <div class="tiles">
+        <Field
+          label={p.cluster.deviceCount}
+          type="number"
+          min={1}
+          max={devicesMax}
+          {...bind('count')}
+          focus
+        />
+        <Field label={p.cluster.deviceSize} type="number" min={1} {...bind('gibs')} />
+      </div>
+      <PlanAnswer of={plan} />
+      <h3>2. {p.cluster.getToken}</h3>
+      {machines.length === 1 && machines[0]?.address.startsWith('127.') && (
+        <>
+          <p>{p.cluster.onLoopback}</p>
+          <CodeBlock text="pileus down && pileus up --host ADDRESS" />
+        </>
+      )}
+      {who.value?.may.includes('member:invite') ? (
+        <Form button={p.cluster.createToken} isInline submit={createToken} />
+      ) : (
+        <>
+          <p>{p.cluster.tokenByCommand}</p>
+          <CodeBlock text="pileus invite" />
+        </>
+      )}
+      <h3>3. {p.cluster.runJoin}</h3>
+      <CodeBlock
+        text={[
+          `pileus join ${token.value}`,
+          ...sizes.map((_, at) => `--device /disks/${at + 1}`),
+        ].join(' ')}
+      />
+    </Dialog>
+  );
+}

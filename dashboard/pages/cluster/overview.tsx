@@ -1,0 +1,161 @@
+/** The operator's overview: health, capacity, traffic, alarms and the largest resources. */
+import { type Health, health } from '../../api/cloud.ts';
+import { type History, historyOf } from '../../api/cluster/overview.ts';
+import { isStorageOnly } from '../../api/session.ts';
+import { type Alarm, firingAlarms } from '../../api/usage/alarms.ts';
+import { Card, Facts, Page, Section, Tile } from '../../components/layout.tsx';
+import { nameColumn, Table, textColumn, timeColumn } from '../../components/table.tsx';
+import { duration, integer, size, w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
+import { useLoaded } from '../../live/use-loaded.ts';
+import { usePolled, usePolling } from '../../live/use-polled.ts';
+import { Incident, Sentences } from './incident.tsx';
+import { Largest, useProjectName } from './largest.tsx';
+import { JoinedRegions } from './regions.tsx';
+import { Repair, RingChange } from './ring-change.tsx';
+import { MachineStrip } from './topology.tsx';
+import { chosenSpan, Traffic } from './traffic.tsx';
+
+const horizonS = 5 * 365 * 86_400;
+
+export function Overview() {
+  const cloud = usePolled(health, 2_000)?.[0];
+  const span = chosenSpan();
+  const [history, source] = useLoaded(span, () => historyOf(span), 5_000);
+  usePolling(source);
+  const isStale = health.problem.value !== undefined;
+  return (
+    <Page title={w.nav.overview}>
+      <Incident />
+      {cloud && !isStale && (
+        <>
+          {!cloud.isWithoutController && !isStorageOnly() && <FiringAlarms />}
+          <Totals cloud={cloud} growth={history?.growth} />
+          <MachineStrip cloud={cloud} />
+          <Repair cloud={cloud} />
+          <RingChange change={cloud.ring} />
+          <Traffic history={history} source={source} />
+          <JoinedRegions regions={cloud.joinedRegions} />
+          {!cloud.isWithoutController && <Largest limit={5} />}
+          <Card title={w.details}>
+            <Facts
+              of={{
+                [p.cloud.version]: cloud.version,
+                [p.cloud.uptime]: duration(cloud.uptimeSeconds),
+                [p.cloud.copies]:
+                  !cloud.isWithoutController &&
+                  p.cloud.compared(cloud.copies.comparedSecondsAgo ?? undefined),
+                [p.cloud.notes]: cloud.notes.length > 0 && <Sentences of={cloud.notes} />,
+              }}
+            />
+          </Card>
+        </>
+      )}
+    </Page>
+  );
+}
+
+function Totals({
+  cloud,
+  growth,
+}: {
+  readonly cloud: Health;
+  readonly growth: History['growth'] | undefined;
+}) {
+  const { capacity, machines, devices, replicas } = cloud;
+  const failed = devices.filter(({ state }) => state === 'failed').length;
+  const count = (all: readonly { readonly state: string }[], isGood: (state: string) => boolean) =>
+    w.home.of(integer(all.filter(({ state }) => isGood(state)).length), integer(all.length));
+  return (
+    <div class="tiles">
+      <CapacityTile
+        label={p.cluster.usable}
+        icon="bucket"
+        used={capacity.usedBytes}
+        free={capacity.freeBytes}
+        note={p.cluster.replicas(replicas)}
+      />
+      <CapacityTile
+        label={p.cluster.raw}
+        icon="volume"
+        used={capacity.rawUsedBytes}
+        free={capacity.rawFreeBytes}
+        note={
+          failed > 0 ? p.cluster.withoutFailed(failed) : p.cluster.free(size(capacity.rawFreeBytes))
+        }
+      />
+      <Tile
+        label={p.cluster.fullIn}
+        icon="history"
+        value={timeUntilFull(capacity.freeBytes, growth)}
+      >
+        <small>
+          {growth
+            ? p.cluster.trend(
+                `${growth.bytes_per_second < 0 ? '−' : '+'}${size(Math.abs(growth.bytes_per_second) * 86_400)}`,
+                duration(growth.observed_seconds),
+              )
+            : growth === null && p.cluster.noTrend}
+        </small>
+      </Tile>
+      <Tile
+        label={p.cluster.machinesUp}
+        icon="host"
+        href="/machines"
+        value={count(machines, (state) => state !== 'down')}
+      >
+        <small>
+          {p.cloud.healthyDevices}: {count(devices, (state) => state === 'ok')}
+        </small>
+      </Tile>
+    </div>
+  );
+}
+
+interface CapacityProps {
+  readonly label: string;
+  readonly icon: 'bucket' | 'volume';
+  readonly used: number;
+  readonly free: number;
+  readonly note: string;
+}
+
+const CapacityTile = ({ label, icon, used, free, note }: CapacityProps) => (
+  <Tile label={label} icon={icon} value={size(used + free)}>
+    <progress max={used + free || 1} value={used} aria-label={label} />
+    <small>
+      {p.cluster.used(size(used))} · {note}
+    </small>
+  </Tile>
+);
+
+function timeUntilFull(
+  freeBytes: number,
+  growth: History['growth'] | undefined,
+): string | undefined {
+  if (freeBytes === 0) return p.cluster.fullNow;
+  if (!growth) return undefined;
+  if (growth.bytes_per_second <= 0) return p.cluster.notGrowing;
+  const seconds = freeBytes / growth.bytes_per_second;
+  return seconds > horizonS ? p.cluster.overFiveYears : duration(seconds);
+}
+
+function FiringAlarms() {
+  const rows = usePolled(firingAlarms, 15_000);
+  const projectName = useProjectName();
+  if (!rows?.length && firingAlarms.problem.value === undefined) return null;
+  return (
+    <Section title={w.home.firing}>
+      <Table<Alarm>
+        rows={rows}
+        source={firingAlarms}
+        columns={[
+          nameColumn('alarm'),
+          textColumn(w.project, (row) => projectName(row.project_id)),
+          textColumn(p.cluster.reason, (row) => row.state_reason),
+          timeColumn(p.cluster.since, (row) => row.state_timestamp),
+        ]}
+      />
+    </Section>
+  );
+}

@@ -1,0 +1,21 @@
+import { moment } from '../../i18n/index.ts';
+
+const isoTime = /\d{4}-\d\d-\d\dT[\d:.]+Z/g;
+/** In backticks, or after a colon at the end. */
+const command = /`([^`]+)`|(?<=: )(pileus [^.;]+$)/;
+
+/** A sentence of `pileus status`, which is always in English, with local times and its commands as code. */
+export function StatusText({ of }: { readonly of: string }) {
+  // A first word that may be a name or a command keeps its case.
+  const sentence = of.replace(/^(?!pileus\b)[a-z](?=[a-z]* (?!is\b|has\b))/, (letter) =>
+    letter.toUpperCase(),
+  );
+  return (
+    <bdi lang="en" dir="ltr" class="status-text">
+      {sentence
+        .replace(isoTime, moment)
+        .split(command)
+        .map((part, at) => (at % 3 === 0 ? part : part && <code key={at}>{part}</code>))}
+    </bdi>
+  );
+}

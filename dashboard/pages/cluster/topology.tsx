@@ -1,0 +1,183 @@
+/** The picture of regions, zones, machines and devices. */
+import type { Device, Health } from '../../api/cloud.ts';
+import { lossOf, type Machine } from '../../api/cluster/machines.ts';
+import { ActionButtons } from '../../components/actions.tsx';
+import { Button } from '../../components/button.tsx';
+import { Icon } from '../../components/icon.tsx';
+import { Meter } from '../../components/layout.tsx';
+import { Name, ResourceName } from '../../components/name.tsx';
+import { KnownState, State } from '../../components/state.tsx';
+import { size, when } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
+import { DeviceState, deviceStateOf } from './devices.tsx';
+import { Sentences } from './incident.tsx';
+import { Consequences, LossBadge, showLoss } from './loss.tsx';
+import { machineActions } from './machine-actions.tsx';
+
+interface CloudProps {
+  readonly cloud: Health;
+}
+
+const devicesOf = ({ devices }: Health, { name }: Machine): readonly Device[] =>
+  devices.filter(({ node }) => node === name);
+
+export function Topology({ cloud }: CloudProps) {
+  const machinesIn = (region: number | null) =>
+    cloud.machines.filter((one) => one.region === region);
+  if (cloud.regions.length < 2) return <Zones cloud={cloud} machines={cloud.machines} />;
+  return (
+    <>
+      {cloud.regions.map(({ region, ifLost }) => (
+        <div key={region} class="card">
+          <div class="title">
+            <h2>{p.cluster.ringRegion(region)}</h2>
+            <div class="actions">
+              <Button
+                kind="quiet"
+                do={() => showLoss(p.cluster.ringRegion(region), async () => ifLost)}
+              >
+                {p.cluster.ifItFails} <LossBadge of={ifLost} />
+              </Button>
+            </div>
+          </div>
+          <Zones cloud={cloud} machines={machinesIn(region)} />
+        </div>
+      ))}
+      {machinesIn(null).length > 0 && <Zones cloud={cloud} machines={machinesIn(null)} />}
+    </>
+  );
+}
+
+/** The devices of a single machine are in several zones, and a compute host is in none. */
+function Zones({ cloud, machines }: CloudProps & { readonly machines: readonly Machine[] }) {
+  const zonesOf = (machine: Machine) =>
+    [...new Set(devicesOf(cloud, machine).map(({ zone }) => zone))].join(', ');
+  return (
+    <div class="zones">
+      {[...new Set(machines.map(zonesOf))].map((zones) => {
+        const within = machines.filter((one) => zonesOf(one) === zones);
+        const title = zones === '' ? p.cluster.withoutDevices : p.cluster.zones(zones);
+        return (
+          <section key={zones} class="zone">
+            <div class="title">
+              <h2>{title}</h2>
+              {within.length > 1 && /^\d+$/.test(zones) && (
+                <div class="actions">
+                  <Button
+                    kind="quiet"
+                    do={() =>
+                      showLoss(title, () => lossOf('zones', `r${within[0]?.region}z${zones}`))
+                    }
+                  >
+                    {p.cluster.ifFails(title)}
+                  </Button>
+                </div>
+              )}
+            </div>
+            {within.map((machine) => (
+              <MachineCard key={machine.name} cloud={cloud} machine={machine} />
+            ))}
+          </section>
+        );
+      })}
+    </div>
+  );
+}
+
+const MachineState = ({ of: { state, maintenance } }: { readonly of: Machine }) => (
+  <span class="actions">
+    {maintenance && (
+      <State word={p.cluster.maintenanceStates[maintenance.state]} icon="maintenance" />
+    )}
+    <KnownState of={state} words={p.cluster.machineStates} />
+  </span>
+);
+
+const roleOf = ({ controller, kind }: Machine): string =>
+  p.cluster.kinds[controller ? 'controller' : kind];
+
+function MachineCard({ cloud, machine }: CloudProps & { readonly machine: Machine }) {
+  const { name, address, state, since, maintenance, drain, ifLost } = machine;
+  const notes = [...(maintenance?.pending ?? []), ...(drain ? [drain.text] : [])];
+  return (
+    <article class={`card machine ${state}`} aria-label={name}>
+      <div>
+        <div class="title">
+          <h3>
+            <ResourceName icon="server" of={name} />
+          </h3>
+          <MachineState of={machine} />
+        </div>
+        <small>
+          {[
+            roleOf(machine),
+            address,
+            state === 'down' && since && `${p.cluster.since} ${when(since)}`,
+            maintenance?.reason,
+          ]
+            .filter(Boolean)
+            .join(' · ')}
+        </small>
+      </div>
+      {devicesOf(cloud, machine).map((device) => (
+        <div key={device.id} class="device">
+          <Icon name="volume" />
+          {device.state === 'failed' ? (
+            <span>{device.id}</span>
+          ) : (
+            <Meter label={device.id} used={device.usedBytes} max={device.sizeBytes} format={size} />
+          )}
+          {deviceStateOf(device) !== 'ok' && <DeviceState of={device} />}
+        </div>
+      ))}
+      {notes.length > 0 && <Sentences of={notes} />}
+      {state !== 'down' && (
+        <div class="forecast">
+          <p class="title">
+            {p.cluster.ifItFails} <LossBadge of={ifLost} />
+          </p>
+          <Consequences of={ifLost} />
+        </div>
+      )}
+      <div class="actions">
+        <ActionButtons of={machineActions(cloud, machine)} />
+      </div>
+    </article>
+  );
+}
+
+/** One line for each machine, on the overview. */
+export function MachineStrip({ cloud }: CloudProps) {
+  if (cloud.machines.length < 2) return null;
+  return (
+    <div class="machine-strip">
+      {cloud.machines.map((machine) => {
+        const living = devicesOf(cloud, machine).filter(({ state }) => state !== 'failed');
+        const sum = (field: 'usedBytes' | 'sizeBytes') =>
+          living.reduce((total, device) => total + device[field], 0);
+        return (
+          <a key={machine.name} class={`card machine ${machine.state}`} href="/machines">
+            <span class="title">
+              <Icon name="server" />
+              <strong>
+                <Name of={machine.name} />
+              </strong>
+              <small>{roleOf(machine)}</small>
+              <MachineState of={machine} />
+            </span>
+            {living.length > 0 ? (
+              <Meter
+                label={machine.address}
+                used={sum('usedBytes')}
+                max={sum('sizeBytes')}
+                format={size}
+              />
+            ) : (
+              <small>{machine.address}</small>
+            )}
+          </a>
+        );
+      })}
+    </div>
+  );
+}

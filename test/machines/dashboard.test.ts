@@ -1,0 +1,139 @@
+/** The operator's pages on three storage members that lose power. The tests run in order, on the same cluster. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { dataFolder } from '#membership/data-folder';
+import { call } from '#server/control/client';
+import { lookAt } from '../conformance/dashboard/looks.ts';
+import { Person } from '../conformance/dashboard/person.ts';
+import { put } from '../conformance/dashboard/showcase.ts';
+import { TestMachines } from '../support/machines/test-machines.ts';
+import { S3Client } from '../support/s3-client.ts';
+
+let machines: TestMachines;
+let person: Person;
+
+beforeAll(async () => {
+  machines = await TestMachines.start('dashboard');
+  await machines.formCluster({ cloud: { partPower: 4 }, identity: { passwordCostLog2: 10 } }, [
+    '--only',
+    'storage',
+  ]);
+  person = await Person.before({ info: await machines.get('m2').info() });
+  await person.logIn();
+});
+
+afterAll(async () => {
+  await person?.close();
+  await machines?.remove();
+});
+
+const sees = (text: string | RegExp) => person.page.getByText(text).first().waitFor();
+const card = (name: string) => person.page.getByRole('article', { name });
+const isHealthy = () =>
+  person.page.getByRole('banner').getByText('Healthy', { exact: true }).waitFor();
+
+/** Returns what the overview says. */
+async function cutPower(name: string, headline: string): Promise<string | null> {
+  await person.show('overview');
+  await sees('Usable capacity');
+  const startedMs = performance.now();
+  await Promise.all([machines.get(name).powerOff(), sees(headline)]);
+  const seconds = (performance.now() - startedMs) / 1_000;
+  console.log(`"${headline}" after ${seconds.toFixed(1)} s`);
+  expect.soft(seconds).toBeLessThan(10);
+  return person.page.locator('.incident').textContent();
+}
+
+test("the overview has another member's traffic and the largest bucket", async () => {
+  const { endpoints, s3: keys } = await machines.get('m3').info();
+  const s3 = new S3Client(endpoints.s3, keys);
+  await put(s3, '/papers');
+  await expect
+    .poll(
+      async () => {
+        await put(s3, '/papers/a', Buffer.alloc(1024 ** 2));
+        const { series } = await call(dataFolder(machines.get('m1').data), 'history', {
+          span: 'minutes',
+        });
+        return series.received_bytes?.some((rate) => Number(rate) > 10_000);
+      },
+      { interval: 2_000 },
+    )
+    .toBe(true);
+  s3.close();
+  await person.show('overview');
+  await person.row('papers').getByText('1 MiB').waitFor();
+  await sees('3 of 3');
+  expect((await machines.get('m2').status()).capacity.sharedFileSystems).toHaveLength(3);
+});
+
+test('adding, draining and maintenance show their effect first, by keyboard', async () => {
+  const { page } = person;
+  const press = (name: string) => person.click(card('m3').getByRole('button', { name }));
+  await isHealthy();
+  await person.effortOf(
+    async () => {
+      await person.click(person.link('Add machine'));
+      await person.click(page.getByText('Plan by device'));
+      for (const text of ['pileus invite', '(new)', '12.5 %']) await sees(text);
+      await lookAt(person, 'add-machine');
+      await page.keyboard.press('Escape');
+      await press('Drain');
+      await sees('After this change, data is unavailable whenever m1');
+      await page.keyboard.press('Escape');
+      await person.click(person.button('If it fails d1'));
+      await page.getByRole('dialog').getByText('Data stays available').waitFor();
+      await page.keyboard.press('Escape');
+      await press('Maintenance');
+      await page.getByRole('dialog').getByText('would lack a replica').waitFor();
+      await lookAt(person, 'maintenance');
+      await person.click(person.button('Start maintenance'));
+      await card('m3').getByText('In maintenance').waitFor();
+      await lookAt(person, 'machines');
+      await press('End maintenance');
+      await card('m3').getByText('In maintenance').waitFor({ state: 'detached' });
+    },
+    { byKeys: true },
+  );
+  // Chromium reports that it ignores this header without TLS.
+  expect(person.faults.filter((fault) => !fault.includes('Cross-Origin-Opener-Policy'))).toEqual(
+    [],
+  );
+});
+
+test('a dead member is reported within 10 s, with the risk and the remedy', async () => {
+  const text = await cutPower('m3', 'Machine m3 is down');
+  for (const part of ['100 % of the data lacks', 'If m1 or m2 fails too', 'pileus node remove m3'])
+    expect.soft(text).toContain(part);
+  await lookAt(person, 'member-down');
+  await machines.get('m3').boot();
+  await isHealthy();
+});
+
+test('so is a dead controller, also after a reload, but only to administrators', async () => {
+  const user = { project: 'p', name: 'u', password: 'a long password', role: 'member' };
+  await call(dataFolder(machines.get('m1').data), 'user-create', user);
+  const headers = { 'X-Pileus-Dashboard': 'idle', Prefer: 'wait=0' };
+  const body = JSON.stringify({ username: user.name, password: user.password });
+  const login = await fetch(`${person.home}session`, { method: 'POST', headers, body });
+  expect(login.status).toBe(200);
+  expect.soft(await cutPower('m1', 'Machine m1 is down')).toContain('pileus recover');
+  await lookAt(person, 'controller-down');
+  for (const cookie of ['', 'pileus-8083=invalid', ...login.headers.getSetCookie()]) {
+    const answer = await fetch(`${person.home}api/control/v1/cloud/status`, {
+      headers: { ...headers, cookie },
+    });
+    expect(answer.status).toBe(503);
+  }
+  await person.page.reload();
+  await sees('The control plane is unavailable');
+  await sees('Machine m1 is down');
+  await lookAt(person, 'outage');
+  await machines.get('m3').pileus(['recover']);
+  await person.row('papers').waitFor();
+});
+
+test('when the machine that serves the page dies, the page links to another', async () => {
+  await cutPower('m2', 'Machine m2, which serves this page, does not respond');
+  expect(await person.link('m3').getAttribute('href')).toContain(machines.get('m3').address);
+  await lookAt(person, 'own-machine-down');
+});

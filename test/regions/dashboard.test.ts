@@ -1,0 +1,82 @@
+/** The dashboard of two joined regions. The tests run in order, on the same clouds. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { dataFolder } from '#membership/data-folder';
+import { call } from '#server/control/client';
+import { lookAt } from '../conformance/dashboard/looks.ts';
+import { Person } from '../conformance/dashboard/person.ts';
+import { TestMachines } from '../support/machines/test-machines.ts';
+import { joinCloud, startCloud } from './joined-clouds.ts';
+
+let machines: TestMachines;
+let person: Person;
+const password = 'a long password';
+
+beforeAll(async () => {
+  machines = await TestMachines.start('dashboard-regions', { count: 2, regions: 2, disks: 0 });
+  const [paris, oslo] = [machines.get('m1'), machines.get('m2')];
+  await Promise.all([startCloud(paris, 'storage'), startCloud(oslo, 'storage')]);
+  await joinCloud(paris, oslo, ['paris', 'oslo']);
+  await paris.pileus(['policy', 'add', 'eu', '--regions', 'paris,oslo']);
+  await call(dataFolder(paris.data), 'user-create', {
+    project: 'team',
+    name: 'ada',
+    password,
+    role: 'member',
+  });
+  person = await Person.before({ info: await paris.info() });
+  await person.logIn();
+  const type = await person.page.request.post(`${person.home}api/volume/v3/types`, {
+    headers: { 'X-Pileus-Dashboard': 'idle' },
+    data: { volume_type: { name: 'mirrored', extra_specs: { replication_enabled: '<is> True' } } },
+  });
+  expect(type.status()).toBe(200);
+  await person.logIn('ada', password);
+});
+
+afterAll(async () => {
+  await person?.close();
+  await machines?.remove();
+});
+
+const ofOslo = (text: string | RegExp) => person.row('oslo').getByText(text).first().waitFor();
+
+test("a user sees a volume's mirror and its lag", async () => {
+  await person.show('volumes?new');
+  await person.field('Type').selectOption('mirrored');
+  await person.submit({ Name: 'ledger', 'Size in GiB': '1' });
+  await person.link('ledger').click();
+  await person.page.getByText('Mirrored', { exact: true }).waitFor();
+  await ofOslo(/seconds?$/);
+  await lookAt(person, 'mirror');
+});
+
+test('a user creates an asynchronous bucket, and sees what waits while the link is cut', async () => {
+  await person.show('buckets?new');
+  await person.field('Storage policy').selectOption('eu');
+  await person.submit({ Name: 'photos' });
+  await person.show('buckets/photos?tab=replication');
+  await person.row('paris').getByText('Home').waitFor();
+  await ofOslo('Connected');
+  machines.setLink(1, 2, 'down');
+  await person.link('Objects').click();
+  await person.upload({ name: 'cat.txt', mimeType: 'text/plain', buffer: Buffer.from('purr') });
+  await person.link('cat.txt').click();
+  await person.page.getByRole('dialog').getByText('Pending').waitFor();
+  await person.show('buckets/photos?tab=replication');
+  await ofOslo('Unreachable');
+  await ofOslo('4 B');
+  await lookAt(person, 'asynchronous-bucket');
+});
+
+test("the operator sees the lag, and the switch opens the other region's page", async () => {
+  await person.logIn();
+  await person.show('machines');
+  await ofOslo('Unreachable');
+  await person.row('team/photos').waitFor();
+  await lookAt(person, 'regions');
+  machines.setLink(1, 2, 'up');
+  await ofOslo('Connected');
+  await person.button('Region paris').press('Enter');
+  await person.button('oslo').press('Enter');
+  await person.page.waitForURL(`${(await machines.get('m2').info()).endpoints.dashboard}machines`);
+});
