@@ -149,6 +149,8 @@ test('a firing alarm names its server and appears on the home page', async () =>
   await person.row('outage').getByText('In alarm').waitFor();
   await person.show('');
   await sees('has been in alarm since');
+  await person.show('overview');
+  await person.row('outage').getByText('admin').waitFor();
 });
 
 test('large: 500 servers are paged, sorted and filtered by the API', async () => {

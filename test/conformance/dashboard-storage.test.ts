@@ -93,6 +93,21 @@ test('has only the storage pages, which are accessible and call no other service
   );
 });
 
+test('the first load is at most 200 KB, with its API calls', async () => {
+  const browser = await person.page.context().newCDPSession(person.page);
+  for (const path of ['overview', '']) {
+    await browser.send('Network.clearBrowserCache');
+    await person.page.goto(person.home + path, { waitUntil: 'networkidle' });
+    await sees(/Request latency|Quota usage/);
+    const bytes = await person.page.evaluate<number>(
+      'performance.getEntries().reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0)',
+    );
+    console.log(`first load of /${path}: ${Math.round(bytes / 1_000)} KB`);
+    expect(bytes).toBeGreaterThan(50_000);
+    expect(bytes).toBeLessThanOrEqual(200_000);
+  }
+});
+
 test('the addresses of earlier releases open their pages', async () => {
   await person.show('health');
   await sees('Usable capacity');

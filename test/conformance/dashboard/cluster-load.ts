@@ -1,4 +1,4 @@
-/** Real traffic on a cluster, for as long as the overview's graphs reach back. */
+/** Real traffic on a cluster, for a little longer than the overview's graphs reach back. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { dataFolder } from '#membership/data-folder';
 import { call } from '#server/control/client';
@@ -7,7 +7,7 @@ import type { TestMachine } from '../../support/machines/test-machine.ts';
 import { S3Client } from '../../support/s3-client.ts';
 import { put } from './showcase.ts';
 
-const seconds = 290;
+const seconds = 330;
 const wave = (second: number, periodS: number): number =>
   1.3 + Math.sin((2 * Math.PI * second) / periodS);
 

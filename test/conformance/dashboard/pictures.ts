@@ -35,8 +35,10 @@ async function takeManualPictures(machines: TestMachines): Promise<void> {
     );
     await take('user/dashboard-access.png', 'buckets/website?tab=access', 'Policy document');
     await person.show('account');
-    await loadCluster(machines.get('m1'));
-    await take('overview.png', 'overview', 'Request latency');
+    await Promise.all([
+      loadCluster(machines.get('m1')),
+      page.waitForTimeout(310_000).then(() => take('overview.png', 'overview', 'Request latency')),
+    ]);
     await machines.get('m3').powerOff();
     await take('operator/dashboard-machines.png', 'machines', 'Machine m3 is down');
   } finally {
