@@ -141,7 +141,8 @@ export function Chart({ data, endS, lengthS, stepS, heightPx = 180 }: ChartProps
           },
           {
             ...axis,
-            size: 62,
+            size: (_, labels) =>
+              Math.max(62, ...(labels ?? []).map(({ length }) => 7 * length + 12)),
             space: 24,
             ...(data.format === size && { incrs: powersOfTwo }),
             values: (_, values) => values.map(data.format),

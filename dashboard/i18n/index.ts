@@ -76,11 +76,11 @@ const steps = [
 ] as const;
 
 /** In the largest unit of which there is a whole one. */
-export function duration(seconds: number): string {
+export function duration(seconds: number, round = Math.round): string {
   let value = seconds;
   for (const [unit, count] of steps) {
     if (value < count)
-      return Math.max(1, Math.round(value)).toLocaleString(language, {
+      return Math.max(1, round(value)).toLocaleString(language, {
         style: 'unit',
         unit,
         unitDisplay: 'long',

@@ -138,8 +138,8 @@ function HealthBadge() {
   if (cloud === undefined) return null;
   return (
     <a href="/overview">
-      {cloud.degraded ? (
-        <State word={w.health.degraded} icon="bad" />
+      {cloud.degraded || (cloud.healthy && cloud.problems.length > 0) ? (
+        <State word={cloud.degraded ? w.health.degraded : w.home.needs} icon="bad" />
       ) : (
         <State
           word={cloud.healthy ? w.health.healthy : w.health.unhealthy}

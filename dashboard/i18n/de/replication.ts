@@ -7,7 +7,7 @@ export const replication: PageWords['replication'] = {
   furthestBehind: 'Größter Rückstand',
   lag: 'Rückstand',
   lagHint:
-    'Jeder hiesige Schreibvorgang, der älter als der Rückstand ist, hat die andere Region erreicht.',
+    'Jeder Schreibvorgang auf replizierte Daten, der älter als der Rückstand ist, hat die andere Region erreicht.',
   pendingObjects: 'Ausstehende Objekte',
   pendingData: 'Ausstehende Daten',
   roundTrip: 'Umlaufzeit',
@@ -37,7 +37,7 @@ export const replication: PageWords['replication'] = {
     SseKmsEncryptedObjects: 'KMS-verschlüsselte Objekte replizieren',
   },
   noBacklog: 'Kein Rückstand',
-  waiting: (objects, size) => `Noch nicht repliziert: ${objects}, ${size}.`,
+  waiting: (objects) => `Noch nicht repliziert: ${objects}.`,
   scanning: 'Zu replizierende Objekte werden gesucht.',
   checkDestination: 'Prüfen Sie, ob das Ziel existiert, versioniert ist und Replikation erlaubt.',
   chooseBucket: 'Bucket wählen',

@@ -12,7 +12,7 @@ import { FormDialog } from '../../components/form.tsx';
 import { Card, Facts, Section } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { State } from '../../components/state.tsx';
-import { size, w } from '../../i18n/index.ts';
+import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
@@ -27,6 +27,10 @@ const localArn = 'arn:aws:s3:::';
 export function ReplicationTab({ bucket, info }: BucketProps & { readonly info: BucketInfo }) {
   const [found, source] = useLoaded(bucket, () => bucketReplicationOf(bucket));
   usePolling(source);
+  // The rules of an asynchronous bucket run at its home, so only that region knows their backlog.
+  const isHome = found?.copies.every(
+    ({ state, region }) => state !== 'local' || region === found.home,
+  );
   const hasRegions = (useCollection(regions)?.length ?? 0) > 1;
   return (
     <>
@@ -57,7 +61,7 @@ export function ReplicationTab({ bucket, info }: BucketProps & { readonly info: 
           [p.replication.options]: ruleOptions,
         }}
         form={<NewReplicationRule bucket={bucket} />}
-        summary={found && <RulesBacklog of={found.rules} />}
+        summary={found && isHome && <RulesBacklog of={found.rules} />}
       />
       {info.syncTo && (
         <Card title={p.replication.containerSync}>
@@ -81,7 +85,7 @@ const ruleOptions = (rule: Element): readonly string[] =>
     );
 
 function RulesBacklog({ of }: { readonly of: BucketReplication['rules'] }) {
-  const { caught_up, failing, error, pending_objects = 0, pending_bytes = 0 } = of;
+  const { caught_up, failing, error, pending_objects = 0 } = of;
   if (caught_up)
     return (
       <p>
@@ -91,7 +95,7 @@ function RulesBacklog({ of }: { readonly of: BucketReplication['rules'] }) {
   return (
     <p class={failing ? 'problem' : 'notice'}>
       {pending_objects > 0
-        ? p.replication.waiting(p.buckets.files(pending_objects), size(pending_bytes))
+        ? p.replication.waiting(p.buckets.files(pending_objects))
         : p.replication.scanning}{' '}
       {failing && `${p.replication.states.failing}: ${error ?? p.replication.checkDestination}`}
     </p>

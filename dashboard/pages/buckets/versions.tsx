@@ -94,7 +94,7 @@ export function VersionTable({
         row.isDeleteMarker === row.isLatest && {
           label: w.putBack,
           icon: 'history',
-          inline: 'text',
+          inline: 'icon',
           run: () => restoreVersion(bucket, row),
         },
         !row.isDeleteMarker && {

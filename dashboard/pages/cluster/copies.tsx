@@ -11,12 +11,17 @@ import {
 import { duration, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 
+/** The lag is rounded up. No bytes are shown for zero, since a mirror counts only those of its running update. */
 export const backlogColumns = <T extends Backlog>(
   hasObjects = true,
 ): readonly (Column<T> | false)[] => [
-  numberColumn(p.replication.lag, (row) => row.lag_seconds, duration),
+  numberColumn(
+    p.replication.lag,
+    (row) => row.lag_seconds,
+    (seconds) => duration(seconds, Math.ceil),
+  ),
   hasObjects && numberColumn(p.replication.pendingObjects, (row) => row.pending_objects),
-  numberColumn(p.replication.pendingData, (row) => row.pending_bytes, size),
+  numberColumn(p.replication.pendingData, (row) => row.pending_bytes || null, size),
 ];
 
 const kinds = { local: 'off', connected: 'good', unreachable: 'bad', failing: 'bad' } as const;
