@@ -17,6 +17,8 @@ export interface ClientParts extends Pick<NbdDiskParts, 'connect' | 'exportName'
   readonly first: number;
   /** After so long without an answer it reconnects, as with TCP keepalive. */
   readonly timeoutMs?: number;
+  /** A writer finds out at its next write that its gateway was fenced. Only the lease protects a reader. */
+  readonly onlyReads?: boolean;
 }
 
 export class Client {
@@ -72,7 +74,7 @@ export class Client {
   private async request(): Promise<void> {
     const { random, model, moments, first, report } = this.parts;
     const from = moments.next();
-    const kind = random.below(20);
+    const kind = this.parts.onlyReads === true ? 1 : random.below(20);
     if (kind === 0) {
       await this.disk.flush();
       model.flushed(from);

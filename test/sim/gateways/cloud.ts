@@ -131,8 +131,10 @@ export class Cloud {
         result: await call(volumes),
       }));
     } catch (error) {
-      if (!isFailure(error) || !['busy', 'unreachable', 'conflict'].includes(error.kind))
-        throw error;
+      if (!isFailure(error)) throw error;
+      // A real node disconnects a client with a stale ring, whose caller then sees `unreachable`.
+      const kind = error.code === 'stale-ring' ? 'unreachable' : error.kind;
+      if (!['busy', 'unreachable', 'conflict'].includes(kind)) throw error;
       this.note(`a call failed: ${error.code}`);
       return undefined;
     }

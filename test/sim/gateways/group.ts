@@ -10,9 +10,12 @@ export class Group {
   readonly volumes: string[] = [];
   private readonly cloud: Cloud;
   private readonly model: KnownVolume;
+  private readonly hasReaders: boolean;
   private snapshots = 0;
 
-  constructor(cloud: Cloud) {
+  /** `hasReaders`: each gateway also has a client that only reads the multi-attached volume. */
+  constructor(cloud: Cloud, { hasReaders }: { readonly hasReaders: boolean }) {
+    this.hasReaders = hasReaders;
     this.cloud = cloud;
     this.model = cloud.newModel(2 * clientSectors);
   }
@@ -20,7 +23,11 @@ export class Group {
   async create(): Promise<void> {
     const { cloud, model } = this;
     const { time, random, moments } = cloud;
-    for (const [half, attachments] of [['single'], ['left', 'right']].entries()) {
+    const readers = new Map(this.hasReaders ? cloud.gateways.map((one) => [one.name, one]) : []);
+    for (const [half, attachments] of [
+      ['single'],
+      ['left', 'right', ...readers.keys()],
+    ].entries()) {
       const volume = await cloud.newVolume(model);
       this.volumes.push(volume);
       for (const id of attachments) {
@@ -33,7 +40,9 @@ export class Group {
           exportName,
           first: half * clientSectors,
           timeoutMs: 8000,
-          connect: (party) => cloud.some(cloud.gateways).connect(party, entrances.external),
+          onlyReads: readers.has(id),
+          connect: (party) =>
+            (readers.get(id) ?? cloud.some(cloud.gateways)).connect(party, entrances.external),
           report: (violation) => cloud.report(`the client "${id}": ${violation}`),
         });
         this.clients.push(client.start());

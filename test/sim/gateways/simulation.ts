@@ -17,7 +17,8 @@ const stop = new Error('a guarantee was violated');
 export async function simulateGateways(options: SimulationOptions): Promise<SimulationReport> {
   const cloud = new Cloud(options);
   const { time, network, violations } = cloud;
-  const [server, group] = [new Server(cloud), new Group(cloud)];
+  const server = new Server(cloud);
+  const group = new Group(cloud, { hasReaders: options.seed % 4 === 0 });
   const faults = new Faults(cloud, server, options.without ?? []);
   const until = {
     get failure() {

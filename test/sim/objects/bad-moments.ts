@@ -1,5 +1,5 @@
-/** Two orders of events that chance hardly brings about. They are arranged here, and judged by the names' models like everything else. */
-import type { Random, VirtualClock } from '#common';
+/** Orders of events that chance hardly brings about. They are arranged here, and judged by the names' models like everything else. */
+import { assert, type Random, type VirtualClock } from '#common';
 import type { RowKey } from '#wire';
 import { objectTable } from '../../../objects/rows/tables.ts';
 import type { Doubts } from '../simulation/doubts.ts';
@@ -22,6 +22,9 @@ export interface MomentParts {
 const stallMs = 1_200;
 /** A write is given up after 10 seconds, and enabling versioning takes up to 6. */
 const lateMs = 30_000;
+
+/** Enough for the other API node to enable versioning and to write. */
+const strandedMs = 20_000;
 
 const isHeadOf = (name: ObjectName) => (row: RowKey) =>
   row.table === objectTable && row.sort === name.name;
@@ -63,4 +66,51 @@ export async function writeLate(
   callOff();
   await meanwhile();
   await client.look(name);
+}
+
+/**
+ * A writer whose clock has jumped ahead reaches one replica and stalls, so nobody learns its time. The other API node runs `meanwhile`, and writes to
+ * the remaining replicas. Only the row epoch orders that write after the stranded one.
+ */
+export async function strandWrite(
+  { time, network, clients: [stale, fresh], fronts: [first, second] }: MomentParts,
+  { name, aheadMs }: { readonly name: ObjectName; readonly aheadMs: number },
+  meanwhile: (by: ObjectApiNode) => Promise<void>,
+): Promise<void> {
+  assert(
+    stale !== undefined && fresh !== undefined && first !== undefined && second !== undefined,
+    'there are two API nodes',
+  );
+  const { front } = first;
+  const sent = Promise.withResolvers<void>();
+  let holder: string | undefined;
+  let isAbout = (_row: RowKey) => false;
+  const spring = (head: RowKey | undefined) => {
+    isAbout = (row) => isHeadOf(name)(row) && row.partition === head?.partition;
+    const reaches = (device: string) => {
+      holder ??= device;
+      return device === holder;
+    };
+    network.rowFilter = { isAbout, reaches };
+    time.after(0, sent.resolve);
+  };
+  const trap = {
+    at: front.name,
+    what: 'accept-row',
+    when: 'send',
+    isAbout: isHeadOf(name),
+    spring,
+  } as const;
+  const skewUs = front.skew.us;
+  front.skew.us = aheadMs * 1000;
+  network.traps.add(trap);
+  const written = stale.write(name);
+  await Promise.race([sent.promise, written]);
+  network.traps.delete(trap);
+  front.skew.us = skewUs;
+  network.rowFilter = { isAbout, reaches: (device) => device !== holder };
+  await Promise.all([front.stall(strandedMs), meanwhile(second).then(() => fresh.write(name))]);
+  network.rowFilter = undefined;
+  await written;
+  await fresh.look(name);
 }

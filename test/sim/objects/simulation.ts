@@ -17,7 +17,7 @@ import {
   type SimulationReport,
   smallRing,
 } from '../simulation/simulation.ts';
-import { type MomentParts, overtakeWriter, writeLate } from './bad-moments.ts';
+import { type MomentParts, overtakeWriter, strandWrite, writeLate } from './bad-moments.ts';
 import { Borrowers, borrowersBox } from './borrowers.ts';
 import { Box, type BoxPlan, boxPlans } from './box.ts';
 import { BriefBoxes } from './brief-boxes.ts';
@@ -276,6 +276,12 @@ class ObjectSimulation {
         // Any other write would outvote the late one.
         this.crowded = names.slice(1);
         await writeLate(arranged, first, turnOn);
+      } else if (count % 3 === 0 && first !== undefined) {
+        this.crowded = names.slice(1);
+        const stranded = { name: first, aheadMs: this.profile.versionSkewMs };
+        await strandWrite(arranged, stranded, (by) =>
+          changeMode({ ...modes, fronts: [by] }, names, 'on'),
+        );
       } else await turnOn();
       for (const client of ready) this.aside(client.write(client.some(this.crowded)));
       await time.sleep(chaosMs / freshBoxes / 2);

@@ -59,6 +59,12 @@ interface Held extends Unheard {
   readonly forMs: number;
 }
 
+/** Messages about these rows are lost, unless it lets them through. */
+export interface RowFilter {
+  readonly isAbout: (row: RowKey) => boolean;
+  readonly reaches: (device: string) => boolean;
+}
+
 export const fair: Weather = { loss: 0, duplicates: 0, delayMs: 0.5, stuck: 0.01 };
 const lateMs = 60_000;
 /** Then a connection on which nothing came back counts as lost, and its calls as failed. */
@@ -77,6 +83,7 @@ export class Network {
   readonly unheard = new Set<Unheard>();
   /** What one caller writes to these rows is on its way for so long. */
   readonly held = new Set<Held>();
+  rowFilter: RowFilter | undefined;
   /** Told of what took effect where. */
   onDone: (at: string, what: string) => void = () => undefined;
   /** Told of a blob that is about to be deleted there. */
@@ -252,6 +259,8 @@ export class Network {
       // The dead send nothing.
       if (!from.isAlive()) return;
       patience = this.time.after(lostAfterMs, () => from.hear(() => reject(lost(to.name))));
+      if (row !== undefined && this.rowFilter?.isAbout(row) && !this.rowFilter.reaches(to.name))
+        return;
       const heldMs = what === 'accept-row' && row !== undefined ? this.heldMs(from, row) : 0;
       if (!this.isLost(from, to)) this.time.after(this.delayMs() + heldMs, arrive);
       if (request.again !== 'never' && this.random.unit() < this.weather.duplicates)
