@@ -7,6 +7,7 @@ import * as fs from 'node:fs';
 import { promises } from 'node:fs';
 import { type FileHandle, open as openHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { systemClock, type Timer } from './clock.ts';
 import { Failure, isFailure, systemCodeOf } from './failure.ts';
 import { readCached } from './system/cached-reads.ts';
 
@@ -191,7 +192,7 @@ class SystemFile implements DiskFile {
   private readonly handle: FileHandle;
   /** An `O_DSYNC` descriptor that no write is using. A log writes thousands of times a second, and reopening costs a tenth of that. */
   private spareSynced: number | undefined;
-  private spareTimer: NodeJS.Timeout | undefined;
+  private spareTimer: Timer | undefined;
 
   constructor(path: string, handle: FileHandle) {
     this.path = path;
@@ -230,12 +231,12 @@ class SystemFile implements DiskFile {
   private keepSynced(synced: number): void {
     if (this.spareSynced !== undefined) fs.closeSync(this.spareSynced);
     this.spareSynced = synced;
-    this.spareTimer ??= setTimeout(() => this.closeSpare(), spareSyncedMs).unref();
+    this.spareTimer ??= systemClock.after(spareSyncedMs, () => this.closeSpare());
   }
 
   private closeSpare(): void {
     const { spareSynced } = this;
-    clearTimeout(this.spareTimer);
+    this.spareTimer?.cancel();
     this.spareTimer = undefined;
     this.spareSynced = undefined;
     if (spareSynced !== undefined) fs.closeSync(spareSynced);
