@@ -76,6 +76,8 @@ async function quiet(page: Page, awaited: ReadonlySet<unknown>): Promise<void> {
 async function picturesOf(page: Page, one: View, paths: readonly string[]): Promise<Picture[]> {
   const awaited = new Set<unknown>();
   page.on('request', (request) => awaited.add(request));
+  // Requests of a page that was left may never report their end.
+  page.on('domcontentloaded', () => awaited.clear());
   for (const end of ['requestfinished', 'requestfailed'] as const)
     page.on(end as 'requestfinished', (request) => awaited.delete(request));
   await page.setViewportSize({ width: one.width, height: 800 });
