@@ -26,6 +26,7 @@ export const computeFailures = {
       `Cannot '${facts.action}' instance ${facts.id} while it is in ${facts.what} ${facts.state}`,
   },
   locked: { kind: 'conflict', status: 409, say: (facts) => `Instance ${facts.id} is locked` },
+  'not-supported': stated('invalid', 501),
   'not-implemented': {
     kind: 'invalid',
     status: 501,

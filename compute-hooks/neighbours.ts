@@ -46,6 +46,8 @@ export interface BootImage {
   readonly name: string;
   /** The read-only volume with its content; undefined while that is being made. */
   readonly volumeId: string | undefined;
+  /** Its volume is a container's file system, whose blocks no user can have written. */
+  readonly isContainer?: boolean;
   readonly virtualBytes: number;
   readonly minDiskGib: number;
   readonly minRamMib: number;

@@ -1,17 +1,20 @@
 /** How a request begins a long change of a server, and how the change ends: the row is taken and set free in the operation's own transactions. */
+
 import type { ExpressionBuilder } from 'kysely';
 import type { Operation } from '#cloud/operations';
 import { insertRows } from '#cloud/state';
 import { type ComputeCaller, callerOf, type Request } from './caller.ts';
 import type { ComputeCore, Tx } from './core.ts';
+import type { Capability } from './drivers/capabilities.ts';
 import { computeFailure } from './failures.ts';
+import { requireCapability } from './hosts/driver-choice.ts';
 import { serverMissing } from './rows.ts';
 import { changeServers, updateServers } from './server-rows.ts';
 import { type ServerKind, taskState } from './status.ts';
 import type { ComputeTables, ServerRow } from './tables.ts';
 
 export interface Beginning {
-  readonly server: Pick<ServerRow, 'id' | 'project_id' | 'host'>;
+  readonly server: Pick<ServerRow, 'id' | 'project_id' | 'host' | 'driver'>;
   readonly kind: ServerKind;
   /** The action's name in the server's history. */
   readonly action: string;
@@ -27,7 +30,21 @@ export interface Asker {
   readonly requestId: string;
 }
 
-/** Refused when another operation is at work on the server. */
+/** Migrations are checked earlier, when their destination is chosen. */
+const neededCapabilities: Partial<Record<ServerKind, Capability>> = {
+  'server.pause': 'pause',
+  'server.suspend': 'suspend',
+  'server.shelve': 'move',
+  'server.image': 'snapshot',
+  'server.backup': 'snapshot',
+  'server.rescue': 'rescue',
+  'server.attach-volume': 'attachVolume',
+  'server.swap-volume': 'swapVolume',
+  'server.attach-port': 'attachInterface',
+  'server.detach-port': 'attachInterface',
+};
+
+/** Refused when another operation is at work on the server, or its driver lacks the capability. */
 export async function begin(
   core: ComputeCore,
   transaction: Tx,
@@ -35,6 +52,8 @@ export async function begin(
   beginning: Beginning,
 ): Promise<string> {
   const { server, kind } = beginning;
+  const needed = neededCapabilities[kind];
+  if (needed !== undefined) await requireCapability(transaction, server, needed);
   const { userId } = callerOf(request);
   const operation = await core.operations.start(
     {

@@ -6,26 +6,29 @@
 import { drop, type Takings, take } from './allocations.ts';
 import type { ComputeCore, Tx } from './core.ts';
 import { type FlavorFacts, resourcesOf } from './guests/flavor-facts.ts';
-import { type HostView, hostViews, isUp, reportedFacts } from './hosts/host-views.ts';
+import {
+  type DriverRequest,
+  driverProblem,
+  findDriver,
+  requestedTypes,
+} from './hosts/driver-choice.ts';
+import { type HostView, hostViews, isUp } from './hosts/host-views.ts';
 import type { DestinationCheck } from './hosts/live-compatibility.ts';
 import { findCandidates } from './placement/candidates/find.ts';
 import { flavorRequest } from './placement/candidates/flavor-request.ts';
 import { readWorld, type World } from './placement/world.ts';
 import type { GroupRow } from './tables.ts';
 
-export interface Placing {
+export interface Placing extends DriverRequest {
   readonly serverId: string;
   readonly projectId: string;
   readonly userId: string;
-  readonly flavor: FlavorFacts;
   readonly zone: string | null;
   /** Only this host, as administrators may say. */
   readonly forcedHost?: string;
   readonly avoidHosts?: readonly string[];
   readonly group: GroupRow | undefined;
   readonly hints: Readonly<Record<string, unknown>>;
-  /** Of the image, which may ask for traits as flavors do. */
-  readonly imageProperties?: Readonly<Record<string, unknown>>;
   /** Set for a live migration. */
   readonly check?: DestinationCheck | undefined;
 }
@@ -47,11 +50,12 @@ export async function place(
   let left = views;
   for (const [name, fits] of filters) {
     const fitting = left.filter((view) => fits(view, context));
+    if (fitting.length === 0 && fits === fitsDriver) return { why: whyNoDriver(placing) };
     if (fitting.length === 0) return { why: whyOf(name, left.length) };
     left = fitting;
   }
   const { check } = placing;
-  const usable = left.filter(({ row }) => !(check ? check(row) : reportedFacts(row).problem));
+  const usable = left.filter(({ row }) => !(check ? check(row) : driverProblem(row, placing)));
   if (check !== undefined && usable.length === 0) return { why: whyIncompatible(left, check) };
   // If every host has a problem, the server fails on one of them with that host's explanation.
   const [best] = (usable.length > 0 ? usable : left).toSorted(
@@ -65,6 +69,16 @@ export async function place(
 function whyIncompatible(hosts: readonly HostView[], check: DestinationCheck): string {
   const reasons = hosts.slice(0, 3).map(({ row }) => `Host ${row.name}: ${check(row)}.`);
   return `No valid host was found. No host is compatible with the running server. ${reasons.join(' ')} Use a cold migration.`;
+}
+
+function whyNoDriver(placing: Placing): string {
+  const types = [...new Set([placing.driver ?? [], requestedTypes(placing)].flat())];
+  const kind =
+    types.length === 0
+      ? 'virtual machines'
+      : `hypervisor type ${types.join(' and ').slice(0, 255)}`;
+  const needs = placing.needs?.length ? ` with the capabilities ${placing.needs.join(', ')}` : '';
+  return `No valid host was found. No available host has a driver for ${kind}${needs}. Choose another image or flavor, or add the driver to a host's setting compute.drivers.`;
 }
 
 const whyOf = (filter: string, asked: number) =>
@@ -146,6 +160,7 @@ const filters: readonly (readonly [name: string, fits: Filter])[] = [
     'AvailabilityZoneFilter',
     ({ zone }, { placing }) => placing.zone === null || placing.zone === zone,
   ],
+  ['ImagePropertiesFilter', fitsDriver],
   [
     'Placement',
     (view, { placing, takings }) =>
@@ -155,6 +170,10 @@ const filters: readonly (readonly [name: string, fits: Filter])[] = [
   ['ServerGroupFilter', fitsGroup],
   ['HintFilter', fitsHints],
 ];
+
+function fitsDriver({ row }: HostView, { placing }: Context): boolean {
+  return findDriver(row, placing) !== undefined;
+}
 
 function fitsResources(view: HostView, flavor: FlavorFacts): boolean {
   return Object.entries(resourcesOf(flavor)).every(

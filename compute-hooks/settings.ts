@@ -10,12 +10,23 @@ const quota = (value: number, what: string) =>
     about: `Default quota: ${what}; -1 is no limit.`,
   }) as const;
 
+const driverNames = ['qemu', 'fake'] as const;
+const anyDriver = `(${driverNames.join('|')})`;
+
 export const computeSettings = declareSettings({
   hypervisor: {
     type: 'choice',
     default: 'qemu',
-    choices: ['qemu', 'fake'],
-    about: 'Hypervisor driver of this host. `fake` runs no guests, and is meant for tests.',
+    choices: driverNames,
+    about: 'Default hypervisor driver of this host. `fake` runs no guests, and is meant for tests.',
+  },
+  drivers: {
+    type: 'text',
+    default: '',
+    pattern: new RegExp(`^(${anyDriver}(,${anyDriver})*)?$`),
+    example: 'qemu',
+    about:
+      'Additional drivers of this host, separated by commas. An image or flavor selects one by `hypervisor_type`.',
   },
   hosts: {
     type: 'integer',

@@ -57,6 +57,8 @@ export type ServerRow = {
   readonly password: string | null;
   /** Of a soft-deleted server that has given up its host, ports and quota: when it is deleted for good. */
   readonly retired_until_us: number | null;
+  /** Null for QEMU's. It never changes. */
+  readonly driver: string | null;
   /** Servers that are gone are kept for their usage. */
   readonly deleted_at_us: number | null;
 };

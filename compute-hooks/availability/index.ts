@@ -1,5 +1,7 @@
 /** What a member's data plane loads of the compute module. It leaves out the API and the database. */
+export { type DriverFacts, qemuDriver } from '../drivers/capabilities.ts';
 export type { Hypervisor } from '../drivers/driver.ts';
+export { type OfferedDriver, openDriverSet } from '../drivers/driver-set.ts';
 export { FakeHypervisor } from '../drivers/fake.ts';
 export { directMigrationCalls, type MemoryStreams } from '../remote/direct-migration.ts';
 export { hypervisorCalls } from '../remote/serve-hypervisor.ts';

@@ -1,5 +1,7 @@
 /** What every hypervisor driver promises; a driver's test hands in one that starts real guests, or real books. */
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { allCapabilities, type Capability, driversOf } from './capabilities.ts';
 import type { GuestSpec, GuestState, Hypervisor } from './driver.ts';
 
 export interface DriverWorld {
@@ -20,11 +22,14 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
   describe(`${name} keeps a driver's promises`, () => {
     let world: DriverWorld;
     let driver: Hypervisor;
+    let declared: readonly string[];
+    const can = (capability: Capability): boolean => declared.includes(capability);
     const never = new AbortController().signal;
 
     beforeAll(async () => {
       world = await open();
       driver = world.hypervisor;
+      declared = driversOf(await driver.facts())[0]?.can ?? [];
     });
     afterAll(async () => {
       for (const { id } of await driver.list()) await driver.remove(id);
@@ -34,8 +39,8 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
     test('it says what the host has to give', async () => {
       const facts = await driver.facts();
       expect(facts.problem).toBeUndefined();
-      expect(facts.vcpus).toBeGreaterThan(0);
-      expect(facts.memoryMib).toBeGreaterThan(0);
+      const amounts = facts.resources ?? { VCPU: facts.vcpus, MEMORY_MB: facts.memoryMib };
+      for (const amount of Object.values(amounts)) expect(amount).toBeGreaterThan(0);
       expect(facts.version).toBeGreaterThan(0);
     });
 
@@ -52,19 +57,46 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       await driver.start(spec, never);
       expect(await driver.power(spec.id)).toBe('running');
       expect(await driver.list()).toEqual([{ id: spec.id, power: 'running' }]);
-      await driver.pause(spec.id);
-      expect(await driver.power(spec.id)).toBe('paused');
-      await driver.resume(spec.id);
+      if (can('pause')) {
+        await driver.pause(spec.id);
+        expect(await driver.power(spec.id)).toBe('paused');
+        await driver.resume(spec.id);
+      }
       expect(await driver.power(spec.id)).toBe('running');
       await driver.stop(spec.id, { graceMs: 0 });
       await driver.stop(spec.id, { graceMs: 0 });
       expect(await driver.power(spec.id)).toBe('off');
-      await expect(driver.pause(spec.id)).rejects.toMatchObject({ code: 'guest-off' });
+      if (can('pause'))
+        await expect(driver.pause(spec.id)).rejects.toMatchObject({ code: 'guest-off' });
       await driver.start(spec, never);
       expect(await driver.power(spec.id)).toBe('running');
     });
 
-    test('a disk is plugged in and out, each as often as one likes', async () => {
+    test('the calls of undeclared capabilities fail as unsupported, and the guest runs on', async () => {
+      const { id } = await world.spec(1);
+      const calls: Partial<Record<Capability, () => Promise<unknown>>> = {
+        pause: () => driver.pause(id),
+        suspend: () => driver.suspend(id, never),
+        liveMigrate: () => driver.places(id),
+        attachVolume: () => driver.unplugDisk(id, id, never),
+        swapVolume: () => driver.unmirrorDisk(id, id),
+        attachInterface: () => driver.unplugPort(id, id, never),
+        screen: () => driver.open(id, 'screen'),
+        serial: () => driver.open(id, 'serial'),
+        consoleLog: () => driver.consoleLog(id, 1),
+        diagnostics: () => driver.diagnostics(id),
+        setPassword: () => driver.setPassword(id, 'root', 'secret'),
+        crashDump: () => driver.interrupt(id),
+      };
+      for (const capability of allCapabilities.filter((one) => !can(one) && one in calls))
+        await expect(calls[capability]?.(), capability).rejects.toMatchObject({
+          code: 'unsupported',
+        });
+      expect(await driver.power(id)).toBe('running');
+    });
+
+    test('a disk is plugged in and out, each as often as one likes', async ({ skip }) => {
+      skip(!can('attachVolume'));
       const spec = await world.spec(1);
       const disk = await world.disk(2);
       await driver.plugDisk(spec.id, disk);
@@ -73,7 +105,10 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       expect(disks).toHaveLength(spec.disks.length + 1);
     });
 
-    test('a disk is copied to another while the guest runs, which then has that one', async () => {
+    test('a disk is copied to another while the guest runs, which then has that one', async ({
+      skip,
+    }) => {
+      skip(!can('swapVolume'));
       const spec = await world.spec(5);
       const other = { ...(await world.disk(4)), id: spec.disks[0]?.id ?? '' };
       const copying = { signal: never, progress: () => {} };
@@ -108,9 +143,13 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       expect(await driver.power(id)).toBe('running');
     });
 
-    test('what a guest has in memory is kept while it is suspended', async () => {
+    test('what a guest has in memory is kept while it is suspended', async ({ skip }) => {
+      skip(!can('suspend'));
       const spec = await world.spec(1);
-      const again = { ...spec, disks: [...spec.disks, await world.disk(2)] };
+      const again = {
+        ...spec,
+        disks: [...spec.disks, ...(can('attachVolume') ? [await world.disk(2)] : [])],
+      };
       await driver.suspend(spec.id, never);
       expect(await driver.power(spec.id)).toBe('off');
       // As a resumed operation would.
@@ -119,7 +158,10 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       expect(await driver.power(spec.id)).toBe('running');
     });
 
-    test('a guest goes on in another driver, devices in their places, and stands still here', async () => {
+    test('a guest goes on in another driver, devices in their places, and stands still here', async ({
+      skip,
+    }) => {
+      skip(!can('liveMigrate'));
       const spec = await world.spec(3);
       await driver.start(spec, never);
       await driver.plugDisk(spec.id, await world.disk(3));
@@ -144,7 +186,8 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       await other.remove(spec.id);
     });
 
-    test('a guest whose move is broken off goes on here', async () => {
+    test('a guest whose move is broken off goes on here', async ({ skip }) => {
+      skip(!can('liveMigrate'));
       const spec = await world.spec(4);
       await driver.start(spec, never);
       const other = await world.other();
@@ -163,7 +206,8 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       const { id } = await world.spec(1);
       driver = await world.restarted();
       expect(await driver.list()).toEqual([{ id, power: 'running' }]);
-      expect((await driver.diagnostics(id)).memoryMaxMib).toBeGreaterThan(0);
+      if (can('diagnostics'))
+        expect((await driver.diagnostics(id)).memoryMaxMib).toBeGreaterThan(0);
     });
 
     test('who watches hears of a guest that ends by itself', async () => {
@@ -179,7 +223,8 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       await driver.remove(id);
       await driver.remove(id);
       expect(await driver.list()).toEqual([]);
-      await expect(driver.open(id, 'serial')).rejects.toMatchObject({ code: 'guest-off' });
+      if (can('serial'))
+        await expect(driver.open(id, 'serial')).rejects.toMatchObject({ code: 'guest-off' });
     });
   });
 }

@@ -4,6 +4,7 @@
  * Calls may be repeated: whoever was killed half-way calls again, and finds made what is made and gone what is gone.
  */
 import type { Duplex } from 'node:stream';
+import type { DriverFacts } from './capabilities.ts';
 import type { HostCapabilities, Places } from './compatibility.ts';
 
 export type { HostCapabilities, Places };
@@ -43,6 +44,8 @@ export interface CpuLimits {
 export interface GuestSpec {
   readonly id: string;
   readonly name: string;
+  /** The name of its driver; QEMU's if absent. */
+  readonly driver?: string;
   readonly vcpus: number;
   readonly memoryMib: number;
   /** Its share of the host's processors beside other guests', and the most that it gets of each of its own. */
@@ -90,6 +93,11 @@ export interface HostFacts {
   };
   /** Absent if the host has a `problem`, or runs an older release. */
   readonly capabilities?: HostCapabilities;
+  /** In order of preference. Read them with `driversOf`. The other facts are those of the first. */
+  readonly drivers?: readonly DriverFacts[];
+  /** Inventory of other resource classes, such as that of a bare-metal node. */
+  readonly resources?: Readonly<Record<string, number>>;
+  readonly traits?: readonly string[];
   /** Why no guest can be started here now, and what to do about it. */
   readonly problem?: string;
   /** Why guests here may take more of the host than their flavors say. */

@@ -24,6 +24,7 @@ export async function guestSpec(core: ComputeCore, server: ServerRow): Promise<G
   return {
     id: server.id,
     name: server.name,
+    ...(server.driver === null ? {} : { driver: server.driver }),
     vcpus: flavor.vcpus,
     memoryMib: flavor.memoryMib,
     cpu: cpuLimitsOf(flavor),
@@ -123,6 +124,7 @@ export async function movedSpec(
   return {
     id: server.id,
     name: server.name,
+    ...(server.driver === null ? {} : { driver: server.driver }),
     vcpus: flavor.vcpus,
     memoryMib: flavor.memoryMib,
     cpu: cpuLimitsOf(flavor),

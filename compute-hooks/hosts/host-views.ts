@@ -14,7 +14,8 @@ export interface HostView {
   readonly aggregates: readonly AggregateRow[];
 }
 
-interface ReportedFacts extends Pick<HostFacts, 'cpu' | 'capabilities'> {
+interface ReportedFacts
+  extends Pick<HostFacts, 'cpu' | 'capabilities' | 'drivers' | 'resources' | 'traits'> {
   readonly zone?: string;
   readonly problem?: string | null;
   readonly unlimited?: string | null;

@@ -1,5 +1,7 @@
 /** What there is of each class of resource at a provider, as Placement has it. */
+
 import type { ComputeCore } from '../core.ts';
+import type { HostFacts } from '../drivers/driver.ts';
 import type { HostRow, InventoryRow } from '../tables.ts';
 
 export interface Inventory {
@@ -25,10 +27,12 @@ export function hasCapacity(there: Inventory | undefined, used: number, amount: 
 export function reportedInventories(core: ComputeCore, row: HostRow): Inventories {
   const { cpuRatio, memoryPercent, reservedMemoryMib } = core.settings;
   const reserved = Math.min(reservedMemoryMib, row.memory_mib);
+  const { resources = {} } = JSON.parse(row.facts_json) as Pick<HostFacts, 'resources'>;
   const reported: readonly (readonly [string, number, number, number])[] = [
     ['VCPU', row.vcpus, 0, cpuRatio],
     ['MEMORY_MB', row.memory_mib, reserved, memoryPercent / 100],
     ['DISK_GB', row.disk_gib, 0, 16],
+    ...Object.entries(resources).map(([name, total]) => [name, total, 0, 1] as const),
   ];
   return Object.fromEntries(
     reported

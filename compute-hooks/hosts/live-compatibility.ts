@@ -1,10 +1,12 @@
 /** Which hosts can be the destination of a live migration. */
+
 import { isFailure } from '#common';
 import type { ComputeCore } from '../core.ts';
 import { incompatibility, recordedCpu } from '../drivers/compatibility.ts';
 import type { Places } from '../drivers/driver.ts';
 import { refused } from '../failures.ts';
 import type { HostRow, ServerRow } from '../tables.ts';
+import { requireCapability } from './driver-choice.ts';
 import { reportedFacts } from './host-views.ts';
 
 /** Why the host cannot continue the guest; undefined if it can. */
@@ -15,6 +17,7 @@ export async function destinationCheck(
   core: ComputeCore,
   server: ServerRow,
 ): Promise<DestinationCheck> {
+  await requireCapability(core.db, server, 'liveMigrate');
   const places = await hardwareOf(core, server);
   const source = await core.db
     .selectFrom('compute_host')

@@ -10,6 +10,7 @@ import { addFiles } from './0007-files.ts';
 import { addConsoleStanding } from './0008-console-standing.ts';
 import { addDiskImages } from './0009-disk-images.ts';
 import { addRetirement } from './0010-retirement.ts';
+import { addDrivers } from './0011-drivers.ts';
 
 export const computeMigrations: ModuleMigrations = {
   room: 'compute',
@@ -24,5 +25,6 @@ export const computeMigrations: ModuleMigrations = {
     { number: 8, name: 'console-standing', apply: addConsoleStanding },
     { number: 9, name: 'disk-images', apply: addDiskImages },
     { number: 10, name: 'retirement', apply: addRetirement },
+    { number: 11, name: 'drivers', apply: addDrivers },
   ],
 };

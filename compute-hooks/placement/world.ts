@@ -1,6 +1,7 @@
 /** Everything that Placement speaks of, as it is at this moment: hosts as providers, and what others made. */
 
 import type { ComputeCore, Db, Tx } from '../core.ts';
+import { driversOf } from '../drivers/capabilities.ts';
 import { cpuTraits } from '../hosts/cpu-traits.ts';
 import { type HostView, hostViews, reportedFacts, usedAt } from '../hosts/host-views.ts';
 import { type Inventories, withWritten } from '../hosts/inventories.ts';
@@ -60,8 +61,16 @@ export async function readWorld(core: ComputeCore, db: Db | Tx): Promise<World> 
   ];
   return {
     providers: new Map(providers.map((provider) => [provider.id, provider])),
-    traits: new Set([...standardTraits, ...custom('trait')]),
-    classes: new Set([...standardClasses, ...custom('class')]),
+    traits: new Set([
+      ...standardTraits,
+      ...custom('trait'),
+      ...providers.flatMap(({ reported }) => reported?.traits ?? []),
+    ]),
+    classes: new Set([
+      ...standardClasses,
+      ...custom('class'),
+      ...hosts.flatMap(({ inventories }) => Object.keys(inventories)),
+    ]),
   };
 }
 
@@ -77,12 +86,17 @@ const named = (marks: readonly ProviderMarkRow[]) => {
 };
 
 /** What is true of every host here, and of some. */
-const traitsOf = ({ row }: HostView): string[] => [
-  'COMPUTE_NODE',
-  'COMPUTE_NET_ATTACH_INTERFACE',
-  ...cpuTraits(reportedFacts(row).capabilities?.bootFeatures ?? []),
-  ...(row.disabled === 1 ? ['COMPUTE_STATUS_DISABLED'] : []),
-];
+function traitsOf({ row }: HostView): string[] {
+  const facts = reportedFacts(row);
+  const attaches = driversOf(facts).some(({ can }) => can.includes('attachInterface'));
+  return [
+    'COMPUTE_NODE',
+    ...(attaches ? ['COMPUTE_NET_ATTACH_INTERFACE'] : []),
+    ...cpuTraits(facts.capabilities?.bootFeatures ?? []),
+    ...(facts.traits ?? []),
+    ...(row.disabled === 1 ? ['COMPUTE_STATUS_DISABLED'] : []),
+  ];
+}
 
 function hostProvider(view: HostView, marks: readonly ProviderMarkRow[]): Provider {
   const reported = { traits: traitsOf(view), aggregates: view.aggregates.map(({ id }) => id) };

@@ -9,6 +9,7 @@ import type { GuestSpec } from '../drivers/driver.ts';
 const Count = Type.Number({ minimum: 0 });
 const Id = Type.String({ minLength: 1, maxLength: 64 });
 const Text = Type.String({ maxLength: 4_096 });
+const Names = Type.Array(Id, { maxItems: 64 });
 
 export const DiskShape = Type.Object({
   id: Id,
@@ -34,6 +35,7 @@ export const PlacesShape = Type.Record(Type.String(), Type.String());
 export const SpecShape = Type.Object({
   id: Id,
   name: Text,
+  driver: Type.Optional(Id),
   vcpus: Count,
   memoryMib: Count,
   cpu: Type.Optional(
@@ -65,6 +67,13 @@ export const FactsShape = Type.Object({
   memoryMib: Count,
   cpu: Type.Object({ arch: Text, vendor: Text, model: Text, accelerator: Text }),
   capabilities: Type.Optional(HostCapabilities),
+  drivers: Type.Optional(
+    Type.Array(Type.Object({ name: Id, types: Names, can: Names, problem: Type.Optional(Text) }), {
+      maxItems: 16,
+    }),
+  ),
+  resources: Type.Optional(Type.Record(Type.String(), Count, { maxProperties: 64 })),
+  traits: Type.Optional(Type.Array(Text, { maxItems: 256 })),
   problem: Type.Optional(Text),
   unlimited: Type.Optional(Text),
 });

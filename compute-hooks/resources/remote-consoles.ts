@@ -1,4 +1,5 @@
 /** `POST /servers/{id}/remote-consoles`: an address under which a server's screen or serial line can be opened once. */
+
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, callerOf, compute, parameter, type Request } from '../caller.ts';
@@ -7,6 +8,7 @@ import { createConsoleToken, findConsole } from '../consoles/tokens.ts';
 import type { ComputeCore } from '../core.ts';
 import { computeFailure, notFound } from '../failures.ts';
 import * as fields from '../fields.ts';
+import { requireCapability } from '../hosts/driver-choice.ts';
 import { findServer, serverTarget, theServer } from '../rows.ts';
 import { vmState } from '../status.ts';
 import type { ServerRow } from '../tables.ts';
@@ -26,6 +28,7 @@ export async function consoleUrl(
   protocol?: string,
 ): Promise<string> {
   const what = shownBy(type, protocol);
+  await requireCapability(core.db, server, what);
   if (server.host === null || !running.includes(vmState(server)) || server.power === 'stopped')
     throw computeFailure('refused-conflict', { why: `Instance ${server.id} is not ready` });
   const token = await createConsoleToken(core, {

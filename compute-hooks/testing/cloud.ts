@@ -63,6 +63,8 @@ export interface CloudOptions {
   readonly volumes?: ServerVolumes;
   readonly ports?: ServerPorts;
   readonly services?: ServiceCalls;
+  /** More images, by ID. */
+  readonly images?: Readonly<Record<string, Partial<BootImage>>>;
   /** The volume of the image, once it is made. */
   readonly imageVolume?: () => string | undefined;
 }
@@ -91,7 +93,12 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
         ...parts,
         engine: disks,
         images: {
-          find: async (id) => ({ ...imageOf(id), volumeId: imageVolume() }),
+          find: async (id) => ({
+            ...imageOf(options.images?.[id] ? imageId : id),
+            ...options.images?.[id],
+            id,
+            volumeId: imageVolume(),
+          }),
           volumeOf: async (id) => imageOf(id) && imageVolume(),
           create: async ({ name }) => `image-of-${name}`,
           fill: async (id, source) => {

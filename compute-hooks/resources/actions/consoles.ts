@@ -1,8 +1,10 @@
 /** What a guest prints; ways to its screen and serial line; its password. */
+
 import Type from 'typebox';
 import { isFailure, messageOf } from '#common';
 import { computeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
+import { requireCapability } from '../../hosts/driver-choice.ts';
 import type { ServerRow } from '../../tables.ts';
 import { type Action, accepted, checked, refuseState } from './action.ts';
 
@@ -26,6 +28,7 @@ export const consoleActions: Readonly<Record<string, Action>> = {
     run: async (core, _request, row, { length }: { length?: number | string | null }) => {
       if (row.host === null)
         throw computeFailure('refused-conflict', { why: `Instance ${row.id} is not ready` });
+      await requireCapability(core.db, row, 'consoleLog');
       const log = await core.host(row.host).hypervisor.consoleLog(row.id, consoleBytesMax);
       const text = log.toString('utf8').replaceAll('\0', '');
       const lines = length === undefined || length === null ? -1 : Number(length);
@@ -38,6 +41,7 @@ export const consoleActions: Readonly<Record<string, Action>> = {
     check: checked(fields.object({ adminPass: Type.String() })),
     run: async (core, _request, row, { adminPass }: { adminPass: string }) => {
       refuseState(row, 'changePassword', ['active']);
+      await requireCapability(core.db, row, 'setPassword');
       try {
         const { hypervisor } = core.host(row.host);
         await hypervisor.setPassword(row.id, administratorOf(row), adminPass);

@@ -5,6 +5,7 @@ import { closedObject } from '#cloud/api';
 import { findRow } from '#cloud/state';
 import { flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
+import { qemuDriver } from '../../drivers/capabilities.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import {
@@ -13,6 +14,7 @@ import {
   parseFlavor,
   quotaAmounts,
 } from '../../guests/flavor-facts.ts';
+import { requireCapability } from '../../hosts/driver-choice.ts';
 import { isUp } from '../../hosts/host-views.ts';
 import { destinationCheck } from '../../hosts/live-compatibility.ts';
 import { recordMove } from '../../moves.ts';
@@ -93,6 +95,7 @@ export async function placeAgain(
     readonly zone?: string | null;
   },
 ): Promise<{ readonly host: string; readonly zone: string }> {
+  await requireCapability(transaction, row, 'move');
   const group = await findRow(transaction, 'compute_group', { id: row.group_id ?? '' });
   const placed = await place(core, transaction, {
     serverId: row.id,
@@ -102,6 +105,7 @@ export async function placeAgain(
     zone: moving.zone ?? null,
     group,
     check: moving.check,
+    driver: row.driver ?? qemuDriver.name,
     hints: JSON.parse(row.hints_json) as Record<string, unknown>,
     imageProperties: JSON.parse(row.image_json) as Record<string, unknown>,
     ...(moving.avoidHosts === undefined ? {} : { avoidHosts: moving.avoidHosts }),

@@ -1,6 +1,8 @@
 /** On, off, again, still, asleep. */
+
 import Type from 'typebox';
 import * as fields from '../../fields.ts';
+import { requireCapability } from '../../hosts/driver-choice.ts';
 import { record } from '../../operations.ts';
 import type { ServerKind } from '../../status.ts';
 import { beginDelete } from '../servers/servers.ts';
@@ -58,6 +60,7 @@ export const powerActions: Readonly<Record<string, Action>> = {
     from: 17,
     run: async (core, request, row) => {
       refuseState(row, 'trigger_crash_dump', ['active', 'paused', 'rescued', 'resized', 'error']);
+      await requireCapability(core.db, row, 'crashDump');
       await core.host(row.host).hypervisor.interrupt(row.id);
       await core.change((transaction) =>
         record(core, transaction, request, row, 'trigger_crash_dump'),

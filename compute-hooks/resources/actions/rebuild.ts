@@ -1,4 +1,5 @@
 /** Rebuild and rescue. */
+
 import Type from 'typebox';
 import { isFailure } from '#common';
 import { callerOf, type Request } from '../../caller.ts';
@@ -7,6 +8,7 @@ import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { parseFlavor } from '../../guests/flavor-facts.ts';
 import { filesJson, personality } from '../../guests/injected-files.ts';
+import { refuseOtherDriver } from '../../hosts/driver-choice.ts';
 import type { BootImage, ServerVolumes } from '../../neighbours.ts';
 import { keepPassword, newPassword } from '../../passwords.ts';
 import { disksOf, findServer, holdersOf } from '../../rows.ts';
@@ -130,6 +132,7 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
       if (wanted.preserve_ephemeral)
         throw refused('The current driver does not support preserving ephemeral partitions.');
       const image = await findImage(core, request, wanted.imageRef);
+      await refuseOtherDriver(core.db, row, image);
       const { change, input } = await newRoot(core, request, row, image);
       const isVolume = change === 'rebuild-volume';
       const changed = {
@@ -183,6 +186,7 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
           `Instance ${row.id} cannot be rescued: it has no image. Set rescue_image_ref.`,
         );
       const image = await findImage(core, request, ref);
+      await refuseOtherDriver(core.db, row, image);
       await beginChange(core, request, row, {
         action: 'rescue',
         kind: 'server.rescue',

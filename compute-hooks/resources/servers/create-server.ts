@@ -1,4 +1,5 @@
 /** Making servers: one or many at once, from an image or a volume, with more disks and ports. */
+
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { findRow, insertRows } from '#cloud/state';
@@ -21,6 +22,7 @@ import {
   resourcesOf,
 } from '../../guests/flavor-facts.ts';
 import { base64Pattern, filesJson, personality } from '../../guests/injected-files.ts';
+import { refuseImpossible } from '../../hosts/driver-choice.ts';
 import { afterTaking, type HostView, hostViews } from '../../hosts/host-views.ts';
 import type { BootImage } from '../../neighbours.ts';
 import { begin } from '../../operations.ts';
@@ -34,6 +36,7 @@ import { wantedFlavor } from '../flavors.ts';
 import { findKeypair } from '../keypairs.ts';
 import { findImage } from './find-image.ts';
 import { blockDevice, type DiskRequest, disksFor, isDevice } from './server-disks.ts';
+import { driverRequest, storedDriver } from './server-driver.ts';
 import { networksField, type PortRequest, portsFor } from './server-networks.ts';
 import { linksOf } from './server-views.ts';
 import { dropVolumes, withVolumes } from './server-volumes.ts';
@@ -269,6 +272,7 @@ async function groupOf(core: ComputeCore, id: unknown, projectId: string) {
 
 /** As many as there is space for between the least and the most that were asked for, in one transaction. */
 async function makeAll(core: ComputeCore, request: Request, plan: Plan): Promise<ServerRow[]> {
+  refuseImpossible(driverRequest(plan));
   await refuseUnknownPlace(core, plan);
   const { min, max } = plan.count;
   for (let count = max; ; count = Math.max(min, Math.floor(count / 2))) {
@@ -330,11 +334,10 @@ async function makeOne(
     serverId: row.id,
     projectId: plan.projectId,
     userId: plan.userId,
-    flavor: plan.flavor,
+    ...driverRequest(plan),
     zone: plan.zone,
     group: plan.group,
     hints: plan.hints,
-    imageProperties: plan.image?.properties ?? {},
     ...(plan.forcedHost === undefined ? {} : { forcedHost: plan.forcedHost }),
   };
   const placed = await place(core, transaction, placing, hosts);
@@ -346,7 +349,7 @@ async function makeOne(
           failure: placed.why,
           failed_at_us: row.created_at_us,
         }
-      : { ...row, host: placed.host, zone: placed.zone };
+      : { ...row, ...placed, driver: storedDriver(hosts, placed.host, placing) };
   await insertServer(transaction, found);
   await insertParts(core, transaction, row.id, plan);
   if (found.host !== null)
@@ -450,6 +453,7 @@ function rowOf(core: ComputeCore, plan: Plan, at: number, count: number): Server
     launched_at_us: null,
     password: null,
     retired_until_us: null,
+    driver: null,
     deleted_at_us: null,
   };
 }

@@ -10,6 +10,7 @@ import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { parseFlavor } from '../../guests/flavor-facts.ts';
 import { pluggedPorts } from '../../guests/living-ports.ts';
+import { driverOfServer, requireCapability } from '../../hosts/driver-choice.ts';
 import { refuseManyItems } from '../../quotas.ts';
 import { serverTarget, theServer } from '../../rows.ts';
 import { changeServers, updateServers } from '../../server-rows.ts';
@@ -285,9 +286,11 @@ function diagnosticRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       target,
       handle: async (request) => {
         const row = await theServer(core, request);
+        await requireCapability(core.db, row, 'diagnostics');
         const { hypervisor } = core.host(row.host);
         const found = await hypervisor.diagnostics(row.id);
-        const { type } = await hypervisor.facts();
+        const driver = row.driver === null ? undefined : await driverOfServer(core.db, row);
+        const type = driver?.types[0] ?? (await hypervisor.facts()).type;
         return { body: request.minor >= 48 ? standard(row, found, type) : raw(found) };
       },
     }),

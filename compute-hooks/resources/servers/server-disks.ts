@@ -49,7 +49,7 @@ export interface DiskRequest {
   readonly bootIndex: number | null;
   readonly sizeGib: number;
   /** That it is a copy of. */
-  readonly image?: Pick<BootImage, 'id' | 'volumeId'>;
+  readonly image?: Pick<BootImage, 'id' | 'volumeId' | 'isContainer'>;
   readonly deleteOnTermination: boolean;
   readonly tag: string | null;
   /** The volume that is to be made for it. */
@@ -240,6 +240,10 @@ async function newVolumeWish(
     source === 'image'
       ? await findImage(core, request, mapping.uuid ?? mapping.image_id ?? plan.image?.id ?? '')
       : undefined;
+  if (image?.isContainer === true && bootIndexOf(mapping) === 0)
+    throw refused(
+      `Image ${image.id} is a container image, and a container cannot boot from a volume. Boot it from the image.`,
+    );
   const newVolume: NewVolume = {
     ...(size ? { size } : {}),
     ...(image === undefined ? {} : { imageRef: image.id }),

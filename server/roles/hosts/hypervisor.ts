@@ -1,29 +1,64 @@
-/** The hypervisor of this machine. */
+/** The table of hypervisor drivers, and those that this machine offers. */
+import { join } from 'node:path';
 import { systemClock, systemNet } from '#common';
 import { distribution, findProgram } from '#common/system/distribution';
-import { FakeHypervisor, type Hypervisor, loadQemu } from '#compute-hooks/member';
+import {
+  type DriverFacts,
+  FakeHypervisor,
+  type Hypervisor,
+  loadQemu,
+  type OfferedDriver,
+  openDriverSet,
+  qemuDriver,
+} from '#compute-hooks/member';
 import type { Settings } from '../../settings.ts';
 import type { RoleContext } from '../context.ts';
 
-export async function openHypervisor(
-  folder: string,
-  context: Pick<RoleContext, 'settings' | 'log'>,
-): Promise<Hypervisor> {
-  const { hypervisor, accelerator, consoleLogMib } = context.settings.compute;
-  if (hypervisor === 'fake') return new FakeHypervisor({ clock: systemClock });
-  const { Qemu } = await loadQemu();
-  return new Qemu({
-    folder,
-    accelerator,
-    cpu: context.settings.compute,
-    program: context.settings.compute.qemuProgram,
-    consoleBytesMax: consoleLogMib * 2 ** 20,
-    net: systemNet,
-    clock: systemClock,
-    log: context.log.child({ room: 'qemu' }),
-  });
+type Context = Pick<RoleContext, 'settings' | 'log'>;
+type DriverName = Settings['compute']['hypervisor'];
+
+interface DriverEntry {
+  /** Must not load the driver. */
+  describe(settings: Settings): DriverFacts;
+  open(folder: string, context: Context): Promise<Hypervisor>;
+}
+
+const driverTable: Readonly<Record<DriverName, DriverEntry>> = {
+  qemu: {
+    describe: () => qemuDriver,
+    open: async (folder, { settings: { compute }, log }) =>
+      new (await loadQemu()).Qemu({
+        folder,
+        accelerator: compute.accelerator,
+        cpu: compute,
+        program: compute.qemuProgram,
+        consoleBytesMax: compute.consoleLogMib * 2 ** 20,
+        net: systemNet,
+        clock: systemClock,
+        log: log.child({ room: 'qemu' }),
+      }),
+  },
+  fake: {
+    describe: () => qemuDriver,
+    open: async () => new FakeHypervisor({ clock: systemClock }),
+  },
+};
+
+const isDriverName = (name: string): name is DriverName => Object.hasOwn(driverTable, name);
+
+const additionalDrivers = ({ hypervisor, drivers }: Settings['compute']): DriverName[] =>
+  [...new Set(drivers.split(','))].filter(isDriverName).filter((name) => name !== hypervisor);
+
+export function openHypervisor(guests: string, context: Context): Promise<Hypervisor> {
+  const offer = (name: DriverName): OfferedDriver => {
+    const { describe, open } = driverTable[name];
+    const folder = name === 'qemu' ? guests : join(guests, name);
+    return { folder, facts: describe(context.settings), open: () => open(folder, context) };
+  };
+  const { compute } = context.settings;
+  return openDriverSet(offer(compute.hypervisor), additionalDrivers(compute).map(offer));
 }
 
 export const isQemuMissing = ({ compute }: Pick<Settings, 'compute'>): boolean =>
-  compute.hypervisor === 'qemu' &&
+  [compute.hypervisor, ...additionalDrivers(compute)].includes('qemu') &&
   findProgram(compute.qemuProgram || distribution.qemu, process.env.PATH) === undefined;

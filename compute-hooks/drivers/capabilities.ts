@@ -1,0 +1,73 @@
+/** What a driver declares about itself. The scheduler, the API and the contract test all follow it. */
+import { Failure } from '#common';
+
+/** The optional capabilities, with their names in error messages. `partial-driver.ts` has the calls of each. */
+export const capabilityNames = {
+  pause: 'Pausing',
+  suspend: 'Suspending',
+  liveMigrate: 'Live migration',
+  /** The root disk stays in its volume, so the server can start on another host. */
+  move: 'Resizing, migrating, shelving or evacuating',
+  /** The root volume has everything that the guest wrote. */
+  snapshot: 'Creating an image',
+  rescue: 'Rescuing',
+  bootFromVolume: 'Booting from a volume',
+  attachVolume: 'Attaching a volume',
+  swapVolume: 'Swapping a volume',
+  attachInterface: 'Attaching or detaching an interface',
+  configDrive: 'A config drive',
+  screen: 'A graphical console',
+  serial: 'A serial console',
+  consoleLog: 'The console log',
+  diagnostics: 'Reading diagnostics',
+  setPassword: 'Changing the password',
+  crashDump: 'Triggering a crash dump',
+} as const;
+
+export type Capability = keyof typeof capabilityNames;
+
+export const allCapabilities = Object.keys(capabilityNames) as readonly Capability[];
+
+export interface DriverFacts {
+  /** `qemu`, `container`, `libvirt`. A server keeps its driver for life. */
+  readonly name: string;
+  /** The values of `hypervisor_type` that select it besides its name, in lower case. The first is shown to users. */
+  readonly types: readonly string[];
+  /** A host of a newer release may list capabilities that this one does not know. */
+  readonly can: readonly string[];
+  /** Why it cannot start guests on this host. */
+  readonly problem?: string;
+}
+
+export const qemuDriver: DriverFacts = {
+  name: 'qemu',
+  types: ['qemu', 'kvm'],
+  can: allCapabilities,
+};
+
+export const containerDriver: DriverFacts = {
+  name: 'container',
+  types: ['lxc', 'docker', 'lxd'],
+  can: [
+    'pause',
+    'move',
+    'snapshot',
+    'attachVolume',
+    'attachInterface',
+    'serial',
+    'consoleLog',
+    'diagnostics',
+  ] satisfies Capability[],
+};
+
+/** A host that lists no drivers has QEMU's, or the fake one in its place. */
+export const driversOf = (facts: {
+  readonly drivers?: readonly DriverFacts[];
+}): readonly DriverFacts[] => facts.drivers ?? [qemuDriver];
+
+export const unsupported = (capability: Capability): Failure =>
+  new Failure(
+    'invalid',
+    'unsupported',
+    `${capabilityNames[capability]} is not supported by the server's hypervisor. Use a server of another hypervisor type`,
+  );

@@ -1,0 +1,101 @@
+/** The optional calls of a hypervisor, each failing as `unsupported`. A driver overrides those of the capabilities that it declares. */
+import type { Duplex } from 'node:stream';
+import { unsupported } from './capabilities.ts';
+import type { Diagnostics, GuestDisk, GuestPort, GuestSpec, Places, Sending } from './driver.ts';
+
+export class PartialDriver {
+  async pause(_id: string): Promise<void> {
+    throw unsupported('pause');
+  }
+
+  async resume(_id: string): Promise<void> {
+    throw unsupported('pause');
+  }
+
+  async suspend(_id: string, _signal: AbortSignal): Promise<void> {
+    throw unsupported('suspend');
+  }
+
+  async wake(_spec: GuestSpec, _signal: AbortSignal): Promise<void> {
+    throw unsupported('suspend');
+  }
+
+  async places(_id: string): Promise<Places> {
+    throw unsupported('liveMigrate');
+  }
+
+  async receive(_spec: GuestSpec, _before: { readonly console: Buffer }): Promise<Duplex> {
+    throw unsupported('liveMigrate');
+  }
+
+  async received(_id: string, _signal: AbortSignal): Promise<void> {
+    throw unsupported('liveMigrate');
+  }
+
+  async send(_id: string, _to: Duplex, _sending: Sending): Promise<void> {
+    throw unsupported('liveMigrate');
+  }
+
+  async hasGone(_id: string): Promise<boolean> {
+    throw unsupported('liveMigrate');
+  }
+
+  async plugDisk(_id: string, _disk: GuestDisk): Promise<void> {
+    throw unsupported('attachVolume');
+  }
+
+  async unplugDisk(_id: string, _diskId: string, _signal: AbortSignal): Promise<void> {
+    throw unsupported('attachVolume');
+  }
+
+  async resizeDisk(_id: string, _diskId: string, _sizeBytes: number): Promise<void> {
+    throw unsupported('attachVolume');
+  }
+
+  async mirrorDisk(_id: string, _other: GuestDisk, _copying: Sending): Promise<void> {
+    throw unsupported('swapVolume');
+  }
+
+  async pivotDisk(_id: string, _other: GuestDisk): Promise<void> {
+    throw unsupported('swapVolume');
+  }
+
+  async unmirrorDisk(_id: string, _diskId: string): Promise<void> {
+    throw unsupported('swapVolume');
+  }
+
+  async plugPort(_id: string, _port: GuestPort): Promise<void> {
+    throw unsupported('attachInterface');
+  }
+
+  async unplugPort(_id: string, _portId: string, _signal: AbortSignal): Promise<void> {
+    throw unsupported('attachInterface');
+  }
+
+  async consoleLog(_id: string, _bytesMax: number): Promise<Buffer> {
+    throw unsupported('consoleLog');
+  }
+
+  async diagnostics(_id: string): Promise<Diagnostics> {
+    throw unsupported('diagnostics');
+  }
+
+  async setPassword(_id: string, _user: string, _password: string): Promise<void> {
+    throw unsupported('setPassword');
+  }
+
+  async interrupt(_id: string): Promise<void> {
+    throw unsupported('crashDump');
+  }
+
+  async open(_id: string, what: 'screen' | 'serial'): Promise<Duplex> {
+    throw unsupported(what);
+  }
+
+  /** Snapshots of a guest that cannot be frozen are crash-consistent. */
+  async freeze(_id: string): Promise<boolean> {
+    return false;
+  }
+
+  async thaw(_id: string): Promise<void> {}
+}

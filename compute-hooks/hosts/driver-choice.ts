@@ -1,0 +1,130 @@
+/** Which driver of a host can run a server, and what the API answers when that driver lacks a capability. */
+import { findRow } from '#cloud/state';
+import type { Db, Tx } from '../core.ts';
+import {
+  type Capability,
+  capabilityNames,
+  containerDriver,
+  type DriverFacts,
+  driversOf,
+  qemuDriver,
+} from '../drivers/capabilities.ts';
+import { computeFailure, refused } from '../failures.ts';
+import { type FlavorFacts, parseFlavor } from '../guests/flavor-facts.ts';
+import type { BootImage } from '../neighbours.ts';
+import type { HostRow, ServerRow } from '../tables.ts';
+import { reportedFacts } from './host-views.ts';
+
+export interface DriverRequest {
+  readonly flavor: FlavorFacts;
+  /** Of the image, which may ask for traits as flavors do. */
+  readonly imageProperties?: Readonly<Record<string, unknown>>;
+  /** Set for a server that exists, and for a container image. */
+  readonly driver?: string | undefined;
+  readonly needs?: readonly Capability[];
+}
+
+type Placed = Pick<ServerRow, 'id' | 'host' | 'driver'>;
+
+/** The hypervisor types that the image and the flavor name. Nova's operator `s==` means the same as none. */
+export function requestedTypes({ flavor, imageProperties = {} }: DriverRequest): string[] {
+  return [
+    imageProperties.img_hv_type ?? imageProperties.hypervisor_type,
+    flavor.specs['capabilities:hypervisor_type'],
+  ].flatMap((type) =>
+    typeof type === 'string' && type !== '' ? [type.replace(/^s==/, '').trim().toLowerCase()] : [],
+  );
+}
+
+const hasTypes = ({ name, types }: DriverFacts, request: DriverRequest): boolean =>
+  requestedTypes(request).every((type) => type === name || types.includes(type));
+
+export function findDriver(host: HostRow, request: DriverRequest): DriverFacts | undefined {
+  // Earlier releases ignored the types, and their servers must remain movable.
+  const ignoresTypes = request.driver === qemuDriver.name;
+  return driversOf(reportedFacts(host)).find(
+    (driver) =>
+      // Invariant: no property selects the container driver, because it mounts the root disk in the host's kernel.
+      (request.driver === undefined
+        ? driver.name !== containerDriver.name
+        : driver.name === request.driver) &&
+      (ignoresTypes || hasTypes(driver, request)) &&
+      (request.needs ?? []).every((capability) => driver.can.includes(capability)),
+  );
+}
+
+/** The host's own problem is that of its first driver. */
+export function driverProblem(host: HostRow, request: DriverRequest): string | undefined {
+  const facts = reportedFacts(host);
+  const driver = findDriver(host, request);
+  const isFirst = driver?.name === driversOf(facts)[0]?.name;
+  return driver?.problem ?? (isFirst ? (facts.problem ?? undefined) : undefined);
+}
+
+/** Refuses a new server that no host could ever run. */
+export function refuseImpossible(request: DriverRequest): void {
+  const types = requestedTypes(request);
+  if (types.some((type) => /^hyper-?v$/.test(type)))
+    throw computeFailure('not-supported', {
+      why: 'There is no Hyper-V driver. Remove hypervisor_type to run a VHD or VHDX image under QEMU, or attach volumes to the Hyper-V host over iSCSI.',
+    });
+  if (request.driver !== containerDriver.name) {
+    if (types.length > 0 && hasTypes(containerDriver, request))
+      throw refused(
+        'A container needs a container image as its root disk. Upload an OCI, Docker or root file system archive with container_format docker.',
+      );
+    return;
+  }
+  const missing = request.needs?.find((capability) => !containerDriver.can.includes(capability));
+  if (missing !== undefined)
+    throw refused(
+      `${capabilityNames[missing]} is not supported for containers. Omit it, or use a virtual machine image.`,
+    );
+}
+
+/** Undefined for a server without a host, unless its driver is the same everywhere. */
+export async function driverOfServer(
+  db: Db | Tx,
+  server: Placed,
+): Promise<DriverFacts | undefined> {
+  if (server.driver === null) return qemuDriver;
+  const host = await findRow(db, 'compute_host', { name: server.host ?? '' }, ['facts_json']);
+  const drivers = [...(host === undefined ? [] : driversOf(reportedFacts(host))), containerDriver];
+  return drivers.find(({ name }) => name === server.driver);
+}
+
+export async function requireCapability(
+  db: Db | Tx,
+  server: Placed,
+  capability: Capability,
+): Promise<void> {
+  const driver = await driverOfServer(db, server);
+  if (driver === undefined || driver.can.includes(capability)) return;
+  const canMove = capability === 'liveMigrate' && driver.can.includes('move');
+  const remedy = canMove
+    ? 'Stop the server first, or use a cold migration.'
+    : 'Use a server of another type.';
+  const why = `${capabilityNames[capability]} is not supported for server ${server.id}, whose hypervisor type is ${driver.types[0]}. ${remedy}`;
+  // Nova answers these with 400, and the others with 501.
+  const isRefusal = ['liveMigrate', 'screen', 'serial', 'crashDump'].includes(capability);
+  throw isRefusal ? refused(why) : computeFailure('not-supported', { why });
+}
+
+/** A rebuild or a rescue keeps the server's driver. */
+export async function refuseOtherDriver(
+  db: Db,
+  server: ServerRow,
+  image: BootImage,
+): Promise<void> {
+  const driver = await driverOfServer(db, server);
+  const flavor = { ...parseFlavor(server.flavor_json), specs: {} };
+  const fitsKind = (server.driver === containerDriver.name) === (image.isContainer === true);
+  const fitsType =
+    driver === undefined ||
+    image.id === server.image_id ||
+    hasTypes(driver, { flavor, imageProperties: image.properties });
+  if (!fitsKind || !fitsType)
+    throw refused(
+      `Image ${image.id} is for another hypervisor type than server ${server.id}. Create a new server from it instead.`,
+    );
+}
