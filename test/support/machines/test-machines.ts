@@ -94,7 +94,10 @@ export class TestMachines {
     const token = / join (pileus-\S+)/.exec(invitation)?.[1];
     if (token === undefined) throw new Error(`No join command in: ${invitation}`);
     const region = this.regions > 1 ? ['--region', String(machine.region)] : [];
-    await machine.pileus(['join', token, ...machine.deviceOptions, ...region]);
+    // It returns when the machine has its share of the data.
+    await machine.pileus(['join', token, ...machine.deviceOptions, ...region], {
+      timeoutMs: 900_000,
+    });
   }
 
   /** Cuts or restores the link between two regions. The test still reaches both. */
