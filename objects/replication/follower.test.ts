@@ -8,7 +8,7 @@ import type { Destination } from './replication-service.ts';
 
 const place = { account: 'a', name: 'c' };
 
-test('one process sends, another takes over its backlog, and the feed is on only meanwhile', async () => {
+function setUp() {
   const world = new World();
   const { clock, random } = world;
   const sent: string[] = [];
@@ -33,10 +33,18 @@ test('one process sends, another takes over its backlog, and the feed is on only
     service.replication.register({
       name: 'test',
       remedy: '',
-      destinations: ({ metadata }) => (metadata.on ? [destination] : []),
+      destinations: ({ name, metadata }) => {
+        if (refused.has(name)) throw new Failure('busy', 'unreadable', 'Unreadable');
+        return metadata.on ? [destination] : [];
+      },
     });
     return service;
   };
+  return { world, clock, sent, refused, start };
+}
+
+test('one process sends, another takes over its backlog, and the feed is on only meanwhile', async () => {
+  const { world, clock, sent, refused, start } = setUp();
   const surveys = () => world.device(0).calls.get('survey-feed') ?? 0;
   const first = start('first');
   const { container } = await world.run(first.containers.create(place));
@@ -68,5 +76,30 @@ test('one process sends, another takes over its backlog, and the feed is on only
   const before = surveys();
   await clock.advance(10_000);
   expect(surveys()).toBe(before);
+  await world.run(second.close());
+});
+
+test('a container stays registered while its row cannot be read after a gap in the feed', async () => {
+  const { world, clock, sent, refused, start } = setUp();
+  const first = start('first');
+  await world.run(first.replication.follow(place));
+  const { container } = await world.run(
+    first.containers.create({ ...place, metadata: { on: '1' } }),
+  );
+  while (!world.device(0).calls.has('survey-feed')) await clock.advance(100);
+  await clock.advance(3_000);
+
+  refused.add(place.name);
+  for (const id of [0, 1, 2])
+    await world.run(world.device(id).memory.survey({ what: 'feed-stop' }));
+  await clock.advance(70_000);
+  refused.clear();
+  await clock.advance(5_000);
+  await world.run(first.close());
+
+  const second = start('second');
+  await world.run(second.objects.put({ container, name: 'late', body: Buffer.from('abc') }));
+  await clock.advance(20_000);
+  expect(sent).toEqual(['second late']);
   await world.run(second.close());
 });

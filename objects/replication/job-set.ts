@@ -72,6 +72,8 @@ export class JobSet {
 
   async refresh(epoch: string, throughUs: number): Promise<void> {
     const { clock } = this.context;
+    // A listed container counts as unused until its row has been read.
+    await this.readStale(epoch, throughUs);
     for (const [key, place] of this.unused) {
       if (clock.monotonicMs() - place.sinceMs < unusedPolls * this.options.pollMs) continue;
       // Read once more afterwards: it may have been registered again just now.
