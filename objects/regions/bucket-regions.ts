@@ -26,7 +26,7 @@ const Shared = Type.Object({
   copies: Type.Array(Copy),
   /** Copies that must send all they have to the home: those that leave, and all after the home has moved. */
   awaited: Type.Array(Type.String()),
-  /** The bucket is being deleted, and takes no writes. */
+  /** The bucket takes no writes: it is being deleted or, at revision 0, created. */
   isClosing: Type.Boolean(),
 });
 export type Shared = Static<typeof Shared>;
@@ -85,6 +85,15 @@ export function withRegions(system: Fields, regions: BucketRegions | undefined):
 export function isAtHome(container: Container): boolean {
   const regions = regionsOf(container);
   return regions === undefined || regions.home === regions.self;
+}
+
+export const isBeingCreated = ({ isClosing, revision }: Shared): boolean =>
+  isClosing && revision === 0;
+
+export function checkCreated(container: Container): void {
+  const regions = regionsOf(container);
+  if (regions !== undefined && isBeingCreated(regions))
+    throw notYet(`Container ${container.name} is being created in its regions. Retry the request`);
 }
 
 export const copyOf = ({ copies }: Shared, tag: string): Copy | undefined =>

@@ -15,8 +15,10 @@ import { readContainer } from '../../replication/read-container.ts';
 import {
   type BucketRegions,
   type Copy,
+  checkCreated,
   getRegions,
   isAtHome,
+  isBeingCreated,
   peersOf,
   regionsOf,
   withRegions,
@@ -26,6 +28,7 @@ import {
   announce,
   bucketRef,
   callHome,
+  isNameTaken,
   nameTaken,
   outwaitWriters,
   reviseRegions,
@@ -84,6 +87,7 @@ export async function createBucket(
   policy: RegionPolicy,
 ): ReturnType<ContainerService['create']> {
   const present = await readContainer(site.context, request);
+  if (present !== undefined) checkCreated(present);
   if (present !== undefined && request.exclusive === true)
     throw objectFailure('container-exists', 'The container already exists. Choose another name', {
       facts: { container: request.name },
@@ -94,14 +98,27 @@ export async function createBucket(
   const made = await site.containers.create({
     ...request,
     mode: 'strict',
-    system: withRegions(request.system ?? {}, regions),
+    system: withRegions(request.system ?? {}, { ...regions, isClosing: true }),
   });
-  const failures = made.created ? await announce(site, made.container) : [];
-  const taken = failures.find((error) => isFailure(error) && error.code === 'container-name-taken');
-  if (taken === undefined) return made;
-  // Two regions created it at once.
-  await endEverywhere(site, made.container);
-  throw taken;
+  if (made.created) return { ...made, container: await finishCreation(site, made.container) };
+  checkCreated(made.container);
+  return made;
+}
+
+/**
+ * Opens a new bucket once every region has its copy. Until then it is empty, so it can be deleted if another region has created
+ * the same name meanwhile. After any other failure, the bucket's upkeep tries again.
+ */
+export async function finishCreation(site: Site, container: Container): Promise<Container> {
+  const failures = await announce(site, container);
+  const taken = failures.find(isNameTaken);
+  if (taken !== undefined) await endEverywhere(site, container);
+  if (failures.length > 0) throw taken ?? failures[0];
+  const opened = await reviseRegions(site, container, (regions) =>
+    isBeingCreated(regions) ? { isClosing: false } : {},
+  );
+  await announce(site, opened);
+  return opened;
 }
 
 /** A policy without regions leaves only the home's copy. */
@@ -111,6 +128,7 @@ export async function setRegions(
   policy: RegionPolicy,
 ): Promise<void> {
   if (!isAtHome(given)) return await callHome(site, given).setRegions(bucketRef(given), policy);
+  checkCreated(given);
   const home = site.link.self().name;
   const wanted = policy.regions.length === 0 ? [home] : policy.regions;
   const refusal = (why: string) =>
@@ -178,6 +196,7 @@ export async function deleteBucket(site: Site, container: Container): Promise<vo
 
 /** Closes the bucket to writers everywhere, checks that all copies are empty, and deletes the home's. The others follow. */
 export async function deleteAtHome(site: Site, container: Container): Promise<void> {
+  checkCreated(container);
   for (let polls = 0; ; polls++) {
     const region = await findNotEmpty(site, container);
     if (region === undefined) break;
@@ -198,11 +217,12 @@ export async function deleteAtHome(site: Site, container: Container): Promise<vo
 
 async function findNotEmpty(site: Site, container: Container): Promise<string | undefined> {
   const { copies, self } = getRegions(container);
+  const hasNoCopy = (error: unknown) => isNameTaken(error) || Promise.reject(error);
   const answers = await Promise.all(
     copies.map(({ tag, region }) =>
       tag === self
         ? isEmptyHere(site, container)
-        : site.link.call(region, true).isEmpty(bucketRef(container)),
+        : site.link.call(region, true).isEmpty(bucketRef(container)).catch(hasNoCopy),
     ),
   );
   return copies[answers.indexOf(false)]?.region;

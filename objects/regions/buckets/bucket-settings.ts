@@ -9,6 +9,7 @@ import { readContainer } from '../../replication/read-container.ts';
 import {
   type BucketRegions,
   type Copy,
+  checkCreated,
   compareRevisions,
   copyOf,
   getRegions,
@@ -60,6 +61,9 @@ export const nameTaken = (name: string, region: string): Error =>
     'container-name-taken',
     `Region ${region} has another container named ${name}. Delete that one or choose another name`,
   );
+
+export const isNameTaken = (error: unknown): boolean =>
+  isFailure(error) && error.code === 'container-name-taken';
 
 /** The bucket that a peer's call is about, and the peer's copy. */
 export async function openForPeer(
@@ -205,6 +209,7 @@ export async function changeSettings(
     return container;
   if (isAtHome(container)) {
     const changed = await updateBucket(site, container, (regions, present) => {
+      checkCreated(present);
       const wanted = change(present);
       return {
         ...wanted,

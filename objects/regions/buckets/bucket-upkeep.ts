@@ -10,6 +10,7 @@ import {
   copyOf,
   getRegions,
   isAtHome,
+  isBeingCreated,
   notYet,
   peersOf,
   regionsOf,
@@ -17,7 +18,7 @@ import {
 import type { Site } from '../region-link.ts';
 import { scanDifferences } from '../shipping/compare-copies.ts';
 import type { Shipper } from '../shipping/shipper.ts';
-import { detach, endCopy } from './bucket-copies.ts';
+import { detach, endCopy, finishCreation } from './bucket-copies.ts';
 import { throughUsOf } from './bucket-lag.ts';
 import {
   announce,
@@ -32,7 +33,7 @@ import {
   reviseRegions,
 } from './bucket-settings.ts';
 
-/** A deletion or a change of policy that has not gone on after so many polls was interrupted. */
+/** A creation, a deletion or a change of policy that has not gone on after so many polls was interrupted. */
 const abandonedPolls = 30;
 const catchUpPolls = 60;
 const inFlightMax = 32;
@@ -94,7 +95,8 @@ async function keepAtHome(site: Site, container: Container): Promise<void> {
   if (!isClosing && copies.length > 1) return;
   const idleMs = Math.abs(site.context.clock.nowUs() - container.modifiedUs) / 1000;
   if (idleMs < abandonedPolls * site.pollMs) throw notYet('The bucket is being changed');
-  if (isClosing) await reviseRegions(site, container, () => ({ isClosing: false }));
+  if (isBeingCreated(getRegions(container))) await finishCreation(site, container);
+  else if (isClosing) await reviseRegions(site, container, () => ({ isClosing: false }));
   else await detach(site, container);
 }
 

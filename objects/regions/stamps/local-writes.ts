@@ -12,7 +12,14 @@ import { publicVersionId } from '../../rows/version-block.ts';
 import type { Change } from '../../versions/change-versions.ts';
 import type { NameVersions } from '../../versions/name-versions.ts';
 import { lockFields } from '../../versions/version-lock.ts';
-import { type BucketRegions, copyOf, getRegions, notYet, regionsOf } from '../bucket-regions.ts';
+import {
+  type BucketRegions,
+  copyOf,
+  getRegions,
+  isBeingCreated,
+  notYet,
+  regionsOf,
+} from '../bucket-regions.ts';
 import { findDeletion, recordDeletion } from './deletion-records.ts';
 import { justAfter, nextStamp, type Stamp, stampOf, withStamp } from './stamp.ts';
 import { readUnversioned, type Swapping, swapRow } from './swap-row.ts';
@@ -20,7 +27,9 @@ import { readUnversioned, type Swapping, swapRow } from './swap-row.ts';
 export function writableRegions(container: Container): BucketRegions {
   const regions = getRegions(container);
   if (regions.isClosing)
-    throw notYet(`Container ${container.name} is being deleted. Retry the request`);
+    throw notYet(
+      `Container ${container.name} is being ${isBeingCreated(regions) ? 'created' : 'deleted'}. Retry the request`,
+    );
   if (copyOf(regions, regions.self)?.isLeaving !== false)
     throw notYet(
       `Container ${container.name} is being removed from this region. Write to it in region ${copyOf(regions, regions.home)?.region}`,
