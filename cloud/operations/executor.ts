@@ -234,9 +234,11 @@ export class Executor {
     if (this.running.size === 0) return;
     const { store, owner, settings } = this.parts;
     const untilUs = this.clock.nowUs() + settings.leaseMs * 1000;
-    const held = await store.renew(owner, [...this.running.keys()], untilUs);
+    // The answer says nothing about an operation that begins meanwhile.
+    const asked = new Map(this.running);
+    const held = await store.renew(owner, [...asked.keys()], untilUs);
     const byId = new Map(held.map((row) => [row.id, row]));
-    for (const [id, { runner }] of this.running) {
+    for (const [id, { runner }] of asked) {
       const row = byId.get(id);
       if (row === undefined || row.lease_epoch !== runner.lease.epoch) runner.stop('lease-lost');
       else if (row.cancel_asked === 1) runner.stop('cancelled');
