@@ -81,6 +81,7 @@ const beforeRelease = [
     'volume-storm',
   ].map((name) => `test/cluster/${name}.test.ts`),
   'test/external/*.test.ts',
+  'test/functions/**/*.test.ts',
   'test/machines/**/*.test.ts',
   'test/regions/**/*.test.ts',
   'ring/conformance/swift.test.ts',

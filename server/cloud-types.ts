@@ -234,6 +234,15 @@ export interface NetworkStatus {
   };
   /** Hosts whose network is not as it should be. */
   readonly hosts?: readonly { readonly host: string; readonly reason: string }[];
+  /** Absent if there are none. */
+  readonly functions?: readonly {
+    readonly kind: string;
+    readonly owner_id: string;
+    readonly phase: string;
+    readonly reason: string | null;
+    readonly hosts: readonly string[];
+    readonly restarts: number;
+  }[];
 }
 
 /** What `pileus host add` writes: a settings file, and what is stored in its folder of secrets. */

@@ -58,7 +58,7 @@ export function ensurePackages(names: readonly string[], why: string): void {
 /** These packages start services of their own names, which the cloud does not use: it runs its own daemons. */
 const unitsOf = (packages: readonly string[]): string[] =>
   fs.existsSync('/run/systemd/system')
-    ? packages.filter((name) => /^(ovn|openvswitch)-/.test(name))
+    ? packages.filter((name) => /^(ovn|openvswitch)-|^(haproxy|suricata)$/.test(name))
     : [];
 
 const execFileAsync = promisify(execFile);

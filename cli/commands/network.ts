@@ -46,6 +46,10 @@ export function renderNetworks(status: NetworkStatus): string {
   lines.push(`daemon restarts: ${drift.restarts}`);
   for (const { type, id, reason } of drift.set_aside)
     lines.push(`  ! rejected by OVN: ${type} ${id}: ${reason}`);
+  for (const { kind, owner_id, phase, reason, hosts, restarts } of status.functions ?? [])
+    lines.push(
+      `${kind} ${owner_id}: ${phase} on ${hosts.join(', ') || 'no host'}, ${restarts} restarts${reason === null ? '' : `: ${reason}`}`,
+    );
   if (drift.last_error !== null) lines.push(`last error: ${drift.last_error}`);
   return lines.join('\n');
 }

@@ -4,6 +4,7 @@ import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Quotas } from '#cloud/quotas';
 import type { AnyTransaction } from '#cloud/state';
 import { fail } from './failures.ts';
+import { Declarations } from './functions/declarations.ts';
 import type { NetworkTables } from './migrations.ts';
 import type { Document, Kind, Kinds, NewDocument } from './model/documents.ts';
 import { notFound } from './model/not-found.ts';
@@ -47,6 +48,7 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
   observed: Observed = { isUp: () => false, available: false, refusalOf: () => undefined };
   /** Replaced when OVN is there: its chassis and what they run. */
   agents: () => readonly Readonly<Record<string, unknown>>[] = () => [];
+  readonly functions: Declarations = new Declarations(this);
   private readonly changed: (() => void)[] = [];
 
   constructor(options: CoreOptions) {
@@ -65,11 +67,16 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
   /** `lock`: changes that decide by counting or by looking for something free take turns. */
   override change<T>(work: (tx: store.Tx) => Promise<T>, lock?: string): Promise<T> {
     return super.change((tx) => {
-      this.state.afterCommit(tx, () => {
-        for (const listener of this.changed) listener();
-      });
+      this.notifyAfter(tx);
       return work(tx);
     }, lock);
+  }
+
+  /** For a change of the model in another module's transaction. */
+  notifyAfter(tx: store.Tx): void {
+    this.state.afterCommit(tx, () => {
+      for (const listener of this.changed) listener();
+    });
   }
 
   find<K extends Kind>(db: store.Db, kind: K, id: string): Promise<Kinds[K] | undefined> {

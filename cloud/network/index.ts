@@ -1,6 +1,7 @@
 /** Networks: everything between servers and the world, over Neutron's 2.0 API, rendered into OVN. */
 
 export { firstFreeRange } from './addresses/free-range.ts';
+export type * from './functions/interface.ts';
 export type { HostPlan } from './host/backend.ts';
 export { ensureNamespace } from './host/commands.ts';
 export { firewallProblems } from './host/firewall/diagnosis.ts';

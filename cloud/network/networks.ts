@@ -1,11 +1,14 @@
 /** The network service as the rest of the program sees it. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { MountableService } from '#cloud/api';
 import { Failure, type Net } from '#common';
 import { type CoreOptions, NetworkCore } from './core.ts';
-import { Backend, type BackendOptions, type HostPlan, type HostProblem } from './host/backend.ts';
+import type { FunctionKey, FunctionStatus, NetworkFunctions } from './functions/interface.ts';
+import { Backend, type BackendOptions, type HostPlan } from './host/backend.ts';
 import type { HostNetwork, HostNetworkStatus } from './host/host-network.ts';
+import type { HostProblem } from './host/host-problems.ts';
 import type { MetadataQuestionOf } from './host/host-shapes.ts';
 import type { MetadataHandler } from './host/metadata.ts';
 import { whoIs } from './host/metadata-askers.ts';
@@ -32,6 +35,7 @@ export interface Networks {
   /** The HTTP API, to be mounted on an API server. */
   readonly service: MountableService;
   readonly servers: ServerPorts;
+  readonly functions: NetworkFunctions;
   readonly hosts: {
     get(name: string): HostNetwork | undefined;
     names(): readonly string[];
@@ -66,6 +70,7 @@ export interface Networks {
     readonly drift?: Drift & { readonly restarts: number };
     /** Of hosts whose network is not as it should be. */
     readonly hosts?: readonly HostProblem[];
+    readonly functions?: readonly (FunctionKey & FunctionStatus)[];
   };
   close(): Promise<void>;
 }
@@ -79,6 +84,7 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
   return {
     service: networkService(core, options.authenticate),
     servers: serverPorts(core, up),
+    functions: core.functions,
     hosts: {
       get: (name) => backend?.host(name),
       names: () => backend?.hostNames ?? [],
@@ -124,6 +130,7 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
         ...(backend?.status() ?? { state: 'off' as const }),
         ...(drift === undefined ? {} : { drift }),
         hosts: backend?.hostProblems ?? [],
+        functions: backend?.functions.list() ?? [],
       };
     },
     close: async () => await backend?.close(),

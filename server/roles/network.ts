@@ -1,4 +1,5 @@
 /** The network service, and the external network `public` that a new cloud begins with. */
+
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { authenticatorFor, type Identity } from '#cloud/identity';
@@ -16,6 +17,7 @@ import type { DataFolder } from '#membership/data-folder';
 import { ipOf } from '../hosts/members/member-addresses.ts';
 import type { MemberHosts } from '../hosts/members/member-hosts.ts';
 import { clusterTag, hostNames, playedTag, tunnelAddress, uplinkOf } from '../hosts/registry.ts';
+import { installPackages } from '../packages.ts';
 import type { Place } from '../start-check.ts';
 import { meterNetworks } from './calls/network-calls.ts';
 import type { RoleContext } from './context.ts';
@@ -136,6 +138,7 @@ async function connect(
       hostname,
       tag: playedTag(tag, at),
       physical,
+      install: installPackages,
       ...(at === 0 ? { external, guestPorts } : {}),
       namespace: `pn-${playedTag(tag, at)}`,
       ownNamespace: true,

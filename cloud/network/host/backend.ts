@@ -5,6 +5,7 @@
  *  2. Then packages are made sure of, the daemons are started or found running, and the databases are followed.
  *  3. From then on: what the model says is rendered, daemons that died are started again, networks get their metadata.
  */
+
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import {
@@ -17,10 +18,11 @@ import {
   type Timer,
 } from '#common';
 import type { NetworkCore } from '../core.ts';
+import { Dispatcher } from '../functions/dispatcher.ts';
 import { agentsOf, removeChassis } from '../ovn/chassis.ts';
 import { followed } from '../ovn/desired.ts';
 import type { Model } from '../ovn/model.ts';
-import { type Drift, Reconciler } from '../ovn/reconciler.ts';
+import { chassisOf, type Drift, Reconciler } from '../ovn/reconciler.ts';
 import { OvsdbClient } from '../ovsdb/client.ts';
 import { mapOf } from '../ovsdb/values.ts';
 import { Central } from './central.ts';
@@ -28,23 +30,19 @@ import { expectedDatapath } from './datapath.ts';
 import { type Crossing, outsidersOf } from './flows/outside.ts';
 import { guardedMacs } from './flows/router-guard.ts';
 import { HostAddressWatch } from './host-address-watch.ts';
-import { type HostEnd, LocalHost } from './host-end.ts';
+import { type HostEnd, LocalHost, type LocalHostParts } from './host-end.ts';
 import type { HostNetwork, HostNetworkStatus } from './host-network.ts';
+import { type HostProblem, problemsOf } from './host-problems.ts';
 import { MemberCentral, type MemberCentralParts } from './members/member-central.ts';
 import type { MetadataHandler } from './metadata.ts';
 import { metadataPlacesOf, whoIs } from './metadata-askers.ts';
 import { overlaysOf } from './overlays.ts';
 import { RemoteHost } from './remote-host.ts';
 import { Supervision } from './supervision.ts';
-import type { SwitchOptions, Uplink } from './switch.ts';
+import type { Uplink } from './switch.ts';
 import type { UpWatch } from './up-watch.ts';
 
-export interface HostProblem {
-  readonly host: string;
-  readonly reason: string;
-}
-
-export type HostPlan = Omit<SwitchOptions, 'central' | 'clock'>;
+export type HostPlan = Omit<LocalHostParts, 'central' | 'clock' | 'log' | 'handler' | 'whoIs'>;
 
 export interface BackendOptions {
   readonly core: NetworkCore;
@@ -69,6 +67,7 @@ const againMs = 10_000;
 const chassisColumns = ['name', 'hostname', 'external_ids', 'other_config'];
 
 export class Backend {
+  readonly functions: Dispatcher;
   private readonly up: UpWatch;
   private readonly options: BackendOptions;
   private readonly central: Central;
@@ -112,6 +111,14 @@ export class Backend {
         }),
     );
     this.ends = new Map(this.local.map((end) => [end.hostname, end]));
+    this.functions = new Dispatcher({
+      core,
+      hosts: this.ends,
+      chassis: () => (this.southbound ? chassisOf(this.southbound) : []),
+      problem: () => (this.reconciler ? undefined : this.problem?.reason),
+      changed: () => this.reconciler?.wake(),
+    });
+    core.functions.status = (stored) => this.functions.status(stored);
     this.addressWatch = new HostAddressWatch({
       prepare: () => (this.members ? this.reachAll() : options.prepare()),
       prepared: (error) => this.settle(error),
@@ -252,6 +259,7 @@ export class Backend {
     for (const part of [
       this.members ?? this.central,
       others,
+      this.functions,
       ...this.local.flatMap(({ parts }) => parts),
     ])
       this.supervision.watch(part);
@@ -317,6 +325,7 @@ export class Backend {
 
   private place(model: Model): void {
     this.addressWatch.look(model);
+    this.functions.follow(model);
     const overlays = overlaysOf(model);
     const outside = outsidersOf(model, this.members !== undefined);
     // Hosts keep their tunnels to one that is reconnecting, as after a failover.
@@ -414,13 +423,7 @@ export class Backend {
 
   /** Of hosts whose network is not as it should be, each by its name. */
   get hostProblems(): readonly HostProblem[] {
-    const ends = [...this.ends.values()];
-    const silent = new Set(ends.flatMap((host) => host.silent));
-    return ends.flatMap(({ hostname, problem, address = '' }): HostProblem[] => {
-      const reason = problem ?? this.members?.cluster.problems.get(hostname);
-      if (reason !== undefined) return [{ host: hostname, reason }];
-      return silent.has(address) ? [{ host: hostname, reason: silence(address) }] : [];
-    });
+    return problemsOf([...this.ends.values()], this.members?.cluster.problems);
   }
 
   get drift(): (Drift & { readonly restarts: number }) | undefined {
@@ -459,6 +462,8 @@ export class Backend {
     await this.starting?.catch(() => undefined);
     await this.supervision.close();
     await this.reconciler?.close();
+    await this.functions.close();
+    for (const host of this.local) await host.functions.close();
     await this.addressWatch.close();
     await Promise.allSettled(this.placing.values());
     this.northbound?.close();
@@ -471,9 +476,6 @@ export class Backend {
     await this.central.stop();
   }
 }
-
-const silence = (address: string): string =>
-  `the tunnel endpoint ${address} is unreachable, so its servers cannot reach other hosts. Remedy: connect the NICs named by network.tunnelNic on all machines to one network; between members without it, open the UDP port network.tunnelPort`;
 
 async function isNeeded(core: NetworkCore): Promise<boolean> {
   const row = await core.db

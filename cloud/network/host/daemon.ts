@@ -160,7 +160,7 @@ export class Daemon {
 }
 
 /** Empty when there is no such process any more, and when it has ended and nobody has asked after it yet. */
-function commandLine(pid: number): string {
+export function commandLine(pid: number): string {
   try {
     return fs.readFileSync(`/proc/${pid}/cmdline`, 'utf8');
   } catch {
@@ -168,7 +168,7 @@ function commandLine(pid: number): string {
   }
 }
 
-function parentOf(pid: number): number | undefined {
+export function parentOf(pid: number): number | undefined {
   try {
     const [, parent] = /^PPid:\t(\d+)$/m.exec(fs.readFileSync(`/proc/${pid}/status`, 'utf8')) ?? [];
     return parent === undefined ? undefined : Number(parent);

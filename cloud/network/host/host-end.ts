@@ -1,7 +1,11 @@
 /** A host as OVN's backend uses it, be it this machine or another process: its switch, its guests' ports, its metadata addresses. */
+
 import { type Clock, type Logger, messageOf } from '#common';
 import { type Crossing, OutsideCounter, type Outsiders } from './flows/outside.ts';
 import { RouterGuard } from './flows/router-guard.ts';
+import type { InstanceParts } from './functions/instance.ts';
+import { LocalFunctions, removeFunctions } from './functions/local-functions.ts';
+import type { FunctionHost } from './functions/messages.ts';
 import {
   type HostNetwork,
   pluggedPorts,
@@ -38,6 +42,8 @@ export interface HostEnd extends Pick<HostNetwork, 'plug' | 'unplug' | 'plugged'
   readonly hostname: string;
   /** Where other hosts reach it; undefined when there are none. */
   readonly address: string | undefined;
+  /** Undefined until its switch runs. */
+  readonly functions: FunctionHost | undefined;
   /** Starts what does not run; returns the names of what it started. */
   ensure(): Promise<readonly string[]>;
   /** Makes it so; may be repeated. */
@@ -52,13 +58,17 @@ export interface HostEnd extends Pick<HostNetwork, 'plug' | 'unplug' | 'plugged'
   readonly problem: string | undefined;
 }
 
-export interface LocalHostParts extends SwitchOptions, Pick<MetadataParts, 'whoIs'> {
+export interface LocalHostParts
+  extends SwitchOptions,
+    Pick<MetadataParts, 'whoIs'>,
+    Pick<InstanceParts, 'install' | 'kinds'> {
   readonly clock: Clock;
   readonly log: Logger;
   handler(): MetadataHandler | undefined;
 }
 
 export class LocalHost implements HostEnd {
+  readonly functions: LocalFunctions;
   private readonly host: HostSwitch;
   private readonly metadata: MetadataPlaces;
   private readonly guard: RouterGuard;
@@ -80,8 +90,9 @@ export class LocalHost implements HostEnd {
   problem: string | undefined;
 
   constructor(parts: LocalHostParts) {
-    const { handler, whoIs, log, clock } = parts;
+    const { handler, whoIs, log, clock, install, kinds } = parts;
     this.host = new HostSwitch(parts);
+    this.functions = new LocalFunctions({ host: this.host, log, install, kinds });
     this.guard = new RouterGuard(this.host);
     this.upkeep = new SwitchUpkeep(this.host);
     this.outside = new OutsideCounter(this.host);
@@ -203,6 +214,7 @@ export class LocalHost implements HostEnd {
 
   /** Takes everything away. */
   async stop(): Promise<void> {
+    await removeFunctions(this.host);
     await this.metadata.close();
     await this.host.stop();
   }

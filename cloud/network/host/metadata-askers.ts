@@ -1,12 +1,17 @@
 /** Which networks of a host need metadata, and who it is that asks there. */
+
 import type { NetworkCore } from '../core.ts';
+import { functionOwner } from '../functions/declarations.ts';
 import type { Model } from '../ovn/model.ts';
 import type { MetadataAsker, MetadataPlace } from './metadata.ts';
 
 export function metadataPlacesOf(model: Model, hostname: string): MetadataPlace[] {
   const needed = new Set<string>();
   for (const port of model.port.values())
-    if (port['binding:host_id'] === hostname || port.nextHost === hostname)
+    if (
+      port.device_owner !== functionOwner &&
+      (port['binding:host_id'] === hostname || port.nextHost === hostname)
+    )
       needed.add(port.network_id);
   const places: MetadataPlace[] = [];
   for (const port of model.port.values()) {

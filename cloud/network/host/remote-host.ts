@@ -1,7 +1,9 @@
 /** The network of a host in another process, by calls. */
+
 import { messageOf } from '#common';
 import type { Asking } from '#wire';
 import type { Crossing } from './flows/outside.ts';
+import { type FunctionHost, Reports } from './functions/messages.ts';
 import type { Arrangement, HostEnd } from './host-end.ts';
 import type { HostNetwork, Plugged, PluggedPort } from './host-network.ts';
 import { Crossings, PluggedPorts, PluggedShape, readCall, Started } from './host-shapes.ts';
@@ -14,11 +16,17 @@ export interface RemoteHostParts {
   readonly gateway?: (() => Promise<string | undefined>) | undefined;
 }
 
+const functionCallMs = 5_000;
+
 export class RemoteHost implements HostEnd {
   readonly hostname: string;
   readonly address: string | undefined;
   readonly asking: Asking;
   private readonly gateway: RemoteHostParts['gateway'];
+  private readonly functionCalls: FunctionHost = {
+    assign: async (assignment) => void (await this.callBriefly('function-assign', assignment)),
+    poll: async (roster) => readCall(Reports, await this.callBriefly('function-poll', roster)),
+  };
   private isStarted = false;
   silent: readonly string[] = [];
   /** A host that is not here any more does not hear of what it must have; it is told all of it when it is back. */
@@ -30,6 +38,14 @@ export class RemoteHost implements HostEnd {
     this.hostname = hostname;
     this.address = address;
     this.asking = asking;
+  }
+
+  get functions(): FunctionHost | undefined {
+    return this.isStarted ? this.functionCalls : undefined;
+  }
+
+  private callBriefly(name: string, args: unknown): Promise<unknown> {
+    return this.asking.call(name, args, { signal: AbortSignal.timeout(functionCallMs) });
   }
 
   async ensure(): Promise<readonly string[]> {

@@ -1,7 +1,9 @@
 /** One host's network in a process of its own: daemons looked after here, what is wanted told by calls from where OVN's databases are. */
+
 import { type Clock, type Logger, messageOf } from '#common';
 import type { CallHandler } from '#wire';
 import { nobody } from './flows/outside.ts';
+import { Roster } from './functions/messages.ts';
 import { type Arrangement, LocalHost, type LocalHostParts } from './host-end.ts';
 import { Arranged, type MetadataQuestion, Named, Pluggable, readCall } from './host-shapes.ts';
 import type { MetadataHandler } from './metadata.ts';
@@ -100,12 +102,15 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
       'network-unplug': (args) => host.unplug(readCall(Named, args).portId),
       'network-plugged': async () => (host.anyRuns() ? host.plugged() : []),
       'network-crossings': async () => (host.anyRuns() ? host.crossings() : []),
+      'function-assign': (args) => host.functions.assign(args),
+      'function-poll': (args) => host.functions.poll(readCall(Roster, args)),
       'network-silent': async () => host.silent,
       'network-alive': async () => host.isAlive(),
     },
     isRunning: () => host.anyRuns(),
     close: async () => {
       await supervision.close();
+      await host.functions.close();
       await working;
       if (host.anyRuns() && !(await host.hasGuests())) await host.stop();
     },

@@ -1,8 +1,10 @@
 /** Stops the daemons that a stopped cloud left running for its guests, and removes their devices and firewall rules. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { type Clock, ifThere, type Random } from '#common';
 import { Central } from './central.ts';
+import { removeFunctions } from './functions/local-functions.ts';
 import { removeMetadataNamespaces } from './metadata.ts';
 import { HostSwitch } from './switch.ts';
 
@@ -36,6 +38,7 @@ export async function tearDownNetworks(
   // A copy of a data folder has the same tags as the original, whose devices must stay.
   if (running.length === 0) return 0;
   for (const host of hosts) {
+    await removeFunctions(host);
     await removeMetadataNamespaces(host);
     await host.stop();
   }

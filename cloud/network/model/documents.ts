@@ -1,4 +1,5 @@
 /** What every kind of network resource looks like, by the API's own attribute names. */
+import type { NetworkFunction } from '../functions/interface.ts';
 
 export interface Document {
   readonly id: string;
@@ -234,6 +235,7 @@ export interface Kinds {
   subnet: Subnet;
   port: Port;
   router: Router;
+  function: NetworkFunction;
   floatingip: FloatingIp;
   port_forwarding: PortForwarding;
   security_group: SecurityGroup;

@@ -28,6 +28,7 @@ const of: { readonly [K in Kind]: (document: Kinds[K]) => Values } = {
     qos_policy_id: router.external_gateway_info?.qos_policy_id,
     flavor_id: router.flavor_id,
   }),
+  function: ({ kind, ownerId }) => ({ owner: `${kind} ${ownerId}` }),
   floatingip: (floating) => ({
     port_id: floating.port_id,
     router_id: floating.router_id,

@@ -8,6 +8,7 @@ const sentences: Readonly<Record<Kind, readonly [NetworkCode, (id: string) => st
   subnet: ['subnet-not-found', (id) => `Subnet ${id} could not be found.`],
   port: ['port-not-found', (id) => `Port ${id} could not be found.`],
   router: ['router-not-found', (id) => `Router ${id} could not be found`],
+  function: ['resource-not-found', (id) => `Network function ${id} could not be found.`],
   floatingip: ['floating-ip-not-found', (id) => `Floating IP ${id} could not be found`],
   port_forwarding: [
     'port-forwarding-not-found',

@@ -9,6 +9,7 @@ const kinds: readonly Kind[] = [
   'subnet',
   'port',
   'router',
+  'function',
   'floatingip',
   'port_forwarding',
   'security_group',

@@ -1,4 +1,5 @@
 /** Routers, their interfaces, gateways, NAT, routes and port forwardings. */
+import { renderTransitGuard, renderTransits } from '../functions/transit.ts';
 import type { Port, Router, Subnet } from '../model/documents.ts';
 import type { Value } from '../ovsdb/values.ts';
 import { bounds } from '../resources/port-forwardings.ts';
@@ -36,10 +37,11 @@ function renderRouter(
   const ports = legs.map((port) =>
     renderInterface(desired, model, port, port === gateway ? options.chassis : undefined, router),
   );
+  const transits = renderTransits(desired, model, router.id);
   const columns = {
     name: `pileus-${router.id}`,
     enabled: router.admin_state_up,
-    ports: { refs: ports },
+    ports: { refs: [...ports, ...transits.ports] },
     nat: {
       refs:
         gateway === undefined
@@ -49,10 +51,19 @@ function renderRouter(
               ...renderFloating(desired, model, router, options),
             ],
     },
-    static_routes: { refs: renderRoutes(desired, model, router, gateway) },
+    static_routes: { refs: [...renderRoutes(desired, model, router, gateway), ...transits.routes] },
     load_balancer: { refs: renderForwardings(desired, model, router) },
     policies: {
-      refs: gateway === undefined ? [] : renderPrivacy(desired, model, router, gateway, inner),
+      refs:
+        gateway === undefined
+          ? []
+          : [
+              ...renderPrivacy(desired, model, router, gateway, inner),
+              ...renderTransitGuard(desired, model, {
+                routerId: router.id,
+                gatewayPortId: gateway.id,
+              }),
+            ],
     },
     options: { map: { always_learn_from_arp_request: 'false', dynamic_neigh_routers: 'true' } },
     external_ids: { map: { 'pileus:name': router.name } },

@@ -1,4 +1,5 @@
 /** Subnets: a network's addresses, and what DHCP says to its guests. */
+
 import { giveBack, givesItself } from '../addresses/allocation.ts';
 import { cidrOf, contains, overlaps, parseIp, renderIp, versionOf } from '../addresses/ip.ts';
 import { checkPools, poolsFor } from '../addresses/pools.ts';
@@ -6,6 +7,7 @@ import { takeFromPool } from '../addresses/subnet-pools.ts';
 import type { Asker } from '../caller.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
 import { fail, invalid } from '../failures.ts';
+import { functionOwner } from '../functions/declarations.ts';
 import {
   atStart,
   decided,
@@ -329,7 +331,7 @@ async function removeSubnet(core: NetworkCore, tx: Tx, subnet: Subnet): Promise<
   const inUse = ports.filter(
     ({ device_owner: owner }) =>
       owner !== 'network:distributed' &&
-      (!givesItself(subnet) || owner.startsWith('network:router_')),
+      (!givesItself(subnet) || owner.startsWith('network:router_') || owner === functionOwner),
   );
   if (inUse.length > 0)
     throw fail(

@@ -1,7 +1,7 @@
 /** A network service on real OVN with two hosts, and guests on them; for tests as root. */
 import { join } from 'node:path';
 import { systemNet } from '#common';
-import type { ServerPort } from '../index.ts';
+import type { ConnectOptions, HostPlan, ServerPort } from '../index.ts';
 import type { NetworkSettings } from '../settings.ts';
 import { type Guest, Lab, sh } from './lab.ts';
 import { type Json, openWorld, type World } from './world.ts';
@@ -34,9 +34,16 @@ export class TwoHosts {
   readonly hosts: readonly [string, string];
   /** What was made, by the name that the test gave it. */
   readonly made: Record<string, Json> = {};
+  private readonly connection: ConnectOptions;
   private readonly plugged = new Map<string, string>();
 
-  private constructor(lab: Lab, world: World, hosts: readonly [string, string]) {
+  private constructor(
+    lab: Lab,
+    world: World,
+    hosts: readonly [string, string],
+    connection: ConnectOptions,
+  ) {
+    this.connection = connection;
     this.lab = lab;
     this.world = world;
     this.hosts = hosts;
@@ -46,11 +53,13 @@ export class TwoHosts {
     tag: string,
     settings: Partial<NetworkSettings> = {},
     externalOnBoth = false,
+    functions: Pick<HostPlan, 'install' | 'kinds'> = {},
   ): Promise<TwoHosts> {
     const lab = new Lab(tag);
     const world = await openWorld('sqlite', { reconcileMs: 1_000, ...settings });
     const hosts = lab.twoHosts();
     const plan = (at: 0 | 1, address: string) => ({
+      ...functions,
       folder: join(lab.folder, `h${at}`),
       hostname: hosts[at],
       namespace: hosts[at],
@@ -59,18 +68,28 @@ export class TwoHosts {
       uplink: { device: `up${at + 1}`, address, prefixLength: 24 },
       ...(at === 0 || externalOnBoth ? { external: () => '172.24.4.1/24' } : {}),
     });
-    const opened = new TwoHosts(lab, world, hosts);
+    const opened = new TwoHosts(lab, world, hosts, {
+      net: systemNet,
+      folder: lab.folder,
+      hosts: [plan(0, '10.99.0.1'), plan(1, '10.99.0.2')],
+      prepare: async () => undefined,
+    });
     try {
-      await world.networks.connect({
-        net: systemNet,
-        folder: lab.folder,
-        hosts: [plan(0, '10.99.0.1'), plan(1, '10.99.0.2')],
-        prepare: async () => undefined,
-      });
+      await world.networks.connect(opened.connection);
       return opened;
     } catch (error) {
       await opened.close();
       throw error;
+    }
+  }
+
+  /** As a restart of the cloud: with a guest plugged in, the daemons keep running. */
+  async restart(meanwhile: () => Promise<void>): Promise<void> {
+    await this.world.networks.close();
+    try {
+      await meanwhile();
+    } finally {
+      await this.world.networks.connect(this.connection);
     }
   }
 

@@ -1,4 +1,5 @@
 /** A network service on a random port, with tokens that say who bears them (`project/role,role/user`); for tests. */
+import type { State } from '#cloud/state';
 import { usageMigrations } from '#cloud/usage';
 import { defaultsOf } from '#common';
 import { bearerOf, startServiceCloud } from '../../api/testing/service-cloud.ts';
@@ -24,6 +25,7 @@ export interface Answer {
 
 export interface World {
   readonly networks: Networks;
+  readonly state: State;
   readonly url: string;
   call(
     token: string,
@@ -75,6 +77,7 @@ export async function openWorld(
   };
   return {
     networks,
+    state,
     url,
     call,
     make: async (token, path, member, body) => {

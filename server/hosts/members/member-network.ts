@@ -1,10 +1,12 @@
 /** The network of a member's compute host. Its folders and devices are those of a single machine, so the first machine's guests stay connected. */
+
 import * as fs from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import type { Duplex } from 'node:stream';
 import { type NetworkHost, openMemberNetwork, physicalNetworksOf } from '#cloud/network/member';
 import { ifThere, systemClock } from '#common';
 import type { MemberContext, Peers } from '../../members/member-interfaces.ts';
+import { installPackages } from '../../packages.ts';
 import { guestPortsOf, refuseTakenRange } from '../../roles/hosts/external-range.ts';
 import { prepareNetworkHost } from '../../roles/hosts/network-host.ts';
 import type { Greeting } from '../greeting.ts';
@@ -45,6 +47,7 @@ export function openNetworkOf(
       endpoints: async () => ({ ...(await addressesOf(peers)), port: settings.tunnelPort }),
     },
     prepare: () => prepareNetworkHost(root),
+    install: installPackages,
     checkRange: (gateway) => refuseTakenRange(gateway, ownDevices()),
     answer: metadataRelay(connectForMetadata, log),
   });

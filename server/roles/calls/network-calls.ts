@@ -20,7 +20,7 @@ export function networkStatus(
   networks: Pick<Networks, 'status'>,
   bar: ReturnType<typeof networkBar>,
 ): NetworkStatus {
-  const { drift, ...status } = networks.status();
+  const { drift, functions = [], ...status } = networks.status();
   if (status.state === 'off' && bar !== undefined) return { state: 'missing', ...bar };
   const packages = comingPackages();
   if (status.state === 'starting' && packages !== undefined)
@@ -31,6 +31,16 @@ export function networkStatus(
     lastRepairedAtUs === undefined ? null : new Date(lastRepairedAtUs / 1_000).toISOString();
   return {
     ...status,
+    ...(functions.length > 0 && {
+      functions: functions.map(({ kind, ownerId, phase, reason = null, instances }) => ({
+        kind,
+        owner_id: ownerId,
+        phase,
+        reason,
+        hosts: instances.map(({ host }) => host),
+        restarts: instances.reduce((sum, one) => sum + one.restarts, 0),
+      })),
+    }),
     drift: {
       repaired,
       restarts,
@@ -50,13 +60,16 @@ export function networkStatus(
 
 /** Hosts and resources whose configuration is not in effect. */
 export function networkProblems(networks: Pick<Networks, 'status'>): string[] {
-  const { drift, hosts = [] } = networks.status();
+  const { drift, hosts = [], functions = [] } = networks.status();
   const { setAside = [], lastError } = drift ?? {};
   const problems = hosts.map(({ host, reason }) => `the network of host ${host}: ${reason}`);
   if (setAside.length > 0)
     problems.push(
       `${setAside.length} network changes were rejected by OVN. Remedy: change or delete the resources that \`pileus network status\` lists`,
     );
+  const failed = functions.filter(({ phase }) => phase === 'error').length;
+  if (failed > 0)
+    problems.push(`${failed} network functions have failed. Remedy: see \`pileus network status\``);
   if (lastError !== undefined) problems.push(`networks could not be updated: ${lastError}`);
   return problems;
 }
@@ -91,6 +104,16 @@ export function meterNetworks(networks: Networks, metrics: Metrics): void {
     registers: [metrics],
     collect() {
       this.set(networks.status().drift?.setAside.length ?? 0);
+    },
+  });
+  new Gauge({
+    name: 'pileus_network_functions',
+    help: 'Network functions by kind and phase: pending, active or error.',
+    labelNames: ['kind', 'phase'],
+    registers: [metrics],
+    collect() {
+      this.reset();
+      for (const { kind, phase } of networks.status().functions ?? []) this.inc({ kind, phase });
     },
   });
   const count = (name: string, help: string, read: () => number) =>

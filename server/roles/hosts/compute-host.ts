@@ -35,6 +35,7 @@ import { KnownMembers } from '../../hosts/known-members.ts';
 import { metadataRelay } from '../../hosts/metadata-relay.ts';
 import { alpn } from '../../hosts/protocols.ts';
 import { hostTag, uplinkOf } from '../../hosts/registry.ts';
+import { installPackages } from '../../packages.ts';
 import { tellReady } from '../../start-steps.ts';
 import { guestSockets, letGuestsIn } from './guest-sockets.ts';
 import { openHypervisor } from './hypervisor.ts';
@@ -152,6 +153,7 @@ class ComputeRole {
       },
       physical: physicalNetworksOf(physicalNetworks),
       prepare: () => prepareNetworkHost(root),
+      install: installPackages,
       answer: metadataRelay(() => joined(this.to(alpn.http)), log),
     });
   }

@@ -1,7 +1,9 @@
 /** Ports: where something is connected to a network. */
+
 import { canonicalMac } from '../../addresses/mac.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { fail } from '../../failures.ts';
+import { functionOwner } from '../../functions/declarations.ts';
 import type { Input } from '../../model/attributes.ts';
 import type { AddressPair, DhcpOption, Network, Port } from '../../model/documents.ts';
 import type { Change, Resource, View } from '../../model/resource.ts';
@@ -148,6 +150,7 @@ async function updatePort(
 ): Promise<Port> {
   const given = values as Partial<Port>;
   const network = await core.get(tx, 'network', before.network_id);
+  refuseFunctionPort(before);
   checkDeviceChange(before, given);
   if (given.device_id !== undefined || given.device_owner !== undefined)
     await checkDevice(core, tx, { ...before, ...given }, change);
@@ -256,7 +259,16 @@ async function checkFloating(
       });
 }
 
+function refuseFunctionPort({ id, name, project_id, device_owner }: Port): void {
+  if (device_owner === functionOwner && project_id === '')
+    throw fail(
+      'service-port-in-use',
+      `Port ${id} cannot be changed or deleted via the port API: it belongs to ${name}, and is deleted with it.`,
+    );
+}
+
 export async function deletePort(core: NetworkCore, tx: Tx, port: Port): Promise<void> {
+  refuseFunctionPort(port);
   const { device_owner: owner, id } = port;
   const reason =
     owner.startsWith('network:router_') || owner === 'network:floatingip'

@@ -1,5 +1,7 @@
 /** What is answered of ports: what they were given, and how they are. */
+
 import type { Db, NetworkCore } from '../../core.ts';
+import { functionOwner } from '../../functions/declarations.ts';
 import type { Network, Port, Trunk } from '../../model/documents.ts';
 import type { View } from '../../model/resource.ts';
 import { plainView } from '../../model/views.ts';
@@ -41,7 +43,7 @@ export async function portViews(
 export function statusOf(core: NetworkCore, port: Port): string {
   if (core.observed.refusalOf('port', port.id) !== undefined) return 'ERROR';
   if (!port.admin_state_up) return 'DOWN';
-  if (port.device_owner.startsWith('network:')) {
+  if (port.device_owner.startsWith('network:') && port.device_owner !== functionOwner) {
     if (port.device_owner === 'network:floatingip') return 'N/A';
     return core.observed.available ? 'ACTIVE' : 'DOWN';
   }

@@ -1,0 +1,46 @@
+/** Decides the hosts of a function's instances. */
+import type { Model } from '../ovn/model.ts';
+import type { FunctionInstance, NetworkFunction } from './interface.ts';
+
+export interface Candidate {
+  readonly hostname: string;
+  /** The physical networks that it reaches. */
+  readonly physical: readonly string[];
+  readonly instances: number;
+}
+
+export interface Hosts {
+  readonly candidates: readonly Candidate[];
+  isLost(hostname: string): boolean;
+  newId(): string;
+}
+
+export function planInstances(
+  model: Pick<Model, 'port' | 'network'>,
+  { placement, instances }: Pick<NetworkFunction, 'placement' | 'instances'>,
+  { candidates, isLost, newId }: Hosts,
+): readonly FunctionInstance[] {
+  if ('besidePorts' in placement) {
+    const ports = placement.besidePorts.flatMap((id) => model.port.get(id) ?? []);
+    const hosts = new Set(ports.flatMap((port) => port['binding:host_id'] || []));
+    return [...hosts]
+      .sort()
+      .map(
+        (host) => instances.find((one) => one.host === host) ?? { id: newId(), host, ports: [] },
+      );
+  }
+  const stays = ({ host }: FunctionInstance): boolean => host !== '' && !isLost(host);
+  const needed = (instances[0]?.ports ?? []).flatMap(
+    ({ id }) =>
+      model.network.get(model.port.get(id)?.network_id ?? '')?.['provider:physical_network'] ?? [],
+  );
+  const free = candidates
+    .filter(({ physical }) => needed.every((name) => physical.includes(name)))
+    .filter(({ hostname }) => !instances.some(({ host }) => host === hostname))
+    .sort((one, other) => one.instances - other.instances);
+  // An unreachable host may still be forwarding, which is better than none.
+  if (free.length === 0 && !instances.some(stays)) return instances;
+  return instances.map((one) =>
+    stays(one) ? one : { ...one, host: free.shift()?.hostname ?? '' },
+  );
+}

@@ -1,0 +1,136 @@
+/** A function's daemon: confined by bubblewrap, and restarted by a shell loop that also works while the cloud is down. */
+import * as fs from 'node:fs';
+import { type Clock, Failure, ifThere, systemCodeOf } from '#common';
+import { ensureNamespace, hasNamespace, run } from '../commands.ts';
+import { commandLine, parentOf } from '../daemon.ts';
+import type { InstanceFolder } from './instance-folder.ts';
+import { configFolder, type FunctionKind, runFolder } from './kind.ts';
+
+const fileBytesMax = 64 * 1024 * 1024;
+const threadsMax = 512;
+const stopMs = 5_000;
+
+/** After five short lives in a row it pauses between starts. */
+const supervisor = `
+cd "$0" && echo $$ >supervisor.pid || exit
+exec </dev/null >>log 2>&1
+while [ -d config ]; do
+  echo >>starts
+  IFS=. read began rest </proc/uptime
+  "$@" 3>sandbox.json
+  # The daemon survives if only bubblewrap was killed.
+  pid=$(sed -n 's/.*"child-pid": *\\([0-9]*\\).*/\\1/p' sandbox.json)
+  [ "/proc/$pid/ns/net" -ef /proc/$$/ns/net ] && kill -9 "$pid"
+  IFS=. read ended rest </proc/uptime
+  short=$((ended - began < 3 ? short + 1 : 0))
+  [ $short -lt 5 ] || sleep 3
+done`;
+
+export class ConfinedDaemon {
+  private readonly folder: InstanceFolder;
+  private readonly namespace: string;
+  private readonly clock: Clock;
+
+  constructor(folder: InstanceFolder, namespace: string, clock: Clock) {
+    this.folder = folder;
+    this.namespace = namespace;
+    this.clock = clock;
+  }
+
+  get supervisorPid(): number | undefined {
+    const pid = Number(this.folder.read('supervisor.pid'));
+    return commandLine(pid).includes(`\0${this.folder.path()}\0`) ? pid : undefined;
+  }
+
+  get pid(): number | undefined {
+    const pid = Number(/"child-pid": *(\d+)/.exec(this.folder.read('sandbox.json'))?.[1]);
+    const grandparent = parentOf(parentOf(pid) ?? 0);
+    return grandparent !== undefined && grandparent === this.supervisorPid ? pid : undefined;
+  }
+
+  get restarts(): number {
+    return Math.max(0, this.folder.read('starts').length - 1);
+  }
+
+  async ensure(kind: FunctionKind): Promise<void> {
+    if (this.supervisorPid !== undefined) return;
+    if (this.folder.read('starts') !== '') await this.stop();
+    const loop = ['setsid', '--fork', 'sh', '-c', supervisor, this.folder.path()];
+    const daemon = ['bwrap', '--info-fd', '3', ...this.confinement(kind, 'config')];
+    await this.enter(kind, [...loop, ...daemon, ...kind.command]);
+  }
+
+  /** Unlike the daemon it is not pid 1, so it dies with bubblewrap after a timeout. */
+  exec(
+    kind: FunctionKind,
+    files: 'config' | 'candidate',
+    command: readonly string[],
+  ): Promise<string> {
+    const confinement = this.confinement(kind, files).filter((word) => word !== '--as-pid-1');
+    return this.enter(kind, ['bwrap', '--die-with-parent', ...confinement, ...command]);
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    const { pid } = this;
+    if (pid !== undefined) kill(pid, signal);
+  }
+
+  /** Kills every process in the instance's network namespace. */
+  async stop(): Promise<void> {
+    const { supervisorPid, namespace, clock } = this;
+    if (supervisorPid !== undefined) {
+      await ensureNamespace(namespace, supervisorPid);
+      kill(-supervisorPid, 'SIGKILL');
+    }
+    const untilMs = clock.monotonicMs() + stopMs;
+    while (hasNamespace(namespace)) {
+      const pids = (await run('ip', ['netns', 'pids', namespace])).match(/\d+/g);
+      if (pids === null) return;
+      if (clock.monotonicMs() > untilMs)
+        throw new Failure(
+          'busy',
+          'daemon-stays',
+          `The processes in ${namespace} did not exit after SIGKILL: check dmesg`,
+        );
+      for (const pid of pids) kill(Number(pid), 'SIGKILL');
+      await clock.sleep(20);
+    }
+  }
+
+  private enter({ env = {} }: FunctionKind, command: readonly string[]): Promise<string> {
+    return run('nsenter', [`--net=/run/netns/${this.namespace}`, ...command], { env });
+  }
+
+  private confinement({ capabilities = [], reads = [] }: FunctionKind, files: string): string[] {
+    const { folder } = this;
+    const kept = ['-all', ...capabilities.map((name) => `+${name}`)].join(',');
+    const tun = '/dev/net/tun';
+    return [
+      ['--as-pid-1', '--unshare-pid', '--unshare-ipc', '--unshare-uts', '--hostname', 'function'],
+      ['--dir', '/etc', '--proc', '/proc', '--dev', '/dev'],
+      ...['/usr', '/bin', '/sbin', '/lib', '/lib64', '/etc/ld.so.cache', ...reads].map(readOnly),
+      capabilities.includes('net_admin') ? ['--dir', '/dev/net', '--dev-bind', tun, tun] : [],
+      ['--ro-bind', folder.path(files), configFolder, '--bind', folder.path('run'), runFolder],
+      ['--dir', '/var', '--symlink', runFolder, '/var/run', '--chdir', '/'],
+      ['prlimit', `--fsize=${fileBytesMax}`, `--nproc=${threadsMax}`, '--core=0'],
+      ['setpriv', `--reuid=${folder.uid}`, `--regid=${folder.uid}`, '--clear-groups'],
+      [`--inh-caps=${kept}`, `--ambient-caps=${kept}`, `--bounding-set=${kept}`, '--no-new-privs'],
+    ].flat();
+  }
+}
+
+function readOnly(path: string): string[] {
+  const stats = ifThere(() => fs.lstatSync(path));
+  if (stats === undefined) return [];
+  if (stats.isSymbolicLink()) return ['--symlink', fs.readlinkSync(path), path];
+  // Parents that bubblewrap creates by itself are private to root.
+  return ['--dir', path.replace(/[^/]+$/, ''), '--ro-bind', path, path];
+}
+
+function kill(pid: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(pid, signal);
+  } catch (error) {
+    if (systemCodeOf(error) !== 'ESRCH') throw error;
+  }
+}

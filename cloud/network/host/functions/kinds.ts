@@ -1,0 +1,6 @@
+/** The kinds of network function. Each is loaded when a host first runs it. */
+import type { FunctionKind } from './kind.ts';
+
+export type FunctionKinds = Readonly<Record<string, () => Promise<FunctionKind>>>;
+
+export const functionKinds: FunctionKinds = {};

@@ -1,0 +1,54 @@
+/** What the controller and a host exchange about function instances. */
+import { type Static, Type } from 'typebox';
+
+const Id = Type.String({ pattern: '^[0-9a-f-]{36}$' });
+const Address = Type.String({ pattern: '^[0-9a-f.:/]{2,43}$' });
+const Text = Type.String({ maxLength: 4_096 });
+
+export const Assignment = Type.Object({
+  id: Id,
+  kind: Text,
+  /** Changes whenever the rest does. */
+  digest: Text,
+  spec: Type.Unknown(),
+  ports: Type.Array(
+    Type.Object({
+      id: Id,
+      device: Type.String({ pattern: '^[a-z0-9-]{1,15}$' }),
+      macAddress: Address,
+      mtu: Type.Integer(),
+      addresses: Type.Array(Address),
+      routes: Type.Array(Type.Object({ destination: Address, nexthop: Address })),
+    }),
+  ),
+});
+export type Assignment = Static<typeof Assignment>;
+
+/** All instances of a host, each with the serial of the last report that the controller has processed. */
+export const Roster = Type.Array(Type.Object({ id: Id, serial: Text }));
+export type Roster = Static<typeof Roster>;
+
+const Report = Type.Object({
+  id: Id,
+  serial: Text,
+  /** The digests of the assignment that was last received, and of the one in effect. */
+  assigned: Text,
+  applied: Text,
+  isServing: Type.Boolean(),
+  restarts: Type.Integer(),
+  error: Type.Optional(Text),
+  waitsFor: Type.Optional(Text),
+  state: Type.Optional(Type.Unknown()),
+  events: Type.Array(Type.Unknown()),
+});
+export type Report = Static<typeof Report>;
+
+export const Reports = Type.Object({ changed: Type.Array(Report), unassigned: Type.Array(Id) });
+export type Reports = Static<typeof Reports>;
+
+export interface FunctionHost {
+  /** Returns before the instance is changed. */
+  assign(assignment: Assignment): Promise<void>;
+  /** Also removes the instances that the roster omits. */
+  poll(roster: Roster): Promise<Reports>;
+}

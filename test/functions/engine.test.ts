@@ -1,0 +1,152 @@
+/** The engine of network functions on real OVN, with a small web server as the kind. */
+import * as fs from 'node:fs';
+import { Type } from 'typebox';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { NetworkFunction } from '#cloud/network';
+import { ensurePackages, installPackages, packagesFor } from '#server/packages';
+import type { FunctionKind, Sandbox } from '../../cloud/network/host/functions/kind.ts';
+import { type Guest, sh } from '../../cloud/network/testing/lab.ts';
+import { TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
+import { alice, bob } from '../../cloud/network/testing/world.ts';
+
+const Spec = Type.Object({ page: Type.String() });
+const sandboxes = new Map<string, Sandbox>();
+
+const web: FunctionKind<typeof Spec> = {
+  spec: Spec,
+  feature: 'namespaces',
+  programs: ['busybox'],
+  command: ['busybox', 'httpd', '-f', '-h', '/config'],
+  check: ['grep', '-v', 'broken', '/config/index.html'],
+  files: ({ page }) => ({ 'index.html': page }),
+  drive: (sandbox) => {
+    sandboxes.set(sandbox.host.options.hostname, sandbox);
+    const events: string[] = [];
+    return {
+      apply: async ({ page }, before) => void events.push(`${before?.page} to ${page}`),
+      observe: async ({ page }) => ({ state: page, events: events.splice(0) }),
+    };
+  },
+};
+
+describe.runIf(process.getuid?.() === 0)('a network function', { timeout: 120_000 }, () => {
+  const tag = `fe${process.pid % 10_000}`;
+  const key = { kind: 'web', ownerId: 'site' };
+  const events: unknown[] = [];
+  const soon = { timeout: 40_000 };
+  let site: TwoHosts;
+  let own: Guest;
+  let foreign: Guest;
+
+  const put = (page: string): Promise<NetworkFunction> =>
+    site.world.state.transaction((tx) =>
+      site.world.networks.functions.put(tx, {
+        ...key,
+        projectId: 'aaaa',
+        spec: { page },
+        ports: [{ device: 'eth0', subnetIds: [site.id('a subnet')], isDefaultRoute: true }],
+        placement: { replicas: 2 },
+      }),
+    );
+  const status = () => site.world.networks.status().functions?.[0];
+  const first = () => status()?.instances.find(({ host }) => host === site.hosts[0]);
+  const address = (): string => first()?.ports[0]?.fixedIps[0]?.ip_address ?? '';
+  const page = async (guest = own): Promise<string> =>
+    (await guest.run(`curl -s -m 2 http://${address()}/`)).out;
+  const sandbox = (): Sandbox => sandboxes.get(site.hosts[0]) ?? expect.fail('no instance');
+  const leftovers = (): string[] =>
+    ['/run/netns', '/run', '/dev/shm']
+      .flatMap((folder) => fs.readdirSync(folder))
+      .filter((name) => new RegExp(`^(pf|pileus-functions)-${tag}`).test(name));
+
+  beforeAll(async () => {
+    ensurePackages([...packagesFor.networks, 'curl', 'bubblewrap'], 'the tests of functions');
+    const kinds = { web: async () => web };
+    site = await TwoHosts.open(tag, {}, false, { kinds, install: installPackages });
+    site.world.networks.functions.register('web', {
+      events: async (_stored, more) => void events.push(...more),
+    });
+    await site.network(alice, 'a', '10.1.0.0/24');
+    await site.network(bob, 'b', '10.1.0.0/24');
+    own = (await site.server(alice, 'own', 'a', site.hosts[1])).guest;
+    foreign = (await site.server(bob, 'foreign', 'b', site.hosts[0])).guest;
+    await Promise.all([own.lease(), foreign.lease()]);
+  });
+  afterAll(async () => {
+    await site.close();
+    expect(leftovers()).toEqual([]);
+  });
+
+  test('runs on two hosts, and serves only its own network', async () => {
+    await put('one');
+    const instances = [{ state: 'one' }, { state: 'one' }];
+    await expect.poll(status, soon).toMatchObject({ phase: 'active', instances });
+    await expect.poll(() => page(), soon).toBe('one');
+    expect(await page(foreign)).toBe('');
+    expect(events.splice(0)).toEqual(['undefined to one', 'undefined to one']);
+    expect((await put('one')).version).toBe(1);
+  });
+
+  test("has no privileges, and sees none of the machine's files, processes or devices", async () => {
+    const facts = await sandbox().exec('cat', '/proc/self/status');
+    expect(facts).toMatch(/^Uid:\t21\d{8}\t/m);
+    expect(facts).toMatch(/^CapBnd:\t0+$/m);
+    expect(await sandbox().exec('ls', '/etc')).toBe('ld.so.cache\n');
+    await expect(sandbox().exec('ls', site.lab.folder)).rejects.toThrow('No such file');
+    await expect(sandbox().exec('touch', '/config/x')).rejects.toThrow('Read-only');
+    expect((await sandbox().exec('ls', '/proc')).match(/^\d+$/gm)).toEqual(['1', '2']);
+    expect((await sandbox().exec('ip', '-br', 'link')).match(/^\w+/gm)).toEqual(['lo', 'eth0']);
+    await sandbox().exec('ln', '-s', `${site.lab.folder}/dhcp.sh`, '/run/link');
+    await expect(sandbox().open('link')).rejects.toThrow('is a link');
+  });
+
+  test('has ports that the owner of the network cannot take', async () => {
+    const path = `/v2.0/ports/${first()?.ports[0]?.id}`;
+    expect((await site.world.call(alice, 'DELETE', path)).status).toBe(409);
+  });
+
+  test('keeps its configuration when a new one is refused', async () => {
+    await put('broken');
+    await expect.poll(() => first()?.reason, soon).toMatch('grep refuses the configuration');
+    expect([first()?.isServing, await page()]).toEqual([true, 'one']);
+    await put('two');
+    await expect.poll(() => events, soon).toEqual(['one to two', 'one to two']);
+    expect(await page()).toBe('two');
+  });
+
+  test('is restarted within a second even while the cloud is down, and then adopted', async () => {
+    const url = `http://${address()}/`;
+    await site.restart(async () => {
+      const killedMs = performance.now();
+      sandbox().signal('SIGKILL');
+      await expect.poll(async () => (await own.run(`curl -s ${url}`)).out, soon).toBe('two');
+      const tookMs = performance.now() - killedMs;
+      console.log(`answers ${Math.round(tookMs)} ms after SIGKILL`);
+      expect(tookMs).toBeLessThan(1_000);
+    });
+    await expect.poll(() => status()?.phase, soon).toBe('active');
+    expect(
+      status()
+        ?.instances.map(({ restarts }) => restarts)
+        .sort(),
+    ).toEqual([0, 1]);
+    expect(events.slice(2)).toEqual(['undefined to two']);
+  });
+
+  test('is rebuilt with the same address', async () => {
+    const before = address();
+    await site.world.state.transaction((tx) => site.world.networks.functions.rebuild(tx, key));
+    await expect.poll(first, soon).toMatchObject({ phase: 'active', restarts: 0 });
+    await expect.poll(() => page(), soon).toBe('two');
+    expect(address()).toBe(before);
+  });
+
+  test('leaves nothing when it is removed', async () => {
+    await site.world.state.transaction((tx) => site.world.networks.functions.remove(tx, key));
+    await expect.poll(leftovers, soon).toEqual([]);
+    expect(sh(`ovs-vsctl --db=unix:${site.lab.folder}/h0/db.sock show`)).not.toContain('Port pf');
+    // For the teardown to remove.
+    await put('three');
+    await expect.poll(() => status()?.phase, soon).toBe('active');
+  });
+});
