@@ -17,9 +17,12 @@ import { drawingWith, type Placed } from '../../components/drawing.ts';
 import { Icon } from '../../components/icon.tsx';
 import { Card } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
+import { State } from '../../components/state.tsx';
 import { p } from '../../i18n/pages.ts';
 import { type Named, useCollection } from '../../live/collection.ts';
 import { isDeleting } from '../../live/pending-deletes.ts';
+import { usePolled } from '../../live/use-polled.ts';
+import { type Appliance, applianceSources } from './appliances.ts';
 import { layoutOf } from './layout.ts';
 import { type Change, connectionBetween, type Item, turned } from './plan.ts';
 import { PlanOf } from './plan-of.tsx';
@@ -46,7 +49,9 @@ export function Diagram() {
     machines.map((server) => named('server', server)),
   ];
   const things = all.flatMap((kind) => kind.slice(0, drawnMax));
-  const places = layoutOf({ things, wires: present });
+  const byType = applianceSources.map((source) => usePolled(source) ?? []);
+  const appliances = byType.flatMap((type) => type.slice(0, drawnMax));
+  const places = layoutOf({ things, appliances, wires: present });
   const { width, height } = sizeOf(places);
   const from = things.find(({ id }) => id === chosen.value);
   const turn = (one: Item | undefined, other: Item): void => {
@@ -61,7 +66,9 @@ export function Diagram() {
   ];
   return (
     <Card title={p.networks.diagram}>
-      <LoadProblem of={serverPorts} />
+      {[serverPorts, ...applianceSources].map((of, at) => (
+        <LoadProblem key={at} of={of} />
+      ))}
       <div class="actions">
         <span class="hint" role="status">
           {from === undefined ? p.networks.choose : p.networks.chosen(from.name)}
@@ -89,6 +96,17 @@ export function Diagram() {
                 d={curve(places.get(wire.of), places.get(wire.network))}
               />
             ))}
+            {appliances.flatMap(({ id, attachedTo }) =>
+              [...new Set(attachedTo)]
+                .filter((other) => places.get(other)?.column !== places.get(id)?.column)
+                .map((other) => (
+                  <path
+                    key={id + other}
+                    class="wire"
+                    d={curve(places.get(id), places.get(other))}
+                  />
+                )),
+            )}
           </svg>
           {things.map((thing) => (
             <Node
@@ -98,9 +116,14 @@ export function Diagram() {
               isJoined={isJoined(from, thing, drawn, planned)}
             />
           ))}
+          {appliances.map((one) => (
+            <ApplianceNode key={one.id} of={one} place={places.get(one.id)} />
+          ))}
         </div>
       </div>
-      {all.some((kind) => kind.length > drawnMax) && <small>{p.networks.drawn(drawnMax)}</small>}
+      {[...all, ...byType].some((kind) => kind.length > drawnMax) && (
+        <small>{p.networks.drawn(drawnMax)}</small>
+      )}
       <PlanOf plan={plan} things={things} />
     </Card>
   );
@@ -177,5 +200,21 @@ function Node({ thing, place, from, isJoined: joined, turn }: NodeProps) {
       <Icon name={icons[kind]} /> <bdi>{name || id}</bdi>
       {joined !== undefined && <Icon name={joined ? 'unlink' : 'link'} />}
     </button>
+  );
+}
+
+function ApplianceNode({ of, place }: Pick<NodeProps, 'place'> & { readonly of: Appliance }) {
+  if (place === undefined) return null;
+  const label = `${of.type} ${of.name || of.id} ${of.health.word}`;
+  return (
+    <a
+      class="button node appliance"
+      href={of.href}
+      style={{ left: `${leftOf(place.column)}px`, top: `${place.y}px` }}
+      aria-label={label}
+      title={label}
+    >
+      <Icon name={of.icon} /> <bdi>{of.name || of.id}</bdi> <State {...of.health} />
+    </a>
   );
 }

@@ -7,10 +7,11 @@ const columns = { router: 0, outside: 1, network: 1, server: 2 } as const;
 
 interface Drawn {
   readonly things: readonly Item[];
+  readonly appliances?: readonly { readonly id: string; readonly attachedTo: readonly string[] }[];
   readonly wires: readonly Connection[];
 }
 
-export function layoutOf({ things, wires }: Drawn): ReadonlyMap<string, Placed> {
+export function layoutOf({ things, wires, appliances = [] }: Drawn): ReadonlyMap<string, Placed> {
   const placed = new Map<string, Placed>();
   const mean = (ids: readonly string[], otherwise: number): number => {
     const known = ids.flatMap((id) => placed.get(id)?.y ?? []);
@@ -25,11 +26,14 @@ export function layoutOf({ things, wires }: Drawn): ReadonlyMap<string, Placed> 
   const inColumn = (column: number) => things.filter(({ kind }) => columns[kind] === column);
   const networks = inColumn(1);
   const rank = new Map(networks.map(({ id }, at) => [id, at]));
-  const netsOf = (id: string) => wires.filter(({ of }) => of === id).map(({ network }) => network);
+  const netsOf = (id: string) =>
+    appliances.find((one) => one.id === id)?.attachedTo ??
+    wires.filter(({ of }) => of === id).map(({ network }) => network);
   const first = (id: string) =>
     Math.min(networks.length, ...netsOf(id).flatMap((network) => rank.get(network) ?? []));
   // Servers stand together by their networks, and these beside them.
-  const servers = inColumn(2).toSorted((a, b) => first(a.id) - first(b.id));
+  const onNetworks = appliances.filter(({ id }) => first(id) < networks.length);
+  const servers = [...onNetworks, ...inColumn(2)].toSorted((a, b) => first(a.id) - first(b.id));
   place(
     2,
     servers.map(({ id }, at) => [id, at * step]),
@@ -37,7 +41,7 @@ export function layoutOf({ things, wires }: Drawn): ReadonlyMap<string, Placed> 
   let last = 0;
   place(
     1,
-    networks.map(({ id }) => {
+    [...networks, ...appliances.filter((one) => !onNetworks.includes(one))].map(({ id }) => {
       const own = servers.filter((server) => networks[first(server.id)]?.id === id);
       last = Math.max(
         last,

@@ -1,0 +1,17 @@
+/** What the topology shows besides routers, networks and servers: load balancers, firewalls, VPNs and detectors. */
+import type { IconName } from '../../components/icon.tsx';
+import type { StateKind } from '../../components/state.tsx';
+import type { Collection, Named } from '../../live/collection.ts';
+
+export interface Appliance extends Named {
+  /** Its translated type. */
+  readonly type: string;
+  readonly icon: IconName;
+  readonly href: string;
+  readonly health: { readonly word: string; readonly kind: StateKind };
+  /** IDs of networks, or else of routers and servers. */
+  readonly attachedTo: readonly string[];
+}
+
+/** Polled while the topology is shown. */
+export const applianceSources: readonly Collection<Appliance>[] = [];
