@@ -257,6 +257,7 @@ export interface HostNetwork {
       readonly macAddress: string;
       readonly mtu: number;
       readonly deviceId: string;
+      readonly kind?: 'veth';
     },
     options: { readonly uid?: number; readonly gid?: number },
   ): Promise<{

@@ -3,7 +3,7 @@ import { execFile, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';
 import { Failure } from '#common/failure';
-import { distribution } from '#common/system/distribution';
+import { distribution, type Feature, hasPrograms } from '#common/system/distribution';
 
 export const packagesFor = distribution.packages;
 
@@ -98,6 +98,13 @@ export async function installPackages(
   } finally {
     if (coming === mine) coming = undefined;
   }
+}
+
+/** Installs the programs of a feature that needs root, on its first use. */
+export async function ensureFeature(feature: Feature, title: string): Promise<void> {
+  if (process.getuid?.() !== 0)
+    throw new Failure('denied', 'needs-root', `${title} need root privileges. Run Pileus as root`);
+  if (!hasPrograms(feature)) await installPackages(packagesFor[feature]);
 }
 
 async function install(names: readonly string[], signal: AbortSignal | undefined): Promise<void> {

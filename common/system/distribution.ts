@@ -5,6 +5,9 @@ import { ifThere } from '../if-there.ts';
 export type Feature =
   | 'images'
   | 'servers'
+  | 'containers'
+  | 'containerImages'
+  | 'iscsi'
   | 'guest'
   | 'demo'
   | 'networks'
@@ -32,6 +35,26 @@ const debian: Family = {
   packages: {
     images: ['qemu-utils'],
     servers: ['qemu-system-x86', 'qemu-utils'],
+    containers: [
+      'runc',
+      'conmon',
+      'golang-github-containers-common',
+      'socat',
+      'e2fsprogs',
+      'libnbd-bin',
+      'qemu-system-common',
+      'qemu-utils',
+    ],
+    containerImages: [
+      'skopeo',
+      'umoci',
+      'bubblewrap',
+      'e2fsprogs',
+      'qemu-utils',
+      'xz-utils',
+      'zstd',
+    ],
+    iscsi: ['tgt', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
     guest: ['qemu-system-x86', 'qemu-utils', 'e2fsprogs', 'util-linux'],
     demo: ['python3-openstackclient', 'openssh-client'],
     networks: ['openvswitch-switch', 'ovn-central', 'ovn-host', 'iproute2', 'ethtool', 'nftables'],
@@ -55,6 +78,17 @@ const fedora: Family = {
   packages: {
     images: ['qemu-img'],
     servers: ['qemu-kvm', 'qemu-img'],
+    containers: [
+      'runc',
+      'conmon',
+      'containers-common',
+      'socat',
+      'e2fsprogs',
+      'nbdfuse',
+      'qemu-img',
+    ],
+    containerImages: ['skopeo', 'umoci', 'bubblewrap', 'e2fsprogs', 'qemu-img', 'xz', 'zstd'],
+    iscsi: ['scsi-target-utils', 'nbdfuse', 'qemu-img'],
     guest: [],
     demo: ['python3-openstackclient', 'openssh-clients'],
     networks: ['openvswitch', 'ovn-central', 'ovn-host', 'iproute', 'ethtool', 'nftables'],
@@ -92,6 +126,17 @@ const unknown: Family = {
   packages: {
     images: ['qemu-img'],
     servers: ['qemu-system-x86_64', 'qemu-img'],
+    containers: [
+      'runc',
+      'conmon',
+      '/usr/share/containers/seccomp.json',
+      'socat',
+      'resize2fs',
+      'nbdfuse',
+      'qemu-storage-daemon',
+    ],
+    containerImages: ['skopeo', 'umoci', 'bwrap', 'mkfs.ext4', 'qemu-img', 'xz', 'zstd'],
+    iscsi: ['tgtd', 'nbdfuse', 'qemu-storage-daemon'],
     guest: [],
     demo: ['openstack', 'ssh'],
     networks: ['ovs-vswitchd', 'ovn-northd', 'ovn-controller', 'ip', 'ethtool', 'nft'],
@@ -146,3 +191,6 @@ export function findProgram(program: string, path = systemPath): string | undefi
     : path.split(':').map((folder) => `${folder}/${program}`);
   return candidates.find((candidate) => fs.existsSync(candidate));
 }
+
+export const hasPrograms = (feature: Feature): boolean =>
+  unknown.packages[feature].every((program) => findProgram(program) !== undefined);

@@ -2,15 +2,19 @@
 import { hasDevice, run } from './commands.ts';
 import { tapOf } from './names.ts';
 import type { AttachedPort, HostSwitch } from './switch.ts';
+import { ensureVeth } from './veth-ports.ts';
 
 export interface PlugPort {
   readonly id: string;
   readonly macAddress: string;
   readonly mtu: number;
   readonly deviceId: string;
+  /** A tap if absent. */
+  readonly kind?: 'veth';
 }
 
 export interface Plugged {
+  /** The device that the hypervisor uses: the tap, or the peer of a veth. */
   readonly tap: string;
   /** Whether the hypervisor may give the tap a header of virtio's (offloads); never in the userspace datapath. */
   readonly vnetHeader: boolean;
@@ -54,7 +58,8 @@ export async function plugPort(
   const tap = tapOf(port.id);
   const { namespace } = host.options;
   await dropOthers(host, port.id, owner.uid);
-  if (!(await hasDevice(tap, namespace))) {
+  const peer = port.kind === 'veth' ? await ensureVeth(host, tap) : undefined;
+  if (peer === undefined && !(await hasDevice(tap, namespace))) {
     const whose = [
       ...(owner.uid === undefined ? [] : ['user', String(owner.uid)]),
       ...(owner.gid === undefined ? [] : ['group', String(owner.gid)]),
@@ -64,7 +69,7 @@ export async function plugPort(
   await host.tool('ip', 'link', 'set', tap, 'mtu', String(port.mtu), 'up');
   await attach(host, tap, port);
   return {
-    tap,
+    tap: peer ?? tap,
     vnetHeader: host.datapath === 'system',
     mtu: port.mtu,
     enter: namespace === undefined ? [] : ['nsenter', `--net=/run/netns/${namespace}`, '--'],
@@ -147,7 +152,7 @@ export async function removeStrayTaps(host: HostSwitch): Promise<void> {
   // Outside a namespace of its own, others' taps are there too.
   if (namespace === undefined) return;
   const known = new Set((await pluggedPorts(host)).map(({ tap }) => tap));
-  const links = await run('ip', ['-br', 'link', 'show', 'type', 'tun'], { namespace });
-  for (const [, tap = '', state] of links.matchAll(/^(tap[0-9a-f-]{11})\s+(\S+)/gm))
+  const links = await run('ip', ['-br', 'link', 'show'], { namespace });
+  for (const [, tap = '', state] of links.matchAll(/^(tap[0-9a-f-]{11})(?:@\S+)?\s+(\S+)/gm))
     if (!known.has(tap) && state !== 'UP') await run('ip', ['link', 'delete', tap], { namespace });
 }

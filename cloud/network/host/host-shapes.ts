@@ -37,6 +37,7 @@ export const Pluggable = Type.Object({
   macAddress: Text,
   mtu: Type.Number(),
   deviceId: Text,
+  kind: Type.Optional(Type.Literal('veth')),
   owner: Type.Optional(
     Type.Object({ uid: Type.Optional(Type.Integer()), gid: Type.Optional(Type.Integer()) }),
   ),

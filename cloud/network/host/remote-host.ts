@@ -88,8 +88,15 @@ export class RemoteHost implements HostEnd {
 
   async plug(...[port, owner]: Parameters<HostNetwork['plug']>): Promise<Plugged> {
     if (!this.isStarted) await this.ensure();
-    const { id, macAddress, mtu, deviceId } = port;
-    const wanted = { id, macAddress, mtu, deviceId, ...(owner === undefined ? {} : { owner }) };
+    const { id, macAddress, mtu, deviceId, kind } = port;
+    const wanted = {
+      id,
+      macAddress,
+      mtu,
+      deviceId,
+      kind,
+      ...(owner === undefined ? {} : { owner }),
+    };
     return readCall(PluggedShape, await this.asking.call('network-plug', wanted));
   }
 

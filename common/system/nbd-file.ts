@@ -1,0 +1,150 @@
+/**
+ * An NBD export as a regular file, for programs that do not speak NBD: nbdfuse → qemu-storage-daemon → the server.
+ * nbdfuse turns fsync into FLUSH and hole punching into TRIM. QEMU reconnects and resends requests. Both outlive this process.
+ *
+ * Only child processes may touch the file: this process may be the NBD server, and would wait for itself.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { Clock } from '../clock.ts';
+import { Failure } from '../failure.ts';
+import { findProcess, recordProcess, runScript, signalProcess, toolEnvironment } from './tools.ts';
+
+export interface NbdExport {
+  readonly socketPath: string;
+  /** A secret, which never appears on a command line. */
+  readonly exportName: string;
+  readonly readOnly: boolean;
+}
+
+const reconnectS = 3_600;
+const openMs = 60_000;
+const daemons = ['nbdfuse', 'qemu-storage-daemon'] as const;
+
+export class NbdFile {
+  readonly path: string;
+  private readonly folder: string;
+  private readonly clock: Clock;
+
+  /** `folder` is created and removed with the file. It belongs under `/run`. */
+  constructor(folder: string, clock: Clock) {
+    this.folder = folder;
+    this.clock = clock;
+    this.path = join(folder, 'mount', 'disk');
+  }
+
+  get isOpen(): boolean {
+    return (
+      fs.existsSync(join(this.folder, 'ready')) &&
+      daemons.every((name) => findProcess(join(this.folder, name)) !== undefined)
+    );
+  }
+
+  async open(source: NbdExport): Promise<void> {
+    if (this.isOpen) return;
+    await this.close();
+    fs.mkdirSync(join(this.folder, 'mount'), { recursive: true, mode: 0o700 });
+    const deadline = this.clock.after(openMs, () => this.disconnect());
+    try {
+      await this.connect(source);
+      await this.mount(source);
+    } catch (error) {
+      await this.close();
+      throw error;
+    } finally {
+      deadline.cancel();
+    }
+  }
+
+  /** Fails all waiting and later I/O. */
+  disconnect(): void {
+    for (const name of daemons) signalProcess(join(this.folder, name), 'SIGKILL');
+  }
+
+  /** Does not flush. */
+  async close(): Promise<void> {
+    if (!fs.existsSync(this.folder)) return;
+    this.disconnect();
+    // It may not be mounted. If it stays mounted, the removal fails.
+    await runScript('umount -lc "$folder/mount" || true; rm -rf --one-file-system "$folder"', {
+      env: { folder: this.folder },
+    });
+  }
+
+  private async connect({ socketPath, exportName, readOnly }: NbdExport): Promise<void> {
+    const node = { 'node-name': 'disk' };
+    const commands = Object.entries({
+      qmp_capabilities: {},
+      'blockdev-add': {
+        ...node,
+        driver: 'nbd',
+        server: { type: 'unix', path: socketPath },
+        export: exportName,
+        'reconnect-delay': reconnectS,
+        'read-only': readOnly,
+        discard: 'unmap',
+      },
+      'block-export-add': { ...node, type: 'nbd', id: 'disk', name: '', writable: !readOnly },
+    });
+    const { stdin, stdout } = await this.start('qemu-storage-daemon', [
+      '--chardev=stdio,id=qmp',
+      '--monitor=qmp',
+      '--nbd-server=addr.type=unix,addr.path=socket',
+    ]);
+    if (stdin === null || stdout === null) throw this.failure();
+    // Its early exit also ends its output, and is reported below.
+    stdin.on('error', () => stdin.destroy());
+    try {
+      for await (const line of createInterface({ input: stdout })) {
+        const { error, event } = JSON.parse(line) as { error?: { desc: string }; event?: string };
+        if (error !== undefined) throw this.failure(error.desc.replaceAll(exportName, '…'));
+        if (event !== undefined) continue;
+        const [execute, values] = commands.shift() ?? [];
+        if (execute === undefined) return;
+        stdin.write(JSON.stringify({ execute, arguments: values }));
+      }
+      throw this.failure();
+    } finally {
+      stdin.destroy();
+      stdout.destroy();
+    }
+  }
+
+  private async mount({ readOnly }: NbdExport): Promise<void> {
+    const options = ['-C', '1', '-o', 'allow_other', '-P', 'ready', ...(readOnly ? ['-r'] : [])];
+    await this.start('nbdfuse', [...options, this.path, '--unix', 'socket']);
+    while (!fs.existsSync(join(this.folder, 'ready'))) {
+      if (findProcess(join(this.folder, 'nbdfuse')) === undefined) throw this.failure();
+      await this.clock.sleep(5);
+    }
+  }
+
+  private async start(name: (typeof daemons)[number], args: readonly string[]) {
+    const log = fs.openSync(join(this.folder, 'log'), 'a', 0o600);
+    const stream = name === 'nbdfuse' ? 'ignore' : 'pipe';
+    const child = spawn(name, args, {
+      cwd: this.folder,
+      env: toolEnvironment,
+      detached: true,
+      stdio: [stream, stream, log],
+    });
+    if (child.pid !== undefined) recordProcess(join(this.folder, name), child.pid);
+    fs.closeSync(log);
+    child.unref();
+    await once(child, 'spawn');
+    return child;
+  }
+
+  private failure(
+    cause = fs.readFileSync(join(this.folder, 'log'), 'utf8').trim().slice(-300),
+  ): Failure {
+    return new Failure(
+      'unreachable',
+      'nbd-file-failed',
+      `The volume could not be opened through FUSE: ${cause || 'timed out'}. Check pileus status, and that /dev/fuse exists`,
+    );
+  }
+}
