@@ -55,6 +55,7 @@ const alone = ['revocation', 'uploads-memory'].map((name) => `test/conformance/$
 const beforeRelease = [
   'test/conformance/tempest/**/*.test.ts',
   'test/conformance/guides/*.test.ts',
+  'test/conformance/hypervisors/*.test.ts',
   'test/conformance/applications/*.test.ts',
   ...[
     'client-options',

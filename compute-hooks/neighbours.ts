@@ -62,7 +62,7 @@ export interface BootImages {
   /** `missing` when the token's owner may not see it, `conflict` when it is not active. */
   find(imageId: string, token: string): Promise<BootImage>;
   /** The read-only volume with its content; undefined while that is being made, `conflict` when there will be none. */
-  volumeOf(imageId: string): Promise<string | undefined>;
+  volumeOf(imageId: string, wanted: { readonly isContainer: boolean }): Promise<string | undefined>;
   /** A queued image of the token's project. */
   create(
     image: {
@@ -78,6 +78,7 @@ export interface BootImages {
   fill(
     imageId: string,
     source: { readonly volume: string; readonly snapshot: string },
+    options: { readonly isContainer: boolean },
   ): Promise<void>;
   abandon(imageId: string): Promise<void>;
 }

@@ -10,7 +10,7 @@ const quota = (value: number, what: string) =>
     about: `Default quota: ${what}; -1 is no limit.`,
   }) as const;
 
-const driverNames = ['qemu', 'fake'] as const;
+const driverNames = ['qemu', 'container', 'fake'] as const;
 const anyDriver = `(${driverNames.join('|')})`;
 
 export const computeSettings = declareSettings({
@@ -22,9 +22,9 @@ export const computeSettings = declareSettings({
   },
   drivers: {
     type: 'text',
-    default: '',
+    default: 'container',
     pattern: new RegExp(`^(${anyDriver}(,${anyDriver})*)?$`),
-    example: 'qemu',
+    example: 'container',
     about:
       'Additional drivers of this host, separated by commas. An image or flavor selects one by `hypervisor_type`.',
   },

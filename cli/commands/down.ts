@@ -54,8 +54,8 @@ const counted = (count: number, noun: string): string =>
 async function countGuests(folder: DataFolder): Promise<number> {
   const folders = fs.existsSync(folder.root) ? guestsFolders(folder) : [];
   if (folders.length === 0) return 0;
-  const { runningGuests } = await import('#compute-hooks');
-  return folders.flatMap(runningGuests).length;
+  const compute = await import('#compute-hooks');
+  return folders.reduce((sum, path) => sum + compute.countGuests(path), 0);
 }
 
 async function stopCloud(folder: DataFolder): Promise<void> {

@@ -41,6 +41,10 @@ export interface CoreOptions extends ServiceParts {
   readonly objects?: UserObjects;
   /** A name of this process that stays the same over restarts, and of no other process. */
   readonly holder: string;
+  /** Where images are stored while they are converted; of this process alone. */
+  readonly scratch: string;
+  /** Installs the programs that container images need. */
+  readonly prepareContainers?: () => Promise<void>;
 }
 
 export class ImageCore extends ServiceCore<ImageTables> {
@@ -51,6 +55,8 @@ export class ImageCore extends ServiceCore<ImageTables> {
   readonly volumes: ImageVolumes | undefined;
   readonly objects: UserObjects | undefined;
   readonly holder: string;
+  readonly scratch: string;
+  readonly prepareContainers: CoreOptions['prepareContainers'];
   readonly digests = new Digests();
   private readonly events: EventSink | undefined;
 
@@ -64,6 +70,8 @@ export class ImageCore extends ServiceCore<ImageTables> {
     this.volumes = options.volumes;
     this.objects = options.objects;
     this.holder = options.holder;
+    this.scratch = options.scratch;
+    this.prepareContainers = options.prepareContainers;
   }
 
   /** Tells the event feed what a request, or the program itself, did to an image. */

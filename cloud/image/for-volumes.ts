@@ -33,6 +33,7 @@ export interface ImageWithDisk {
 export interface BootableImage extends ImageWithDisk {
   /** The read-only volume that holds its bytes as a guest sees them; undefined while that is being made. */
   readonly volumeId: string | undefined;
+  readonly isContainer: boolean;
 }
 
 export interface NewVolumeImage {
@@ -50,7 +51,10 @@ export interface ImagesForVolumes {
   /** The same with the volume of its disk. */
   find(imageId: string, token: string): Promise<BootableImage>;
   /** The read-only volume that holds its bytes as a guest sees them; undefined while it is being made. `conflict` when there will be none. */
-  volumeOf(imageId: string): Promise<string | undefined>;
+  volumeOf(
+    imageId: string,
+    wanted?: { readonly isContainer: boolean },
+  ): Promise<string | undefined>;
   /** A queued image of the token's project, raw or in a format that disks can be converted to. Returns its id. */
   create(image: NewVolumeImage, token: string): Promise<string>;
   /** Gives a queued image the content of a snapshot, by reference; may be repeated. */
@@ -100,7 +104,11 @@ export function imagesForVolumes(
     find: async (imageId, token) => {
       const image = await visible(imageId, token);
       const content = await contentOf(core, image);
-      return { ...factsOf(image, content), volumeId: content.volume_id ?? undefined };
+      return {
+        ...factsOf(image, content),
+        volumeId: content.volume_id ?? undefined,
+        isContainer: content.format === 'container',
+      };
     },
     create: async (wanted, token) => {
       const { projectId, credentials } = await callerOf(token, 'POST', '/v2/images');
@@ -110,10 +118,17 @@ export function imagesForVolumes(
           throw imageFailure('forbidden-action', { action: rule });
       return await createQueued(core, wanted, projectId);
     },
-    volumeOf: async (imageId) => {
+    volumeOf: async (imageId, wanted) => {
       const image = await findImage(core, imageId, { projectId: undefined });
       if (image === undefined) throw imageMissing(imageId);
-      return (await contentOf(core, image)).volume_id ?? undefined;
+      const content = await contentOf(core, image);
+      // The ID may have been reused for a raw image while the server waited.
+      if (wanted?.isContainer === true && content.format !== 'container')
+        throw refused(
+          'image-replaced',
+          `Image ${imageId} is no longer a container image. Create the server again`,
+        );
+      return content.volume_id ?? undefined;
     },
     fill: (imageId, source, options) =>
       fillFromVolume(core, converter, { imageId, source, ...options }),

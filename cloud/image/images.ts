@@ -16,8 +16,6 @@ import { volumeWorkflow } from './tasks/volume-operation.ts';
 
 export interface ImagesOptions extends CoreOptions {
   readonly authenticate: Authenticate;
-  /** Where images are stored while they are converted; of this process alone. */
-  readonly scratch: string;
   /** Policy rules that replace the defaults. */
   readonly policy?: PolicyRules;
 }

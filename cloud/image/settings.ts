@@ -136,6 +136,20 @@ export const imageSettings = declareSettings({
     max: 86_400_000,
     about: 'Timeout of a `web-download` import.',
   },
+  registries: {
+    type: 'text',
+    default: '',
+    about:
+      'Container registries that users may import from, such as `docker.io,quay.io`. `http://HOST:PORT` allows one without TLS.',
+  },
+  containerBytesMax: {
+    type: 'integer',
+    default: 16 * 1024 * MiB,
+    min: 16 * MiB,
+    max: 1024 * 1024 * MiB,
+    about:
+      'Scratch space for unpacking one container image. It holds both the layers and the files.',
+  },
   decompress: {
     type: 'switch',
     default: false,

@@ -1,5 +1,5 @@
 /** What a member's data plane loads of the compute module. It leaves out the API and the database. */
-export { type DriverFacts, qemuDriver } from '../drivers/capabilities.ts';
+export { containerDriver, type DriverFacts, qemuDriver } from '../drivers/capabilities.ts';
 export type { Hypervisor } from '../drivers/driver.ts';
 export { type OfferedDriver, openDriverSet } from '../drivers/driver-set.ts';
 export { FakeHypervisor } from '../drivers/fake.ts';
@@ -14,3 +14,4 @@ export { shutdownCalls } from './shutdowns.ts';
 
 /** QEMU's driver is loaded only where guests run. */
 export const loadQemu = () => import('../drivers/qemu/qemu.ts');
+export const loadContainers = () => import('../drivers/container/containers.ts');

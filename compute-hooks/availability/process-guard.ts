@@ -1,13 +1,17 @@
 /**
  * Pauses QEMU processes when the host's lease ends. It uses SIGSTOP: QMP's `stop` waits for disks that cannot answer then, and would be confused with a
- * user's pause. A small detached shell does the same if this process has died or hangs.
+ * user's pause. Containers are frozen. A small detached shell does the same if this process has died or hangs.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { uptime } from 'node:os';
 import { type Clock, type Logger, messageOf, systemCodeOf, type Timer } from '#common';
 import { systemPath } from '#common/system/distribution';
+import { frozenState, outerGroup, setFrozen } from '../drivers/container/cgroups.ts';
+import { activeContainers } from '../drivers/container/layout.ts';
 import type { Hypervisor } from '../drivers/driver.ts';
+import { countGuests } from '../drivers/left-guests.ts';
 import { files } from '../drivers/qemu/arguments.ts';
 import { guestsIn, runningGuests } from '../drivers/qemu/processes.ts';
 import type { GuestGuard } from './lease-holder.ts';
@@ -34,6 +38,9 @@ while read -r owner deadline <"$1" && [ "$owner" = $$ ]; do
     [ -f "$guest/${files.pid}" ] || continue
     pid=$(head -c 10 "$guest/${files.pid}" | tr -cd 0-9)
     grep -qF "guest=\${guest##*/}," "/proc/$pid/cmdline" && kill -STOP "$pid" && found=1
+  done
+  for freezer in "$2"/container/*/freezer; do
+    [ -f "$freezer" ] && echo "$3" >"$freezer" && found=1
   done
   [ -n "$found" ] || exit 0
   sleep 1
@@ -90,7 +97,7 @@ export class ProcessGuard implements GuestGuard {
 
   async removeAllBut(kept: readonly string[]): Promise<void> {
     const { folder, hypervisor, log } = this.parts;
-    for (const id of guestsIn(folder)) {
+    for (const id of [...guestsIn(folder), ...activeContainers(folder).map(({ id }) => id)]) {
       if (kept.includes(id)) continue;
       log.info({ server: id }, 'removing a guest whose server has left this host');
       await hypervisor.remove(id);
@@ -100,7 +107,7 @@ export class ProcessGuard implements GuestGuard {
   /** The watchdog stays for guests that outlive this process. */
   close(): void {
     this.timer?.cancel();
-    if (runningGuests(this.parts.folder).length === 0) this.disarm();
+    if (countGuests(this.parts.folder) === 0) this.disarm();
   }
 
   private pauseAt(untilMs: number): void {
@@ -111,6 +118,8 @@ export class ProcessGuard implements GuestGuard {
 
   private signalGuests(name: NodeJS.Signals): void {
     for (const pid of runningGuests(this.parts.folder)) signal(pid, name);
+    for (const container of activeContainers(this.parts.folder))
+      setFrozen(outerGroup(container), name === 'SIGSTOP');
   }
 
   private tellWatchdog(untilMs: number): void {
@@ -130,7 +139,7 @@ export class ProcessGuard implements GuestGuard {
 
   private startWatchdog(): ChildProcess {
     const { deadlineFile, folder, log } = this.parts;
-    const args = ['-c', watchdogScript, 'guest-watchdog', deadlineFile, folder];
+    const args = ['-c', watchdogScript, 'guest-watchdog', deadlineFile, folder, frozenState()];
     const child = spawn('sh', args, { detached: true, stdio: 'ignore', env: { PATH: systemPath } });
     child.on('error', (error) => log.error(`the guest watchdog failed: ${messageOf(error)}`));
     child.once('close', () => {

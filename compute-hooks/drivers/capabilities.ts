@@ -60,6 +60,9 @@ export const containerDriver: DriverFacts = {
   ] satisfies Capability[],
 };
 
+export const isContainer = (server: { readonly driver: string | null }): boolean =>
+  server.driver === containerDriver.name;
+
 /** A host that lists no drivers has QEMU's, or the fake one in its place. */
 export const driversOf = (facts: {
   readonly drivers?: readonly DriverFacts[];

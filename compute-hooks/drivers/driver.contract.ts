@@ -9,6 +9,8 @@ export interface DriverWorld {
   /** A guest with a disk that can be booted; the number makes it another one. */
   spec(number: number): Promise<GuestSpec>;
   disk(number: number): Promise<GuestSpec['disks'][number]>;
+  /** How many disks the guest sees, if its diagnostics do not list them all. */
+  countDisks?(id: string): Promise<number>;
   /** A driver of another host. */
   other(): Promise<Hypervisor>;
   /** Another driver over the same guests, as after a restart of the program; the first lets go of them. */
@@ -101,8 +103,9 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       const disk = await world.disk(2);
       await driver.plugDisk(spec.id, disk);
       await driver.plugDisk(spec.id, disk);
-      const { disks } = await driver.diagnostics(spec.id);
-      expect(disks).toHaveLength(spec.disks.length + 1);
+      const count =
+        (await world.countDisks?.(spec.id)) ?? (await driver.diagnostics(spec.id)).disks.length;
+      expect(count).toBe(spec.disks.length + 1);
     });
 
     test('a disk is copied to another while the guest runs, which then has that one', async ({

@@ -33,6 +33,24 @@ export interface GuestPort {
   readonly vnetHeader: boolean;
   /** What the hypervisor's command must begin with, to be where the tap is; the same for all ports of a host. */
   readonly enter: readonly string[];
+  /** For a container, which has no DHCP client. */
+  readonly addressing?: PortAddressing;
+}
+
+export interface PortAddressing {
+  /** With prefix lengths. */
+  readonly addresses: readonly string[];
+  readonly routes: readonly { readonly destination: string; readonly nexthop: string }[];
+  readonly dnsServers: readonly string[];
+}
+
+export interface ContainerSpec {
+  readonly hostname: string;
+  /** Replaces the image's entry point and command. */
+  readonly command?: readonly string[];
+  /** `NAME=VALUE`. */
+  readonly environment: readonly string[];
+  readonly publicKey: string;
 }
 
 export interface CpuLimits {
@@ -56,6 +74,7 @@ export interface GuestSpec {
   readonly configDrive: Buffer | undefined;
   /** CPU features that its flavor or image requires. */
   readonly cpuFeatures?: readonly string[];
+  readonly container?: ContainerSpec;
   /** Set if the guest continues from memory state. */
   readonly places?: Places;
 }

@@ -1,6 +1,7 @@
 /** What a guest is started from: its server's disks made reachable, its ports plugged in, its configuration written down. */
 
 import type { ComputeCore, ComputeHost } from '../core.ts';
+import { isContainer } from '../drivers/capabilities.ts';
 import type { GuestDisk, GuestPort, GuestSpec } from '../drivers/driver.ts';
 import { guestUser } from '../drivers/guest-user.ts';
 import { parseMap } from '../fields.ts';
@@ -9,6 +10,7 @@ import { configDriveOf } from '../metadata/documents.ts';
 import type { ServerPort } from '../neighbours.ts';
 import { attachmentOf, disksOf, portsOf } from '../rows.ts';
 import type { DiskRow, PortRow, ServerRow } from '../tables.ts';
+import { addressingOf, containerSpec } from './container-spec.ts';
 import { cpuLimitsOf, parseFlavor } from './flavor-facts.ts';
 import { livingPorts } from './living-ports.ts';
 
@@ -28,6 +30,7 @@ export async function guestSpec(core: ComputeCore, server: ServerRow): Promise<G
     vcpus: flavor.vcpus,
     memoryMib: flavor.memoryMib,
     cpu: cpuLimitsOf(flavor),
+    ...(isContainer(server) && { container: containerSpec(server) }),
     cpuFeatures: requiredCpuFeatures({ ...parseMap(server.image_json), ...flavor.specs }),
     disks,
     ports,
@@ -89,7 +92,13 @@ async function plugIn(host: ComputeHost, server: ServerRow, port: ServerPort): P
     );
   await host.network.ensure();
   const plugged = await host.network.plug(
-    { id: port.id, macAddress: port.macAddress, mtu: port.mtu, deviceId: server.id },
+    {
+      id: port.id,
+      macAddress: port.macAddress,
+      mtu: port.mtu,
+      deviceId: server.id,
+      ...(isContainer(server) && { kind: 'veth' as const }),
+    },
     { uid: guestUser(server.id) },
   );
   return {
@@ -99,6 +108,7 @@ async function plugIn(host: ComputeHost, server: ServerRow, port: ServerPort): P
     tap: plugged.tap,
     vnetHeader: plugged.vnetHeader,
     enter: plugged.enter,
+    ...(isContainer(server) && { addressing: addressingOf(port) }),
   };
 }
 

@@ -9,6 +9,7 @@ import type { GuestSpec } from '../drivers/driver.ts';
 const Count = Type.Number({ minimum: 0 });
 const Id = Type.String({ minLength: 1, maxLength: 64 });
 const Text = Type.String({ maxLength: 4_096 });
+const Texts = Type.Array(Text, { maxItems: 1_024 });
 const Names = Type.Array(Id, { maxItems: 64 });
 
 export const DiskShape = Type.Object({
@@ -28,6 +29,13 @@ export const PortShape = Type.Object({
   tap: Text,
   vnetHeader: Type.Boolean(),
   enter: Type.Array(Text, { maxItems: 16 }),
+  addressing: Type.Optional(
+    Type.Object({
+      addresses: Texts,
+      routes: Type.Array(Type.Object({ destination: Text, nexthop: Text }), { maxItems: 1_024 }),
+      dnsServers: Texts,
+    }),
+  ),
 });
 
 export const PlacesShape = Type.Record(Type.String(), Type.String());
@@ -49,6 +57,14 @@ export const SpecShape = Type.Object({
   ports: Type.Array(PortShape, { maxItems: 64 }),
   configDrive: Type.Optional(Type.String()),
   cpuFeatures: Type.Optional(Type.Array(Id, { maxItems: 256 })),
+  container: Type.Optional(
+    Type.Object({
+      hostname: Text,
+      command: Type.Optional(Texts),
+      environment: Texts,
+      publicKey: Type.String(),
+    }),
+  ),
   places: Type.Optional(PlacesShape),
 });
 

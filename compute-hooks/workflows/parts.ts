@@ -3,6 +3,7 @@
 import { updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import type { ComputeCore } from '../core.ts';
+import { isContainer } from '../drivers/capabilities.ts';
 import { guestSpec, unplugPorts } from '../guests/guest-spec.ts';
 import { livingPorts } from '../guests/living-ports.ts';
 import { attachmentOf, disksOf, findServer, portsOf } from '../rows.ts';
@@ -31,7 +32,7 @@ export async function makeDisks(core: ComputeCore, server: ServerRow): Promise<b
     const disk =
       row.kind === 'volume' && (await isFilling(core, server, row))
         ? undefined
-        : await withSource(core, row);
+        : await withSource(core, server, row);
     if (disk === undefined) return false;
     ready.push(disk);
   }
@@ -40,9 +41,13 @@ export async function makeDisks(core: ComputeCore, server: ServerRow): Promise<b
 }
 
 /** A disk that knows the volume it is to be a copy of; undefined while that volume is being made of an image. */
-export async function withSource(core: ComputeCore, disk: DiskRow): Promise<DiskRow | undefined> {
+export async function withSource(
+  core: ComputeCore,
+  server: ServerRow,
+  disk: DiskRow,
+): Promise<DiskRow | undefined> {
   if (disk.source_id !== null || disk.image_id === null) return disk;
-  const source_id = await core.images.volumeOf(disk.image_id);
+  const source_id = await core.images.volumeOf(disk.image_id, { isContainer: isContainer(server) });
   return source_id === undefined ? undefined : { ...disk, source_id };
 }
 

@@ -8,7 +8,7 @@ import { parse, stringify } from 'yaml';
 import { systemClock } from '#common';
 import { withoutClientVariables } from '../../cli/client-variables.ts';
 import { quickly } from '../../common/testing/python-programs.ts';
-import { endProcess, runningGuests } from '../../compute-hooks/drivers/qemu/processes.ts';
+import { powerOffGuests } from '../../compute-hooks/drivers/left-guests.ts';
 
 export const root = join(import.meta.dirname, '../..');
 export const launcher = join(root, 'pileus');
@@ -254,8 +254,7 @@ export class TestCloud {
   async remove(): Promise<void> {
     // They would outlive the cloud, and keep its networks in the way of the next.
     const guests = fs.globSync(['guests', 'guests-*', 'hosts/*/data/guests'], { cwd: this.data });
-    for (const folder of guests)
-      for (const pid of runningGuests(join(this.data, folder))) await endProcess(pid, systemClock);
+    for (const folder of guests) await powerOffGuests(join(this.data, folder), systemClock);
     await this.down();
     clouds.delete(this);
     fs.rmSync(join(this.data, '..'), { recursive: true, force: true });

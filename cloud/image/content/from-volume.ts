@@ -25,6 +25,8 @@ export interface VolumeSnapshot {
 export interface FillOptions {
   /** Computes the checksums of a raw image before it becomes active. */
   readonly checksums?: boolean;
+  /** The volume is the root disk of a container. Such content has no checksums, and is therefore never shared. */
+  readonly isContainer?: boolean;
   progress?(done: number, total: number, unit: string): void;
 }
 
@@ -35,6 +37,7 @@ export async function fillFromVolume(
     imageId,
     source,
     checksums,
+    isContainer,
     progress,
   }: FillOptions & { readonly imageId: string; readonly source: VolumeSnapshot },
 ): Promise<void> {
@@ -65,7 +68,7 @@ export async function fillFromVolume(
       return {
         size,
         virtualSize: size,
-        format: 'raw',
+        format: isContainer === true && hashes === undefined ? 'container' : 'raw',
         md5: hashes?.md5 ?? null,
         sha512: hashes?.sha512 ?? null,
       };

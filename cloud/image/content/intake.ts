@@ -34,7 +34,7 @@ export interface Intake {
 
 export async function takeIn(core: ImageCore, intake: Intake): Promise<TakenContent> {
   const sha512 = createHash('sha512');
-  const inspector = new ImageInspector({ virtualBytesMax: core.settings.virtualBytesMax });
+  const inspector = inspectorFor(core, intake.declared);
   let size = 0;
   let inspection: Inspection | undefined;
   const pass = async function* (): AsyncGenerator<Buffer> {
@@ -48,7 +48,7 @@ export async function takeIn(core: ImageCore, intake: Intake): Promise<TakenCont
       inspector.feed(chunk);
       sha512.update(chunk);
       await intake.onProgress?.(size);
-      yield chunk;
+      if (chunk.length > 0) yield chunk;
     }
     // Before the store makes it whole: a refused file never was one.
     inspection = inspector.finish();
@@ -69,7 +69,7 @@ export async function lookOver(
 ): Promise<TakenContent> {
   const stored = await core.store.open(intake.contentId);
   if (stored.sizeBytes > intake.bytesMax) throw tooLarge(intake.bytesMax);
-  const inspector = new ImageInspector({ virtualBytesMax: core.settings.virtualBytesMax });
+  const inspector = inspectorFor(core, intake.declared);
   let size = 0;
   let hashes = { md5: '', sha512: '' };
   const read = stored.read(0, stored.sizeBytes);
@@ -85,6 +85,12 @@ export async function lookOver(
   checkDeclared(core, intake.declared, inspection);
   return { size, ...hashes, inspection };
 }
+
+const inspectorFor = ({ settings }: ImageCore, declared: Declared | undefined): ImageInspector =>
+  new ImageInspector({
+    virtualBytesMax: settings.virtualBytesMax,
+    containerFormat: declared?.containerFormat,
+  });
 
 const tooLarge = (bytesMax: number) =>
   imageFailure('limit-exceeded', {

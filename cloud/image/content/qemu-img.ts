@@ -112,7 +112,7 @@ interface Extent {
 }
 
 /** Node cannot seek to holes, so `qemu-img` lists them. With `-f raw` it does not interpret the content. */
-async function* readSparse(path: string, sizeBytes: number): SparseBytes {
+export async function* readSparse(path: string, sizeBytes: number): SparseBytes {
   for (let at = 0; at < sizeBytes; at += mapWindowBytes) {
     const window = [
       `--start-offset=${at}`,
@@ -139,7 +139,8 @@ interface Way {
 /** Scratch files of a process that is gone. */
 export async function clearScratch(folder: string): Promise<void> {
   for (const name of await readdir(folder).catch(() => []))
-    if (/\.(image|raw)$/.test(name)) await rm(join(folder, name), { force: true });
+    if (/\.(image|raw|container)$/.test(name))
+      await rm(join(folder, name), { recursive: true, force: true });
 }
 
 async function writeFile(path: string, bytes: SparseBytes, bytesMax: number): Promise<void> {

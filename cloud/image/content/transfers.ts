@@ -208,6 +208,9 @@ function goneMeanwhile(id: string) {
   });
 }
 
+/** The same bytes as a raw image have another volume, so a container image must not share their content. */
+const containerMark = 'container:';
+
 export async function settle(tx: Tx, contentId: string, taken: TakenContent): Promise<string> {
   const { format, virtualBytes } = taken.inspection;
   const { size, md5, sha512 } = taken;
@@ -215,7 +218,7 @@ export async function settle(tx: Tx, contentId: string, taken: TakenContent): Pr
     id: contentId,
     size,
     md5,
-    sha512,
+    sha512: format === 'container' ? containerMark + sha512 : sha512,
     format,
     virtualSize: virtualBytes,
   });
@@ -264,7 +267,7 @@ export async function refer(
     size: content.size,
     virtual_size: content.virtual_size,
     checksum: content.md5,
-    os_hash_value: content.sha512,
+    os_hash_value: content.sha512?.replace(containerMark, '') ?? null,
     content_id: contentId,
     staged_id: null,
     updated_at_us: core.nowUs(),

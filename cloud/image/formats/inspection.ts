@@ -11,6 +11,8 @@ export type ContentFormat =
   | 'vmdk'
   | 'ova'
   | 'ovf'
+  /** An archive that was declared a container image, or the snapshot of a container. Users cannot have written its volume's blocks. */
+  | 'container'
   | 'luks';
 
 export interface Inspection {
@@ -23,6 +25,8 @@ export interface Inspection {
 
 export interface InspectionLimits {
   readonly virtualBytesMax: number;
+  /** With `docker`, an archive is a container image instead of raw bytes. */
+  readonly containerFormat?: string | undefined;
 }
 
 /** `reason` is shown to the client: it names what is wrong, never more than a short piece of the file. */

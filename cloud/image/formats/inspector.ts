@@ -64,7 +64,9 @@ export class ImageInspector {
     const [format, another] = formatsOf(head);
     if (another !== undefined)
       throw refuse('file', `it has the signatures of both ${format} and ${another}`);
-    this.checker = checkerOf(format, this.limits);
+    const isContainer =
+      format === undefined && this.limits.containerFormat === 'docker' && isArchive(head);
+    this.checker = checkerOf(isContainer ? 'container' : format, this.limits);
     this.checker.feed(head);
   }
 
@@ -114,6 +116,11 @@ function isOva(head: Buffer): boolean {
     .endsWith('.ovf');
 }
 
+/** tar, gzip, xz or zstd. */
+const isArchive = (head: Buffer): boolean =>
+  head.toString('latin1', 257, 262) === 'ustar' ||
+  /^(1f8b08|fd377a585a00|28b52ffd)/.test(head.toString('hex', 0, 6));
+
 function checkerOf(format: ContentFormat | undefined, limits: InspectionLimits): Checker {
   switch (format) {
     case 'qcow2':
@@ -132,6 +139,8 @@ function checkerOf(format: ContentFormat | undefined, limits: InspectionLimits):
       return new OvaChecker(limits);
     case 'ovf':
       return ovfChecker(limits);
+    case 'container':
+      return { feed: () => {}, finish: (virtualBytes) => ({ format, virtualBytes }) };
     case 'luks':
       throw refuse('luks', 'encrypted images are not supported');
     default:

@@ -1,7 +1,9 @@
 /** Importing data into an image, and the tasks that do it. */
+
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { callerOf, type ImageCaller, projectOf, type Request, route } from '../caller.ts';
+import { isRegistryUri, parseReference } from '../containers/registry.ts';
 import { objectAt } from '../content/user-objects.ts';
 import { checkUri } from '../content/web-download.ts';
 import type { ImageCore } from '../core.ts';
@@ -92,6 +94,10 @@ async function sourceOf(
   { method, uri = '' }: Asked,
 ): Promise<ImportSource> {
   if (method !== 'web-download') return { method };
+  if (isRegistryUri(uri)) {
+    parseReference(core.settings.registries, uri);
+    return { method, uri };
+  }
   const object = await objectAt(core, request, uri);
   if (object !== undefined) return { method, uri, object };
   checkUri(core.settings, uri);
@@ -114,7 +120,9 @@ function askedFor(body: {
   return { method: method.name, uri: method.uri };
 }
 
-function checkState(image: ImageRecord, { method }: Asked): void {
+function checkState(image: ImageRecord, { method, uri = '' }: Asked): void {
+  if (isRegistryUri(uri) && image.container_format !== 'docker')
+    throw conflict("'container_format' needs to be 'docker' to import from a registry");
   if (image.status === 'importing') throw conflict('Image has active task');
   if (image.status === 'active' && method !== 'copy-image')
     throw conflict('Image with status active cannot be target for import');

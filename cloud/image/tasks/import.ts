@@ -4,10 +4,12 @@
  * Its one step may be repeated: a download that was cut off is begun again and what it had stored is dropped; that the image
  * refers to its content is one transaction, after which there is nothing more to do.
  */
+
 import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
 import { findRow, tablesOf } from '#cloud/state';
 import { Failure, isFailure } from '#common';
+import { isRegistryUri, pull } from '../containers/registry.ts';
 import { openContent, releaseContent } from '../content/contents.ts';
 import { decompressed, startsPacked } from '../content/decompress.ts';
 import { checkDeclared, takeIn } from '../content/intake.ts';
@@ -114,9 +116,11 @@ async function fromStaged(
     throw imageFailure('conflict', {
       why: 'The image has no staged data to import. Stage the data first.',
     });
-  if (unpacks(core, image)) {
+  // Staged data was inspected as a disk.
+  const isContainer = image.container_format === 'docker';
+  if (isContainer || unpacks(core, image)) {
     const stored = await openContent(core, stagedId);
-    if (await startsPacked(stored)) {
+    if (isContainer || (await startsPacked(stored))) {
       const body = stored.read(0, stored.sizeBytes);
       await receive(core, image, { body, lengthBytes: undefined }, progress);
       return;
@@ -144,7 +148,10 @@ async function fromWeb(
   uri: string,
   progress: ImportProgress,
 ): Promise<void> {
-  await receive(core, image, () => download(core.settings, uri, progress.signal), progress);
+  const { signal } = progress;
+  const open = () =>
+    isRegistryUri(uri) ? pull(core, uri, signal) : download(core.settings, uri, signal);
+  await receive(core, image, open, progress);
 }
 
 type Incoming = Pick<Download, 'body' | 'lengthBytes'> & Partial<Pick<Download, 'close'>>;

@@ -1,7 +1,7 @@
 /** The operation `image.volume`: makes the volume of a content, once, whoever uploaded it. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { findRow, tablesOf } from '#cloud/state';
+import { findRow, tablesOf, updateRows } from '#cloud/state';
 import { hasObject } from '../content/contents.ts';
 import type { Converter } from '../content/qemu-img.ts';
 import type { ImageCore, Tx } from '../core.ts';
@@ -98,6 +98,11 @@ async function isSpare(core: ImageCore, contentId: string): Promise<boolean> {
 }
 
 async function recordVolume(tx: Tx, contentId: string, made: MadeVolume): Promise<void> {
+  if (made.virtualBytes !== undefined) {
+    const size = { virtual_size: made.virtualBytes };
+    await updateRows(tx, 'image_content', { id: contentId }, size);
+    await updateRows(tx, 'image_image', { content_id: contentId }, size);
+  }
   await tx
     .updateTable('image_content')
     .set({

@@ -1,5 +1,6 @@
 /** Makes a volume of a content: what a guest would see of the image, once for all images with the same bytes. */
 
+import { join } from 'node:path';
 import { findRow } from '#cloud/state';
 import { Failure } from '#common';
 import { type SparseBytes, withProgress } from '#common/system/sparse';
@@ -20,6 +21,8 @@ export interface MadeVolume {
   readonly volumeId: string;
   /** The volume reads, from its start, as the very bytes of the image. */
   readonly holdsBytes: boolean;
+  /** Set if only the conversion finds it out. */
+  readonly virtualBytes?: number;
 }
 
 /** Nothing when the content is gone or has its volume. May be repeated: a half-made volume is made again. */
@@ -41,6 +44,19 @@ export async function makeVolume(
       sizeBytes: roundUp(sizeBytes),
       bytes: withProgress(bytes, (done) => progress(done, sizeBytes, 'bytes')),
     });
+  if (content.format === 'container') {
+    const { buildRootDisk, unpackFailure } = await import('../containers/root-disk.ts');
+    const { settings, scratch } = core;
+    if (stored.sizeBytes > settings.containerBytesMax) throw unpackFailure('it is too large');
+    await core.prepareContainers?.();
+    const folder = join(scratch, `${core.newId()}.container`);
+    const job = { folder, archive: stored.read(0, stored.sizeBytes), settings, signal };
+    return await buildRootDisk(job, async (virtualBytes, bytes) => ({
+      volumeId: await make(virtualBytes, bytes),
+      holdsBytes: false,
+      virtualBytes,
+    }));
+  }
   const disk = await diskOf(core, content, stored);
   const tool = tools[disk.format];
   if (tool === undefined) {

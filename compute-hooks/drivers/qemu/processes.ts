@@ -22,7 +22,7 @@ export function runningGuests(folder: string): number[] {
 }
 
 /** For guests that no running cloud manages. */
-export async function powerOffGuests(folder: string, clock: Clock): Promise<void> {
+export async function powerOffQemu(folder: string, clock: Clock): Promise<void> {
   for (const pid of runningGuests(folder)) await endProcess(pid, clock);
   for (const id of guestsIn(folder)) await dropLimits(id, clock);
 }

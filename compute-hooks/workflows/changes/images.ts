@@ -2,8 +2,10 @@
  * An image of a server: a snapshot of its root disk, by reference. A server that runs goes on running: for the moment of the snapshot, what it
  * has not yet written goes to the disk, and nothing else does. One without a guest agent gives what a power cut would leave.
  */
+
 import { Failure } from '#common';
 import type { ComputeCore } from '../../core.ts';
+import { isContainer } from '../../drivers/capabilities.ts';
 import { parseMap } from '../../fields.ts';
 import { disksOf } from '../../rows.ts';
 import type { ServerRow } from '../../tables.ts';
@@ -24,7 +26,11 @@ export const imageChanges: Readonly<Record<string, Change>> = {
       await whileStill(core, server, () =>
         core.engine.snapshot(volume, { id: operation.id, name: String(input.name) }),
       );
-      await core.images.fill(String(input.imageId), { volume, snapshot: operation.id });
+      await core.images.fill(
+        String(input.imageId),
+        { volume, snapshot: operation.id },
+        { isContainer: isContainer(server) },
+      );
       await missingIsDone(() => core.engine.deleteSnapshot(volume, operation.id));
       return undefined;
     },

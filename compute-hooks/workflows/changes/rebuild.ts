@@ -107,7 +107,7 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
       const old = { ...root, volume_id: String(input.oldVolumeId) };
       const isSwapped = root.volume_id === newVolume;
       const wanted = { ...root, volume_id: newVolume, ...sourceIn(input) };
-      const after = isSwapped ? root : await withSource(core, wanted);
+      const after = isSwapped ? root : await withSource(core, server, wanted);
       if (after === undefined) return { again: true };
       if (!isSwapped) await makeDisk(core, server, after);
       await removeGuest(core, server);
@@ -143,7 +143,7 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
   },
   rescue: {
     run: async (core, { server, input, signal }) => {
-      const rescue = await withSource(core, {
+      const rescue = await withSource(core, server, {
         id: String(input.diskId),
         server_id: server.id,
         kind: 'rescue',

@@ -1,16 +1,20 @@
 /** The table of hypervisor drivers, and those that this machine offers. */
+
 import { join } from 'node:path';
 import { systemClock, systemNet } from '#common';
 import { distribution, findProgram } from '#common/system/distribution';
 import {
+  containerDriver,
   type DriverFacts,
   FakeHypervisor,
   type Hypervisor,
+  loadContainers,
   loadQemu,
   type OfferedDriver,
   openDriverSet,
   qemuDriver,
 } from '#compute-hooks/member';
+import { ensureFeature } from '../../packages.ts';
 import type { Settings } from '../../settings.ts';
 import type { RoleContext } from '../context.ts';
 
@@ -36,6 +40,21 @@ const driverTable: Readonly<Record<DriverName, DriverEntry>> = {
         net: systemNet,
         clock: systemClock,
         log: log.child({ room: 'qemu' }),
+      }),
+  },
+  container: {
+    describe: () => ({
+      ...containerDriver,
+      ...(process.getuid?.() !== 0 && { problem: 'Containers need root privileges' }),
+    }),
+    open: async (folder, { settings, log }) =>
+      new (await loadContainers()).Containers({
+        folder,
+        consoleBytesMax: settings.compute.consoleLogMib * 2 ** 20,
+        dnsServers: settings.network.dnsServers.match(/[^\s,]+/g) ?? [],
+        prepare: () => ensureFeature('containers', 'Containers'),
+        clock: systemClock,
+        log: log.child({ room: 'container' }),
       }),
   },
   fake: {

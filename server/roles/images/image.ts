@@ -7,6 +7,7 @@ import { withoutHoles } from '#common/system/sparse';
 import type { DataFolder } from '#membership/data-folder';
 import { accountOf } from '#proxy/authenticator';
 import type { Endpoints } from '../../cloud-types.ts';
+import { ensureFeature } from '../../packages.ts';
 import type { GatewayCalls, ObjectStore } from '../../planes/storage-calls.ts';
 import type { RoleContext } from '../context.ts';
 import type { Controller } from '../controller.ts';
@@ -53,6 +54,7 @@ export async function openImages(
     }),
     volumes: imageVolumes(parts.gateway, project),
     scratch: parts.folder.path('run', 'images'),
+    prepareContainers: () => ensureFeature('containerImages', 'Container images'),
     holder: `${context.clusterId}/${context.name}`,
     authenticate: authenticatorFor(parts.identity, 'image'),
   });

@@ -1,0 +1,107 @@
+/** Each running container has its own range of host user IDs. Its disk stores unshifted IDs, which an ID-mapped mount translates. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { Failure, ifThere, systemCodeOf } from '#common';
+import { loadKoffi } from '#common/system/koffi';
+import { toolEnvironment } from '#common/system/tools';
+import { type Container, runtimeRoot } from './layout.ts';
+
+export const idsPerContainer = 65_536;
+/** Above the default ranges of `/etc/subuid`, and below the users of QEMU's processes. */
+const firstId = 0x5000_0000;
+const rangesMax = 8_192;
+const claims = join(runtimeRoot, 'id-ranges');
+
+/** Returns the host's ID of the container's root. A claim is a symbolic link, which is atomic among all clouds of the machine. */
+export function claimIds({ name }: Container): number {
+  fs.mkdirSync(claims, { recursive: true, mode: 0o700 });
+  const preferred = Number.parseInt(name.slice(0, 6), 16);
+  for (let tried = 0; tried < rangesMax; tried++) {
+    const rootId = firstId + ((preferred + tried) % rangesMax) * idsPerContainer;
+    try {
+      fs.symlinkSync(name, join(claims, String(rootId)));
+      return rootId;
+    } catch (error) {
+      if (systemCodeOf(error) !== 'EEXIST') throw error;
+    }
+  }
+  throw new Failure(
+    'conflict',
+    'no-id-range',
+    `The host already runs ${rangesMax} containers. Add a host`,
+  );
+}
+
+export function releaseIds({ name }: Container): void {
+  for (const claim of ifThere(() => fs.readdirSync(claims)) ?? [])
+    if (ifThere(() => fs.readlinkSync(join(claims, claim))) === name)
+      fs.unlinkSync(join(claims, claim));
+}
+
+/** Mounts `disk` again at `mapped`. Neither mount(8) nor runc can do this in Debian 12. */
+export async function mountMapped(container: Container, rootId: number): Promise<void> {
+  const holder = spawn('unshare', ['--user', 'sh', '-c', 'echo; read line'], {
+    env: toolEnvironment,
+  });
+  const descriptors: number[] = [];
+  try {
+    await Promise.race([once(holder.stdout, 'data'), once(holder, 'exit')]);
+    if (holder.exitCode !== null) throw unavailable();
+    for (const map of ['uid_map', 'gid_map'])
+      fs.writeFileSync(`/proc/${holder.pid}/${map}`, `0 ${rootId} ${idsPerContainer}`);
+    const namespace = fs.openSync(`/proc/${holder.pid}/ns/user`, 'r');
+    descriptors.push(namespace);
+    const tree = syscall(openTree, atCwd, container.path('disk'), cloneAndCloseOnExec);
+    descriptors.push(tree);
+    const attributes = new BigUint64Array([idMap, 0n, 0n, BigInt(namespace)]);
+    syscall(mountSetattr, tree, '', atEmptyPath, attributes, attributes.byteLength);
+    syscall(
+      moveMount,
+      tree,
+      '',
+      atCwd,
+      Buffer.from(`${container.path('mapped')}\0`),
+      fromEmptyPath,
+    );
+  } finally {
+    for (const descriptor of descriptors) fs.closeSync(descriptor);
+    holder.kill('SIGKILL');
+  }
+}
+
+// From <asm/unistd.h>, <linux/fcntl.h> and <linux/mount.h>.
+const [openTree, moveMount, mountSetattr] = [428, 429, 442];
+const atCwd = -100;
+const atEmptyPath = 0x1000;
+const cloneAndCloseOnExec = 0x8_0001;
+const fromEmptyPath = 4;
+const idMap = 0x10_0000n;
+
+let native: ((...values: unknown[]) => unknown) | undefined;
+
+function syscall(
+  ...[number, descriptor, path, flags, pointer, last]: [
+    number,
+    number,
+    string,
+    number,
+    ArrayBufferView?,
+    number?,
+  ]
+): number {
+  native ??= loadKoffi()
+    .load(null)
+    .func('long syscall(long, long, const char *, long, void *, long)');
+  const result = Number(native(number, descriptor, path, flags, pointer ?? null, last ?? 0));
+  if (result < 0) throw unavailable();
+  return result;
+}
+
+const unavailable = (): Failure =>
+  new Failure(
+    'conflict',
+    'no-id-mapping',
+    'The host cannot create an ID-mapped mount. Containers need Linux 5.12 or later with user namespaces',
+  );

@@ -1,0 +1,13 @@
+/** The guests of all drivers in a host's folder, for commands that run without a cloud. */
+import type { Clock } from '#common';
+import { activeContainers } from './container/layout.ts';
+import { powerOffQemu, runningGuests } from './qemu/processes.ts';
+
+export const countGuests = (folder: string): number =>
+  runningGuests(folder).length + activeContainers(folder).length;
+
+export async function powerOffGuests(folder: string, clock: Clock): Promise<void> {
+  await powerOffQemu(folder, clock);
+  for (const container of activeContainers(folder))
+    await (await import('./container/teardown.ts')).tearDown(container, 0, clock);
+}

@@ -1,0 +1,205 @@
+/** The container driver with real containers, and the builder of their disks, without a cloud. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { pack } from 'tar-stream';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { defaultsOf, silentLogger, systemClock } from '#common';
+import { findProcess, signalProcess } from '#common/system/tools';
+import { ensureFeature } from '#server/packages';
+import { buildRootDisk } from '../../../cloud/image/containers/root-disk.ts';
+import { imageSettings } from '../../../cloud/image/settings.ts';
+import { ProcessGuard } from '../../../compute-hooks/availability/process-guard.ts';
+import { frozenState } from '../../../compute-hooks/drivers/container/cgroups.ts';
+import { Containers } from '../../../compute-hooks/drivers/container/containers.ts';
+import { containerOf } from '../../../compute-hooks/drivers/container/layout.ts';
+import { driverContract } from '../../../compute-hooks/drivers/driver.contract.ts';
+import type { GuestDisk, GuestSpec } from '../../../compute-hooks/drivers/driver.ts';
+import { runOk, scratchFolder } from '../../support/cloud.ts';
+import { buildContainerImages } from './container-images.ts';
+
+const scratch = scratchFolder('containers');
+const folder = join(scratch, 'container');
+const never = new AbortController().signal;
+const servers = new Map<number, ChildProcess>();
+const idOf = (number: number): string =>
+  `00000000-0000-4000-8000-${String(number).padStart(12, '0')}`;
+const clock = systemClock;
+const log = silentLogger;
+
+async function buildDisk(archive: string): Promise<string> {
+  const settings = { ...defaultsOf(imageSettings), containerBytesMax: 2 ** 26 };
+  const job = {
+    folder: join(scratch, 'build'),
+    archive: fs.createReadStream(archive),
+    settings,
+    signal: never,
+  };
+  await buildRootDisk(job, async () =>
+    fs.renameSync(join(job.folder, 'disk.ext4'), `${archive}.ext4`),
+  );
+  return `${archive}.ext4`;
+}
+
+let systemDisk: string;
+
+async function disk(number: number): Promise<GuestDisk> {
+  const socketPath = join(scratch, `nbd${number}`);
+  if (!servers.has(number)) {
+    await runOk('cp', [systemDisk, `${socketPath}.raw`]);
+    servers.set(
+      number,
+      spawn('qemu-nbd', ['-k', socketPath, '-f', 'raw', '-t', '-x', 'disk', `${socketPath}.raw`]),
+    );
+    await expect.poll(() => fs.existsSync(socketPath)).toBe(true);
+  }
+  return {
+    id: idOf(number),
+    device: 'vdb',
+    bootIndex: undefined,
+    socketPath,
+    exportName: 'disk',
+    readOnly: false,
+    serial: '',
+  };
+}
+
+const spec = async (number: number): Promise<GuestSpec> => ({
+  id: idOf(number),
+  name: 'guest',
+  vcpus: 1,
+  memoryMib: 64,
+  disks: [{ ...(await disk(100 + number)), device: 'vda', bootIndex: 0 }],
+  ports: [],
+  configDrive: undefined,
+});
+
+const openDriver = (): Containers =>
+  new Containers({
+    folder,
+    consoleBytesMax: 2 ** 20,
+    dnsServers: [],
+    prepare: () => ensureFeature('containers', 'Containers'),
+    clock,
+    log,
+  });
+
+beforeAll(async () => {
+  systemDisk = await buildDisk((await buildContainerImages(scratch)).system);
+});
+afterAll(() => {
+  for (const server of servers.values()) server.kill('SIGKILL');
+  fs.rmSync(scratch, { recursive: true });
+});
+
+driverContract('The container driver', async () => {
+  let hypervisor = openDriver();
+  const init = (id: string): string => containerOf(folder, id).path('init');
+  return {
+    hypervisor,
+    spec,
+    disk,
+    countDisks: async (id) =>
+      1 + Number(fs.statSync(`/proc/${findProcess(init(id))}/root/dev/vdb`).size > 0),
+    other: () => Promise.reject(new Error('Containers do not migrate live')),
+    restarted: async () => {
+      await hypervisor.close();
+      hypervisor = openDriver();
+      return hypervisor;
+    },
+    kill: async (id) => signalProcess(init(id), 'SIGKILL'),
+    close: () => hypervisor.close(),
+  };
+});
+
+describe('a running container', () => {
+  const container = containerOf(folder, idOf(1));
+  let driver: Containers;
+  beforeAll(() => {
+    driver = openDriver();
+    return () => driver.remove(container.id).then(() => driver.close());
+  });
+  const leftovers = (): Promise<string> =>
+    runOk('sh', [
+      '-c',
+      '{ cat /proc/mounts; losetup; ls -l /proc/[0-9]*/cwd /run/pileus-containers/ /run/pileus-containers/id-ranges /sys/fs/cgroup/pileus-containers /sys/fs/cgroup/*/pileus-containers; } | sed -n /$0/p',
+      container.name,
+    ]);
+
+  test.each(['conmon', `nbd/${idOf(101)}/nbdfuse`, `nbd/${idOf(101)}/qemu-storage-daemon`])(
+    'is shut off, and leaves nothing, after kill -9 of %s',
+    async (process) => {
+      await driver.start(await spec(1), never);
+      expect(await leftovers()).not.toBe('');
+      signalProcess(container.path(process), 'SIGKILL');
+      await expect.poll(leftovers, { interval: 1_000, timeout: 30_000 }).toBe('');
+      expect(await driver.power(container.id)).toBe('off');
+    },
+  );
+
+  test('is frozen while its host has no lease, and can then be removed without its disk', async () => {
+    await driver.start(await spec(1), never);
+    const guard = new ProcessGuard({
+      folder: scratch,
+      deadlineFile: join(scratch, 'deadline'),
+      hypervisor: driver,
+      clock,
+      log,
+    });
+    const isFrozen = (): boolean =>
+      fs.readFileSync(join(container.folder, 'freezer'), 'utf8').trim() === frozenState();
+    guard.pause();
+    await expect.poll(isFrozen).toBe(true);
+    guard.extend(clock.monotonicMs() + 1_000);
+    expect(isFrozen()).toBe(false);
+    // From here on only the watchdog guards it.
+    guard.close();
+    await expect.poll(isFrozen).toBe(true);
+    servers.get(101)?.kill('SIGKILL');
+    await guard.removeAllBut([]);
+    guard.disarm();
+    await expect.poll(leftovers, { interval: 1_000, timeout: 30_000 }).toBe('');
+  });
+});
+
+describe('an archive', () => {
+  type Entry = Parameters<ReturnType<typeof pack>['entry']>[0];
+  const outside = join(scratch, 'outside');
+  beforeAll(() => fs.writeFileSync(outside, 'of the host'));
+
+  async function buildFrom(entries: readonly Entry[]): Promise<string> {
+    const archive = pack();
+    for (const entry of entries) archive.entry(entry, Buffer.alloc(entry.size ?? 0));
+    archive.finalize();
+    fs.writeFileSync(join(scratch, 'archive.tar'), await buffer(archive));
+    return await buildDisk(join(scratch, 'archive.tar'));
+  }
+
+  test.each<[string, Entry[]]>([
+    ['a path that leads outside', [{ name: '../../../outside' }]],
+    [
+      'a file behind a symbolic link',
+      [{ name: 'link', type: 'symlink', linkname: scratch }, { name: 'link/outside' }],
+    ],
+    ['a hard link to a host file', [{ name: 'link', type: 'link', linkname: outside }]],
+    [
+      'a link as its root',
+      [{ name: 'metadata.yaml' }, { name: 'rootfs', type: 'symlink', linkname: '/work' }],
+    ],
+    ['too much data', [{ name: 'large', size: 2 ** 26 }]],
+  ])('with %s is refused', async (_name, entries) => {
+    await expect(buildFrom(entries)).rejects.toMatchObject({ code: 'conversion-failed' });
+    expect(fs.readFileSync(outside, 'utf8')).toBe('of the host');
+  });
+
+  test('loses its devices, and keeps owners and modes', async () => {
+    const built = await buildFrom([
+      { name: 'device', type: 'character-device', devmajor: 1, devminor: 3 },
+      { name: 'program', mode: 0o4755, uid: 33, gid: 34 },
+    ]);
+    const listing = await runOk('debugfs', ['-R', 'ls -p /rootfs', built]);
+    expect(listing).toContain('/104755/33/34/program/');
+    expect(listing).not.toContain('device');
+  });
+});
