@@ -1,10 +1,10 @@
-/** Reads and writes of all NBD connections. A relayed connection counts at the volume's holder. */
+/** Reads, writes and flushes of all NBD connections. A relayed connection counts at the volume's holder. */
 import { type Count, Counts, type Metrics } from '#common';
 import { command } from './protocol.ts';
 
 /** By NBD command. */
 export type IoCounts = Readonly<
-  Record<number, { readonly requests: Count; readonly bytes: Count }>
+  Record<number, { readonly requests: Count; readonly bytes?: Count }>
 >;
 
 export function countIo(registry: Metrics): IoCounts {
@@ -16,5 +16,10 @@ export function countIo(registry: Metrics): IoCounts {
     requests: requests.line({ direction }),
     bytes: bytes.line({ direction }),
   });
-  return { [command.read]: lines('read'), [command.write]: lines('write') };
+  const flushes = counter('pileus_volume_flushes_total', 'NBD flush requests').line({});
+  return {
+    [command.flush]: { requests: flushes },
+    [command.read]: lines('read'),
+    [command.write]: lines('write'),
+  };
 }

@@ -163,7 +163,7 @@ export class Transmission {
     const counts = this.options.counts[request.type];
     if (counts !== undefined && error === 0) {
       counts.requests.value += 1;
-      counts.bytes.value += request.length;
+      if (counts.bytes !== undefined) counts.bytes.value += request.length;
     }
     if (request.type === command.write) return this.beginWrite(request, error, bytes, at);
     if (error !== 0) this.refuse(request, error);

@@ -16,7 +16,7 @@ export class ProjectClient {
   async call<T = Json>(
     method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE',
     path: string,
-    body?: Json,
+    body?: Json | Buffer,
   ): Promise<T> {
     const base = this.cloud.info.endpoints.identity.replace(/\/v3$/, '');
     this.token ??= await this.login(base);
@@ -24,10 +24,16 @@ export class ProjectClient {
       method,
       headers: {
         'x-auth-token': this.token,
-        ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+        ...(body === undefined
+          ? {}
+          : {
+              'content-type': Buffer.isBuffer(body)
+                ? 'application/octet-stream'
+                : 'application/json',
+            }),
         'openstack-api-version': 'compute 2.90,volume 3.59',
       },
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+      ...(body === undefined ? {} : { body: Buffer.isBuffer(body) ? body : JSON.stringify(body) }),
     });
     const text = await answer.body.text();
     if (answer.statusCode >= 400)
