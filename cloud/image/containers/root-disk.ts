@@ -34,7 +34,7 @@ elif [ -f archive/oci-layout ]; then source=oci:archive
 elif [ -f archive/metadata.yaml ] && [ -d archive/rootfs ]; then mv archive/rootfs rootfs
 else mv archive rootfs; fi
 if [ -n "\${source-}" ]; then
-  skopeo --insecure-policy --tmpdir /work/tmp copy --quiet --dest-oci-accept-uncompressed-layers "$source" oci:layout:image
+  skopeo --insecure-policy --tmpdir /work/tmp copy --quiet --dest-compress-format gzip --dest-compress-level 1 "$source" oci:layout:image
   rm -rf archive
   umoci --log error raw unpack --image layout:image rootfs
   umoci --log error raw runtime-config --image layout:image --rootfs rootfs config.json

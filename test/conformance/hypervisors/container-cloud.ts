@@ -1,9 +1,11 @@
 /** A cloud for container tests, with a routed and an isolated network. */
+
 import * as fs from 'node:fs';
 import { expect } from 'vitest';
 import { TestCloud } from '../../support/cloud.ts';
 import { ConsoleClient } from '../../support/console-client.ts';
 import { ProjectClient } from '../../support/project-client.ts';
+import { until } from '../../support/until.ts';
 
 export const serversPath = '/compute/v2.1/servers';
 
@@ -94,10 +96,10 @@ export class ContainerCloud {
       await this.api.call('POST', `${path}/import`, {
         method: { name: 'web-download', uri: source },
       });
-    await expect
-      .poll(async () => (await this.api.call('GET', path)).status, patience)
-      .not.toBe('importing');
-    const image = await this.api.call('GET', path);
+    const image = await until(
+      () => this.api.call('GET', path),
+      ({ status }) => status !== 'importing',
+    );
     expect(image.status, String(image.os_glance_failed_reason)).toBe('active');
     return id;
   }
@@ -124,13 +126,11 @@ export class ContainerCloud {
   async reaches(id: string, status: string): Promise<Server> {
     const get = async () =>
       (await this.api.call<{ server: Server }>('GET', `${serversPath}/${id}`)).server;
-    await expect
-      .poll(get, patience)
-      .toMatchObject({
-        status: expect.stringMatching(`${status}|ERROR`),
-        'OS-EXT-STS:task_state': null,
-      });
-    const server = await get();
+    const server = await until(
+      get,
+      (now) => [status, 'ERROR'].includes(now.status) && now['OS-EXT-STS:task_state'] === null,
+      90,
+    );
     expect(server.status, server.fault?.message).toBe(status);
     return server;
   }
