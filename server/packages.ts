@@ -58,7 +58,9 @@ export function ensurePackages(names: readonly string[], why: string): void {
 /** These packages start services of their own names, which the cloud does not use: it runs its own daemons. */
 const unitsOf = (packages: readonly string[]): string[] =>
   fs.existsSync('/run/systemd/system')
-    ? packages.filter((name) => /^(ovn|openvswitch)-|^(haproxy|suricata)$/.test(name))
+    ? packages.filter((name) =>
+        /^(ovn|openvswitch)-|^(haproxy|suricata|strongswan-starter)$/.test(name),
+      )
     : [];
 
 const execFileAsync = promisify(execFile);

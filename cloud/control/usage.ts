@@ -14,6 +14,7 @@ const kinds = [
   'snapshot',
   'backup',
   'image',
+  'vpn',
   'floating-ip',
   'object-storage',
   'object-traffic',

@@ -9,6 +9,7 @@ import type { NetworkTables } from './migrations.ts';
 import type { Document, Kind, Kinds, NewDocument } from './model/documents.ts';
 import { notFound } from './model/not-found.ts';
 import * as store from './model/store.ts';
+import type { Cipher } from './resources/vpn/documents.ts';
 import type { NetworkSettings } from './settings.ts';
 
 export type { Db, Tx } from './model/store.ts';
@@ -26,6 +27,8 @@ export interface CoreOptions extends ServiceParts {
   readonly settings: NetworkSettings;
   /** Bytes that the mesh between members adds to tunnels. New networks leave room for them by default. */
   readonly meshOverhead?: number;
+  /** Encrypts the keys of VPNs. */
+  readonly cipher?: Cipher;
   /** Tells followers of the cloud's feed, in the change's transaction. */
   emit(transaction: AnyTransaction, event: NewEvent): Promise<void>;
 }
@@ -43,6 +46,7 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
   readonly quotas: Quotas;
   readonly settings: NetworkSettings;
   readonly meshOverhead: number;
+  readonly cipher: Cipher | undefined;
   readonly emit: CoreOptions['emit'];
   /** Replaced when OVN is there. */
   observed: Observed = { isUp: () => false, available: false, refusalOf: () => undefined };
@@ -55,6 +59,7 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
     super(options);
     this.quotas = options.quotas;
     this.settings = options.settings;
+    this.cipher = options.cipher;
     this.meshOverhead = options.meshOverhead ?? 0;
     this.emit = options.emit;
   }

@@ -19,6 +19,8 @@ import { type OutsideTraffic, outsideTraffic } from './outside-traffic.ts';
 import type { Drift } from './ovn/reconciler.ts';
 import { ensurePublic, hostAddress } from './resources/public-network.ts';
 import { declareQuotas } from './resources/quotas.ts';
+import { wireguardHooks } from './resources/vpn/remote-users.ts';
+import { ipsecHooks } from './resources/vpn/tunnels.ts';
 import { type ServerPorts, serverPorts } from './servers.ts';
 import { type Authenticate, networkService } from './service.ts';
 
@@ -77,6 +79,8 @@ export interface Networks {
 
 export async function createNetworks(options: NetworksOptions): Promise<Networks> {
   const core = new NetworkCore(options);
+  core.functions.register('ipsec', ipsecHooks(core));
+  core.functions.register('wireguard', wireguardHooks(core));
   declareQuotas(core);
   let backend: Backend | undefined;
   let handler: MetadataHandler | undefined;

@@ -1,5 +1,7 @@
 /** Who may do what: upstream's secure defaults as data. `admin` on any project is an administrator of all networks. */
+
 import type { PolicyRules } from '#cloud/api';
+import { vpnKinds } from './resources/vpn/documents.ts';
 
 const admin = 'rule:admin_only';
 const member = 'role:member and project_id:%(project_id)s';
@@ -38,6 +40,12 @@ export const networkRules: PolicyRules = {
   shared: 'True:%(shared)s',
   external: 'True:%(router:external)s',
   network_device: 'True:%(network_device)s',
+
+  ...named([...vpnKinds.flatMap(changes), 'get_ipsec_site_connection:psk'], adminOrMember),
+  ...named(
+    vpnKinds.map((kind) => `get_${kind}`),
+    adminOrReader,
+  ),
 
   ...named(
     [

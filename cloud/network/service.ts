@@ -1,4 +1,5 @@
 /** The network service's HTTP API: every route, the policy, the dialect. */
+
 import {
   apiService,
   type Caller,
@@ -35,6 +36,11 @@ import { onboardRoute } from './resources/subnet-onboarding.ts';
 import { addressScopes, subnetPoolActions, subnetPools } from './resources/subnet-pools.ts';
 import { subnets } from './resources/subnets.ts';
 import { trunkActions, trunks } from './resources/trunks.ts';
+import { cryptoPolicies } from './resources/vpn/crypto-policies.ts';
+import { endpointGroups } from './resources/vpn/endpoint-groups.ts';
+import { remoteUsers } from './resources/vpn/remote-users.ts';
+import { vpnServices } from './resources/vpn/services.ts';
+import { siteConnections } from './resources/vpn/site-connections.ts';
 
 export type Authenticate = (token: string, line: RequestLine) => Promise<Caller | undefined>;
 
@@ -68,6 +74,12 @@ function eachResource(core: NetworkCore, tagged: Taker, plain: Taker): void {
   tagged(trunks(core));
   tagged(qosPolicies(core));
   plain(portForwardings(core));
+  plain(cryptoPolicies(core, 'ikepolicy'));
+  plain(cryptoPolicies(core, 'ipsecpolicy'));
+  plain(endpointGroups(core));
+  plain(vpnServices(core));
+  plain(siteConnections(core));
+  plain(remoteUsers(core));
   plain(flavors(core));
   plain(serviceProfiles(core));
   plain(rbacPolicies(core));

@@ -13,6 +13,7 @@ export type UsageKind =
   | 'snapshot'
   | 'backup'
   | 'image'
+  | 'vpn'
   | 'floating-ip'
   | 'object-storage'
   /** Counted, see `countUsage`. */

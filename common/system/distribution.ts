@@ -10,6 +10,8 @@ export type Feature =
   | 'iscsi'
   | 'guest'
   | 'demo'
+  | 'ipsec'
+  | 'wireguard'
   | 'networks'
   | 'namespaces'
   | 'address';
@@ -57,6 +59,13 @@ const debian: Family = {
     iscsi: ['tgt', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
     guest: ['qemu-system-x86', 'qemu-utils', 'e2fsprogs', 'util-linux'],
     demo: ['python3-openstackclient', 'openssh-client'],
+    ipsec: [
+      'strongswan-charon',
+      'strongswan-starter',
+      'libcharon-extra-plugins',
+      'libstrongswan-standard-plugins',
+    ],
+    wireguard: ['wireguard-go'],
     networks: ['openvswitch-switch', 'ovn-central', 'ovn-host', 'iproute2', 'ethtool', 'nftables'],
     namespaces: ['iproute2'],
     address: ['keepalived', 'iproute2'],
@@ -91,6 +100,8 @@ const fedora: Family = {
     iscsi: ['scsi-target-utils', 'nbdfuse', 'qemu-img'],
     guest: [],
     demo: ['python3-openstackclient', 'openssh-clients'],
+    ipsec: ['strongswan', 'strongswan-libipsec'],
+    wireguard: ['wireguard-go'],
     networks: ['openvswitch', 'ovn-central', 'ovn-host', 'iproute', 'ethtool', 'nftables'],
     namespaces: ['iproute'],
     address: ['keepalived', 'iproute'],
@@ -139,6 +150,8 @@ const unknown: Family = {
     iscsi: ['tgtd', 'nbdfuse', 'qemu-storage-daemon'],
     guest: [],
     demo: ['openstack', 'ssh'],
+    ipsec: ['charon'],
+    wireguard: ['wireguard-go'],
     networks: ['ovs-vswitchd', 'ovn-northd', 'ovn-controller', 'ip', 'ethtool', 'nft'],
     namespaces: ['ip'],
     address: ['keepalived', 'ip'],

@@ -11,6 +11,7 @@ import {
   type Networks,
   physicalNetworksOf,
 } from '#cloud/network';
+import { type MasterKeys, PayloadCipher } from '#cloud/secret';
 import { systemClock, systemNet, type Undo } from '#common';
 import type { Members } from '#compute-hooks';
 import type { DataFolder } from '#membership/data-folder';
@@ -37,6 +38,7 @@ export interface NetworkParts extends Pick<Controller, 'state' | 'quotas' | 'eve
   readonly folder: DataFolder;
   readonly identity: Identity;
   readonly place: Place;
+  readonly masterKeys: MasterKeys;
 }
 
 export async function openNetworks(
@@ -54,6 +56,7 @@ export async function openNetworks(
       memberHosts && settings.tunnelNic === ''
         ? meshOverhead(await ipOf(memberHosts.controller.self.host))
         : 0,
+    cipher: new PayloadCipher(parts.masterKeys, context.random),
     authenticate: authenticatorFor(parts.identity, 'network'),
     clock: systemClock,
     random: context.random,

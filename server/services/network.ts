@@ -15,7 +15,7 @@ export const open: OpenService<'network'> = async (parts) => {
   const { members, memberHosts } = parts.services.get('host-registry');
   await beginUsage(controller.state, 'floating-ip', systemClock.nowUs(), floatingNow);
   const networks = await openNetworks(
-    { ...controller, folder, place, members, memberHosts },
+    { ...controller, folder, place, members, memberHosts, masterKeys: parts.data.objects.keys },
     context,
     opened,
   );

@@ -22,6 +22,7 @@ const factTypes: Readonly<Record<UsageKind, Readonly<Record<string, FactType>>>>
   snapshot: { size_gib: 'number' },
   backup: { size_gib: 'number', incremental: 'boolean' },
   image: { size_bytes: 'number' },
+  vpn: { type: ['service', 'site-connection', 'remote-user'] },
   'floating-ip': { network: 'id' },
   'object-storage': { containers: 'number', objects: 'number', bytes: 'number' },
   'object-traffic': { requests: 'number', incoming_bytes: 'number', outgoing_bytes: 'number' },

@@ -12,6 +12,7 @@ export const chargedKinds = [
   'snapshot',
   'backup',
   'image',
+  'vpn',
   'floating-ip',
   'object-storage',
   'object-traffic',

@@ -41,7 +41,7 @@ export class Declarations implements NetworkFunctions {
     ownerIds: readonly string[],
     tx?: AnyTransaction,
   ): Promise<ReadonlyMap<string, NetworkFunction>> {
-    const db = tx === undefined ? this.core.db : tablesOf<NetworkTables>(tx);
+    const db = tx === undefined || tx === this.core.db ? this.core.db : tablesOf<NetworkTables>(tx);
     const owner = ownerIds.map((id) => `${kind} ${id}`);
     const found = await this.core.list(db, 'function', { by: { owner } });
     return new Map(found.map((stored) => [stored.ownerId, stored]));

@@ -1,5 +1,7 @@
 /** What every kind of network resource looks like, by the API's own attribute names. */
+
 import type { NetworkFunction } from '../functions/interface.ts';
+import type { VpnKinds } from '../resources/vpn/documents.ts';
 
 export interface Document {
   readonly id: string;
@@ -230,7 +232,7 @@ export interface ServiceProfile extends Document {
 }
 
 /** Kind → its document: the whole model. */
-export interface Kinds {
+export interface Kinds extends VpnKinds {
   network: Network;
   subnet: Subnet;
   port: Port;

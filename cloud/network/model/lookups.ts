@@ -1,4 +1,5 @@
 /** The values that documents are found by without reading them all: one list per kind. */
+import { vpnLookups } from '../resources/vpn/documents.ts';
 import type { Kind, Kinds } from './documents.ts';
 
 type Values = Readonly<Record<string, string | null | undefined | readonly string[]>>;
@@ -28,7 +29,11 @@ const of: { readonly [K in Kind]: (document: Kinds[K]) => Values } = {
     qos_policy_id: router.external_gateway_info?.qos_policy_id,
     flavor_id: router.flavor_id,
   }),
-  function: ({ kind, ownerId }) => ({ owner: `${kind} ${ownerId}` }),
+  function: ({ kind, ownerId, transit }) => ({
+    owner: `${kind} ${ownerId}`,
+    router: transit?.routerId,
+  }),
+  ...vpnLookups,
   floatingip: (floating) => ({
     port_id: floating.port_id,
     router_id: floating.router_id,

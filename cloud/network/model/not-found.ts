@@ -1,6 +1,8 @@
 /** What is said of something that is not there, or that the caller may not know of. */
+
 import type { Failure } from '#common';
 import { fail, type NetworkCode } from '../failures.ts';
+import { vpnNotFound } from '../resources/vpn/documents.ts';
 import type { Kind } from './documents.ts';
 
 const sentences: Readonly<Record<Kind, readonly [NetworkCode, (id: string) => string]>> = {
@@ -9,6 +11,7 @@ const sentences: Readonly<Record<Kind, readonly [NetworkCode, (id: string) => st
   port: ['port-not-found', (id) => `Port ${id} could not be found.`],
   router: ['router-not-found', (id) => `Router ${id} could not be found`],
   function: ['resource-not-found', (id) => `Network function ${id} could not be found.`],
+  ...vpnNotFound,
   floatingip: ['floating-ip-not-found', (id) => `Floating IP ${id} could not be found`],
   port_forwarding: [
     'port-forwarding-not-found',

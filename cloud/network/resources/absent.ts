@@ -14,7 +14,6 @@ export const absent: Readonly<Record<string, string>> = {
   local_ips: 'Local IPs',
   ndp_proxies: 'NDP proxies',
   'fwaas/firewall_groups': 'Firewalls',
-  'vpn/vpnservices': 'VPN',
   'bgp-speakers': 'BGP',
 };
 

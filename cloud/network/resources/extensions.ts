@@ -448,4 +448,7 @@ export const extensions: readonly Extension[] = [
     'Provides ability to propagate port uplink status.',
     '2018-05-31T18:00:00-00:00',
   ),
+  has('vpn-endpoint-groups', 'VPN Endpoint Groups', 'VPN endpoints', '2015-08-04T10:00:00-00:00'),
+  has('vpn-remote-users', 'VPN remote users', 'Access by WireGuard', '2026-12-28T10:00:00-00:00'),
+  has('vpnaas', 'VPN service', 'Extension for VPN service', '2013-05-29T10:00:00-00:00'),
 ];

@@ -327,6 +327,13 @@ async function updateSubnet(
 
 /** An address that follows from the prefix and a MAC goes with the subnet, as it came with it; one that was given out keeps it. */
 async function removeSubnet(core: NetworkCore, tx: Tx, subnet: Subnet): Promise<void> {
+  const where = { projectId: subnet.project_id, by: { endpoints: subnet.id } };
+  const [group] = await core.list(tx, 'endpoint_group', where);
+  if (group !== undefined)
+    throw fail(
+      'subnet-in-use-by-endpoint-group',
+      `Subnet ${subnet.id} is used by endpoint group ${group.id}. Delete the group first.`,
+    );
   const ports = await core.list(tx, 'port', { by: { subnet_id: subnet.id } });
   const inUse = ports.filter(
     ({ device_owner: owner }) =>

@@ -1,4 +1,5 @@
 /** A network service on a random port, with tokens that say who bears them (`project/role,role/user`); for tests. */
+import { PayloadCipher } from '#cloud/secret';
 import type { State } from '#cloud/state';
 import { usageMigrations } from '#cloud/usage';
 import { defaultsOf } from '#common';
@@ -41,6 +42,8 @@ export interface World {
   close(): Promise<void>;
 }
 
+const key = Buffer.alloc(32, 7);
+
 export const admin = 'root/admin/root';
 export const alice = 'aaaa/member,reader/alice';
 export const bob = 'bbbb/member,reader/bob';
@@ -59,6 +62,10 @@ export async function openWorld(
         settings: { ...defaultsOf(networkSettings), ...settings },
         emit: async () => undefined,
         authenticate: bearerOf,
+        cipher: new PayloadCipher(
+          { makeKey: async () => ({ key, sealed: '' }), openKey: async () => key },
+          parts.random,
+        ),
       });
       await networks.ensurePublic('root', '172.24.4.0/24');
       return { networks, services: { '/network': networks.service } };

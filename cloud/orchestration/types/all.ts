@@ -1,4 +1,5 @@
 /** Every type there is, and older names of some. */
+
 import { alarmTypes } from './alarm/alarms.ts';
 import {
   ec2Address,
@@ -53,6 +54,7 @@ import {
 import { qosPolicy, qosRules } from './network/qos.ts';
 import { extraRoute, extraRouteSet } from './network/routes.ts';
 import { addressScope, providerNet, rbacPolicy, trunk } from './network/shared.ts';
+import { vpnTypes } from './network/vpn.ts';
 import { bucket, container } from './object/containers.ts';
 import { swiftSignal, swiftSignalHandle } from './object/signals.ts';
 import { quotaTypes } from './quotas.ts';
@@ -67,6 +69,7 @@ const all: readonly ResourceType[] = [
   ...[server, keyPair, serverGroup, volume, volumeAttachment, webImage, glanceImage, secret],
   ...[net, subnet, router, routerInterface, port, providerNet, trunk],
   ...[securityGroup, securityGroupRule, floatingIp, floatingIpAssociation],
+  ...vpnTypes,
   ...[extraRoute, extraRouteSet, addressScope, rbacPolicy, qosPolicy, ...qosRules],
   ...[value, none, randomString, testResource, stack, resourceGroup, resourceChain, delay],
   ...[flavor, volumeType, encryptedVolumeType, subnetPool, project, user, group, role],

@@ -5,6 +5,7 @@ export const usedKinds = [
   'snapshot',
   'backup',
   'image',
+  'vpn',
   'floating-ip',
   'object-storage',
   'object-traffic',

@@ -259,6 +259,7 @@ export const words: PageWords = {
       snapshot: 'اللقطات',
       backup: 'النسخ الاحتياطية',
       image: 'الصور',
+      vpn: 'شبكات VPN',
       'floating-ip': 'عناوين IP العائمة',
       'object-storage': 'تخزين الكائنات',
       'object-traffic': 'حركة تخزين الكائنات',

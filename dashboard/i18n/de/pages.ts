@@ -275,6 +275,7 @@ export const words: PageWords = {
       snapshot: 'Snapshots',
       backup: 'Sicherungen',
       image: 'Abbilder',
+      vpn: 'VPNs',
       'floating-ip': 'Floating IPs',
       'object-storage': 'Objektspeicher',
       'object-traffic': 'Objektspeicher-Datenverkehr',

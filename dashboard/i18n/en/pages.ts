@@ -274,6 +274,7 @@ export const words = {
       snapshot: 'Snapshots',
       backup: 'Backups',
       image: 'Images',
+      vpn: 'VPNs',
       'floating-ip': 'Floating IPs',
       'object-storage': 'Object storage',
       'object-traffic': 'Object storage traffic',

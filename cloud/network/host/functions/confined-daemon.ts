@@ -101,7 +101,10 @@ export class ConfinedDaemon {
     return run('nsenter', [`--net=/run/netns/${this.namespace}`, ...command], { env });
   }
 
-  private confinement({ capabilities = [], reads = [] }: FunctionKind, files: string): string[] {
+  private confinement(
+    { capabilities = [], reads = [], configAt = configFolder }: FunctionKind,
+    files: string,
+  ): string[] {
     const { folder } = this;
     const kept = ['-all', ...capabilities.map((name) => `+${name}`)].join(',');
     const tun = '/dev/net/tun';
@@ -110,7 +113,7 @@ export class ConfinedDaemon {
       ['--dir', '/etc', '--proc', '/proc', '--dev', '/dev'],
       ...['/usr', '/bin', '/sbin', '/lib', '/lib64', '/etc/ld.so.cache', ...reads].map(readOnly),
       capabilities.includes('net_admin') ? ['--dir', '/dev/net', '--dev-bind', tun, tun] : [],
-      ['--ro-bind', folder.path(files), configFolder, '--bind', folder.path('run'), runFolder],
+      ['--ro-bind', folder.path(files), configAt, '--bind', folder.path('run'), runFolder],
       ['--dir', '/var', '--symlink', runFolder, '/var/run', '--chdir', '/'],
       ['prlimit', `--fsize=${fileBytesMax}`, `--nproc=${threadsMax}`, '--core=0'],
       ['setpriv', `--reuid=${folder.uid}`, `--regid=${folder.uid}`, '--clear-groups'],

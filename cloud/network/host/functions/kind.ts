@@ -21,7 +21,9 @@ export interface FunctionKind<Shape extends TSchema = TSchema> {
   readonly command: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
   /** Ports below 1024 need none. `net_admin` comes with /dev/net/tun. */
-  readonly capabilities?: readonly ('net_admin' | 'net_raw')[];
+  readonly capabilities?: readonly ('net_admin' | 'net_raw' | 'net_bind_service')[];
+  /** Replaces `configFolder`, for a daemon whose security profile prescribes a path. */
+  readonly configAt?: string;
   /** Paths of the machine that the daemon may read, besides /usr. */
   readonly reads?: readonly string[];
   /** Adds the device `mon0`, whose other end is on the integration bridge but is no logical port. */

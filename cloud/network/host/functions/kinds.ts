@@ -3,4 +3,7 @@ import type { FunctionKind } from './kind.ts';
 
 export type FunctionKinds = Readonly<Record<string, () => Promise<FunctionKind>>>;
 
-export const functionKinds: FunctionKinds = {};
+export const functionKinds: FunctionKinds = {
+  ipsec: async () => (await import('./vpn/ipsec.ts')).ipsec,
+  wireguard: async () => (await import('./vpn/wireguard.ts')).wireguard,
+};

@@ -1,4 +1,5 @@
 /** A router's gateway: a port of its own on an external network, whose first address is what SNAT shows. */
+
 import type { Asker } from '../../caller.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { fail } from '../../failures.ts';
@@ -8,6 +9,7 @@ import { makePort } from '../ports/making.ts';
 import { removePort } from '../ports/removing.ts';
 import { checkQos, checkQosChange } from '../qos-choice.ts';
 import { visibleNetwork } from '../subnets.ts';
+import { refuseUsedByVpn } from '../vpn/gateways.ts';
 import { checkOverlap } from './interfaces.ts';
 
 type Wanted = Omit<Partial<GatewayInfo>, 'external_fixed_ips'> & {
@@ -103,6 +105,7 @@ async function moveGateway(
 export async function removeGateway(core: NetworkCore, tx: Tx, router: Router): Promise<Router> {
   const held = router.external_gateway_info;
   if (held === null) return router;
+  await refuseUsedByVpn(core, tx, router.id);
   const floating = await core.list(tx, 'floatingip', { by: { router_id: router.id } });
   if (floating.length > 0)
     throw fail(

@@ -1,4 +1,5 @@
 /** Router interfaces, added and removed by subnet (which takes the gateway IP) or by port. */
+
 import { cidrOf, contains, overlaps, parseIp } from '../../addresses/ip.ts';
 import type { Asker } from '../../caller.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
@@ -10,6 +11,7 @@ import { isUuid } from '../../model/readers.ts';
 import { makePort } from '../ports/making.ts';
 import { removePort } from '../ports/removing.ts';
 import { visibleNetwork } from '../subnets.ts';
+import { refuseRemoteRange, refuseUsedByVpn } from '../vpn/gateways.ts';
 
 export const interfaceOwner = 'network:router_interface';
 
@@ -100,6 +102,7 @@ export async function checkOverlap(
   const ports = await core.list(tx, 'port', { by: { device_id: router.id } });
   const ids = ports.flatMap((port) => port.fixed_ips.map((fixed) => fixed.subnet_id));
   if (ids.includes(subnet.id)) throw bad(`Router already has a port on subnet ${subnet.id}`);
+  await refuseRemoteRange(core, tx, router.id, subnet);
   for (const other of await core.list(tx, 'subnet', { ids }))
     if (overlaps(cidrOf(other.cidr), cidrOf(subnet.cidr)))
       throw bad(
@@ -152,6 +155,7 @@ async function checkUnused(core: NetworkCore, tx: Tx, router: Router, leg: Port)
   const subnets = await core.list(tx, 'subnet', {
     ids: leg.fixed_ips.map((fixed) => fixed.subnet_id),
   });
+  await refuseUsedByVpn(core, tx, router.id, subnets);
   for (const floating of await core.list(tx, 'floatingip', { by: { router_id: router.id } })) {
     const port = await core.find(tx, 'port', floating.port_id ?? '');
     const behind = subnets.find((subnet) =>

@@ -1,0 +1,84 @@
+/** What all VPN resources share: their addresses in the API, quotas, usage records and references. */
+import { endUsage, setUsage } from '#cloud/usage';
+import type { Asker } from '../../caller.ts';
+import type { Db, NetworkCore, Tx } from '../../core.ts';
+import { fail, type NetworkCode } from '../../failures.ts';
+import { type Attributes, type Input, standard } from '../../model/attributes.ts';
+import type { Document, Kind, Kinds, NewDocument } from '../../model/documents.ts';
+import { notFound } from '../../model/not-found.ts';
+import { name } from '../../model/readers.ts';
+import type { Cipher, SiteConnection, VpnKinds } from './documents.ts';
+
+const { tags: _, ...untagged } = standard(name);
+export const commonAttributes: Attributes = untagged;
+
+export const declared = <K extends keyof VpnKinds>(kind: K, path: string) => ({
+  kind,
+  member: kind,
+  rule: kind,
+  collection: path.replaceAll('-', '_'),
+  path: `/v2.0/vpn/${path}`,
+  indexed: {},
+});
+
+const usageTypes: Partial<Record<Kind, string>> = {
+  vpnservice: 'service',
+  ipsec_site_connection: 'site-connection',
+  remote_user: 'remote-user',
+};
+
+/** `values` have been read by the resource's attributes. */
+export async function insert<K extends keyof VpnKinds>(
+  core: NetworkCore,
+  tx: Tx,
+  kind: K,
+  values: Input,
+): Promise<Kinds[K]> {
+  const document = await core.insert(tx, kind, { id: core.newId(), ...values } as NewDocument<K>);
+  await core.count(tx, kind, document);
+  const { id, project_id: projectId, createdAtUs } = document;
+  const type = usageTypes[kind];
+  if (type !== undefined) await setUsage(tx, { kind: 'vpn', id, projectId }, { type }, createdAtUs);
+  return document;
+}
+
+export async function removeCharged(core: NetworkCore, tx: Tx, document: Document): Promise<void> {
+  await endUsage(tx, { kind: 'vpn', id: document.id }, core.nowUs());
+  await core.remove(tx, document);
+}
+
+export async function getOwn<K extends Kind>(
+  core: NetworkCore,
+  tx: Tx,
+  [kind, id]: readonly [K, unknown],
+  asker: Asker,
+): Promise<Kinds[K]> {
+  const found = await core.get(tx, kind, String(id));
+  if (!asker.isAdmin && found.project_id !== asker.projectId) throw notFound(kind, found.id);
+  return found;
+}
+
+export const connectionsUsing = (
+  core: NetworkCore,
+  db: Db,
+  id: string,
+): Promise<SiteConnection[]> => core.list(db, 'ipsec_site_connection', { by: { uses: id } });
+
+export async function refuseUsed(
+  core: NetworkCore,
+  tx: Tx,
+  id: string,
+  [code, what]: readonly [NetworkCode, string],
+): Promise<void> {
+  const [user] = await connectionsUsing(core, tx, id);
+  if (user !== undefined)
+    throw fail(
+      code,
+      `${what} ${id} is in use by IPsec site connection ${user.id}. Delete the connection first.`,
+    );
+}
+
+export function cipherOf({ cipher }: NetworkCore): Cipher {
+  if (cipher !== undefined) return cipher;
+  throw fail('service-unavailable', 'VPN keys cannot be stored, because there is no master key.');
+}

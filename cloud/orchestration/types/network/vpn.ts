@@ -1,0 +1,117 @@
+/** VPNaaS. The network service checks the names of algorithms. */
+import { entityType } from '../entity.ts';
+import {
+  boolean,
+  found,
+  inPlace,
+  integer,
+  list,
+  map,
+  needed,
+  oneOf,
+  type Property,
+  type Schema,
+  text,
+} from '../schema.ts';
+import type { ResourceType } from '../type.ts';
+
+const common = { name: text(inPlace), description: text(inPlace) };
+const adminState = { admin_state_up: boolean({ ...inPlace, default: true }) };
+
+const suite = (more: Pick<Property, 'updates'>): Schema => ({
+  auth_algorithm: text({ ...more, default: 'sha1' }),
+  encryption_algorithm: text({ ...more, default: 'aes-128' }),
+  pfs: text({ ...more, default: 'group5' }),
+  lifetime: map(
+    { units: oneOf(['seconds'], { default: 'seconds' }), value: integer({ default: 3_600 }) },
+    more,
+  ),
+});
+
+const fieldOf = (property: string): string => property.replace(/^(router|subnet)$/, '$1_id');
+
+interface VpnType {
+  readonly name: string;
+  readonly entity: string;
+  readonly path: string;
+  readonly properties: Schema;
+  /** Attributes besides the properties. */
+  readonly shown?: readonly string[];
+}
+
+function vpnType({ name, entity, path, properties, shown = [] }: VpnType): ResourceType {
+  const fields = [...Object.keys({ ...common, ...properties }).map(fieldOf), ...shown, 'tenant_id'];
+  return entityType({
+    name: `OS::Neutron::${name}`,
+    entity,
+    path: `/v2.0/vpn/${path}`,
+    properties: { ...common, ...properties },
+    attributes: Object.fromEntries(
+      fields.map((field) => [field, `The ${field} of the ${entity}.`]),
+    ),
+    cleared: { description: '' },
+    body: (given) =>
+      Object.fromEntries(Object.entries(given).map(([key, value]) => [fieldOf(key), value])),
+  });
+}
+
+export const vpnTypes: readonly ResourceType[] = [
+  vpnType({
+    name: 'IKEPolicy',
+    entity: 'ikepolicy',
+    path: 'ikepolicies',
+    properties: {
+      ...suite(inPlace),
+      ike_version: oneOf(['v1', 'v2'], { ...inPlace, default: 'v1' }),
+      phase1_negotiation_mode: oneOf(['main'], { default: 'main' }),
+    },
+  }),
+  vpnType({
+    name: 'IPsecPolicy',
+    entity: 'ipsecpolicy',
+    path: 'ipsecpolicies',
+    properties: {
+      ...suite({}),
+      transform_protocol: oneOf(['esp'], { default: 'esp' }),
+      encapsulation_mode: oneOf(['tunnel'], { default: 'tunnel' }),
+    },
+  }),
+  vpnType({
+    name: 'VPNService',
+    entity: 'vpnservice',
+    path: 'vpnservices',
+    properties: {
+      ...adminState,
+      router: found('neutron.router', { ...needed, formerly: ['router_id'] }),
+      subnet: found('neutron.subnet', { ...needed, formerly: ['subnet_id'] }),
+    },
+    shown: ['status', 'external_v4_ip'],
+  }),
+  vpnType({
+    name: 'IPsecSiteConnection',
+    entity: 'ipsec_site_connection',
+    path: 'ipsec-site-connections',
+    properties: {
+      ...adminState,
+      vpnservice_id: text(needed),
+      ikepolicy_id: text(needed),
+      ipsecpolicy_id: text(needed),
+      peer_address: text(needed),
+      peer_id: text(needed),
+      peer_cidrs: list(text(), needed),
+      psk: text(needed),
+      mtu: integer({ default: 1_500 }),
+      initiator: oneOf(['bi-directional', 'response-only'], { default: 'bi-directional' }),
+      dpd: map({
+        // Heat calls it `actions`.
+        action: oneOf(['clear', 'disabled', 'hold', 'restart', 'restart-by-peer'], {
+          default: 'hold',
+          formerly: ['actions'],
+        }),
+        interval: integer({ default: 30 }),
+        timeout: integer({ default: 120 }),
+      }),
+    },
+    shown: ['status', 'auth_mode', 'route_mode'],
+  }),
+];

@@ -1,0 +1,275 @@
+/** IPsec and WireGuard with real traffic on two hosts. The office and the laptop are namespaces on the external network. */
+import * as fs from 'node:fs';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { algorithms } from '../../cloud/network/resources/vpn/crypto-policies.ts';
+import { ask, type Guest, sh } from '../../cloud/network/testing/lab.ts';
+import { addressOf, type Plugged, TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
+import { admin, alice, type Json } from '../../cloud/network/testing/world.ts';
+import { ensureVpnPackages, type Office, swanctlOf, VpnPeer } from './vpn-peers.ts';
+
+const tag = `fv${process.pid % 10_000}`;
+const soon = { timeout: 30_000, interval: 200 };
+const everyCharacter = String.fromCharCode(...Array.from({ length: 127 }, (_, at) => at + 1));
+const psk = `0x${everyCharacter}\0"\n}\ninclude other.conf\né`;
+const lan = '192.168.50.1';
+
+let site: TwoHosts;
+let server: Plugged;
+let other: Plugged;
+let office: Plugged;
+let peer: VpnPeer;
+let router: Json;
+
+const make = (path: string, member: string, body: object) =>
+  site.world.make(alice, `vpn/${path}`, member, body);
+
+async function call(method: string, path: string, body?: object): Promise<Json> {
+  const { status, json } = await site.world.call(alice, method, `/v2.0/${path}`, body);
+  expect(status, JSON.stringify(json)).toBeLessThan(300);
+  return Object.values(json)[0] ?? {};
+}
+
+const askServer = (from: Guest) =>
+  ask(`ip netns exec ${from.namespace}`, addressOf(server.port), 80);
+
+function processesOf(kind: string): { pid: number; name: string; pssMb: number; rssMb: number }[] {
+  const found = site.world.networks.status().functions?.find((one) => one.kind === kind);
+  const pids = sh(`ip netns pids pf-${tag}0-${found?.instances[0]?.id.slice(0, 8)}`).match(/\d+/g);
+  return (pids ?? []).map((pid) => {
+    const read = (file: string): string => fs.readFileSync(`/proc/${pid}/${file}`, 'utf8');
+    const mb = (field: RegExp): number => Number(field.exec(read('smaps_rollup'))?.[1]) / 1_024;
+    return {
+      pid: Number(pid),
+      name: read('comm').trim(),
+      pssMb: mb(/^Pss: +(\d+)/m),
+      rssMb: mb(/^Rss: +(\d+)/m),
+    };
+  });
+}
+
+function expectSmall(kind: string): void {
+  const sum = (field: 'pssMb' | 'rssMb') =>
+    processesOf(kind).reduce((all, one) => all + one[field], 0);
+  console.log(`${kind}: PSS ${sum('pssMb').toFixed(1)} MB, RSS ${sum('rssMb').toFixed(1)} MB`);
+  expect(sum('pssMb')).toBeLessThan(20);
+}
+
+const killDaemon = (kind: string, program: string) =>
+  process.kill(
+    processesOf(kind).find(({ name }) => name === program)?.pid ?? expect.fail('no daemon'),
+    'SIGKILL',
+  );
+
+async function expectDownload(): Promise<void> {
+  const url = `http://${addressOf(server.port)}:8080/large`;
+  const { out } = await office.guest.run(`curl -sS -m 60 ${url} | wc -c`);
+  expect(out.trim()).toBe('2000000');
+}
+
+describe.runIf(process.getuid?.() === 0)('VPN', { timeout: 180_000 }, () => {
+  beforeAll(async () => {
+    ensureVpnPackages();
+    site = await TwoHosts.open(tag);
+    site.made.public = (await call('GET', 'networks?name=public'))[0] ?? {};
+    await site.network(alice, 'a', '10.1.0.0/24', 'fd00:1::/64');
+    await site.network(alice, 'b', '10.2.0.0/24');
+    const external_gateway_info = { network_id: site.id('public') };
+    router = await site.world.make(alice, 'routers', 'router', { external_gateway_info });
+    for (const name of ['a subnet', 'a subnet6', 'b subnet'])
+      await call('PUT', `routers/${router.id}/add_router_interface`, { subnet_id: site.id(name) });
+    server = await site.server(alice, 's', 'a', site.hosts[1]);
+    other = await site.server(alice, 't', 'b', site.hosts[0]);
+    const security_group_id = (await call('GET', 'security-groups'))[0]?.id;
+    for (const ethertype of ['IPv4', 'IPv6']) {
+      const rule = { security_group_id, ethertype, direction: 'ingress' };
+      await call('POST', 'security-group-rules', { security_group_rule: rule });
+    }
+    await Promise.all([server.guest.lease(), other.guest.lease()]);
+    server.guest.serve(80, 'hello');
+    fs.writeFileSync(`${site.lab.folder}/large`, Buffer.alloc(2_000_000));
+    await server.guest.run(`busybox httpd -p 8080 -h ${site.lab.folder}`);
+    office = await site.server(admin, 'o', 'public', site.hosts[0], {
+      port_security_enabled: false,
+    });
+    for (const address of [`${addressOf(office.port)}/24`, lan, 'fd00:50::1'])
+      await office.guest.run(`ip address add ${address} dev eth0`);
+    peer = new VpnPeer(office.guest.namespace, site.lab.folder);
+  });
+  afterAll(async () => {
+    await peer?.kill();
+    await site.close();
+  });
+
+  describe('between sites', () => {
+    let service: Json;
+    let path = '';
+    const status = () => call('GET', path);
+    const change = (body: object) => call('PUT', path, { ipsec_site_connection: body });
+    const startPeer = (more: Partial<Office> = {}) =>
+      peer.strongSwan(swanctlOf({ psk, gateway: String(service.external_v4_ip), ...more }));
+    const untilReached = (address = lan) =>
+      expect.poll(() => server.guest.reaches(address, 1), soon).toBe(true);
+
+    async function connect({
+      ike = {},
+      esp = {},
+      subnet = 'a subnet',
+      cidr = '192.168.50.0/24',
+      more = {},
+    }) {
+      if (path !== '') await call('DELETE', path);
+      const group = async (type: string, endpoint: string) =>
+        (await make('endpoint-groups', 'endpoint_group', { type, endpoints: [endpoint] })).id;
+      const { id } = await make('ipsec-site-connections', 'ipsec_site_connection', {
+        psk,
+        name: everyCharacter,
+        vpnservice_id: service.id,
+        ikepolicy_id: (await make('ikepolicies', 'ikepolicy', ike)).id,
+        ipsecpolicy_id: (await make('ipsecpolicies', 'ipsecpolicy', esp)).id,
+        local_ep_group_id: await group('subnet', site.id(subnet)),
+        peer_ep_group_id: await group('cidr', cidr),
+        peer_address: addressOf(office.port),
+        peer_id: 'office.example',
+        ...more,
+      });
+      path = `vpn/ipsec-site-connections/${id}`;
+    }
+
+    /** The peer stays passive, and the connection has the default DPD interval of 30 s. */
+    async function expectRecovery(more: Partial<Office>): Promise<void> {
+      const killedMs = performance.now();
+      await startPeer(more);
+      await untilReached();
+      const tookS = (performance.now() - killedMs) / 1_000;
+      console.log(`IKEv${more.version}: traffic ${tookS.toFixed(1)} s after the peer was killed`);
+      expect(tookS).toBeLessThan(15);
+    }
+
+    beforeAll(async () => {
+      service = await make('vpnservices', 'vpnservice', {
+        router_id: router.id,
+        name: everyCharacter,
+      });
+    });
+
+    test('the default policies carry traffic both ways, with any character in the key', async () => {
+      await startPeer();
+      await connect({});
+      await expect.poll(status, soon).toMatchObject({ status: 'ACTIVE', status_reason: null, psk });
+      await untilReached();
+      expect(await askServer(office.guest)).toBe(`hello ${lan}`);
+      expect(await other.guest.reaches(lan)).toBe(false);
+      await expectDownload();
+      expectSmall('ipsec');
+      await expectRecovery({ version: 1 });
+    });
+
+    test('a killed daemon reconnects, and a restart of the cloud leaves it alone', async () => {
+      killDaemon('ipsec', 'charon');
+      await untilReached();
+      peer.log = '';
+      await site.restart(() => untilReached());
+      await expect.poll(status, soon).toMatchObject({ status: 'ACTIVE' });
+      expect(peer.log).not.toContain('initiating');
+    });
+
+    test('IKEv2 tells a wrong key from wrong policies, and recovers', async () => {
+      const esp = {
+        encryption_algorithm: 'aes-256-gcm-16',
+        auth_algorithm: 'sha256',
+        pfs: 'group19',
+      };
+      const modern = { version: 2, ike: 'aes256gcm16-prfsha256-ecp256', esp: 'aes256gcm16-ecp256' };
+      const reason = async () => String((await status()).status_reason);
+      await connect({ esp, ike: { ...esp, ike_version: 'v2' }, more: { psk: 'wrong' } });
+      await expect.poll(reason, soon).toMatch('No proposal');
+      await startPeer(modern);
+      await expect.poll(reason, soon).toMatch('Authentication failed');
+      await change({ psk });
+      await untilReached();
+      await expectRecovery(modern);
+      await change({ admin_state_up: false });
+      await expect.poll(status, soon).toMatchObject({ status: 'DOWN' });
+      expect(await office.guest.hears('icmp', () => server.guest.reaches(lan))).toBe(false);
+    });
+
+    test('nothing passes the gateway unencrypted', async () => {
+      await peer.kill();
+      await change({ admin_state_up: true });
+      await office.guest.run(`ip route add 10.1.0.0/24 via ${service.external_v4_ip} src ${lan}`);
+      const inward = () => office.guest.reaches(addressOf(server.port));
+      expect(await server.guest.hears('icmp', inward)).toBe(false);
+      expect(await office.guest.hears('icmp', () => server.guest.reaches(lan))).toBe(false);
+      await office.guest.run('ip route delete 10.1.0.0/24');
+    });
+
+    test('a responder carries IPv6', async () => {
+      const more = { initiator: 'response-only' };
+      await connect({
+        more,
+        ike: { ike_version: 'v2' },
+        subnet: 'a subnet6',
+        cidr: 'fd00:50::/64',
+      });
+      await expect.poll(status, soon).toMatchObject({ status: 'DOWN' });
+      await startPeer({
+        version: 2,
+        initiates: true,
+        local: 'fd00:50::/64',
+        remote: 'fd00:1::/64',
+      });
+      await untilReached('fd00:50::1');
+    });
+
+    test('every algorithm that the API accepts is negotiated', { timeout: 600_000 }, async () => {
+      const { encryption, auth, pfs } = algorithms;
+      const groups =
+        'modp1024-modp1536-modp2048-modp3072-modp4096-modp6144-modp8192-ecp192-ecp224-ecp256-ecp384-ecp521-' +
+        'modp1024s160-modp2048s224-modp2048s256-ecp224bp-ecp256bp-ecp384bp-ecp512bp-x25519';
+      const aead = encryption
+        .slice(4)
+        .map((name) => name.replaceAll('-', ''))
+        .join('-');
+      const classic = `3des-aes128-aes192-aes256-sha1-sha256-sha384-sha512-aesxcbc-${groups}`;
+      const ike = `${classic},${aead}-prfsha1-prfsha256-prfsha384-prfsha512-prfaesxcbc-${groups}`;
+      await startPeer({ version: 2, ike, esp: `${classic},${aead}-${groups}` });
+      for (const [at, encryption_algorithm] of encryption.entries()) {
+        const esp = {
+          encryption_algorithm,
+          auth_algorithm: auth[(at + 1) % auth.length],
+          pfs: pfs[at % pfs.length],
+        };
+        await connect({ esp, ike: { ...esp, ike_version: 'v2' } });
+        await expect
+          .poll(status, { ...soon, message: JSON.stringify(esp) })
+          .toMatchObject({ status: 'ACTIVE' });
+        await untilReached();
+      }
+    });
+  });
+
+  test('a remote user connects with the returned file, to the granted subnets, until revoked', async () => {
+    const create = (more: object) =>
+      make('remote-users', 'remote_user', { router_id: router.id, name: everyCharacter, ...more });
+    const user = await create({ subnet_ids: [site.id('a subnet')] });
+    const colleague = await create({});
+    const show = ({ id }: Json) => call('GET', `vpn/remote-users/${id}`);
+    await expect.poll(() => show(user), soon).toMatchObject({ status: 'ACTIVE', connected: false });
+    await peer.wireGuard(String(user.configuration));
+    await expect.poll(() => askServer(office.guest), soon).toBe(`hello ${user.address}`);
+    await expectDownload();
+    await expect.poll(() => show(user), soon).toMatchObject({ connected: true });
+    expectSmall('wireguard');
+
+    killDaemon('wireguard', 'wireguard-go');
+    await peer.wireGuard(String(user.configuration).replace('10.1.0.0/24', '10.0.0.0/14'));
+    await expect.poll(() => askServer(office.guest), soon).toBe(`hello ${user.address}`);
+    expect(await office.guest.reaches(addressOf(other.port))).toBe(false);
+
+    await call('DELETE', `vpn/remote-users/${user.id}`);
+    await expect.poll(() => show(colleague), soon).toMatchObject({ status: 'ACTIVE' });
+    expect(await askServer(office.guest)).toBeUndefined();
+    await peer.wireGuard(String(colleague.configuration));
+    await expect.poll(() => office.guest.reaches(addressOf(other.port)), soon).toBe(true);
+  });
+});
