@@ -68,7 +68,9 @@ export class Lab {
   /** A guest: a namespace whose one device hangs on the host as a tap would. */
   guest(name: string, host: string, port: Pick<ServerPort, 'id' | 'macAddress'>): Guest {
     const namespace = this.namespace(name);
-    sh(`ip link add ${tapOf(port.id)} netns ${host} type veth peer name eth0 netns ${namespace}`);
+    sh(
+      `ip link add ${tapOf(port.id)} up netns ${host} type veth peer name eth0 netns ${namespace}`,
+    );
     sh(
       `ip -n ${namespace} link set eth0 address ${port.macAddress} up; ip netns exec ${namespace} ethtool -K eth0 tx off`,
     );
