@@ -109,7 +109,7 @@ export class ConfinedDaemon {
     const kept = ['-all', ...capabilities.map((name) => `+${name}`)].join(',');
     const tun = '/dev/net/tun';
     return [
-      ['--as-pid-1', '--unshare-pid', '--unshare-ipc', '--unshare-uts', '--hostname', 'function'],
+      ['--as-pid-1', '--unshare-pid', '--unshare-ipc'],
       ['--dir', '/etc', '--proc', '/proc', '--dev', '/dev'],
       ...['/usr', '/bin', '/sbin', '/lib', '/lib64', '/etc/ld.so.cache', ...reads].map(readOnly),
       capabilities.includes('net_admin') ? ['--dir', '/dev/net', '--dev-bind', tun, tun] : [],
