@@ -19,6 +19,7 @@ import {
 } from '#common';
 import type { NetworkCore } from '../core.ts';
 import { Dispatcher } from '../functions/dispatcher.ts';
+import { metadataPlacesOf, whoIs } from '../metadata-askers.ts';
 import { agentsOf, removeChassis } from '../ovn/chassis.ts';
 import { followed } from '../ovn/desired.ts';
 import type { Model } from '../ovn/model.ts';
@@ -30,12 +31,16 @@ import { expectedDatapath } from './datapath.ts';
 import { type Crossing, outsidersOf } from './flows/outside.ts';
 import { guardedMacs } from './flows/router-guard.ts';
 import { HostAddressWatch } from './host-address-watch.ts';
-import { type HostEnd, LocalHost, type LocalHostParts } from './host-end.ts';
+import {
+  type HostEnd,
+  type HostProblem,
+  LocalHost,
+  type LocalHostParts,
+  problemsOf,
+} from './host-end.ts';
 import type { HostNetwork, HostNetworkStatus } from './host-network.ts';
-import { type HostProblem, problemsOf } from './host-problems.ts';
 import { MemberCentral, type MemberCentralParts } from './members/member-central.ts';
 import type { MetadataHandler } from './metadata.ts';
-import { metadataPlacesOf, whoIs } from './metadata-askers.ts';
 import { overlaysOf } from './overlays.ts';
 import { RemoteHost } from './remote-host.ts';
 import { Supervision } from './supervision.ts';

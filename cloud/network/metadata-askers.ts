@@ -1,9 +1,9 @@
 /** Which networks of a host need metadata, and who it is that asks there. */
 
-import type { NetworkCore } from '../core.ts';
-import { functionOwner } from '../functions/declarations.ts';
-import type { Model } from '../ovn/model.ts';
-import type { MetadataAsker, MetadataPlace } from './metadata.ts';
+import type { NetworkCore } from './core.ts';
+import { functionOwner } from './functions/declarations.ts';
+import type { MetadataAsker, MetadataPlace } from './host/metadata.ts';
+import type { Model } from './ovn/model.ts';
 
 export function metadataPlacesOf(model: Model, hostname: string): MetadataPlace[] {
   const needed = new Set<string>();
