@@ -23,6 +23,7 @@ export interface Router extends Named {
 export interface RouterInterface {
   readonly id: string;
   readonly device_id: string;
+  readonly fixed_ips: readonly Readonly<Record<'subnet_id' | 'ip_address', string>>[];
   readonly network_id: string;
 }
 

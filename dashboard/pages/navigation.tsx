@@ -24,6 +24,7 @@ const SecurityGroups = lazy(async () => (await securityGroups()).SecurityGroups)
 const SecurityGroupPage = lazy(async () => (await securityGroups()).SecurityGroupPage);
 const FloatingIps = lazy(async () => (await import('./networks/floating-ips.tsx')).FloatingIps);
 const Access = lazy(async () => (await import('./access/access.tsx')).Access);
+const Vpn = lazy(async () => (await import('./vpn/vpn.tsx')).Vpn);
 const Account = lazy(async () => (await import('./access/account.tsx')).Account);
 const Secrets = lazy(async () => (await import('./secrets/secrets.tsx')).Secrets);
 const Alarms = lazy(async () => (await import('./alarms/alarms.tsx')).Alarms);
@@ -152,6 +153,7 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
           icon: 'public',
           show: () => <FloatingIps />,
         },
+        full && { name: 'vpn', label: 'VPN', icon: 'lock', show: () => <Vpn /> },
       ],
     ],
     [

@@ -1,4 +1,5 @@
 /** German texts of the other pages. */
+
 import type { PageWords } from '../en/pages.ts';
 import { access } from './access.ts';
 import { alarms } from './alarms.ts';
@@ -9,6 +10,7 @@ import { networks } from './networks.ts';
 import { replication } from './replication.ts';
 import { secrets } from './secrets.ts';
 import { stacks } from './stacks.ts';
+import { vpn } from './vpn.ts';
 
 export const words: PageWords = {
   cloud: {
@@ -261,6 +263,7 @@ export const words: PageWords = {
   costs,
   secrets,
   stacks,
+  vpn,
   usage: {
     month: 'Monat',
     everybody: 'Alle Projekte',

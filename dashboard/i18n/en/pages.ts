@@ -9,6 +9,7 @@ import { networks } from './networks.ts';
 import { replication } from './replication.ts';
 import { secrets } from './secrets.ts';
 import { stacks } from './stacks.ts';
+import { vpn } from './vpn.ts';
 
 export const words = {
   cloud: {
@@ -260,6 +261,7 @@ export const words = {
   costs,
   secrets,
   stacks,
+  vpn,
   usage: {
     month: 'Month',
     everybody: 'All projects',

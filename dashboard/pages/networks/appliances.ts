@@ -1,7 +1,9 @@
 /** What the topology shows besides routers, networks and servers: load balancers, firewalls, VPNs and detectors. */
+
 import type { IconName } from '../../components/icon.tsx';
 import type { StateKind } from '../../components/state.tsx';
 import type { Collection, Named } from '../../live/collection.ts';
+import { vpnAppliances } from '../vpn/health.ts';
 
 export interface Appliance extends Named {
   /** Its translated type. */
@@ -14,4 +16,4 @@ export interface Appliance extends Named {
 }
 
 /** Polled while the topology is shown. */
-export const applianceSources: readonly Collection<Appliance>[] = [];
+export const applianceSources: readonly Collection<Appliance>[] = [vpnAppliances];
