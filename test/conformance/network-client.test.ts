@@ -37,7 +37,7 @@ describe('each verb of the client', () => {
       ...(await client.uncalled('openstack.network.v2')),
       ...(await client.uncalled('openstack.neutronclient.v2')),
     ];
-    // Of services beside Neutron, which this cloud does not have.
+    // Of services beside Neutron, which are absent or have tests of their own.
     const others = /^(bgp|bgpvpn|firewall|sfc|taas|tap|vpn) /;
     const verbs = uncalled.filter((line) => !line.includes(' -') && !others.test(line));
     expect(verbs).toEqual([]);

@@ -12,6 +12,13 @@ const notes: Readonly<Record<string, string>> = {
   'POST /floatingips/:floatingip_id/port_forwardings': 'tcp and udp, ranges up to 100 ports',
   'POST /ports':
     'an extra DHCP option that OVN cannot send is stored and ignored, as in Neutron; a malformed value of a basic option, such as `mtu` or `router`, is refused',
+  'POST /vpn/ikepolicies': 'aggressive mode, AES-CTR and AES-CMAC answer 501',
+  'POST /vpn/ipsecpolicies': 'AH, transport mode, AES-CTR and AES-CMAC answer 501',
+  'POST /vpn/endpoint-groups': 'the types `subnet` and `cidr`',
+  'POST /vpn/vpnservices': 'has an external IPv4 address of its own; `flavor_id` answers 501',
+  'POST /vpn/ipsec-site-connections':
+    'ESP in UDP only; a `peer_address` that is a host name or an IPv6 address answers 501',
+  'POST /vpn/remote-users': 'an extension: [WireGuard](user/vpn.md#remote-users)',
   'POST /rbac-policies': '`access_as_external` is for administrators only',
   'GET /networks/:id/dhcp-agents': 'always empty: OVN answers DHCP on each host',
   'GET /service-providers': 'always empty: OVN is the only provider',

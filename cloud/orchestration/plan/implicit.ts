@@ -34,6 +34,7 @@ const needsWay = new Set([
   ...['OS::Neutron::FloatingIP', 'OS::Neutron::FloatingIPAssociation'],
   ...['OS::Neutron::ExtraRoute', 'OS::Neutron::ExtraRouteSet'],
   'OS::Neutron::FloatingIPPortForward',
+  'OS::Neutron::VPNService',
 ]);
 
 /** It is not known which subnet an address will be of, so all of the network are made before. */

@@ -189,6 +189,8 @@ const openLists: readonly OpenLists[] = [
       '/network/v2.0':
         'networks subnets ports routers floatingips security-groups security-group-rules subnetpools address-scopes ' +
         'address-groups trunks qos/policies rbac-policies network-ip-availabilities',
+      '/network/v2.0/vpn':
+        'ikepolicies ipsecpolicies endpoint-groups vpnservices ipsec-site-connections remote-users',
       '/key-manager/v1': 'secrets containers orders quotas',
       '/metric/v1': 'metric resource/:resource_type',
       '/rating/v1':
