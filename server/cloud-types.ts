@@ -32,6 +32,7 @@ export interface Endpoints {
   readonly metric: string;
   readonly rating: string;
   readonly alarming: string;
+  readonly load_balancer: string;
   readonly nbd: string;
   readonly metrics: string;
   readonly health: string;
@@ -49,6 +50,7 @@ export type BeyondStorage =
   | 'orchestration'
   | 'metric'
   | 'rating'
+  | 'load_balancer'
   | 'alarming';
 
 export type PublishedEndpoints = Omit<Endpoints, BeyondStorage> & Partial<Endpoints>;

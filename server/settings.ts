@@ -2,10 +2,12 @@
  * Joins the modules' settings into one document, read from `settings.yaml` in the data folder. Declarations are taken from their files, not from
  * the modules: a process that runs one role must not load the others to read what it is told.
  */
+
 import * as fs from 'node:fs';
 import { blockGatewaySettings } from '#block-gateway/settings';
 import { alarmSettings } from '#cloud/alarm/settings';
 import { apiSettings, checkApiSettings } from '#cloud/api/settings';
+import { balancerSettings } from '#cloud/balancer/settings';
 import { identitySettings } from '#cloud/identity/settings';
 import { imageSettings } from '#cloud/image/settings';
 import { journalSettings } from '#cloud/journal/settings';
@@ -133,6 +135,7 @@ export const settingsSections = {
   orchestration: orchestrationSettings,
   metering: meteringSettings,
   alarm: alarmSettings,
+  balancer: balancerSettings,
   compute: computeSettings,
   network: networkSettings,
 } as const;

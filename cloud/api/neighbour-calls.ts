@@ -19,6 +19,7 @@ export interface NeighbourRequest {
 export interface NeighbourReply {
   readonly status: number;
   readonly text: string;
+  readonly bytes?: Buffer;
   readonly headers: Readonly<OutgoingHttpHeaders>;
 }
 
@@ -67,7 +68,12 @@ async function inject(
       ...(body === undefined ? {} : { payload: body }),
       ...(from === undefined ? {} : { remoteAddress: from }),
     });
-    return { status: reply.statusCode, text: reply.payload, headers: reply.headers };
+    return {
+      status: reply.statusCode,
+      text: reply.payload,
+      bytes: reply.rawPayload,
+      headers: reply.headers,
+    };
   } catch (error) {
     // Operations that are under way when the program ends go on at its next start.
     const isClosed =

@@ -16,6 +16,7 @@ const kinds = [
   'image',
   'vpn',
   'floating-ip',
+  'load-balancer',
   'object-storage',
   'object-traffic',
   'network-traffic',

@@ -1,10 +1,19 @@
 /** Networks: everything between servers and the world, over Neutron's 2.0 API, rendered into OVN. */
 
 export { firstFreeRange } from './addresses/free-range.ts';
+export { canonicalIp, parseCidr, parseIp, renderCidr, versionOf } from './addresses/ip.ts';
+export * from './balancing/interface.ts';
+export { holds } from './balancing/topology.ts';
+export { networkFailures } from './failures.ts';
 export type * from './functions/interface.ts';
 export type { HostPlan } from './host/backend.ts';
 export { ensureNamespace } from './host/commands.ts';
 export { firewallProblems } from './host/firewall/diagnosis.ts';
+export {
+  isProxyTraffic,
+  type ProxySpec,
+  type ProxyTraffic,
+} from './host/functions/haproxy/messages.ts';
 export type {
   HostNetwork,
   HostNetworkStatus,
@@ -20,6 +29,7 @@ export { type NetworkHost, type NetworkHostParts, openNetworkHost } from './host
 export type { Uplink } from './host/switch.ts';
 export { tearDownNetworks } from './host/teardown.ts';
 export { networkMigrations } from './migrations.ts';
+export type { Subnet } from './model/documents.ts';
 export {
   type ConnectOptions,
   createNetworks,

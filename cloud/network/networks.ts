@@ -4,6 +4,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { MountableService } from '#cloud/api';
 import { Failure, type Net } from '#common';
+import { balancingOf } from './balancing/balancing.ts';
+import type { Balancing } from './balancing/interface.ts';
 import { type CoreOptions, NetworkCore } from './core.ts';
 import type { FunctionKey, FunctionStatus, NetworkFunctions } from './functions/interface.ts';
 import { Backend, type BackendOptions, type HostPlan } from './host/backend.ts';
@@ -37,6 +39,7 @@ export interface Networks {
   /** The HTTP API, to be mounted on an API server. */
   readonly service: MountableService;
   readonly servers: ServerPorts;
+  readonly balancing: Balancing;
   readonly functions: NetworkFunctions;
   readonly hosts: {
     get(name: string): HostNetwork | undefined;
@@ -88,6 +91,7 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
   return {
     service: networkService(core, options.authenticate),
     servers: serverPorts(core, up),
+    balancing: balancingOf(core, () => backend?.vips),
     functions: core.functions,
     hosts: {
       get: (name) => backend?.host(name),

@@ -16,6 +16,8 @@ export interface Secrets {
   /** The HTTP API, to be mounted on an API server. */
   readonly service: MountableService;
   readonly forVolumes: KeysForVolumes;
+  /** For services that keep their own copy of a secret. */
+  readonly cipher: SecretCore['sealing'];
   /** Brings the copies of volume keys in the store up to date. */
   readonly copying: BackgroundWork;
 }
@@ -27,6 +29,7 @@ export async function createSecrets(options: SecretsOptions): Promise<Secrets> {
   return {
     service: secretService(core, options.authenticate),
     forVolumes: keysForVolumes(core),
+    cipher: core.sealing,
     copying: staleCopyWork(core),
   };
 }

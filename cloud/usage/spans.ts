@@ -15,6 +15,7 @@ export type UsageKind =
   | 'image'
   | 'vpn'
   | 'floating-ip'
+  | 'load-balancer'
   | 'object-storage'
   /** Counted, see `countUsage`. */
   | 'object-traffic'

@@ -13,6 +13,7 @@ export type Feature =
   | 'ipsec'
   | 'wireguard'
   | 'networks'
+  | 'balancers'
   | 'namespaces'
   | 'address';
 
@@ -67,6 +68,7 @@ const debian: Family = {
     ],
     wireguard: ['wireguard-go'],
     networks: ['openvswitch-switch', 'ovn-central', 'ovn-host', 'iproute2', 'ethtool', 'nftables'],
+    balancers: ['haproxy', 'iputils-ping'],
     namespaces: ['iproute2'],
     address: ['keepalived', 'iproute2'],
   },
@@ -103,6 +105,7 @@ const fedora: Family = {
     ipsec: ['strongswan', 'strongswan-libipsec'],
     wireguard: ['wireguard-go'],
     networks: ['openvswitch', 'ovn-central', 'ovn-host', 'iproute', 'ethtool', 'nftables'],
+    balancers: ['haproxy', 'iputils'],
     namespaces: ['iproute'],
     address: ['keepalived', 'iproute'],
   },
@@ -153,6 +156,7 @@ const unknown: Family = {
     ipsec: ['charon'],
     wireguard: ['wireguard-go'],
     networks: ['ovs-vswitchd', 'ovn-northd', 'ovn-controller', 'ip', 'ethtool', 'nft'],
+    balancers: ['haproxy', 'ping'],
     namespaces: ['ip'],
     address: ['keepalived', 'ip'],
   },

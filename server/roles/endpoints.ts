@@ -38,6 +38,7 @@ export function endpointsAt(place: Place, settings: ApiSettings): Endpoints {
     metric: `${api}/metric`,
     rating: `${api}/rating`,
     alarming: `${api}/alarming`,
+    load_balancer: `${api}/load-balancer`,
     api,
     nbd: `nbd://${at('nbd')}`,
     metrics: `http://${at('admin', local)}/metrics`,
@@ -54,6 +55,7 @@ const beyondStorage: readonly string[] = [
   'orchestration',
   'metric',
   'rating',
+  'load_balancer',
   'alarming',
 ] satisfies BeyondStorage[];
 
@@ -69,9 +71,10 @@ export function publishedEndpoints(endpoints: Endpoints, only: Only): PublishedE
  * `openstack volume create` discovers its version even when it is given no image.
  */
 export const catalogAt = (endpoints: PublishedEndpoints): readonly CatalogEntry[] =>
-  fullCatalog(endpoints.api).filter(
-    ({ type }) => !beyondStorage.includes(type) || type in endpoints || type === 'image',
-  );
+  fullCatalog(endpoints.api).filter(({ type }) => {
+    const name = type.replace('-', '_');
+    return !beyondStorage.includes(name) || name in endpoints || type === 'image';
+  });
 
 /** Without a common address, a client is sent back to the API node that it asked, which is known to be alive. */
 export function catalogOriginOf(
@@ -128,6 +131,12 @@ function fullCatalog(api: string): readonly CatalogEntry[] {
     { type: 'metric', name: 'gnocchi', description: 'Measures', url: `${api}/metric` },
     { type: 'rating', name: 'cloudkitty', description: 'Costs', url: `${api}/rating` },
     { type: 'alarming', name: 'aodh', description: 'Alarms', url: `${api}/alarming` },
+    {
+      type: 'load-balancer',
+      name: 'octavia',
+      description: 'Load balancers',
+      url: `${api}/load-balancer`,
+    },
     { type: 's3', name: 's3', description: 'S3 object storage', url: `${api}/s3` },
     {
       type: 'control',

@@ -2,6 +2,7 @@
 
 import { alarmMigrations } from '#cloud/alarm/migrations';
 import { apiMigrations } from '#cloud/api';
+import { balancerMigrations } from '#cloud/balancer/migrations';
 import { billingMigrations } from '#cloud/billing/migrations';
 import { identityMigrations } from '#cloud/identity';
 import { imageMigrations } from '#cloud/image/migrations';
@@ -33,4 +34,5 @@ export const allMigrations: readonly ModuleMigrations[] = [
   meteringMigrations,
   billingMigrations,
   alarmMigrations,
+  balancerMigrations,
 ];

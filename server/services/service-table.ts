@@ -41,6 +41,12 @@ export const serviceTable: { readonly [Name in ServiceName]: ServiceEntry<Name> 
     policies: ['network'],
     calls: ['network-status'],
   },
+  'load-balancer': {
+    load: () => import('./load-balancer.ts'),
+    needs: ['network'],
+    paths: ['/load-balancer'],
+    policies: ['balancer'],
+  },
   volume: {
     load: () => import('./volume.ts'),
     inStorage: true,
@@ -76,7 +82,16 @@ export const serviceTable: { readonly [Name in ServiceName]: ServiceEntry<Name> 
   orchestration: {
     load: () => import('./orchestration.ts'),
     // A stack whose resources could not be reached would fail and roll back.
-    needs: ['key-manager', 'image', 'network', 'volume', 'compute', 'metric', 'alarming'],
+    needs: [
+      'key-manager',
+      'image',
+      'network',
+      'volume',
+      'compute',
+      'metric',
+      'alarming',
+      'load-balancer',
+    ],
     paths: ['/orchestration'],
     policies: ['orchestration'],
     calls: named('stack', 'plan', 'files', 'replay', 'explain'),

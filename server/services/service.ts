@@ -39,6 +39,7 @@ export interface Provided {
   readonly rating: Billing;
   readonly orchestration: Pick<Orchestration, 'takeSignal' | 'deploymentsFor'>;
   readonly alarming: undefined;
+  readonly 'load-balancer': undefined;
   readonly recovery: undefined;
   readonly dashboard: { stored(account: string): void };
 }

@@ -8,11 +8,7 @@ export function alarmRows(routes: readonly Route<AlarmCaller>[]): string[][] {
     .sort(([a = ''], [b = '']) => (a < b ? -1 : 1));
   return [
     ...works,
-    [
-      'Types `prometheus`, `loadbalancer_member_health`',
-      'refused',
-      '501: Pileus has neither service',
-    ],
+    ['Types `prometheus`, `loadbalancer_member_health`', 'refused', '501'],
     ['Filters by regular expression (`=~`)', 'refused', '501'],
     ['Actions `trust+zaqar`, `test`', 'refused', '400'],
   ];

@@ -1,5 +1,7 @@
 /** docs/api-coverage.md, rendered from the route tables; `node test/coverage/write.ts` writes it, the tidy test compares. */
+
 import { alarmApiRoutes } from '../../cloud/alarm/service.ts';
+import { balancerApiRoutes } from '../../cloud/balancer/service.ts';
 import { billingApiRoutes } from '../../cloud/billing/service.ts';
 import { controlRoutes } from '../../cloud/control/service.ts';
 import { imageApiRoutes } from '../../cloud/image/service.ts';
@@ -17,6 +19,7 @@ import * as nova from '../../compute-hooks/versions.ts';
 import { serviceTable } from '../../server/services/service-table.ts';
 import { reasons } from '../conformance/client-options/reasons.ts';
 import { alarmRows } from './alarms.ts';
+import { balancerRows } from './balancers.ts';
 import { billingRows } from './billing.ts';
 import { computeRows } from './compute.ts';
 import { identityOperations } from './identity.ts';
@@ -130,6 +133,9 @@ export function renderCoverage(): string {
     '## Rating (CloudKitty v1 and v2)',
     '[billing.md](operator/billing.md) describes prices and invoices.',
     table(['Operation', 'State', 'Rule or note'], billingRows(billingApiRoutes(hollow()))),
+    '## Load balancers (Octavia v2)',
+    'Every path is also served below `/v2.0`. [load-balancers.md](user/load-balancers.md) describes the differences from Octavia.',
+    table(['Operation', 'State', 'Rule or note'], balancerRows(balancerApiRoutes(hollow()))),
     '## Alarms (Aodh v2)',
     '[alarms.md](user/alarms.md) describes alarm rules and actions.',
     table(['Operation', 'State', 'Rule or note'], alarmRows(alarmApiRoutes(hollow()))),

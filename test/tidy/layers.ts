@@ -20,6 +20,7 @@ const layerOf: Readonly<Record<string, number>> = {
   'cloud/orchestration': 3,
   'cloud/metering': 3,
   'cloud/alarm': 3,
+  'cloud/balancer': 3,
   'cloud/billing': 3,
   'cloud/control': 3,
   membership: 4,
@@ -27,8 +28,11 @@ const layerOf: Readonly<Record<string, number>> = {
   cli: 6,
 };
 
-/** Neighbours of a layer that one may stand on the other: the dialects of the front door render the object service. */
-const over: Readonly<Record<string, string>> = { proxy: 'objects' };
+/** Neighbours of a layer that one may stand on the other: the dialects of the front door render the object service, and balancers are made of networks. */
+const over: Readonly<Record<string, string>> = {
+  proxy: 'objects',
+  'cloud/balancer': 'cloud/network',
+};
 
 /** What the cloud's services are made of, by floor: each may import the floors below it and `common`, and only services import it. */
 const machinery: Readonly<Record<string, number>> = {

@@ -1,7 +1,9 @@
 /** Schemas of request bodies are compiled when a request first needs them; here all of them are. */
+
 import { expect, test } from 'vitest';
 import { alarmApiRoutes } from '../../cloud/alarm/service.ts';
 import { compileSchema } from '../../cloud/api/index.ts';
+import { balancerApiRoutes } from '../../cloud/balancer/service.ts';
 import { billingApiRoutes } from '../../cloud/billing/service.ts';
 import { identityRoutes } from '../../cloud/identity/service.ts';
 import { imageApiRoutes } from '../../cloud/image/service.ts';
@@ -21,6 +23,7 @@ test('every schema of every route compiles', () => {
     ...meteringApiRoutes(hollow()),
     ...billingApiRoutes(hollow()),
     ...alarmApiRoutes(hollow()),
+    ...balancerApiRoutes(hollow()),
   ];
   const bodies = routes.flatMap(({ method, path, schema }) =>
     schema === undefined ? [] : [{ place: `${method} ${path}`, schema }],

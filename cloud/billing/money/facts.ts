@@ -24,6 +24,7 @@ const factTypes: Readonly<Record<UsageKind, Readonly<Record<string, FactType>>>>
   image: { size_bytes: 'number' },
   vpn: { type: ['service', 'site-connection', 'remote-user'] },
   'floating-ip': { network: 'id' },
+  'load-balancer': { proxied: 'boolean', listeners: 'number' },
   'object-storage': { containers: 'number', objects: 'number', bytes: 'number' },
   'object-traffic': { requests: 'number', incoming_bytes: 'number', outgoing_bytes: 'number' },
   'network-traffic': { incoming_bytes: 'number', outgoing_bytes: 'number' },

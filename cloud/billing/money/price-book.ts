@@ -14,6 +14,7 @@ export const chargedKinds = [
   'image',
   'vpn',
   'floating-ip',
+  'load-balancer',
   'object-storage',
   'object-traffic',
   'network-traffic',

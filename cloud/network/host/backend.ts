@@ -17,6 +17,7 @@ import {
   type Net,
   type Timer,
 } from '#common';
+import { probeColumns, VipWatch } from '../balancing/vip-watch.ts';
 import type { NetworkCore } from '../core.ts';
 import { Dispatcher } from '../functions/dispatcher.ts';
 import { metadataPlacesOf, whoIs } from '../metadata-askers.ts';
@@ -73,6 +74,7 @@ const chassisColumns = ['name', 'hostname', 'external_ids', 'other_config'];
 
 export class Backend {
   readonly functions: Dispatcher;
+  readonly vips: VipWatch;
   private readonly up: UpWatch;
   private readonly options: BackendOptions;
   private readonly central: Central;
@@ -116,13 +118,15 @@ export class Backend {
         }),
     );
     this.ends = new Map(this.local.map((end) => [end.hostname, end]));
-    this.functions = new Dispatcher({
+    const watching = {
       core,
       hosts: this.ends,
       chassis: () => (this.southbound ? chassisOf(this.southbound) : []),
       problem: () => (this.reconciler ? undefined : this.problem?.reason),
       changed: () => this.reconciler?.wake(),
-    });
+    };
+    this.functions = new Dispatcher(watching);
+    this.vips = new VipWatch(watching);
     core.functions.status = (stored) => this.functions.status(stored);
     this.addressWatch = new HostAddressWatch({
       prepare: () => (this.members ? this.reachAll() : options.prepare()),
@@ -179,6 +183,7 @@ export class Backend {
     }
     return () => {
       if (this.ends.get(end.hostname) === end) this.ends.delete(end.hostname);
+      this.reconciler?.wake();
     };
   }
 
@@ -238,6 +243,7 @@ export class Backend {
     this.southbound = follow(this.central.southSocket, 'OVN_Southbound', {
       Chassis: chassisColumns,
       Encap: ['ip'],
+      Service_Monitor: probeColumns,
     });
     this.reconciler = new Reconciler({
       core,
@@ -246,6 +252,7 @@ export class Backend {
       northbound: this.northbound,
       southbound: this.southbound,
       term: this.options.cluster?.term,
+      vips: this.vips,
       rendered: (model) => this.place(model),
     });
     core.observed = {

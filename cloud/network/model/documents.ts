@@ -1,5 +1,6 @@
 /** What every kind of network resource looks like, by the API's own attribute names. */
 
+import type { BalancedVip } from '../balancing/interface.ts';
 import type { NetworkFunction } from '../functions/interface.ts';
 import type { VpnKinds } from '../resources/vpn/documents.ts';
 
@@ -240,6 +241,7 @@ export interface Kinds extends VpnKinds {
   function: NetworkFunction;
   floatingip: FloatingIp;
   port_forwarding: PortForwarding;
+  balancer: BalancedVip;
   security_group: SecurityGroup;
   security_group_rule: SecurityGroupRule;
   address_group: AddressGroup;

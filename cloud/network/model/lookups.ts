@@ -42,6 +42,7 @@ const of: { readonly [K in Kind]: (document: Kinds[K]) => Values } = {
     qos_policy_id: floating.qos_policy_id,
   }),
   port_forwarding: (one) => ({ floatingip_id: one.floatingip_id, port_id: one.internal_port_id }),
+  balancer: (vip) => ({ probe_subnet: vip.probeSubnetIds }),
   security_group: (group) => ({ name: group.name }),
   security_group_rule: (rule) => ({
     security_group_id: rule.security_group_id,

@@ -17,6 +17,7 @@ const sentences: Readonly<Record<Kind, readonly [NetworkCode, (id: string) => st
     'port-forwarding-not-found',
     (id) => `Port Forwarding ${id} could not be found.`,
   ],
+  balancer: ['resource-not-found', (id) => `Load Balancer ${id} not found.`],
   security_group: ['security-group-not-found', (id) => `Security group ${id} does not exist`],
   security_group_rule: [
     'security-group-rule-not-found',

@@ -22,7 +22,15 @@ export const keyName = 'pileus:key';
 
 /** Table → the columns that are ours; all others are OVN's or nobody's. */
 export const managed: Readonly<Record<string, readonly string[]>> = {
-  Logical_Switch: ['name', 'ports', 'qos_rules', 'dns_records', 'other_config', 'external_ids'],
+  Logical_Switch: [
+    'name',
+    'ports',
+    'qos_rules',
+    'dns_records',
+    'load_balancer',
+    'other_config',
+    'external_ids',
+  ],
   Logical_Switch_Port: [
     'name',
     'type',
@@ -65,7 +73,17 @@ export const managed: Readonly<Record<string, readonly string[]>> = {
   ACL: ['direction', 'priority', 'match', 'action', 'options', 'external_ids'],
   Address_Set: ['name', 'addresses', 'external_ids'],
   DHCP_Options: ['cidr', 'options', 'external_ids'],
-  Load_Balancer: ['name', 'vips', 'protocol', 'external_ids'],
+  Load_Balancer: [
+    'name',
+    'vips',
+    'protocol',
+    'selection_fields',
+    'health_check',
+    'ip_port_mappings',
+    'options',
+    'external_ids',
+  ],
+  Load_Balancer_Health_Check: ['vip', 'options', 'external_ids'],
   QoS: ['direction', 'priority', 'match', 'action', 'bandwidth', 'external_ids'],
   DNS: ['records', 'external_ids'],
 };
@@ -91,6 +109,15 @@ export class Desired {
     const own = { ...Object.fromEntries(each), external_ids };
     this.rows.set(key, { key, table, columns: own, subject });
     return key;
+  }
+
+  /** Adds references to a column of a row that is already rendered, if there is such a row. */
+  refer(key: string, column: string, ...keys: readonly string[]): void {
+    const row = this.rows.get(key);
+    if (row === undefined) return;
+    const held = row.columns[column];
+    const refs = [...(typeof held === 'object' && 'refs' in held ? held.refs : []), ...keys];
+    this.rows.set(key, { ...row, columns: { ...row.columns, [column]: onceEach({ refs }) } });
   }
 
   /** Makes one resource's rows. One of which none can be made goes without, and leaves all others theirs. */

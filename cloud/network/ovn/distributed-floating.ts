@@ -14,6 +14,14 @@ export function distributionOf(
   const mac = model.port.get(floating.externalPortId)?.mac_address;
   const physical = model.network.get(floating.floating_network_id)?.['provider:physical_network'];
   if (port === undefined || mac === undefined || physical == null) return undefined;
+  if (isBalancedTo(model, floating)) return undefined;
   const chassis = options.chassis.find(({ hostname }) => hostname === port['binding:host_id']);
   return chassis?.physical.includes(physical) ? { portId: port.id, mac } : undefined;
+}
+
+/** A member's replies must pass the gateway chassis, which has translated the balancer's floating IP. */
+function isBalancedTo(model: Model, { project_id, fixed_ip_address }: FloatingIp): boolean {
+  return [...model.balancer.values()]
+    .flatMap((vip) => (vip.project_id === project_id ? vip.frontends : []))
+    .some(({ targets }) => targets.some(({ address }) => address === fixed_ip_address));
 }

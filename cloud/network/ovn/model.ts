@@ -12,6 +12,7 @@ const kinds: readonly Kind[] = [
   'function',
   'floatingip',
   'port_forwarding',
+  'balancer',
   'security_group',
   'security_group_rule',
   'address_group',

@@ -2,7 +2,9 @@
  * Keeps OVN as the model says: compares whole with whole, whenever either changed and now and then besides. What it does depends
  * on nothing but the two, so that whatever was lost, or changed by another program, is repaired by the next pass.
  */
+
 import { type Clock, type Logger, messageOf, type Timer } from '#common';
+import type { VipWatch } from '../balancing/vip-watch.ts';
 import type { NetworkCore } from '../core.ts';
 import type { Kind } from '../model/documents.ts';
 import type { OvsdbClient } from '../ovsdb/client.ts';
@@ -39,6 +41,7 @@ export interface ReconcilerParts {
   readonly southbound: OvsdbClient;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly vips?: VipWatch;
   /** The controller's term in a cluster. */
   readonly term?: number | undefined;
   /** Something of the model that hosts care about may have changed. */
@@ -123,7 +126,9 @@ export class Reconciler {
         .split(',')
         .map((one) => one.trim())
         .filter((one) => one !== '');
+      const selections = this.parts.vips?.select(model, southbound) ?? {};
       const desired = render(model, {
+        selections,
         chassis,
         distributesFloatingIps: this.parts.term !== undefined,
         dhcpLeaseS: settings.dhcpLeaseS,
@@ -131,8 +136,9 @@ export class Reconciler {
         dnsServers,
       });
       const difference = await this.apply(desired);
+      this.parts.vips?.written(northbound);
       // What differs because the model or the hosts are others was meant to.
-      const applied = JSON.stringify([this.cache.version, chassis]);
+      const applied = JSON.stringify([this.cache.version, chassis, selections]);
       if (applied === this.applied) this.note(difference);
       // Another version of northd may have come with this start, which says now whether it can commit.
       if (this.applied === undefined) await this.database.transact([raise]);

@@ -18,7 +18,13 @@ type Objects = Readonly<Partial<Record<Kind, readonly Readonly<Record<string, un
 function rendered(objects: Objects) {
   const kinds: readonly Kind[] = [
     ...(['network', 'subnet', 'port', 'router', 'floatingip', 'port_forwarding'] as const),
-    ...(['security_group', 'security_group_rule', 'address_group', 'function'] as const),
+    ...([
+      'security_group',
+      'security_group_rule',
+      'address_group',
+      'balancer',
+      'function',
+    ] as const),
     ...(['qos_policy', 'qos_rule', 'trunk'] as const),
   ];
   const always: Partial<Record<Kind, object>> = { network, subnet, port, router };

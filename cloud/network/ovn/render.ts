@@ -1,4 +1,6 @@
 /** The model as OVN's rows: pure, so that the same model always gives the same rows. */
+import { renderBalancers } from '../balancing/render-balancers.ts';
+import type { Selections } from '../balancing/selection.ts';
 import { Desired } from './desired.ts';
 import type { Model } from './model.ts';
 import { renderGroups } from './render-groups.ts';
@@ -16,6 +18,7 @@ export interface Chassis {
 export interface RenderOptions {
   readonly chassis: readonly Chassis[];
   readonly distributesFloatingIps?: boolean;
+  readonly selections?: Selections;
   readonly dhcpLeaseS: number;
   readonly dnsDomain: string;
   readonly dnsServers: readonly string[];
@@ -27,6 +30,7 @@ export function render(model: Model, options: RenderOptions): Desired {
   renderSwitches(desired, model, ports, options);
   renderGroups(desired, model);
   renderRouters(desired, model, options);
+  renderBalancers(desired, model, options.selections ?? {});
   return desired;
 }
 

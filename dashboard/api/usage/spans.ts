@@ -7,6 +7,7 @@ export const usedKinds = [
   'image',
   'vpn',
   'floating-ip',
+  'load-balancer',
   'object-storage',
   'object-traffic',
   'network-traffic',

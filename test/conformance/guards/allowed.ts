@@ -11,7 +11,7 @@ export interface Allowance {
 
 export const allowed: readonly Allowance[] = [
   {
-    what: /^GET (\/|\/v3|\/(image|network|key-manager|volume|compute|placement|metric|rating|alarming|orchestration|control)(\/(versions|v[\d.]+)?)?)$/,
+    what: /^GET (\/|\/v3|\/(image|network|key-manager|volume|compute|placement|metric|rating|alarming|load-balancer|orchestration|control)(\/(versions|v[\d.]+)?)?)$/,
     why: 'clients find versions and paths before they log in',
   },
   {
@@ -150,6 +150,11 @@ export const allowed: readonly Allowance[] = [
     why: "another project's config is not found, which Heat says with a 400",
   },
   {
+    what: /^POST \/load-balancer\/v2\/lbaas\/loadbalancers( with references)?$/,
+    says: /^400 .*Subnet \S+ not found/,
+    why: "another project's subnet is not found, which Octavia says with a 400",
+  },
+  {
     what: /^S3 DeleteObjects$/,
     why: 'the answer says of each key that it was refused',
   },
@@ -197,6 +202,7 @@ const openLists: readonly OpenLists[] = [
         'report/summary report/total storage/dataframes invoices budgets credits labels',
       '/rating/v2': 'summary dataframes',
       '/alarming/v2': 'alarms quotas',
+      '/load-balancer/v2/lbaas': 'loadbalancers listeners pools healthmonitors l7policies quotas',
       '/control/v1': 'operations events search usage',
       '/volume/v3':
         'volumes volumes/detail volumes/summary snapshots snapshots/detail attachments attachments/detail backups ' +
@@ -236,6 +242,7 @@ const openLists: readonly OpenLists[] = [
       '/key-manager/v1': 'secret-stores secret-stores/global-default transport_keys',
       '/rating/v1': 'price_books info/config info/metrics',
       '/alarming/v2': 'capabilities',
+      '/load-balancer/v2/lbaas': 'providers flavors availabilityzones quotas/defaults',
       '/metric/v1': 'archive_policy archive_policy_rule capabilities resource resource_type',
       '/volume/v3': 'extensions os-availability-zone resource_filters types group_types',
       '/compute/v2.1':

@@ -127,6 +127,15 @@ const actions = {
   'POST /metric/v1/batch/resources/metrics/measures': (ids: Ids) => [
     { body: { [ids.resources ?? '']: { guards: [{ timestamp: 1, value: 1 }] } } },
   ],
+  'PUT /load-balancer/v2/lbaas/listeners/:listener_id': (ids: Ids) => [
+    { body: { listener: { default_pool_id: ids.pools } } },
+  ],
+  'PUT /load-balancer/v2/lbaas/l7policies/:l7policy_id': (ids: Ids) => [
+    { body: { l7policy: { redirect_pool_id: ids.pools } } },
+  ],
+  'PUT /load-balancer/v2/lbaas/pools/:pool_id/members': (ids: Ids) => [
+    { body: { members: [{ subnet_id: ids.subnets, address: '10.1.0.201', protocol_port: 80 }] } },
+  ],
   'PUT /alarming/v2/alarms/:alarm_id': () => [
     { body: { name: 'guards', type: 'event', event_rule: {} } },
   ],

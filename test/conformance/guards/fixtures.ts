@@ -38,6 +38,7 @@ const thing = (
 const network = '/network/v2.0';
 const volume = '/volume/v3/:projects';
 const compute = '/compute/v2.1';
+const lbaas = '/load-balancer/v2/lbaas';
 const secret = '/key-manager/v1';
 const publicKey =
   'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAINtzfvbxsenGSpEVGam9isK/tKT8Az0XhP93vXcY1mEA guards';
@@ -185,6 +186,47 @@ export const things: readonly Thing[] = [
     '',
     ({ name, projectId }) => ({ id: name, project_id: projectId }),
     { key: 'resources' },
+  ),
+  thing(`${lbaas}/loadbalancers`, 'loadbalancer', ({ name, ids }) => ({
+    name,
+    vip_subnet_id: ids.subnets,
+  })),
+  thing(`${lbaas}/listeners`, 'listener', ({ name, ids }) => ({
+    name,
+    loadbalancer_id: ids.loadbalancers,
+    protocol: 'HTTP',
+    protocol_port: 80,
+  })),
+  thing(`${lbaas}/pools`, 'pool', ({ name, ids }) => ({
+    name,
+    listener_id: ids.listeners,
+    protocol: 'HTTP',
+    lb_algorithm: 'ROUND_ROBIN',
+  })),
+  thing(
+    `${lbaas}/pools/:pools/members`,
+    'member',
+    ({ name, ids }) => ({ name, subnet_id: ids.subnets, address: '10.1.0.200', protocol_port: 80 }),
+    { key: ':member_id' },
+  ),
+  thing(`${lbaas}/healthmonitors`, 'healthmonitor', ({ name, ids }) => ({
+    name,
+    pool_id: ids.pools,
+    type: 'TCP',
+    delay: 5,
+    timeout: 5,
+    max_retries: 1,
+  })),
+  thing(`${lbaas}/l7policies`, 'l7policy', ({ name, ids }) => ({
+    name,
+    listener_id: ids.listeners,
+    action: 'REJECT',
+  })),
+  thing(
+    `${lbaas}/l7policies/:l7policies/rules`,
+    'rule',
+    ({ name }) => ({ type: 'PATH', compare_type: 'CONTAINS', value: name }),
+    { key: ':l7rule_id' },
   ),
   thing('/alarming/v2/alarms', '', ({ name }) => ({
     name,

@@ -2,6 +2,7 @@
 
 import { alarmApiRoutes } from '../../../cloud/alarm/service.ts';
 import type { Method, Route } from '../../../cloud/api/index.ts';
+import { balancerApiRoutes } from '../../../cloud/balancer/service.ts';
 import { billingApiRoutes } from '../../../cloud/billing/service.ts';
 import { controlRoutes } from '../../../cloud/control/service.ts';
 import { identityRoutes } from '../../../cloud/identity/service.ts';
@@ -47,6 +48,7 @@ const tables: Readonly<Record<string, readonly [prefix: string, routes: readonly
   metric: ['/metric', meteringApiRoutes(hollow())],
   rating: ['/rating', billingApiRoutes(hollow())],
   alarming: ['/alarming', alarmApiRoutes(hollow())],
+  'load-balancer': ['/load-balancer', balancerApiRoutes(hollow())],
   orchestration: ['/orchestration', stackApiRoutes(hollow())],
   control: ['/control', controlRoutes(hollow())],
 };
@@ -77,7 +79,7 @@ function placeOf(service: string, prefix: string, route: AnyRoute): Place {
     const sample = sampleAt(method, path, ids);
     const bodies =
       bodiesOfNetwork({ method, path, ids, references, own }) ??
-      (sample !== undefined && !all
+      (sample !== undefined && (!all || service === 'load-balancer')
         ? [sample]
         : examplesOf(schema, (property) => referenceTo(property, ids), all));
     return bodies.map((body) => ({ body }));

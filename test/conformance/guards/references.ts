@@ -46,7 +46,7 @@ export function filled(path: string, ids: Ids): { readonly path: string; readonl
   const parts = segments.map((segment, at) => {
     if (!segment.startsWith(':')) return segment;
     const before = segments[at - 1] ?? '';
-    const own = path.startsWith('/orchestration') ? ids[segment] : undefined;
+    const own = /^\/(orchestration|load-balancer)/.test(path) ? ids[segment] : undefined;
     const id =
       own ??
       find(plain(before), ids) ??

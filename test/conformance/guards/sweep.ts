@@ -115,7 +115,7 @@ function indirect(
       'x-tenant-id': team.projectId,
     };
     // These refuse a request with any argument that they do not know, so each is sent alone.
-    const queries = ['rating', 'alarming'].includes(place.service)
+    const queries = ['rating', 'alarming', 'load-balancer'].includes(place.service)
       ? [...asked].map((one) => new URLSearchParams([one]))
       : [asked];
     return queries.map((query) => probe({ ...call, path: `${call.path}?${query}`, headers }, true));

@@ -4,6 +4,7 @@ import type { FunctionKind } from './kind.ts';
 export type FunctionKinds = Readonly<Record<string, () => Promise<FunctionKind>>>;
 
 export const functionKinds: FunctionKinds = {
+  haproxy: async () => (await import('./haproxy/kind.ts')).haproxy,
   ipsec: async () => (await import('./vpn/ipsec.ts')).ipsec,
   wireguard: async () => (await import('./vpn/wireguard.ts')).wireguard,
 };

@@ -1,6 +1,7 @@
 /** Ports: where something is connected to a network. */
 
 import { canonicalMac } from '../../addresses/mac.ts';
+import { guardBalancerPort } from '../../balancing/vip-ports.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { fail } from '../../failures.ts';
 import { functionOwner } from '../../functions/declarations.ts';
@@ -151,6 +152,7 @@ async function updatePort(
   const given = values as Partial<Port>;
   const network = await core.get(tx, 'network', before.network_id);
   refuseFunctionPort(before);
+  await guardBalancerPort(core, tx, before, given);
   checkDeviceChange(before, given);
   if (given.device_id !== undefined || given.device_owner !== undefined)
     await checkDevice(core, tx, { ...before, ...given }, change);
@@ -269,6 +271,7 @@ function refuseFunctionPort({ id, name, project_id, device_owner }: Port): void 
 
 export async function deletePort(core: NetworkCore, tx: Tx, port: Port): Promise<void> {
   refuseFunctionPort(port);
+  await guardBalancerPort(core, tx, port);
   const { device_owner: owner, id } = port;
   const reason =
     owner.startsWith('network:router_') || owner === 'network:floatingip'

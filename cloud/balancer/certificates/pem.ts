@@ -1,0 +1,87 @@
+/** Parses a tenant's keys and certificates, and writes them anew, so that nothing else in a secret reaches HAProxy. */
+import { execFile } from 'node:child_process';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createSecureContext } from 'node:tls';
+import { systemPath } from '#common/system/distribution';
+
+const opensslMs = 5_000;
+const nobody = 65_534;
+
+const blocksOf = (text: string, label: string): string[] =>
+  text.match(new RegExp(`-----BEGIN ${label}-----[A-Za-z0-9+/=\\s]+-----END ${label}-----`, 'g')) ??
+  [];
+
+function certificatesOf(text: string): X509Certificate[] {
+  const found = blocksOf(text, 'CERTIFICATE').map((block) => new X509Certificate(block));
+  if (found.length === 0) throw new Error('it has no PEM certificate');
+  return found;
+}
+
+export const authorityPem = (text: string): string => certificatesOf(text).join('');
+
+export function revocationsPem(text: string): string {
+  const crl = blocksOf(text, 'X509 CRL');
+  if (crl.length === 0) throw new Error('it has no PEM revocation list');
+  createSecureContext({ crl });
+  return `${crl.join('\n')}\n`;
+}
+
+/** The certificate, its chain and its key. */
+export function identityPem(text: string): string {
+  const [block] = blocksOf(text, '(?:RSA |EC )?PRIVATE KEY');
+  if (block === undefined) throw new Error('it has no unencrypted private key');
+  const privateKey = createPrivateKey(block);
+  const all = certificatesOf(text);
+  const leaf = all.find((one) => one.checkPrivateKey(privateKey));
+  if (leaf === undefined) throw new Error('its private key does not match its certificate');
+  const cert = [leaf, ...all.filter((one) => one !== leaf)].join('');
+  const key = privateKey.export({ type: 'pkcs8', format: 'pem' });
+  // Refuses weak keys and signatures, as HAProxy would.
+  createSecureContext({ cert, key });
+  return `${cert}${key}`;
+}
+
+export const unpackPkcs12 = (bundle: Buffer): Promise<string> =>
+  openssl(['pkcs12', '-nodes', '-legacy'], bundle, {
+    passphrase: '',
+    problem: 'it is not a PKCS12 bundle without a passphrase',
+  });
+
+export const decryptKey = (key: Buffer, passphrase: string): Promise<string> =>
+  openssl(['pkey'], key, {
+    passphrase,
+    problem: 'its passphrase does not decrypt its private key',
+  });
+
+/** In a process with a deadline, because the tenant chooses the cost of key derivation. */
+function openssl(
+  args: readonly string[],
+  input: Buffer,
+  { passphrase, problem }: { passphrase: string; problem: string },
+): Promise<string> {
+  const options = {
+    env: { PATH: systemPath, PASSPHRASE: passphrase },
+    cwd: '/',
+    timeout: opensslMs,
+    ...(process.getuid?.() === 0 && { uid: nobody, gid: nobody }),
+  };
+  return new Promise((resolve, reject) => {
+    const child = execFile(
+      'openssl',
+      [...args, '-passin', 'env:PASSPHRASE'],
+      options,
+      (cause, output) => {
+        if (cause === null) resolve(output);
+        else
+          reject(
+            new Error(
+              cause.code === 'ENOENT' ? 'the controller lacks the package openssl' : problem,
+              { cause },
+            ),
+          );
+      },
+    );
+    // It may exit before it has read its input; the callback has the cause.
+    child.stdin?.on('error', () => undefined).end(input);
+  });
+}

@@ -1,0 +1,46 @@
+/** What every part of the load balancer service shares. */
+import type { Kysely, Transaction } from 'kysely';
+import {
+  type ApiRequest,
+  type AskNeighbour,
+  type Caller,
+  routesFor,
+  ServiceCore,
+  type ServiceParts,
+} from '#cloud/api';
+import type { NewEvent } from '#cloud/journal';
+import type { Networks } from '#cloud/network';
+import type { Quotas } from '#cloud/quotas';
+import type { AnyTransaction } from '#cloud/state';
+import type { BalancerTables } from './migrations.ts';
+import type { SealedText } from './model/tree.ts';
+import { Traffic } from './traffic.ts';
+
+export type Db = Kysely<BalancerTables>;
+export type Tx = Transaction<BalancerTables>;
+export type Request<B = unknown> = ApiRequest<Caller, B>;
+
+export const route = routesFor<Caller>();
+
+export interface Neighbours {
+  readonly quotas: Quotas;
+  readonly networks: Pick<Networks, 'balancing' | 'functions'>;
+  /** Reaches the key manager's API. */
+  readonly ask: AskNeighbour;
+  /** The key manager's encryption. Fails while that service is down. */
+  cipher(): {
+    seal(id: string, text: Buffer): Promise<SealedText>;
+    open(id: string, sealed: SealedText): Promise<Buffer>;
+  };
+  emit(tx: AnyTransaction, event: NewEvent): Promise<void>;
+}
+
+export class BalancerCore extends ServiceCore<BalancerTables> {
+  readonly cloud: Neighbours;
+  readonly traffic: Traffic = new Traffic(this);
+
+  constructor(options: ServiceParts & Neighbours) {
+    super(options);
+    this.cloud = options;
+  }
+}

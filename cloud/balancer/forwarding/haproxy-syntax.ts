@@ -1,0 +1,52 @@
+/**
+ * The pieces of HAProxy's configuration language.
+ *
+ * Invariant: a tenant's text reaches the configuration only through `word`. Names and descriptions never do; sections are named by ID.
+ */
+import { assert } from '#common';
+import { tlsVersions } from '../model/attributes.ts';
+import type { Certificate, Listener, Pool, Tree } from '../model/tree.ts';
+
+/** A line or an option that is left out unless it is text. */
+export type Part = string | false | null | undefined;
+
+/** One word, whatever the text contains: all other bytes are written as `\xHH`. */
+export const word = (text: string): string =>
+  text.replace(/[^\w./:-]+/g, (run) => Buffer.from(run).toString('hex').replace(/../g, '\\x$&'));
+
+/** A word that is parsed again as a log format, where `%` starts an expression. */
+export const formatWord = (text: string): string => word(text.replaceAll('%', '%%'));
+
+/** An argument of a sample fetch, which is parsed again for quotes. It is an HTTP token, so it has no comma or parenthesis. */
+export const argument = (token: string | null): string =>
+  word((token ?? '').replaceAll("'", "\\'"));
+
+export const line = (...parts: readonly Part[]): string => parts.filter(Boolean).join(' ');
+
+export const section = (head: string, lines: readonly Part[]): string =>
+  `${[head, ...lines.filter(Boolean)].join('\n  ')}\n`;
+
+export const backendName = (listener: Listener, poolId: string): string =>
+  `${poolId}:${listener.id}`;
+
+export function pemFile(tree: Tree, use: Certificate['use'], reference: string): string {
+  const found = tree
+    .all('certificate')
+    .find((one) => one.use === use && one.reference === reference);
+  assert(found !== undefined, 'a referenced certificate has a copy');
+  return `${found.id}.pem`;
+}
+
+/** For `bind` and `server`. OpenSSL takes a range of versions, and the ciphers of TLS 1.3 separately. */
+export function tlsOptions({ tls_ciphers, tls_versions }: Listener | Pool): string {
+  const versions = tlsVersions
+    .filter((one) => tls_versions?.includes(one))
+    .map((one) => (one === 'TLSv1' ? 'TLSv1.0' : one));
+  const lists = Map.groupBy(tls_ciphers?.match(/[^:]+/g) ?? [], (name) =>
+    name.startsWith('TLS_') ? 'ciphersuites' : 'ciphers',
+  );
+  return line(
+    `ssl ssl-min-ver ${versions[0]} ssl-max-ver ${versions.at(-1)}`,
+    ...[...lists].map(([option, names]) => `${option} ${word(names.join(':'))}`),
+  );
+}

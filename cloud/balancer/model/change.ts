@@ -1,0 +1,88 @@
+/**
+ * Every change of a balancer, in one transaction that no earlier change can block:
+ *
+ *  1. read the tree, edit it and validate it;
+ *  2. declare its forwarding to the network, which converges on the newest declaration;
+ *  3. write the changed rows, the quota, the usage record and the events.
+ */
+import { callerOf } from '#cloud/api';
+import type { Tenant } from '#cloud/network';
+import { endUsage, setUsage } from '#cloud/usage';
+import { fetchCertificates, keepCertificates } from '../certificates/references.ts';
+import type { BalancerCore, Request, Tx } from '../core.ts';
+import { notFound } from '../failures.ts';
+import { declare, withdraw } from '../forwarding/declaration.ts';
+import { Editor } from './editor.ts';
+import { readRows, treeOf, writeTree } from './store.ts';
+import { kinds, type Tree } from './tree.ts';
+import { validate } from './validation.ts';
+
+export type Root = Pick<Tree, 'id' | 'projectId'>;
+
+/** Octavia's administrator role gives no rights over networks. */
+export const tenantFor = (request: Request, { projectId }: Root): Tenant => ({
+  projectId,
+  isAdmin: callerOf(request).credentials.roles.includes('admin'),
+});
+
+export async function changeTree<T>(
+  core: BalancerCore,
+  request: Request,
+  root: Root,
+  edit: (editor: Editor, tx: Tx) => T | Promise<T>,
+): Promise<T> {
+  const { quotas, networks, emit } = core.cloud;
+  const certificates = await fetchCertificates(core, request);
+  return await core.change(async (tx) => {
+    const rows = await readRows(tx, root.id);
+    const tree = treeOf(root, rows);
+    const knownSubnets = subnetsOf(tree);
+    let nowUs = core.nowUs();
+    // Distinct times keep the objects of one request in their order.
+    const stamp = () => ({ id: core.newId(), createdAtUs: ++nowUs, updatedAtUs: nowUs });
+    const result = await edit(new Editor(tree, stamp), tx);
+    for (const id of subnetsOf(tree))
+      if (
+        !knownSubnets.has(id) &&
+        !(await networks.balancing.findSubnet(tx, id, tenantFor(request, root)))
+      )
+        throw notFound('Subnet', id);
+    if (Object.values(tree.objects).every(({ size }) => size === 0)) await release(core, tx, tree);
+    else {
+      validate(tree);
+      keepCertificates(tree, certificates);
+      await apply(core, tx, tree);
+    }
+    const origin = {
+      projectId: root.projectId,
+      userId: callerOf(request).userId,
+      requestId: request.requestId,
+    };
+    for (const { kind, id, verb } of await writeTree(tx, tree, { rows, nowUs }))
+      if (kind !== 'certificate')
+        await emit(tx, {
+          ...origin,
+          type: `octavia.${kind}.${verb}.end`,
+          resource: { type: kind, id },
+        });
+    return result;
+  }, quotas.lockOf(root.projectId));
+}
+
+const subnetsOf = (tree: Tree): Set<string> =>
+  new Set(tree.all('member').flatMap((one) => one.subnet_id ?? []));
+
+async function apply(core: BalancerCore, tx: Tx, tree: Tree): Promise<void> {
+  const { id, projectId, objects } = tree;
+  const amounts = Object.fromEntries(kinds.map((kind) => [`balancer.${kind}`, objects[kind].size]));
+  await core.cloud.quotas.reserve(tx, { scope: projectId, holder: id }, amounts);
+  const proxied = await declare(core, tx, tree);
+  const facts = { proxied, listeners: objects.listener.size };
+  await setUsage(tx, { kind: 'load-balancer', id, projectId }, facts, core.nowUs());
+}
+
+async function release(core: BalancerCore, tx: Tx, { id }: Tree): Promise<void> {
+  await withdraw(core, tx, id);
+  await core.cloud.quotas.release(tx, id);
+  await endUsage(tx, { kind: 'load-balancer', id }, core.nowUs());
+}

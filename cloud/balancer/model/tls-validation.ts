@@ -1,0 +1,67 @@
+/** Checks the TLS attributes of listeners and pools, and fills in their defaults. */
+import { createSecureContext } from 'node:tls';
+import { messageOf } from '#common';
+import { demand } from '../failures.ts';
+import type { Listener, Pool } from './tree.ts';
+
+/** Forward secrecy and authenticated encryption, for RSA and ECDSA keys. */
+const defaultCiphers = [
+  'TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256',
+  ...['AES256-GCM-SHA384', 'CHACHA20-POLY1305', 'AES128-GCM-SHA256'].map(
+    (cipher) => `ECDHE-ECDSA-${cipher}:ECDHE-RSA-${cipher}`,
+  ),
+].join(':');
+
+export function checkListenerTls(listener: Listener): void {
+  const hasIdentity =
+    listener.default_tls_container_ref !== null || listener.sni_container_refs.length > 0;
+  const hasAuthority = listener.client_ca_tls_container_ref !== null;
+  const hasHsts = listener.hsts_max_age !== null;
+  demand(
+    hasAuthority ||
+      (listener.client_authentication === 'NONE' && listener.client_crl_container_ref === null),
+    'Client authentication and revocation lists need client_ca_tls_container_ref.',
+  );
+  demand(
+    hasHsts || !(listener.hsts_include_subdomains || listener.hsts_preload),
+    'The HSTS options need hsts_max_age.',
+  );
+  if (listener.protocol !== 'TERMINATED_HTTPS') {
+    demand(
+      !hasIdentity && !hasAuthority && !hasHsts,
+      `Certificates and HSTS are not allowed on ${listener.protocol} listeners. Use TERMINATED_HTTPS.`,
+    );
+    return;
+  }
+  demand(
+    hasIdentity,
+    'A TERMINATED_HTTPS listener needs default_tls_container_ref or sni_container_refs.',
+  );
+  checkHandshake(listener);
+}
+
+export function checkPoolTls(pool: Pool): void {
+  demand(
+    pool.crl_container_ref === null || pool.ca_tls_container_ref,
+    'A revocation list needs ca_tls_container_ref.',
+  );
+  if (!pool.tls_enabled) return;
+  demand(pool.protocol !== 'UDP', 'A UDP pool cannot use TLS.');
+  checkHandshake(pool);
+}
+
+function checkHandshake(side: Listener | Pool): void {
+  side.tls_ciphers ??= defaultCiphers;
+  side.tls_versions ??= ['TLSv1.2', 'TLSv1.3'];
+  side.alpn_protocols ??= ['h2', 'http/1.1', 'http/1.0'];
+  demand(
+    !side.tls_versions.includes('SSLv3'),
+    'SSLv3 is not available. Remove it from tls_versions.',
+  );
+  if (side.tls_ciphers === defaultCiphers) return;
+  try {
+    createSecureContext({ ciphers: side.tls_ciphers });
+  } catch (error) {
+    demand(false, `tls_ciphers names no usable cipher (${messageOf(error)}).`);
+  }
+}

@@ -1,0 +1,79 @@
+/** The load balancer service as the rest of the program sees it. */
+import {
+  type ApiService,
+  apiService,
+  type Caller,
+  type MountableService,
+  Policy,
+  type Route,
+  type ServiceParts,
+} from '#cloud/api';
+import { proxyKind } from '#cloud/network';
+import { unlimited } from '#cloud/quotas';
+import { BalancerCore, type Neighbours } from './core.ts';
+import { balancerDialect } from './failures.ts';
+import { proxyHooks } from './forwarding/declaration.ts';
+import { kinds } from './model/tree.ts';
+import { balancerRules } from './policies.ts';
+import { amphoraRoutes } from './resources/amphorae.ts';
+import { balancerRoutes } from './resources/balancers.ts';
+import { discoveryRoutes, versionsRoute } from './resources/discovery.ts';
+import { flavorRoutes } from './resources/flavors.ts';
+import { childRoutes } from './resources/parts.ts';
+import { quotaRoutes } from './resources/quotas.ts';
+import type { BalancerSettings } from './settings.ts';
+
+export interface BalancersOptions
+  extends ServiceParts,
+    Neighbours,
+    Pick<ApiService<Caller>, 'authenticate'> {
+  readonly settings: BalancerSettings;
+}
+
+export interface Balancers {
+  readonly service: MountableService;
+  close(): Promise<void>;
+}
+
+export function balancerApiRoutes(
+  core: BalancerCore,
+  prefixes: readonly string[] = ['/v2'],
+): Route<Caller>[] {
+  const routes = [
+    ...balancerRoutes(core),
+    ...childRoutes(core),
+    ...flavorRoutes(core),
+    ...quotaRoutes(core),
+    ...amphoraRoutes(core),
+    ...discoveryRoutes(),
+  ];
+  return [
+    versionsRoute(),
+    ...prefixes.flatMap((prefix) =>
+      routes.map((one) => ({ ...one, path: `${prefix}${one.path}` })),
+    ),
+  ];
+}
+
+export function createBalancers(options: BalancersOptions): Balancers {
+  const { quotas, networks, settings, authenticate } = options;
+  const core = new BalancerCore(options);
+  quotas.add(
+    kinds.map((kind) => ({
+      resource: `balancer.${kind}`,
+      defaultLimit: kind === 'loadbalancer' ? settings.balancersPerProject : unlimited,
+    })),
+  );
+  networks.functions.register(proxyKind, proxyHooks(core));
+  return {
+    service: apiService<Caller>({
+      name: 'balancer',
+      dialect: balancerDialect,
+      policy: new Policy(balancerRules),
+      routes: balancerApiRoutes(core, ['/v2', '/v2.0']),
+      headers: {},
+      authenticate,
+    }),
+    close: () => core.traffic.store(),
+  };
+}

@@ -1,0 +1,82 @@
+/** The load balancer service and the key manager on the database of a test's network service. */
+import { type ApiServer, startApiServer } from '#cloud/api';
+import { createOperations, operationSettings } from '#cloud/operations';
+import { createQuotas } from '#cloud/quotas';
+import { createSecrets, secretMigrations, secretSettings } from '#cloud/secret';
+import { createMetrics, defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
+import { type Answer, bearerOf, type Call, callerAt } from '../../api/testing/service-cloud.ts';
+import { alice, type World } from '../../network/testing/world.ts';
+import { memoryCopies, memoryKeys } from '../../secret/testing/cloud.ts';
+import { balancerMigrations } from '../migrations.ts';
+import { createBalancers } from '../service.ts';
+import { balancerSettings } from '../settings.ts';
+
+export interface TestBalancers {
+  /** A path without a leading slash is below `/v2/lbaas`. */
+  readonly call: Call;
+  /** As alice; fails unless it succeeds. Returns the body's first value. */
+  ok(method: string, path: string, body?: object): Promise<Answer['body']>;
+  close(): Promise<void>;
+}
+
+export async function startBalancers({ state, networks }: World): Promise<TestBalancers> {
+  for (const { apply } of [...secretMigrations.steps, ...balancerMigrations.steps])
+    await state.transaction(apply);
+  const parts = {
+    state,
+    clock: systemClock,
+    random: systemRandom,
+    log: silentLogger,
+    metrics: createMetrics(),
+    quotas: createQuotas(state),
+  };
+  const secrets = await createSecrets({
+    ...parts,
+    operations: createOperations({
+      ...parts,
+      settings: defaultsOf(operationSettings),
+      owner: 'test',
+    }),
+    masterKeys: memoryKeys(),
+    keyCopies: memoryCopies(),
+    settings: defaultsOf(secretSettings),
+    authenticate: (token) =>
+      bearerOf(token).then((caller) => caller && { ...caller, isAdmin: false }),
+  });
+  const balancers = createBalancers({
+    ...parts,
+    networks,
+    ask: (request) => server.ask(request),
+    cipher: () => secrets.cipher,
+    emit: async () => undefined,
+    settings: defaultsOf(balancerSettings),
+    authenticate: bearerOf,
+  });
+  const services = { '/load-balancer': balancers.service, '/key-manager': secrets.service };
+  const server: ApiServer = await startApiServer({
+    ...parts,
+    services,
+    host: '127.0.0.1',
+    port: 0,
+  });
+  const call: Call = (token, method, path, body) =>
+    callerAt(server.url)(
+      token,
+      method,
+      path.startsWith('/') ? path : `/load-balancer/v2/lbaas/${path}`,
+      body,
+    );
+  return {
+    call,
+    ok: async (method, path, body) => {
+      const answer = await call(alice, method, path, body);
+      if (answer.status >= 300)
+        throw new Error(`${method} ${path}: ${answer.status} ${answer.text}`);
+      return Object.values(answer.body ?? {})[0];
+    },
+    close: async () => {
+      await server.close();
+      await balancers.close();
+    },
+  };
+}

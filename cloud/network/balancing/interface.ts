@@ -1,0 +1,99 @@
+/** What the load balancer service asks of the network. Changes happen in the caller's transaction. */
+import type { AnyTransaction } from '#cloud/state';
+import type { Document, Subnet } from '../model/documents.ts';
+
+/** The kind of network function that serves proxied frontends. Its owner is the balancer. */
+export const proxyKind = 'haproxy';
+
+export interface Tenant {
+  readonly projectId: string;
+  readonly isAdmin: boolean;
+}
+
+export interface VipRequest extends Tenant {
+  readonly balancerId: string;
+  readonly networkId: string | null;
+  readonly subnetId: string | null;
+  readonly portId: string | null;
+  readonly address: string | null;
+}
+
+export interface Vip {
+  readonly networkId: string;
+  readonly subnetId: string;
+  readonly portId: string;
+  readonly address: string;
+  /** The user created the port, so it outlives the balancer. */
+  readonly isAdopted: boolean;
+  /** OVN cannot balance traffic that arrives from a physical network, so a single proxy holds the address itself. */
+  readonly isOnProxy: boolean;
+}
+
+export interface Target {
+  /** Of the member, or of the proxy instance. */
+  readonly id: string;
+  readonly address: string;
+  readonly port: number;
+  /** 0 keeps its connections and gets no new ones. */
+  readonly weight: number;
+  readonly isBackup: boolean;
+}
+
+export interface Probe {
+  readonly intervalS: number;
+  readonly timeoutS: number;
+  readonly rise: number;
+  readonly fall: number;
+}
+
+/** One port of the VIP. */
+export interface Frontend {
+  readonly id: string;
+  readonly protocol: 'tcp' | 'udp';
+  readonly port: number;
+  /** Which proxy instances get the traffic. `targets` then serve only until an instance has this frontend. */
+  readonly proxies: 'none' | 'one' | 'all';
+  readonly targets: readonly Target[];
+  readonly hash: 'connection' | 'source';
+  /** OVN's own health check of the targets. */
+  readonly probe: Probe | null;
+  /** Empty allows every client. */
+  readonly allowedCidrs: readonly string[];
+}
+
+export interface Forwarding {
+  readonly frontends: readonly Frontend[];
+  /** The version of the proxy function that goes with them. */
+  readonly proxyVersion: number | null;
+}
+
+/** The document of kind `balancer`. It has the balancer's ID. */
+export interface BalancedVip extends Document, Vip, Forwarding {
+  /** Subnets in which its probes need a source address. */
+  readonly probeSubnetIds: readonly string[];
+}
+
+export interface VipStatus {
+  readonly phase: 'pending' | 'active' | 'error';
+  readonly reason: string | undefined;
+  /** Changes up to this time are in effect. */
+  readonly appliedUs: number;
+  /** By member ID. `unrouted`: OVN has no path to it. Absent without a verdict. */
+  readonly health: ReadonlyMap<string, 'up' | 'down' | 'unrouted'>;
+  /** Open connections by the ID of a proxied frontend. */
+  readonly connections: ReadonlyMap<string, number>;
+}
+
+export interface Balancing {
+  claim(tx: AnyTransaction, request: VipRequest): Promise<Vip>;
+  /** An unchanged forwarding changes nothing. */
+  forward(tx: AnyTransaction, balancerId: string, forwarding: Forwarding): Promise<void>;
+  release(tx: AnyTransaction, balancerId: string): Promise<void>;
+  /** Undefined if it is missing, or if the tenant may not use it. */
+  findSubnet(tx: AnyTransaction, id: string, tenant: Tenant): Promise<Subnet | undefined>;
+  /** The subnets in which OVN reaches targets from a VIP in this one. */
+  routedSubnets(tx: AnyTransaction, subnetId: string): Promise<readonly Subnet[]>;
+  status(balancerIds: readonly string[]): Promise<ReadonlyMap<string, VipStatus>>;
+  /** A proxy has reported a new state. */
+  refresh(): void;
+}

@@ -1,0 +1,52 @@
+/** Where a VIP stands in the network: its router, and the subnets and ports that OVN reaches from it. */
+import { cidrOf, contains, parseIp } from '../addresses/ip.ts';
+import type { Port, Subnet } from '../model/documents.ts';
+
+export const interfaceOwner = 'network:router_interface';
+export const probeOwner = 'network:health_monitor';
+
+export const isProbePort = (port: Port): boolean =>
+  port.device_owner === probeOwner && port.project_id === '';
+
+export function holds(subnet: Pick<Subnet, 'cidr'>, address: string): boolean {
+  const ip = parseIp(address);
+  return ip !== undefined && contains(cidrOf(subnet.cidr), ip);
+}
+
+export class Topology {
+  private readonly ports = new Map<string, Port>();
+  private readonly probeSources = new Map<string, string>();
+  private readonly byRouter: ReadonlyMap<string | undefined, readonly Subnet[]>;
+
+  constructor(subnets: Iterable<Subnet>, ports: Iterable<Port>) {
+    for (const port of ports)
+      for (const { subnet_id, ip_address } of port.fixed_ips) {
+        this.ports.set(`${subnet_id} ${ip_address}`, port);
+        if (isProbePort(port)) this.probeSources.set(subnet_id, ip_address);
+      }
+    this.byRouter = Map.groupBy(subnets, (subnet) => this.gatewayOf(subnet)?.device_id);
+  }
+
+  portAt(subnet: Subnet, address: string | null): Port | undefined {
+    return this.ports.get(`${subnet.id} ${address}`);
+  }
+
+  probeSourceOf(subnet: Subnet): string | undefined {
+    return this.probeSources.get(subnet.id);
+  }
+
+  gatewayOf(subnet: Subnet): Port | undefined {
+    const port = this.portAt(subnet, subnet.gateway_ip);
+    return port?.device_owner === interfaceOwner ? port : undefined;
+  }
+
+  /**
+   * The subnets of its IP version that share its gateway router. Any other interface does not count: a tenant can attach its router
+   * to a shared network, and its VIP must not capture the traffic of others there.
+   */
+  routedFrom(subnet: Subnet): readonly Subnet[] {
+    const gateway = this.gatewayOf(subnet);
+    const all = (gateway && this.byRouter.get(gateway.device_id)) ?? [subnet];
+    return all.filter((one) => one.ip_version === subnet.ip_version);
+  }
+}

@@ -1,0 +1,147 @@
+/** The port that holds a balancer's address, and the ports that hold the source addresses of probes. */
+import { invalid } from '#cloud/api';
+import { parseIp, versionOf } from '../addresses/ip.ts';
+import { programFor } from '../caller.ts';
+import type { NetworkCore, Tx } from '../core.ts';
+import { fail } from '../failures.ts';
+import type { Network, Port, Subnet } from '../model/documents.ts';
+import { mayUse } from '../model/sharing.ts';
+import { makePort } from '../resources/ports/making.ts';
+import { removePort } from '../resources/ports/removing.ts';
+import type { Tenant, Vip, VipRequest } from './interface.ts';
+import { holds, interfaceOwner, isProbePort, probeOwner } from './topology.ts';
+
+const deviceOf = (balancerId: string) => ({
+  device_owner: 'Octavia',
+  device_id: `lb-${balancerId}`,
+});
+
+export async function usableNetwork(
+  core: NetworkCore,
+  tx: Tx,
+  id: string,
+  { projectId, isAdmin }: Tenant,
+): Promise<Network | undefined> {
+  const network = await core.find(tx, 'network', id);
+  const asker = { ...programFor(projectId), isAdmin };
+  return network && (await mayUse(core, tx, network, 'network', asker)) ? network : undefined;
+}
+
+export async function claimVip(core: NetworkCore, tx: Tx, request: VipRequest): Promise<Vip> {
+  const { portId, subnetId, address } = request;
+  const port = await (portId === null ? createPort : adoptPort)(core, tx, request);
+  const [fixed] = port.fixed_ips
+    .filter((one) => one.subnet_id === (subnetId ?? one.subnet_id))
+    .filter((one) => one.ip_address === (address ?? one.ip_address))
+    .sort((one, other) => versionOf(one.ip_address) - versionOf(other.ip_address));
+  if (fixed === undefined)
+    throw invalid(`Port ${port.id} has no such address. Correct vip_address or vip_subnet_id.`);
+  const network = await core.get(tx, 'network', port.network_id);
+  const by = { subnet_id: fixed.subnet_id, device_owner: interfaceOwner };
+  const isRouted = (await core.list(tx, 'port', { by })).length > 0;
+  return {
+    networkId: network.id,
+    subnetId: fixed.subnet_id,
+    portId: port.id,
+    address: fixed.ip_address,
+    isAdopted: portId !== null,
+    isOnProxy:
+      network['router:external'] || (network['provider:physical_network'] !== null && !isRouted),
+  };
+}
+
+async function adoptPort(core: NetworkCore, tx: Tx, request: VipRequest): Promise<Port> {
+  const port = await core.find(tx, 'port', request.portId ?? '');
+  if (port === undefined || !(request.isAdmin || port.project_id === request.projectId))
+    throw invalid(`Port ${request.portId} not found.`);
+  const trunks = [
+    ...(await core.list(tx, 'trunk', { by: { port_id: port.id } })),
+    ...(await core.list(tx, 'trunk', { by: { sub_port: port.id } })),
+  ];
+  const user = port.device_id || trunks[0]?.id;
+  if (user) throw invalid(`Port ${port.id} is already used by device ${user}. Choose a free port.`);
+  return await core.update(tx, 'port', port, deviceOf(request.balancerId));
+}
+
+async function createPort(core: NetworkCore, tx: Tx, request: VipRequest): Promise<Port> {
+  const { balancerId, projectId, networkId, subnetId, address } = request;
+  const named = await core.find(tx, 'subnet', subnetId ?? '');
+  const network = await usableNetwork(core, tx, networkId ?? named?.network_id ?? '', request);
+  if (network === undefined && networkId !== null) throw invalid(`Network ${networkId} not found.`);
+  if (network === undefined || (subnetId !== null && named?.network_id !== network.id))
+    throw invalid(`Subnet ${subnetId} not found.`);
+  const all = named ? [named] : await core.list(tx, 'subnet', { by: { network_id: network.id } });
+  const [subnet] = all
+    .filter((one) => address === null || holds(one, address))
+    .sort((one, other) => one.ip_version - other.ip_version);
+  if (subnet === undefined)
+    throw invalid(
+      `Network ${network.id} has no subnet for ${address ?? 'the VIP'}. Create one, or choose another.`,
+    );
+  const isOwner = request.isAdmin || network.project_id === projectId;
+  if (address !== null && !isOwner && !isInPool(subnet, address))
+    throw invalid(
+      `${address} is reserved by the network's owner. Choose one of its allocation pools.`,
+    );
+  return await makePort(core, tx, network, {
+    ...deviceOf(balancerId),
+    project_id: projectId,
+    fixed_ips: [{ subnet_id: subnet.id, ...(address !== null && { ip_address: address }) }],
+    rest: { name: `octavia-lb-${balancerId}`, port_security_enabled: true },
+  });
+}
+
+function isInPool({ allocation_pools }: Subnet, address: string): boolean {
+  const value = (text: string): bigint => parseIp(text)?.value ?? -1n;
+  return allocation_pools.some(
+    ({ start, end }) => value(start) <= value(address) && value(address) <= value(end),
+  );
+}
+
+export async function releaseVip(core: NetworkCore, tx: Tx, vip: Vip): Promise<void> {
+  const port = await core.find(tx, 'port', vip.portId);
+  if (port === undefined) return;
+  if (vip.isAdopted) await core.update(tx, 'port', port, { device_id: '', device_owner: '' });
+  else await removePort(core, tx, port);
+}
+
+/** A subnet has one probe port while any balancer probes in it. */
+export async function syncProbePort(core: NetworkCore, tx: Tx, subnetId: string): Promise<void> {
+  const device = { device_id: subnetId, device_owner: probeOwner };
+  const [port] = await core.list(tx, 'port', { projectId: '', by: device });
+  const users = await core.list(tx, 'balancer', { by: { probe_subnet: subnetId } });
+  if (port !== undefined && users.length === 0) await removePort(core, tx, port);
+  if (port !== undefined || users.length === 0) return;
+  const subnet = await core.get(tx, 'subnet', subnetId);
+  const network = await core.get(tx, 'network', subnet.network_id);
+  await makePort(core, tx, network, {
+    ...device,
+    project_id: '',
+    fixed_ips: [{ subnet_id: subnetId }],
+  });
+}
+
+const fixedAttributes = [
+  'fixed_ips',
+  'mac_address',
+  'device_id',
+  'device_owner',
+  'binding:host_id',
+];
+
+/** Refuses a change by the port API, or without `changes` a deletion, that would break a balancer. */
+export async function guardBalancerPort(
+  core: NetworkCore,
+  tx: Tx,
+  port: Port,
+  changes?: object,
+): Promise<void> {
+  const isProbe = isProbePort(port);
+  if (!isProbe && !port.device_id.startsWith('lb-')) return;
+  if (changes !== undefined && !fixedAttributes.some((name) => name in changes)) return;
+  if (isProbe || (await core.find(tx, 'balancer', port.device_id.slice(3)))?.portId === port.id)
+    throw fail(
+      'service-port-in-use',
+      `Port ${port.id} is in use by a load balancer. Delete the load balancer first.`,
+    );
+}

@@ -1,0 +1,29 @@
+/** The load balancer service (Octavia). */
+import { createBalancers } from '#cloud/balancer';
+import { authenticatorFor } from '#cloud/identity';
+import { systemClock } from '#common';
+import type { OpenService } from './service.ts';
+
+export const open: OpenService<'load-balancer'> = async ({
+  controller,
+  services,
+  context,
+  opened,
+}) => {
+  const { state, quotas, events, identity, ask } = controller;
+  const balancers = createBalancers({
+    state,
+    quotas,
+    ask,
+    networks: services.get('network').networks,
+    cipher: () => services.get('key-manager').cipher,
+    emit: (tx, event) => events.emit(tx, event),
+    settings: context.settings.balancer,
+    clock: systemClock,
+    random: context.random,
+    log: context.log.child({ room: 'balancer' }),
+    authenticate: authenticatorFor(identity, 'load-balancer'),
+  });
+  opened.add(() => balancers.close());
+  return { provides: undefined, apis: { '/load-balancer': balancers.service } };
+};
