@@ -200,7 +200,7 @@ test('an update is answered with an object, which openstacksdk requires', async 
 });
 
 test('harmless input that Heat or an earlier release takes is accepted', async () => {
-  const template = `${head}parameters: {pool: {type: string, default: '', constraints: [{custom_constraint: octavia.pool}]}}
+  const template = `${head}parameters: {pool: {type: string, default: '', constraints: [{custom_constraint: trove.flavor}]}}
 resources: {a: {type: OS::Heat::None, metadata: []}}
 outputs: {o: {value: {str_replace: {template: a, params: {a: b}, description: c}}}}`;
   const path = await create('harmless', {

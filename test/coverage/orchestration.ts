@@ -33,6 +33,8 @@ const typeNotes: Readonly<Record<string, string>> = {
   'OS::Heat::SwiftSignalHandle':
     'a container of its own for each handle; guests need a route to the object store',
   'OS::Neutron::FloatingIPPortForward': '`tcp` and `udp`',
+  'OS::Neutron::Pool':
+    'LBaaS v1: creates a load balancer with one listener and at most one monitor',
   'OS::Nova::Quota':
     'as in Nova, the limits on IP addresses and security groups are only stored: use `OS::Neutron::Quota`',
   'AWS::EC2::Instance': 'images with cloud-init call their user `ec2-user`',
@@ -62,10 +64,15 @@ export const typeRows = (): string[][] =>
 /** The first pattern that fits counts. */
 const absences: readonly (readonly [types: RegExp, reason: string])[] = [
   [
-    /^OS::(Monasca|Sahara|Senlin|Vitrage|Neutron::(LBaaS|Pool|HealthMonitor|LoadBalancer)|Aodh::(Combination)?Alarm$|Heat::(HARestarter|CWLiteAlarm)|Designate::(Domain|Record)$|Magnum::Bay)/,
+    /^OS::(Monasca|Sahara|Senlin|Vitrage|Aodh::(Combination)?Alarm$|Heat::(HARestarter|CWLiteAlarm)|Designate::(Domain|Record)$|Magnum::Bay)/,
     'Heat has retired them',
   ],
-  [/Octavia|LoadBalanc|LBMember/, 'there are no load balancers'],
+  [/^OS::Octavia::AvailabilityZone/, 'load balancers have no availability zones'],
+  [
+    /^AWS::ElasticLoadBalancing/,
+    'it installs HAProxy in a Fedora guest: use the `OS::Octavia` types',
+  ],
+  [/LBMember/, 'there are no alarms on the health of pool members'],
   [/^OS::Aodh::PrometheusAlarm/, 'there are no alarms on Prometheus queries'],
   [
     /^OS::(Blazar|Designate|Ironic|Magnum|Manila|Mistral|Trove|Zaqar|Zun)::/,

@@ -37,6 +37,15 @@ const volume = (entity: string, path: string, says: string): Place => ({
   byName: (name) => `/${path}?name=${name}`,
 });
 
+const octavia = (one: string, many = `${one}s`): Place => ({
+  service: 'load_balancer',
+  path: `/v2/lbaas/${many}`,
+  one,
+  many,
+  says: one,
+  byName: (name) => `/v2/lbaas/${many}?name=${name}`,
+});
+
 const places: Readonly<Record<Lookup, Place>> = {
   'nova.flavor': {
     service: 'compute',
@@ -79,6 +88,12 @@ const places: Readonly<Record<Lookup, Place>> = {
     many: 'qos_specs',
     byName: () => '/qos-specs',
   },
+  'octavia.loadbalancer': octavia('loadbalancer'),
+  'octavia.listener': octavia('listener'),
+  'octavia.pool': octavia('pool'),
+  'octavia.flavor': octavia('flavor'),
+  'octavia.flavorprofile': octavia('flavorprofile'),
+  'octavia.l7policy': octavia('l7policy', 'l7policies'),
   'neutron.network': network('network', 'network'),
   'neutron.subnet': network('subnet', 'subnet'),
   'neutron.port': network('port', 'port'),

@@ -90,7 +90,7 @@ function messageIn(body: unknown): string {
   if (!isMap(body)) return 'no reason was given';
   const values: readonly (Value | undefined)[] = [body, ...Object.values(body)];
   for (const value of values) {
-    const message = isMap(value) ? at(value, 'message') : undefined;
+    const message = isMap(value) ? (at(value, 'message') ?? at(value, 'faultstring')) : undefined;
     if (typeof message === 'string') return message.slice(0, 500);
   }
   return JSON.stringify(body).slice(0, 500);

@@ -1,6 +1,8 @@
 /** Every type there is, and older names of some. */
 
 import { alarmTypes } from './alarm/alarms.ts';
+import { lbaasV1Types } from './balancer/lbaas-v1.ts';
+import { octaviaTypes } from './balancer/octavia.ts';
 import {
   ec2Address,
   ec2AddressAssociation,
@@ -85,6 +87,8 @@ const all: readonly ResourceType[] = [
   ...[cfnStack, ...vpcTypes, networkInterface, portForward, qosSpecs, qosAssociation],
   ...[...secretContainers, order],
   ...alarmTypes,
+  ...octaviaTypes,
+  ...lbaasV1Types,
   ...[waitCondition, waitConditionHandle, updateHandle, cfnCondition, cfnHandle],
 ];
 

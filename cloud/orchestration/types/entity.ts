@@ -24,6 +24,8 @@ export interface Entity {
   body(properties: ValueMap, thing: Resource): ValueMap;
   /** Whether it has a name that is made up when nobody says. */
   readonly named?: boolean;
+  /** Its service has no route for tags. */
+  readonly hasTagsInBody?: true;
   readonly after?: (thing: Resource, id: string) => Promise<void>;
   attribute?: ResourceType['attribute'];
   readonly updates?: boolean;
@@ -140,7 +142,7 @@ async function create(declared: Entity, thing: Resource): Promise<string> {
 
 function bodyOf(declared: Entity, properties: ValueMap, thing: Resource): ValueMap {
   const { value_specs: specs, tags: _tags, ...rest } = properties;
-  const own = declared.body(rest, thing);
+  const own = declared.body(declared.hasTagsInBody ? properties : rest, thing);
   const named = declared.named === false ? {} : { name: at(rest, 'name') ?? thing.physicalName };
   return { ...named, ...own, ...(isMap(specs) ? specs : {}) };
 }
@@ -181,7 +183,7 @@ async function setTags(
   before: Value,
 ): Promise<void> {
   const wanted = at(thing.properties, 'tags') ?? [];
-  if (isEqual(wanted, before)) return;
+  if (declared.hasTagsInBody || isEqual(wanted, before)) return;
   await thing.ask({
     ...atService(declared),
     method: 'PUT',

@@ -2,9 +2,11 @@
  * Every property is changed in place, replaces its resource or is immutable, as in Heat's own schemas. The golden file has all of Heat's types, so a new
  * type is compared as soon as it is in `all.ts`. To write it again: `python golden/read-heat-flags.py >golden/heat-flags.json`.
  */
+
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
 import { resourceTypes } from './all.ts';
+import { lbaasV1Types } from './balancer/lbaas-v1.ts';
 import type { ResourceType } from './type.ts';
 
 type Flag = 'update_allowed' | 'immutable' | 'replace';
@@ -49,20 +51,25 @@ function flagOf(type: ResourceType, name: string): Flag {
 }
 
 function heatFlagOf(type: ResourceType, name: string): string | undefined {
-  const flags = Object.entries(heat[successors[type.name] ?? type.name] ?? {});
+  const flags = Object.entries(
+    heat[successors[type.name] ?? type.name.replace('Neutron::LBaaS', 'Octavia')] ?? {},
+  );
   const names = namesOf(type, name);
   return flags.find(([, all]) => names.some((one) => all.includes(one)))?.[0];
 }
 
-const differing = [...resourceTypes.values()].flatMap((type) =>
-  Object.keys(type.properties)
-    .map((name) => ({
-      property: `${type.name} ${name}`,
-      here: flagOf(type, name),
-      heat: heatFlagOf(type, name),
-    }))
-    .filter((one) => one.here !== one.heat),
-);
+/** Heat has no schema left for LBaaS v1. */
+const differing = [...resourceTypes.values()]
+  .filter((type) => !lbaasV1Types.includes(type))
+  .flatMap((type) =>
+    Object.keys(type.properties)
+      .map((name) => ({
+        property: `${type.name} ${name}`,
+        here: flagOf(type, name),
+        heat: heatFlagOf(type, name),
+      }))
+      .filter((one) => one.here !== one.heat),
+  );
 
 test('properties change as in Heat, but for the listed differences', () => {
   expect(differing.filter(({ property }) => !Object.hasOwn(differences, property))).toEqual([]);

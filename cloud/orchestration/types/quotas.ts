@@ -1,5 +1,5 @@
 /**
- * A project's quotas in the compute, volume and network services. The limits that the project had of its own are recorded first. A limit that the
+ * A project's quotas in the compute, volume, network and load balancer services. The limits that the project had of its own are recorded first. A limit that the
  * stack no longer sets returns to that value, or else to the default; limits that it never set are left alone.
  */
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
@@ -20,7 +20,8 @@ interface QuotaApi {
   readonly name: string;
   readonly service: Service;
   readonly path: string;
-  readonly defaultsPath: string;
+  /** Below the project's path; without it, at `defaults` beside the projects. */
+  readonly defaultsPath?: string;
   /** The key around the limits in bodies. */
   readonly entity: string;
   readonly limits: readonly string[];
@@ -40,7 +41,11 @@ async function read(api: QuotaApi, thing: Resource, below: string): Promise<Valu
 /** `own` has the limits that differ from the defaults. */
 async function quotaOf(api: QuotaApi, thing: Resource, project: string) {
   const current = await read(api, thing, project);
-  const defaults = await read(api, thing, `${project}/${api.defaultsPath}`);
+  const defaults = await read(
+    api,
+    thing,
+    api.defaultsPath ? `${project}/${api.defaultsPath}` : 'defaults',
+  );
   const own = Object.entries(current).filter(
     ([name, limit]) => typeof limit === 'number' && limit !== at(defaults, name),
   );
@@ -163,6 +168,13 @@ export const quotaTypes: readonly ResourceType[] = [
     name: 'OS::Cinder::Quota',
     service: 'volume',
     limits: ['backup_gigabytes', 'backups', 'gigabytes', 'snapshots', 'volumes'],
+  }),
+  quotaType({
+    name: 'OS::Octavia::Quota',
+    service: 'load_balancer',
+    path: '/v2/lbaas/quotas',
+    entity: 'quota',
+    limits: ['healthmonitor', 'listener', 'loadbalancer', 'member', 'pool'],
   }),
   quotaType({
     name: 'OS::Neutron::Quota',

@@ -25,6 +25,7 @@ export type Lookup =
   | 'cinder.backup'
   | 'cinder.vtype'
   | 'cinder.qos_specs'
+  | `octavia.${'loadbalancer' | 'listener' | 'pool' | 'l7policy' | 'flavor' | 'flavorprofile'}`
   | 'neutron.network'
   | 'neutron.subnet'
   | 'neutron.port'

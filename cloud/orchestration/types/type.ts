@@ -11,6 +11,7 @@ export type Service =
   | 'identity'
   | 'key_manager'
   | 'alarming'
+  | 'load_balancer'
   | 'object_store';
 
 /** One resource of a stack, as its type sees it. */

@@ -122,7 +122,10 @@ const groupType = (group: Group): ResourceType => ({
   name: group.name,
   properties: {
     AvailabilityZones: list(undefined, needed),
-    LoadBalancerNames: list(undefined, unsupported('this cloud has no load balancers')),
+    LoadBalancerNames: list(
+      undefined,
+      unsupported('use OS::Heat::AutoScalingGroup with an OS::Octavia::PoolMember in each member'),
+    ),
     Tags: list(map({ Key: text(needed), Value: text(needed) })),
     ...group.properties,
   },
