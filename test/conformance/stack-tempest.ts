@@ -19,21 +19,24 @@ import { type Course, type Ended, runTempest, type TempestResult } from './tempe
 
 /** Tests that do not pass, by a part of their names, and why. The list only shrinks. */
 const notHere: Readonly<Record<string, string>> = {
-  test_autoscaling_lb: 'there are no load balancers',
-  test_lbaasv2: 'there are no load balancers',
-  test_octavia_lbaas: 'there are no load balancers',
   ZaqarEventSinkTest: 'there is no service for message queues',
   ZaqarSignalTransportTest: 'there is no service for message queues',
   ZaqarWaitConditionTest: 'there is no service for message queues',
   test_stack_create_with_cloud_credential: 'a stack has no stacks in other clouds',
 };
 
+/** Their servers need BusyBox, so `tempest/heat-balancers.test.ts` runs them. */
+export const balancerTests = '.*test_(autoscaling_lb|lbaasv2|octavia_lbaas)';
+
 /** What the tests count on: a network with a way out, a flavor and an image. */
-const ground = (image: string) => [
+export const network = [
   'network create heat-net',
   'subnet create --network heat-net --subnet-range 10.60.0.0/24 heat-subnet',
   'router create --external-gateway public heat-router',
   'router add subnet heat-router heat-subnet',
+];
+const ground = (image: string) => [
+  ...network,
   'flavor create --ram 512 --vcpus 1 --disk 2 heat-flavor',
   `image create --disk-format qcow2 --container-format bare --file ${image} heat-agents`,
 ];
@@ -45,10 +48,11 @@ export async function runHeatTests(
   info: CloudInfo,
   regex: string,
   course: Course = {},
+  [flavor, image] = ['heat-flavor', 'heat-agents'],
 ): Promise<TempestResult> {
   const { admin, endpoints } = info;
   const account = { username: admin.username, password: admin.password };
-  const [flavor, image] = ['heat-flavor', 'heat-agents'];
+
   return await runTempest(
     info,
     regex,
@@ -83,7 +87,7 @@ export async function runHeatTests(
 }
 
 /** What the tests have no settings for: guests ask no name servers outside, and an emulated one takes longer than three minutes. */
-const changes = [
+const usualChanges = [
   {
     file: 'tests/scenario/templates/test_server_signal.yaml',
     from: 'default: ["8.8.8.8", "8.8.4.4"]',
@@ -94,12 +98,19 @@ const changes = [
     from: "'timeout': 180",
     to: "'timeout': self.conf.build_timeout",
   },
-] as const;
+];
 
 /** A folder with the tests so changed, which Python finds before the installed ones. */
-async function changedTests(): Promise<string> {
+export async function changedTests(
+  changes = usualChanges,
+  env: Record<string, string> = {},
+): Promise<string> {
   const name = 'heat_tempest_plugin';
-  const where = await runOk('/usr/bin/python3', ['-c', `import ${name}; print(*${name}.__path__)`]);
+  const where = await runOk(
+    '/usr/bin/python3',
+    ['-c', `import ${name}; print(*${name}.__path__)`],
+    { env },
+  );
   const folder = scratchFolder('heat-tests');
   fs.cpSync(where.trim(), join(folder, name), { recursive: true });
   for (const { file, from, to } of changes) {
@@ -171,15 +182,19 @@ async function main(): Promise<boolean> {
   try {
     for (const command of ground(image)) await client.ok(command);
     await client.until('image show heat-agents', { status: 'active' });
-    const result = await runHeatTests(cloud.info, positionals[0] ?? '^heat_tempest_plugin', {
-      pythonPath: [tests, process.env.PYTHONPATH ?? ''].join(':'),
-      except: [...ended.keys()],
-      ended: (test) => {
-        ended.set(test.name, test);
-        process.stderr.write(written(test));
-        if (values.results !== undefined) fs.appendFileSync(values.results, written(test));
+    const result = await runHeatTests(
+      cloud.info,
+      positionals[0] ?? `^heat_tempest_plugin(?!${balancerTests})`,
+      {
+        pythonPath: [tests, process.env.PYTHONPATH ?? ''].join(':'),
+        except: [...ended.keys()],
+        ended: (test) => {
+          ended.set(test.name, test);
+          process.stderr.write(written(test));
+          if (values.results !== undefined) fs.appendFileSync(values.results, written(test));
+        },
       },
-    });
+    );
     for (const one of result.failed) console.log(`${one}\n`);
     return report([...ended.values()]);
   } finally {

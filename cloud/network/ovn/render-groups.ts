@@ -13,8 +13,11 @@ export const groupName = (id: string) => `pg_${id.replaceAll('-', '_')}`;
 const addressSet = (version: 4 | 6, id: string) => `as_ip${version}_${id.replaceAll('-', '_')}`;
 
 export function renderGroups(desired: Desired, model: Model): void {
+  // The port of a VIP only passes on traffic, which its client's and its member's groups filter.
+  const vips = new Set([...model.balancer.values()].map(({ portId }) => portId));
   const guarded = [...model.port.values()].filter(
-    (port) => port.port_security_enabled && !port.device_owner.startsWith('network:'),
+    (port) =>
+      port.port_security_enabled && !port.device_owner.startsWith('network:') && !vips.has(port.id),
   );
   const members = new Map<string, Port[]>();
   for (const port of guarded)

@@ -1,4 +1,5 @@
 /** Two hosts on real OVN. Members `a` and `b` are on two networks of one router, and the client is beside `a`. */
+
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { expect } from 'vitest';
@@ -9,6 +10,7 @@ import { sh } from '../../../cloud/network/testing/lab.ts';
 import { TwoHosts } from '../../../cloud/network/testing/two-hosts.ts';
 import { alice } from '../../../cloud/network/testing/world.ts';
 import { run } from '../../support/cloud.ts';
+import { until } from '../../support/until.ts';
 
 export const soon = { timeout: 20_000, interval: 200 };
 export const addresses = {
@@ -115,7 +117,11 @@ export class Site {
       if (name !== 'client') spawn('ip', command, { stdio: 'ignore', detached: true }).unref();
     }
     for (const name of ['a', 'b'] as const)
-      await expect.poll(() => this.curl(addresses[name]), soon).toContain(name);
+      await until(
+        () => this.curl(addresses[name]),
+        (text) => text.startsWith(name),
+        10,
+      );
   }
 
   /** The arguments of `ip`. The first host, `h1`, is on the external network. */
