@@ -22,9 +22,21 @@ import {
 } from './haproxy-syntax.ts';
 
 /** Configuration files are not executable. A backend's external check gets NOT_USED as its first argument, which the shell runs. */
-export const pingFiles = {
-  NOT_USED: 'exec ping -q -n -c 1 -W 1 "$HAPROXY_SERVER_ADDR" >/dev/null\n',
-};
+export function pingFiles(tree: Tree): Record<string, string> {
+  // HAProxy passes a server's own address, not that of its check.
+  const others = tree
+    .all('member')
+    .flatMap(({ id, monitor_address: address }) =>
+      address === null ? [] : `${id}) to=${canonicalIp(address)};;`,
+    );
+  const choice = [
+    'case $HAPROXY_SERVER_NAME in',
+    ...others,
+    '*) to=$HAPROXY_SERVER_ADDR;;',
+    'esac',
+  ];
+  return { NOT_USED: [...choice, 'exec ping -q -n -c 1 "$to" >/dev/null\n'].join('\n') };
+}
 
 const algorithms = {
   ROUND_ROBIN: ['balance roundrobin'],

@@ -56,7 +56,7 @@ export function proxyFiles(tree: Tree, listeners: readonly Listener[]): Record<s
   return {
     'proxies.cfg': sections.filter(Boolean).join('\n'),
     ...Object.fromEntries(lists),
-    ...(pings && pingFiles),
+    ...(pings && pingFiles(tree)),
   };
 }
 

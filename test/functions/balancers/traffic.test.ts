@@ -348,7 +348,7 @@ describe.runIf(process.getuid?.() === 0)('a load balancer', { timeout: 300_000 }
       expect(await get(name, 443)).toMatch(/^HTTP\/2 200.*max-age=60/s);
     expect([await get('one', 443, '--tls-max', '1.2'), await get('one', 444)]).toEqual(['', '']);
     expect(await get('one', 444, '--cert', 'two.crt', '--key', 'two.key')).toContain(
-      'x-ssl-client-cn: "two.test"',
+      'x-ssl-client-cn: two.test',
     );
     expect(await site.curl('-m', '9', made.vip_address)).toContain('503');
   });
