@@ -21,7 +21,10 @@ function endOf({ slot }: Transit, end: 1 | 2) {
 }
 
 export function transitPortOf(id: string, transit: Transit): Assignment['ports'][number] {
-  const { mac: macAddress, addresses } = endOf(transit, 2);
+  const { mac: macAddress, addresses: both } = endOf(transit, 2);
+  // A host's kernel may have no IPv6.
+  const hasIpv6 = transit.localPrefixes.some((prefix) => versionOf(prefix) === 6);
+  const addresses = hasIpv6 ? both : both.slice(0, 1);
   const routes = transit.localPrefixes.map((destination) => ({
     destination,
     nexthop: endOf(transit, 1).ip(versionOf(destination)),

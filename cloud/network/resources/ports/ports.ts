@@ -13,6 +13,7 @@ import { unclaim } from '../../model/store.ts';
 import { ensureDefaultGroup } from '../default-group.ts';
 import { checkQos, checkQosChange } from '../qos-choice.ts';
 import { networkTargets, visibleNetwork } from '../subnets.ts';
+import { refuseUsedByVpn } from '../vpn/gateways.ts';
 import { changeAddresses } from './addressing.ts';
 import { portAttributes } from './attributes.ts';
 import { makePort, takeMac } from './making.ts';
@@ -168,6 +169,12 @@ async function updatePort(
     given.fixed_ips === undefined
       ? before.fixed_ips
       : await changeAddresses(core, tx, network, owner, before.fixed_ips, given.fixed_ips);
+  if (before.device_owner === 'network:router_interface') {
+    const ids = before.fixed_ips
+      .map(({ subnet_id }) => subnet_id)
+      .filter((id) => !fixed.some(({ subnet_id }) => subnet_id === id));
+    await refuseUsedByVpn(core, tx, before.device_id, await core.list(tx, 'subnet', { ids }));
+  }
   await checkFloating(
     core,
     tx,

@@ -68,6 +68,8 @@ export async function putGateway(core: NetworkCore, tx: Tx, gateway: Gateway): P
     ...reserved,
   ];
   for (const prefix of gateway.remotePrefixes) {
+    // Nothing may stand in the way of revoking a user.
+    if (own?.transit?.remotePrefixes.includes(prefix)) continue;
     const other = overlapping(prefix, taken);
     if (other !== undefined)
       throw invalid(

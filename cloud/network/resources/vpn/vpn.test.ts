@@ -135,6 +135,10 @@ test('what a VPN uses stays until the VPN is deleted, which frees its ports and 
   );
   expect(await detach()).toMatch('409 SubnetInUseByVPNService');
   expect(await isolate()).toMatch('409 RouterInUse');
+  const { ports } = (await call(alice, 'GET', `ports?device_id=${router_id}`)).json;
+  expect(
+    await refusal(alice, 'PUT', `ports/${ports?.[0]?.id}`, { port: { fixed_ips: [] } }),
+  ).toMatch('409 SubnetInUseByVPNService');
   expect(await charged()).toBe(3);
   for (const path of [own.path, service, `vpn/remote-users/${own.user.id}`])
     expect((await call(alice, 'DELETE', path)).status).toBe(204);

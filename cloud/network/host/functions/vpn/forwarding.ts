@@ -39,10 +39,10 @@ export async function ensureForwarding(sandbox: Sandbox, forwarding: Forwarding)
     `${ip} rule | grep -q ^${table}: || ${ip} rule add priority ${table} iif ${transitDevice} table ${table}`;
   const script = [
     rule('ip -4'),
-    rule('ip -6'),
     'cd /proc/sys/net',
     `echo 0 | tee ipv4/conf/all/rp_filter ipv4/conf/${tunnel}/rp_filter`,
-    'echo 1 | tee ipv4/ip_forward ipv6/conf/all/forwarding',
+    'echo 1 >ipv4/ip_forward',
+    `[ ! -d ipv6 ] || { ${rule('ip -6')}; echo 1 >ipv6/conf/all/forwarding; }`,
     'printf "%s\\n" "$@" | ip -batch -',
   ];
   // A route that is no longer needed is harmless: the router sends nothing there.
