@@ -38,20 +38,32 @@ export function layoutOf({ things, wires, appliances = [] }: Drawn): ReadonlyMap
     2,
     servers.map(({ id }, at) => [id, at * step]),
   );
+  // Any other appliance follows the last network of its router or server.
+  const rankOf = (id: string): number =>
+    rank.get(id) ??
+    Math.max(
+      0,
+      ...netsOf(id)
+        .flatMap(netsOf)
+        .flatMap((network) => rank.get(network) ?? []),
+    );
+  const middle = [...networks, ...appliances.filter((one) => !onNetworks.includes(one))];
   let last = 0;
   place(
     1,
-    [...networks, ...appliances.filter((one) => !onNetworks.includes(one))].map(({ id }) => {
-      const own = servers.filter((server) => networks[first(server.id)]?.id === id);
-      last = Math.max(
-        last,
-        mean(
-          own.map((server) => server.id),
+    middle
+      .toSorted((a, b) => rankOf(a.id) - rankOf(b.id))
+      .map(({ id }) => {
+        const own = servers.filter((server) => networks[first(server.id)]?.id === id);
+        last = Math.max(
           last,
-        ),
-      );
-      return [id, last];
-    }),
+          mean(
+            own.map((server) => server.id),
+            last,
+          ),
+        );
+        return [id, last];
+      }),
   );
   place(
     0,
