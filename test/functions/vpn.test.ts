@@ -1,6 +1,6 @@
 /** IPsec and WireGuard with real traffic on two hosts. The office and the laptop are namespaces on the external network. */
 import * as fs from 'node:fs';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { algorithms } from '../../cloud/network/resources/vpn/crypto-policies.ts';
 import { ask, type Guest, sh } from '../../cloud/network/testing/lab.ts';
 import { addressOf, type Plugged, TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
@@ -219,6 +219,43 @@ describe.runIf(process.getuid?.() === 0)('VPN', { timeout: 180_000 }, () => {
         remote: 'fd00:1::/64',
       });
       await untilReached('fd00:50::1');
+    });
+
+    test('a second site with two subnets comes and goes without disturbing the first', async () => {
+      const branch = await site.server(admin, 'p', 'public', site.hosts[0], {
+        port_security_enabled: false,
+      });
+      for (const address of [`${addressOf(branch.port)}/24`, '192.168.60.1'])
+        await branch.guest.run(`ip address add ${address} dev eth0`);
+      const second = new VpnPeer(branch.guest.namespace, site.lab.folder);
+      onTestFinished(() => second.kill());
+      const gateway = String(service.external_v4_ip);
+      const configuration = swanctlOf({
+        gateway,
+        psk: 'other',
+        local: '192.168.60.0/24',
+        remote: '10.0.0.0/14',
+      });
+      await second.strongSwan(configuration.replace('office.example', 'branch.example'));
+      const endpoints = [site.id('a subnet'), site.id('b subnet')];
+      const both = await make('endpoint-groups', 'endpoint_group', { type: 'subnet', endpoints });
+      const first = path;
+      [path, peer.log] = ['', ''];
+      const more = {
+        psk: 'other',
+        peer_id: 'branch.example',
+        peer_address: addressOf(branch.port),
+        local_ep_group_id: both.id,
+      };
+      await connect({ more, cidr: '192.168.60.0/24' });
+      await untilReached('192.168.60.1');
+      await expect.poll(() => other.guest.reaches('192.168.60.1'), soon).toBe(true);
+      await expect.poll(status, soon).toMatchObject({ status: 'ACTIVE' });
+      await call('DELETE', path);
+      path = first;
+      await expect.poll(status, soon).toMatchObject({ status: 'ACTIVE' });
+      await untilReached('fd00:50::1');
+      expect(peer.log).not.toContain('DELETE');
     });
 
     test('every algorithm that the API accepts is negotiated', { timeout: 600_000 }, async () => {

@@ -1,14 +1,11 @@
 /** Endpoint groups: the local subnets or the peer's prefixes of site connections. */
-import { isFailure } from '#common';
 import type { NetworkCore } from '../../core.ts';
 import { invalid } from '../../failures.ts';
 import { readBody, required } from '../../model/attributes.ts';
-import { notFound } from '../../model/not-found.ts';
 import { cidr, listOf, oneOf, text, uuid } from '../../model/readers.ts';
 import type { Resource } from '../../model/resource.ts';
 import { plainView } from '../../model/views.ts';
-import { visibleNetwork } from '../subnets.ts';
-import { commonAttributes, declared, insert, refuseUsed } from './records.ts';
+import { checkSubnets, commonAttributes, declared, insert, refuseUsed } from './records.ts';
 
 export const endpointsMax = 32;
 
@@ -28,12 +25,7 @@ export function endpointGroups(core: NetworkCore): Resource<'endpoint_group'> {
       const read = readBody({ endpoints: typed }, { endpoints }, 'post').values;
       const group = await insert(core, tx, 'endpoint_group', { ...values, ...read });
       if (group.endpoints.length === 0) throw invalid('An endpoint group needs an endpoint.');
-      for (const id of group.type === 'subnet' ? group.endpoints : []) {
-        const subnet = await core.get(tx, 'subnet', id);
-        await visibleNetwork(core, tx, subnet.network_id, asker).catch((error: unknown) => {
-          throw isFailure(error, 'missing') ? notFound('subnet', id) : error;
-        });
-      }
+      if (group.type === 'subnet') await checkSubnets(core, tx, group.endpoints, asker);
       return group;
     },
     update: (tx, before, values) => core.update(tx, 'endpoint_group', before, values),

@@ -1,5 +1,7 @@
 /** What all VPN resources share: their addresses in the API, quotas, usage records and references. */
+
 import { endUsage, setUsage } from '#cloud/usage';
+import { isFailure } from '#common';
 import type { Asker } from '../../caller.ts';
 import type { Db, NetworkCore, Tx } from '../../core.ts';
 import { fail, type NetworkCode } from '../../failures.ts';
@@ -7,6 +9,7 @@ import { type Attributes, type Input, standard } from '../../model/attributes.ts
 import type { Document, Kind, Kinds, NewDocument } from '../../model/documents.ts';
 import { notFound } from '../../model/not-found.ts';
 import { name } from '../../model/readers.ts';
+import { visibleNetwork } from '../subnets.ts';
 import type { Cipher, SiteConnection, VpnKinds } from './documents.ts';
 
 const { tags: _, ...untagged } = standard(name);
@@ -56,6 +59,21 @@ export async function getOwn<K extends Kind>(
   const found = await core.get(tx, kind, String(id));
   if (!asker.isAdmin && found.project_id !== asker.projectId) throw notFound(kind, found.id);
   return found;
+}
+
+/** `ids` is one ID, several or none. */
+export async function checkSubnets(
+  core: NetworkCore,
+  tx: Tx,
+  ids: unknown,
+  asker: Asker,
+): Promise<void> {
+  for (const id of [ids ?? []].flat().map(String)) {
+    const subnet = await core.get(tx, 'subnet', id);
+    await visibleNetwork(core, tx, subnet.network_id, asker).catch((error: unknown) => {
+      throw isFailure(error, 'missing') ? notFound('subnet', id) : error;
+    });
+  }
 }
 
 export const connectionsUsing = (

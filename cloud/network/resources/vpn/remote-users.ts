@@ -24,7 +24,15 @@ import { plainView } from '../../model/views.ts';
 import type { RemoteUser, Sealed } from './documents.ts';
 import { endpointsMax } from './endpoint-groups.ts';
 import { gatewayState, prefixesOf, putGateway, subnetsOfRouter } from './gateways.ts';
-import { cipherOf, commonAttributes, declared, getOwn, insert, removeCharged } from './records.ts';
+import {
+  checkSubnets,
+  cipherOf,
+  commonAttributes,
+  declared,
+  getOwn,
+  insert,
+  removeCharged,
+} from './records.ts';
 import { configurationOf, newKeyPair } from './wireguard-keys.ts';
 
 type StoredSpec = Omit<WireguardSpec, 'privateKey'> & { readonly privateKey: Sealed };
@@ -73,9 +81,11 @@ export function remoteUsers(core: NetworkCore): Resource<'remote_user'> {
     views: (db, documents) => viewsOf(core, db, documents),
     create: async (tx, values, { asker }) => {
       await getOwn(core, tx, ['router', values.router_id], asker);
+      await checkSubnets(core, tx, values.subnet_ids, asker);
       return await createUser(core, tx, values);
     },
-    update: async (tx, before, values) => {
+    update: async (tx, before, values, { asker }) => {
+      await checkSubnets(core, tx, values.subnet_ids, asker);
       const user = await core.update(tx, 'remote_user', before, values);
       await declareUsers(core, tx, user);
       return user;

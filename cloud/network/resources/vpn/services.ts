@@ -8,6 +8,7 @@ import type { Resource } from '../../model/resource.ts';
 import { plainView } from '../../model/views.ts';
 import { gatewayState } from './gateways.ts';
 import {
+  checkSubnets,
   commonAttributes,
   declared,
   getOwn,
@@ -61,6 +62,7 @@ export function vpnServices(core: NetworkCore): Resource<'vpnservice'> {
     },
     create: async (tx, values, { asker }) => {
       await getOwn(core, tx, ['router', values.router_id], asker);
+      await checkSubnets(core, tx, values.subnet_id, asker);
       if (values.flavor_id !== null) throw notImplemented('A flavor for VPN services');
       const service = await insert(core, tx, 'vpnservice', values);
       await declareTunnels(core, tx, service.id);

@@ -91,7 +91,7 @@ test("another project's resources cannot be referred to", async () => {
     /^404/,
   );
   expect(await addUser({ router_id })).toMatch(/^404/);
-  expect(await addUser({ subnet_ids: [subnet_id] })).toMatch('SubnetIsNotConnectedToRouter');
+  expect(await addUser({ subnet_ids: [subnet_id] })).toMatch('SubnetNotFound');
   await expect(own.group('subnet', subnet_id)).rejects.toThrow('SubnetNotFound');
 });
 
