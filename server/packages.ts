@@ -4,6 +4,7 @@ import * as fs from 'node:fs';
 import { promisify } from 'node:util';
 import { Failure } from '#common/failure';
 import { distribution, type Feature, hasPrograms } from '#common/system/distribution';
+import { withBackports } from './backports.ts';
 
 export const packagesFor = distribution.packages;
 
@@ -41,7 +42,7 @@ export function ensurePackages(names: readonly string[], why: string): void {
     '--no-install-recommends',
     '-o',
     'DPkg::Lock::Timeout=600',
-    ...missing,
+    ...withBackports(missing),
   ];
   if (!run(wanted) && !(run(['update']) && run(wanted))) {
     throw new Failure(
@@ -114,7 +115,7 @@ async function install(names: readonly string[], signal: AbortSignal | undefined
   const units = unitsOf(names).filter((name) => !isInstalled(name));
   const options = { env, timeout: installMsMax, ...(signal === undefined ? {} : { signal }) };
   const lock = ['-o', 'DPkg::Lock::Timeout=300'];
-  const wanted = ['-qq', 'install', '-y', '--no-install-recommends', ...lock, ...names];
+  const wanted = ['-qq', 'install', '-y', '--no-install-recommends', ...lock, ...withBackports(names)];
   try {
     await execFileAsync('apt-get', wanted, options);
   } catch {
