@@ -14,6 +14,8 @@ const kinds = [
   'snapshot',
   'backup',
   'image',
+  'firewall',
+  'tap',
   'vpn',
   'floating-ip',
   'load-balancer',

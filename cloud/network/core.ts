@@ -20,6 +20,7 @@ export interface NewEvent {
   readonly projectId?: string | undefined;
   readonly userId?: string | undefined;
   readonly requestId?: string | undefined;
+  readonly payload?: Readonly<Record<string, unknown>>;
 }
 
 export interface CoreOptions extends ServiceParts {

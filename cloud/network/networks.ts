@@ -25,6 +25,9 @@ import { wireguardHooks } from './resources/vpn/remote-users.ts';
 import { ipsecHooks } from './resources/vpn/tunnels.ts';
 import { type ServerPorts, serverPorts } from './servers.ts';
 import { type Authenticate, networkService } from './service.ts';
+import { detectorHooks } from './taps/alerts.ts';
+import { detectors } from './taps/documents.ts';
+import { relayKind } from './taps/mirroring.ts';
 
 export interface NetworksOptions extends CoreOptions {
   readonly authenticate: Authenticate;
@@ -84,6 +87,8 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
   const core = new NetworkCore(options);
   core.functions.register('ipsec', ipsecHooks(core));
   core.functions.register('wireguard', wireguardHooks(core));
+  core.functions.register(relayKind, {});
+  for (const kind of detectors) core.functions.register(kind, detectorHooks(core));
   declareQuotas(core);
   let backend: Backend | undefined;
   let handler: MetadataHandler | undefined;

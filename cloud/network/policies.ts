@@ -1,6 +1,7 @@
 /** Who may do what: upstream's secure defaults as data. `admin` on any project is an administrator of all networks. */
 
 import type { PolicyRules } from '#cloud/api';
+import { firewallKinds } from './firewalls/documents.ts';
 import { vpnKinds } from './resources/vpn/documents.ts';
 
 const admin = 'rule:admin_only';
@@ -40,6 +41,17 @@ export const networkRules: PolicyRules = {
   shared: 'True:%(shared)s',
   external: 'True:%(router:external)s',
   network_device: 'True:%(network_device)s',
+
+  ...named([...firewallKinds, 'tap_service', 'tap_flow'].flatMap(changes), adminOrMember),
+  ...named(['get_tap_service', 'get_tap_flow', 'get_tap_alert'], adminOrReader),
+  ...named(
+    firewallKinds.map((kind) => `get_${kind}`),
+    `${adminOrReader} or rule:shared`,
+  ),
+  ...named(
+    firewallKinds.flatMap((kind) => [`create_${kind}:shared`, `update_${kind}:shared`]),
+    `${admin} or not rule:shared`,
+  ),
 
   ...named([...vpnKinds.flatMap(changes), 'get_ipsec_site_connection:psk'], adminOrMember),
   ...named(

@@ -10,6 +10,9 @@ import {
 } from '#cloud/api';
 import type { NetworkCore } from './core.ts';
 import { exceptionNameOf, networkFailures } from './failures.ts';
+import { firewallGroups } from './firewalls/groups.ts';
+import { firewallPolicies, firewallPolicyActions } from './firewalls/policies.ts';
+import { firewallRules } from './firewalls/rules.ts';
 import type { Kind } from './model/documents.ts';
 import type { Resource } from './model/resource.ts';
 import { resourceRoutes } from './model/routes.ts';
@@ -41,6 +44,8 @@ import { endpointGroups } from './resources/vpn/endpoint-groups.ts';
 import { remoteUsers } from './resources/vpn/remote-users.ts';
 import { vpnServices } from './resources/vpn/services.ts';
 import { siteConnections } from './resources/vpn/site-connections.ts';
+import { tapAlerts } from './taps/alerts.ts';
+import { tapFlows, tapServices } from './taps/resources.ts';
 
 export type Authenticate = (token: string, line: RequestLine) => Promise<Caller | undefined>;
 
@@ -80,6 +85,12 @@ function eachResource(core: NetworkCore, tagged: Taker, plain: Taker): void {
   plain(vpnServices(core));
   plain(siteConnections(core));
   plain(remoteUsers(core));
+  plain(firewallRules(core));
+  plain(firewallPolicies(core));
+  plain(firewallGroups(core));
+  plain(tapServices(core));
+  plain(tapFlows(core));
+  plain(tapAlerts);
   plain(flavors(core));
   plain(serviceProfiles(core));
   plain(rbacPolicies(core));
@@ -98,6 +109,7 @@ export function networkRoutes(core: NetworkCore): Route<Caller>[] {
     ...discoveryRoutes(),
     ...routes,
     ...flavorActions(core),
+    ...firewallPolicyActions(core),
     ...routerActions(core),
     ...addressGroupActions(core),
     ...subnetPoolActions(core),

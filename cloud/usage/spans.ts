@@ -13,6 +13,8 @@ export type UsageKind =
   | 'snapshot'
   | 'backup'
   | 'image'
+  | 'firewall'
+  | 'tap'
   | 'vpn'
   | 'floating-ip'
   | 'load-balancer'

@@ -11,6 +11,7 @@ export type Feature =
   | 'guest'
   | 'demo'
   | 'ipsec'
+  | 'suricata'
   | 'wireguard'
   | 'networks'
   | 'balancers'
@@ -66,6 +67,7 @@ const debian: Family = {
       'libcharon-extra-plugins',
       'libstrongswan-standard-plugins',
     ],
+    suricata: ['suricata'],
     wireguard: ['wireguard-go'],
     networks: ['openvswitch-switch', 'ovn-central', 'ovn-host', 'iproute2', 'ethtool', 'nftables'],
     balancers: ['haproxy', 'iputils-ping'],
@@ -103,6 +105,7 @@ const fedora: Family = {
     guest: [],
     demo: ['python3-openstackclient', 'openssh-clients'],
     ipsec: ['strongswan', 'strongswan-libipsec'],
+    suricata: ['suricata'],
     wireguard: ['wireguard-go'],
     networks: ['openvswitch', 'ovn-central', 'ovn-host', 'iproute', 'ethtool', 'nftables'],
     balancers: ['haproxy', 'iputils'],
@@ -154,6 +157,7 @@ const unknown: Family = {
     guest: [],
     demo: ['openstack', 'ssh'],
     ipsec: ['charon'],
+    suricata: ['suricata'],
     wireguard: ['wireguard-go'],
     networks: ['ovs-vswitchd', 'ovn-northd', 'ovn-controller', 'ip', 'ethtool', 'nft'],
     balancers: ['haproxy', 'ping'],

@@ -24,6 +24,8 @@ const SecurityGroups = lazy(async () => (await securityGroups()).SecurityGroups)
 const SecurityGroupPage = lazy(async () => (await securityGroups()).SecurityGroupPage);
 const FloatingIps = lazy(async () => (await import('./networks/floating-ips.tsx')).FloatingIps);
 const Access = lazy(async () => (await import('./access/access.tsx')).Access);
+const Firewalls = lazy(async () => (await import('./security/firewalls.tsx')).Firewalls);
+const Detection = lazy(async () => (await import('./security/detection.tsx')).Detection);
 const Vpn = lazy(async () => (await import('./vpn/vpn.tsx')).Vpn);
 const Account = lazy(async () => (await import('./access/account.tsx')).Account);
 const Secrets = lazy(async () => (await import('./secrets/secrets.tsx')).Secrets);
@@ -152,6 +154,18 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
           label: w.nav.floatingIps,
           icon: 'public',
           show: () => <FloatingIps />,
+        },
+        full && {
+          name: 'firewalls',
+          label: w.nav.firewalls,
+          icon: 'shield',
+          show: ([id]) => <Firewalls id={id} />,
+        },
+        full && {
+          name: 'detection',
+          label: w.nav.detection,
+          icon: 'search',
+          show: () => <Detection />,
         },
         full && { name: 'vpn', label: 'VPN', icon: 'lock', show: () => <Vpn /> },
       ],

@@ -12,6 +12,13 @@ const notes: Readonly<Record<string, string>> = {
   'POST /floatingips/:floatingip_id/port_forwardings': 'tcp and udp, ranges up to 100 ports',
   'POST /ports':
     'an extra DHCP option that OVN cannot send is stored and ignored, as in Neutron; a malformed value of a basic option, such as `mtu` or `router`, is refused',
+  'POST /fwaas/firewall_groups': 'stateful; new ports do not join the `default` group',
+  'POST /fwaas/firewall_policies':
+    'at most 100 rules, within a [budget of flows](user/firewalls.md#limits)',
+  'POST /taas/tap_services':
+    'an extension: a [detector](user/intrusion-detection.md) in place of `port_id`',
+  'POST /taas/tap_flows': '`vlan_filter` answers 501',
+  'GET /taas/tap_alerts': 'an extension: the alerts of detectors',
   'POST /vpn/ikepolicies': 'aggressive mode, AES-CTR and AES-CMAC answer 501',
   'POST /vpn/ipsecpolicies': 'AH, transport mode, AES-CTR and AES-CMAC answer 501',
   'POST /vpn/endpoint-groups': 'the types `subnet` and `cidr`',

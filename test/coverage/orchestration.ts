@@ -79,7 +79,7 @@ const absences: readonly (readonly [types: RegExp, reason: string])[] = [
     'there is no such service',
   ],
   [
-    /^OS::Neutron::(Firewall|FlowClassifier|L2Gateway|Metering|NetworkGateway|PortChain|PortPair|QoSMinimumPacket|Segment|TaaS)/,
+    /^OS::Neutron::(FlowClassifier|L2Gateway|Metering|NetworkGateway|PortChain|PortPair|QoSMinimumPacket|Segment)/,
     'their Neutron extensions are not implemented',
   ],
   [/^OS::Heat::AccessPolicy/, 'it restricts an `AWS::IAM::AccessKey`, which grants no access here'],

@@ -22,6 +22,8 @@ const factTypes: Readonly<Record<UsageKind, Readonly<Record<string, FactType>>>>
   snapshot: { size_gib: 'number' },
   backup: { size_gib: 'number', incremental: 'boolean' },
   image: { size_bytes: 'number' },
+  firewall: { ports: 'number' },
+  tap: { type: ['service', 'detector', 'flow'] },
   vpn: { type: ['service', 'site-connection', 'remote-user'] },
   'floating-ip': { network: 'id' },
   'load-balancer': { proxied: 'boolean', listeners: 'number' },

@@ -12,6 +12,8 @@ export const chargedKinds = [
   'snapshot',
   'backup',
   'image',
+  'firewall',
+  'tap',
   'vpn',
   'floating-ip',
   'load-balancer',

@@ -1,10 +1,12 @@
 /** What a host is told of an instance, apart from its spec. */
+
 import { hash } from 'node:crypto';
 import { versionOf } from '../addresses/ip.ts';
 import type { Assignment } from '../host/functions/messages.ts';
 import type { HostRoute, Subnet } from '../model/documents.ts';
 import type { Model } from '../ovn/model.ts';
 import { withLength } from '../ovn/naming.ts';
+import { backplanePortOf } from './backplane.ts';
 import type { FunctionInstance, NetworkFunction } from './interface.ts';
 import { transitPortOf } from './transit.ts';
 
@@ -37,6 +39,7 @@ export function plannedOf(
   });
   const isComplete = ports.length === stored.ports.length;
   if (stored.transit !== undefined) ports.push(transitPortOf(stored.id, stored.transit));
+  if (stored.backplaneTo !== undefined) ports.push(backplanePortOf(instance.id));
   const digest = hash('sha256', JSON.stringify([stored.version, stored.spec, ports]));
   const { id, host } = instance;
   return { id, host, stored, ports, digest, isComplete, kind: stored.kind };

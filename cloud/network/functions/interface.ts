@@ -15,6 +15,8 @@ export interface FunctionDeclaration {
   readonly placement: Placement;
   /** For a single replica that forwards packets. */
   readonly transit?: Transit;
+  /** Gives each instance the device `backplane`, whose frames reach the instance on the host of this port. */
+  readonly backplaneTo?: string;
 }
 
 /** A private link to a router: the device `transit`. */

@@ -1,8 +1,10 @@
 /** What every kind of network resource looks like, by the API's own attribute names. */
 
 import type { BalancedVip } from '../balancing/interface.ts';
+import type { FirewallKinds } from '../firewalls/documents.ts';
 import type { NetworkFunction } from '../functions/interface.ts';
 import type { VpnKinds } from '../resources/vpn/documents.ts';
+import type { TapKinds } from '../taps/documents.ts';
 
 export interface Document {
   readonly id: string;
@@ -233,7 +235,7 @@ export interface ServiceProfile extends Document {
 }
 
 /** Kind → its document: the whole model. */
-export interface Kinds extends VpnKinds {
+export interface Kinds extends FirewallKinds, TapKinds, VpnKinds {
   network: Network;
   subnet: Subnet;
   port: Port;

@@ -1,5 +1,7 @@
 /** The values that documents are found by without reading them all: one list per kind. */
+import { firewallLookups } from '../firewalls/documents.ts';
 import { vpnLookups } from '../resources/vpn/documents.ts';
+import { tapLookups } from '../taps/documents.ts';
 import type { Kind, Kinds } from './documents.ts';
 
 type Values = Readonly<Record<string, string | null | undefined | readonly string[]>>;
@@ -34,6 +36,8 @@ const of: { readonly [K in Kind]: (document: Kinds[K]) => Values } = {
     router: transit?.routerId,
   }),
   ...vpnLookups,
+  ...firewallLookups,
+  ...tapLookups,
   floatingip: (floating) => ({
     port_id: floating.port_id,
     router_id: floating.router_id,

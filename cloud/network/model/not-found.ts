@@ -2,7 +2,9 @@
 
 import type { Failure } from '#common';
 import { fail, type NetworkCode } from '../failures.ts';
+import { firewallNotFound } from '../firewalls/documents.ts';
 import { vpnNotFound } from '../resources/vpn/documents.ts';
+import { tapNotFound } from '../taps/documents.ts';
 import type { Kind } from './documents.ts';
 
 const sentences: Readonly<Record<Kind, readonly [NetworkCode, (id: string) => string]>> = {
@@ -12,6 +14,8 @@ const sentences: Readonly<Record<Kind, readonly [NetworkCode, (id: string) => st
   router: ['router-not-found', (id) => `Router ${id} could not be found`],
   function: ['resource-not-found', (id) => `Network function ${id} could not be found.`],
   ...vpnNotFound,
+  ...firewallNotFound,
+  ...tapNotFound,
   floatingip: ['floating-ip-not-found', (id) => `Floating IP ${id} could not be found`],
   port_forwarding: [
     'port-forwarding-not-found',

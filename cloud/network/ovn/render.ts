@@ -1,6 +1,9 @@
 /** The model as OVN's rows: pure, so that the same model always gives the same rows. */
+
 import { renderBalancers } from '../balancing/render-balancers.ts';
 import type { Selections } from '../balancing/selection.ts';
+import { renderFirewalls } from '../firewalls/render-firewalls.ts';
+import { renderBackplanes } from '../functions/backplane.ts';
 import { Desired } from './desired.ts';
 import type { Model } from './model.ts';
 import { renderGroups } from './render-groups.ts';
@@ -31,6 +34,8 @@ export function render(model: Model, options: RenderOptions): Desired {
   renderGroups(desired, model);
   renderRouters(desired, model, options);
   renderBalancers(desired, model, options.selections ?? {});
+  renderBackplanes(desired, model);
+  renderFirewalls(desired, model);
   return desired;
 }
 

@@ -13,7 +13,7 @@ export const absent: Readonly<Record<string, string>> = {
   'metering/metering-label-rules': 'Metering',
   local_ips: 'Local IPs',
   ndp_proxies: 'NDP proxies',
-  'fwaas/firewall_groups': 'Firewalls',
+  'taas/tap_mirrors': 'Mirroring by GRE or ERSPAN',
   'bgp-speakers': 'BGP',
 };
 

@@ -1,4 +1,5 @@
 /** A network service on a random port, with tokens that say who bears them (`project/role,role/user`); for tests. */
+
 import { PayloadCipher } from '#cloud/secret';
 import type { State } from '#cloud/state';
 import { usageMigrations } from '#cloud/usage';
@@ -6,6 +7,7 @@ import { defaultsOf } from '#common';
 import { bearerOf, startServiceCloud } from '../../api/testing/service-cloud.ts';
 import type { EngineName } from '../../state/testing/engines.ts';
 import { checkUsage } from '../../usage/testing/check-usage.ts';
+import type { NewEvent } from '../core.ts';
 import { type NetworkTables, networkMigrations } from '../migrations.ts';
 import { createNetworks, type Networks } from '../networks.ts';
 import { type NetworkSettings, networkSettings } from '../settings.ts';
@@ -27,6 +29,7 @@ export interface Answer {
 export interface World {
   readonly networks: Networks;
   readonly state: State;
+  readonly events: readonly NewEvent[];
   readonly url: string;
   call(
     token: string,
@@ -53,6 +56,7 @@ export async function openWorld(
   engine: EngineName = 'sqlite',
   settings: Partial<NetworkSettings> = {},
 ): Promise<World> {
+  const events: NewEvent[] = [];
   const cloud = await startServiceCloud({
     engine,
     migrations: [networkMigrations, usageMigrations],
@@ -60,7 +64,7 @@ export async function openWorld(
       const networks = await createNetworks({
         ...parts,
         settings: { ...defaultsOf(networkSettings), ...settings },
-        emit: async () => undefined,
+        emit: async (_tx, event) => void events.push(event),
         authenticate: bearerOf,
         cipher: new PayloadCipher(
           { makeKey: async () => ({ key, sealed: '' }), openKey: async () => key },
@@ -85,6 +89,7 @@ export async function openWorld(
   return {
     networks,
     state,
+    events,
     url,
     call,
     make: async (token, path, member, body) => {

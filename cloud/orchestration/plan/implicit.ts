@@ -34,6 +34,7 @@ const needsWay = new Set([
   ...['OS::Neutron::FloatingIP', 'OS::Neutron::FloatingIPAssociation'],
   ...['OS::Neutron::ExtraRoute', 'OS::Neutron::ExtraRouteSet'],
   'OS::Neutron::FloatingIPPortForward',
+  'OS::Neutron::Firewall',
   'OS::Neutron::VPNService',
 ]);
 

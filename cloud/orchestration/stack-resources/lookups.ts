@@ -100,6 +100,11 @@ const places: Readonly<Record<Lookup, Place>> = {
   'neutron.router': network('router', 'router'),
   'neutron.security_group': network('security_group', 'security_group'),
   'neutron.subnetpool': network('subnetpool', 'subnetpool'),
+  'neutron.taas.tap_service': {
+    ...network('tap_service', 'tap_service'),
+    path: '/v2.0/taas/tap_services',
+    byName: (name) => `/v2.0/taas/tap_services?name=${name}`,
+  },
   'neutron.qos_policy': {
     ...network('policy', 'qos_policy', 'policies'),
     path: '/v2.0/qos/policies',

@@ -43,6 +43,7 @@ import { group, project, role, user } from './identity/accounts.ts';
 import { domain, endpoint, groupRoles, region, service, userRoles } from './identity/catalog.ts';
 import { glanceImage, webImage } from './image/images.ts';
 import { encryptedVolumeType, flavor, subnetPool, volumeType } from './kinds.ts';
+import { firewallTypes } from './network/firewalls.ts';
 import { net, router, routerInterface, subnet } from './network/networks.ts';
 import { novaFloatingIp, novaFloatingIpAssociation, routerGateway } from './network/older.ts';
 import { portForward } from './network/port-forward.ts';
@@ -56,6 +57,7 @@ import {
 import { qosPolicy, qosRules } from './network/qos.ts';
 import { extraRoute, extraRouteSet } from './network/routes.ts';
 import { addressScope, providerNet, rbacPolicy, trunk } from './network/shared.ts';
+import { tapTypes } from './network/taps.ts';
 import { vpnTypes } from './network/vpn.ts';
 import { bucket, container } from './object/containers.ts';
 import { swiftSignal, swiftSignalHandle } from './object/signals.ts';
@@ -71,6 +73,8 @@ const all: readonly ResourceType[] = [
   ...[server, keyPair, serverGroup, volume, volumeAttachment, webImage, glanceImage, secret],
   ...[net, subnet, router, routerInterface, port, providerNet, trunk],
   ...[securityGroup, securityGroupRule, floatingIp, floatingIpAssociation],
+  ...firewallTypes,
+  ...tapTypes,
   ...vpnTypes,
   ...[extraRoute, extraRouteSet, addressScope, rbacPolicy, qosPolicy, ...qosRules],
   ...[value, none, randomString, testResource, stack, resourceGroup, resourceChain, delay],

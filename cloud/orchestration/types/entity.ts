@@ -22,6 +22,8 @@ export interface Entity {
   readonly attributes: Readonly<Record<string, string>>;
   /** The body of its creation; of a change, what has changed. */
   body(properties: ValueMap, thing: Resource): ValueMap;
+  /** Keys of `value_specs` that the type interprets itself. */
+  readonly ownSpecs?: readonly string[];
   /** Whether it has a name that is made up when nobody says. */
   readonly named?: boolean;
   /** Its service has no route for tags. */
@@ -144,7 +146,10 @@ function bodyOf(declared: Entity, properties: ValueMap, thing: Resource): ValueM
   const { value_specs: specs, tags: _tags, ...rest } = properties;
   const own = declared.body(declared.hasTagsInBody ? properties : rest, thing);
   const named = declared.named === false ? {} : { name: at(rest, 'name') ?? thing.physicalName };
-  return { ...named, ...own, ...(isMap(specs) ? specs : {}) };
+  const passed = Object.entries(isMap(specs) ? specs : {}).filter(
+    ([key]) => !declared.ownSpecs?.includes(key),
+  );
+  return { ...named, ...own, ...Object.fromEntries(passed) };
 }
 
 export function idOf(answer: ValueMap | undefined, entity: string): string {

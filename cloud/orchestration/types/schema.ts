@@ -29,6 +29,7 @@ export type Lookup =
   | 'neutron.network'
   | 'neutron.subnet'
   | 'neutron.port'
+  | 'neutron.taas.tap_service'
   | 'neutron.router'
   | 'neutron.security_group'
   | 'neutron.subnetpool'

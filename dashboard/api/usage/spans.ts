@@ -5,6 +5,8 @@ export const usedKinds = [
   'snapshot',
   'backup',
   'image',
+  'firewall',
+  'tap',
   'vpn',
   'floating-ip',
   'load-balancer',

@@ -48,6 +48,8 @@ export const words: Words = {
     servers: 'الخوادم',
     volumes: 'وحدات التخزين',
     networks: 'الشبكات',
+    firewalls: 'جدران الحماية',
+    detection: 'كشف التسلل',
     buckets: 'الحاويات',
     images: 'الصور',
     access: 'بيانات الاعتماد',

@@ -9,6 +9,7 @@ import { costs } from './costs.ts';
 import { networks } from './networks.ts';
 import { replication } from './replication.ts';
 import { secrets } from './secrets.ts';
+import { security } from './security.ts';
 import { stacks } from './stacks.ts';
 import { vpn } from './vpn.ts';
 
@@ -247,6 +248,7 @@ export const words: PageWords = {
   costs,
   secrets,
   stacks,
+  security,
   vpn,
   usage: {
     month: 'الشهر',
@@ -262,6 +264,8 @@ export const words: PageWords = {
       snapshot: 'اللقطات',
       backup: 'النسخ الاحتياطية',
       image: 'الصور',
+      firewall: 'جدران الحماية',
+      tap: 'نسخ الحركة والكواشف',
       vpn: 'شبكات VPN',
       'floating-ip': 'عناوين IP العائمة',
       'object-storage': 'تخزين الكائنات',

@@ -51,6 +51,8 @@ export const words: Words = {
     servers: 'Server',
     volumes: 'Datenträger',
     networks: 'Netzwerke',
+    firewalls: 'Firewalls',
+    detection: 'Angriffserkennung',
     buckets: 'Buckets',
     images: 'Abbilder',
     access: 'Zugangsdaten',

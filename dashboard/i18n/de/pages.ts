@@ -9,6 +9,7 @@ import { costs } from './costs.ts';
 import { networks } from './networks.ts';
 import { replication } from './replication.ts';
 import { secrets } from './secrets.ts';
+import { security } from './security.ts';
 import { stacks } from './stacks.ts';
 import { vpn } from './vpn.ts';
 
@@ -263,6 +264,7 @@ export const words: PageWords = {
   costs,
   secrets,
   stacks,
+  security,
   vpn,
   usage: {
     month: 'Monat',
@@ -278,6 +280,8 @@ export const words: PageWords = {
       snapshot: 'Snapshots',
       backup: 'Sicherungen',
       image: 'Abbilder',
+      firewall: 'Firewalls',
+      tap: 'Taps und Detektoren',
       vpn: 'VPNs',
       'floating-ip': 'Floating IPs',
       'object-storage': 'Objektspeicher',

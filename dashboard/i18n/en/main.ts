@@ -47,6 +47,8 @@ export const words = {
     servers: 'Servers',
     volumes: 'Volumes',
     networks: 'Networks',
+    firewalls: 'Firewalls',
+    detection: 'Intrusion detection',
     buckets: 'Buckets',
     images: 'Images',
     access: 'Credentials',

@@ -8,6 +8,7 @@ import { costs } from './costs.ts';
 import { networks } from './networks.ts';
 import { replication } from './replication.ts';
 import { secrets } from './secrets.ts';
+import { security } from './security.ts';
 import { stacks } from './stacks.ts';
 import { vpn } from './vpn.ts';
 
@@ -261,6 +262,7 @@ export const words = {
   costs,
   secrets,
   stacks,
+  security,
   vpn,
   usage: {
     month: 'Month',
@@ -276,6 +278,8 @@ export const words = {
       snapshot: 'Snapshots',
       backup: 'Backups',
       image: 'Images',
+      firewall: 'Firewalls',
+      tap: 'Taps and detectors',
       vpn: 'VPNs',
       'floating-ip': 'Floating IPs',
       'object-storage': 'Object storage',

@@ -3,6 +3,7 @@
 import type { IconName } from '../../components/icon.tsx';
 import type { StateKind } from '../../components/state.tsx';
 import type { Collection, Named } from '../../live/collection.ts';
+import { securityAppliances } from '../security/health.tsx';
 import { vpnAppliances } from '../vpn/health.ts';
 
 export interface Appliance extends Named {
@@ -16,4 +17,7 @@ export interface Appliance extends Named {
 }
 
 /** Polled while the topology is shown. */
-export const applianceSources: readonly Collection<Appliance>[] = [vpnAppliances];
+export const applianceSources: readonly Collection<Appliance>[] = [
+  securityAppliances,
+  vpnAppliances,
+];

@@ -11,8 +11,8 @@ const beside = 'belongs to a service beside Neutron that is not here';
 
 export const reasons: readonly Reason[] = [
   {
-    which: /^(bgp|bgpvpn|firewall|sfc|taas|tap) /,
-    what: 'bgp, bgpvpn, firewall, sfc, tap',
+    which: /^(bgp|bgpvpn|sfc) /,
+    what: 'bgp, bgpvpn, sfc',
     why: beside,
   },
   {
@@ -20,6 +20,7 @@ export const reasons: readonly Reason[] = [
     what: 'network log, network loggable, network segment, network meter, network l3 conntrack, local ip',
     why: 'the whole verb is refused, which is tried by network-client.test.ts',
   },
+  { which: /^(firewall|taas|tap) /, what: 'firewall, tap', why: 'tried by all-functions.test.ts' },
   { which: /^vpn /, what: 'vpn', why: 'its verbs are tried by vpn-clients.test.ts' },
   {
     which: /^compute agent /,

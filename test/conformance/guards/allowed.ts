@@ -194,6 +194,8 @@ const openLists: readonly OpenLists[] = [
       '/network/v2.0':
         'networks subnets ports routers floatingips security-groups security-group-rules subnetpools address-scopes ' +
         'address-groups trunks qos/policies rbac-policies network-ip-availabilities',
+      '/network/v2.0/fwaas': 'firewall_rules firewall_policies firewall_groups',
+      '/network/v2.0/taas': 'tap_services tap_flows tap_alerts',
       '/network/v2.0/vpn':
         'ikepolicies ipsecpolicies endpoint-groups vpnservices ipsec-site-connections remote-users',
       '/key-manager/v1': 'secrets containers orders quotas',

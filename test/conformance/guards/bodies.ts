@@ -49,6 +49,12 @@ const actions = {
       type: 'application/openstack-images-v2.1-json-patch',
     },
   ],
+  'PUT /network/v2.0/fwaas/firewall_policies/:id/insert_rule': (ids: Ids) => [
+    { body: { firewall_rule_id: ids.firewall_rules } },
+  ],
+  'PUT /network/v2.0/fwaas/firewall_policies/:id/remove_rule': (ids: Ids) => [
+    { body: { firewall_rule_id: ids.firewall_rules } },
+  ],
   'PUT /network/v2.0/address-groups/:id/add_addresses': () => [
     { body: { address_group: { addresses: ['0.0.0.0/0'] } } },
   ],

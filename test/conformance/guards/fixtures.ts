@@ -84,6 +84,25 @@ export const things: readonly Thing[] = [
     }),
     { key: 'vpn-interface' },
   ),
+  thing(`${network}/fwaas/firewall_rules`, 'firewall_rule'),
+  thing(`${network}/fwaas/firewall_policies`, 'firewall_policy', ({ name, ids }) => ({
+    name,
+    firewall_rules: [ids.firewall_rules],
+  })),
+  thing(`${network}/fwaas/firewall_groups`, 'firewall_group', ({ name, ids }) => ({
+    name,
+    ingress_firewall_policy_id: ids.firewall_policies,
+  })),
+  thing(`${network}/taas/tap_services`, 'tap_service', ({ name, ids }) => ({
+    name,
+    port_id: ids['trunk-port'],
+  })),
+  thing(`${network}/taas/tap_flows`, 'tap_flow', ({ name, ids }) => ({
+    name,
+    tap_service_id: ids.tap_services,
+    source_port: ids.ports,
+    direction: 'BOTH',
+  })),
   thing(`${network}/vpn/ikepolicies`, 'ikepolicy'),
   thing(`${network}/vpn/ipsecpolicies`, 'ipsecpolicy'),
   thing(`${network}/vpn/endpoint-groups`, 'endpoint_group', ({ name, ids }) => ({

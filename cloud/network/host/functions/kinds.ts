@@ -6,5 +6,7 @@ export type FunctionKinds = Readonly<Record<string, () => Promise<FunctionKind>>
 export const functionKinds: FunctionKinds = {
   haproxy: async () => (await import('./haproxy/kind.ts')).haproxy,
   ipsec: async () => (await import('./vpn/ipsec.ts')).ipsec,
+  suricata: async () => (await import('./taps/suricata.ts')).suricata,
+  'tap-relay': async () => (await import('./taps/relay.ts')).relay,
   wireguard: async () => (await import('./vpn/wireguard.ts')).wireguard,
 };

@@ -6,7 +6,8 @@ import type { Asker } from '../../caller.ts';
 import type { Db, NetworkCore, Tx } from '../../core.ts';
 import { fail, type NetworkCode } from '../../failures.ts';
 import { type Attributes, type Input, standard } from '../../model/attributes.ts';
-import type { Document, Kind, Kinds, NewDocument } from '../../model/documents.ts';
+import { insertCounted } from '../../model/counted.ts';
+import type { Document, Kind, Kinds } from '../../model/documents.ts';
 import { notFound } from '../../model/not-found.ts';
 import { name } from '../../model/readers.ts';
 import { visibleNetwork } from '../subnets.ts';
@@ -37,8 +38,7 @@ export async function insert<K extends keyof VpnKinds>(
   kind: K,
   values: Input,
 ): Promise<Kinds[K]> {
-  const document = await core.insert(tx, kind, { id: core.newId(), ...values } as NewDocument<K>);
-  await core.count(tx, kind, document);
+  const document = await insertCounted(core, tx, kind, values);
   const { id, project_id: projectId, createdAtUs } = document;
   const type = usageTypes[kind];
   if (type !== undefined) await setUsage(tx, { kind: 'vpn', id, projectId }, { type }, createdAtUs);

@@ -1,0 +1,49 @@
+/** Compiled policies in OVN's match language, cached because every pass of the reconciler renders every group. */
+import { hash } from 'node:crypto';
+import { renderIp } from '../addresses/ip.ts';
+import { compile, type Filter, fields, type Region } from './compile.ts';
+import type { FirewallGroup } from './documents.ts';
+import type { Prefix } from './ranges.ts';
+
+export interface Block extends Pick<Region, 'action' | 'protocol'> {
+  readonly match: string;
+  readonly digest: string;
+}
+
+const cache = new WeakMap<
+  FirewallGroup,
+  Map<string, { input: string; blocks: Block[] | undefined }>
+>();
+
+/** Undefined if the policy is too complex. Each `slot` of a group keeps its last result. */
+export function blocksOf(
+  group: FirewallGroup,
+  slot: string,
+  filters: readonly Filter[],
+): readonly Block[] | undefined {
+  const input = JSON.stringify(filters, (_, value) =>
+    typeof value === 'bigint' ? `${value}` : value,
+  );
+  const known = cache.get(group)?.get(slot);
+  if (known?.input === input) return known.blocks;
+  const blocks = compile(filters)?.map(blockOf);
+  cache.set(group, (cache.get(group) ?? new Map()).set(slot, { input, blocks }));
+  return blocks;
+}
+
+function blockOf(region: Region): Block {
+  const { ip_version: version, protocol, action } = region;
+  const address = ({ first, length }: Prefix): string => `${renderIp(version, first)}/${length}`;
+  const port = ({ first, length }: Prefix): string =>
+    `0x${first.toString(16)}/0x${(0x1_0000 - 2 ** (16 - length)).toString(16)}`;
+  const sets = fields.flatMap((field) => {
+    const [layer, format] = field.endsWith('Port') ? [protocol, port] : [`ip${version}`, address];
+    const values = region[field]?.map(format).join(', ');
+    return values === undefined
+      ? []
+      : `${layer}.${field.startsWith('source') ? 'src' : 'dst'} == {${values}}`;
+  });
+  const transport = protocol === null ? [] : [protocol === 'icmp' ? `icmp${version}` : protocol];
+  const match = [`ip${version}`, ...transport, ...sets].join(' && ');
+  return { action, protocol, match, digest: hash('sha256', match).slice(0, 24) };
+}

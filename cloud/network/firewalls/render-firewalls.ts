@@ -1,0 +1,155 @@
+/**
+ * Firewall groups as ACLs that only block, so they never open what a security group or another firewall closes. By priority:
+ *
+ *  1. blocked TCP, UDP and ICMP;
+ *  2. a copy of the security groups' ACLs, which decides all other TCP, UDP and ICMP;
+ *  3. blocked packets of the remaining protocols, which OVN could otherwise match only by listing all 253;
+ *  4. the security groups.
+ */
+import { versionOf } from '../addresses/ip.ts';
+import type { Desired, DesiredRow } from '../ovn/desired.ts';
+import type { Model } from '../ovn/model.ts';
+import { groupName } from '../ovn/render-groups.ts';
+import type { Value } from '../ovsdb/values.ts';
+import { type FirewallGroup, isEnforced } from './documents.ts';
+import { filtersOf } from './filters.ts';
+import { type Block, blocksOf } from './matches.ts';
+import { type Direction, exemptionsOf, type Scope, scopesOf } from './scopes.ts';
+
+const priorities = { named: 2_000, unguarded: 1_100, remaining: 1_050 };
+/** Lifts the ACLs of security groups just above `priorities.unguarded`. */
+const copyOffset = 100;
+const namedProtocols = '(tcp || udp || icmp)';
+const sides = {
+  ingress: { direction: 'to-lport', port: 'outport', router: 'eth.src' },
+  egress: { direction: 'from-lport', port: 'inport', router: 'eth.dst' },
+} as const;
+
+type Acls = ReadonlyMap<string, DesiredRow['columns']>;
+
+/** Reads the rendered ports and security groups. */
+export function renderFirewalls(desired: Desired, model: Model): void {
+  const filtered = new Set<string>();
+  for (const group of [...model.firewall_group.values()].filter(isEnforced))
+    for (const scope of scopesOf(model, group)) {
+      const subject = { kind: 'firewall_group', id: group.id } as const;
+      const ports = scope.ports
+        .map(({ id }) => `port ${id}`)
+        .filter((key) => desired.rows.get(key)?.columns.type === '');
+      if (ports.length === 0) continue;
+      for (const key of ports) filtered.add(key);
+      const name = groupName(`fw-${scope.id}`);
+      const acls = (['ingress', 'egress'] as const).flatMap((side) =>
+        blocked(desired, model, { group, scope, side }).map(
+          (block) => [`${side} ${block.digest}`, aclOf(block, { name, scope, side })] as const,
+        ),
+      );
+      addGroup(desired, { name, ports, subject }, new Map(acls));
+      renderGuards(desired, scope, subject);
+    }
+  if (filtered.size > 0) copySecurityGroups(desired, filtered);
+}
+
+function blocked(
+  desired: Desired,
+  model: Model,
+  { group, scope, side }: { group: FirewallGroup; scope: Scope; side: Direction },
+): readonly Block[] {
+  const policy = model.firewall_policy.get(group[`${side}_firewall_policy_id`] ?? '');
+  const filters = group.admin_state_up ? filtersOf(model, policy) : [];
+  const blocks = blocksOf(group, `${scope.id} ${side}`, [...exemptionsOf(scope, side), ...filters]);
+  if (blocks !== undefined) return blocks;
+  // The API accepted the policy, but the subnets or groups that it depends on have grown since.
+  desired.unrendered.push({
+    subject: { kind: 'firewall_group', id: group.id },
+    reason: `The ${side} policy has become too complex, so all ${side} traffic is denied. Remove overlapping rules.`,
+  });
+  return blocksOf(group, 'closed', []) ?? [];
+}
+
+function aclOf(
+  { action, protocol, match }: Block,
+  { name, scope, side }: { name: string; scope: Scope; side: Direction },
+): DesiredRow['columns'] {
+  const { direction, port, router } = sides[side];
+  const macs = scope.interfaces.map((one) => one.mac_address).sort();
+  const through = macs.length === 0 ? [] : [`${router} == {${macs.join(', ')}}`];
+  return {
+    direction,
+    // Where two groups block a packet, `deny` wins.
+    priority: priorities[protocol === null ? 'remaining' : 'named'] + Number(action === 'deny'),
+    match: [`${port} == @${name}`, ...through, match].join(' && '),
+    action: action === 'deny' ? 'drop' : 'reject',
+  };
+}
+
+/** Closes two ways around a router's policy: frames to a multicast MAC, and inside source addresses from outside. */
+function renderGuards(desired: Desired, scope: Scope, subject: DesiredRow['subject']): void {
+  const guard = (kind: string, portIds: readonly string[], matches: readonly string[]): void => {
+    if (portIds.length === 0 || matches.length === 0) return;
+    const name = groupName(`fw-${kind}-${scope.id}`);
+    const drop = { direction: 'to-lport', priority: priorities.named, action: 'drop' };
+    const acls = matches.map(
+      (match, at) => [`${at}`, { ...drop, match: `outport == @${name} && ${match}` }] as const,
+    );
+    addGroup(desired, { name, subject, ports: portIds.map((id) => `port ${id}`) }, new Map(acls));
+  };
+  guard(
+    'multicast',
+    scope.interfaces.map(({ id }) => id),
+    ['eth.mcast && ip'],
+  );
+  guard(
+    'spoofed',
+    [scope.id],
+    scope.inside.map((prefix) => `ip${versionOf(prefix)}.src == ${prefix}`),
+  );
+}
+
+const refsOf = (value: Value | undefined): readonly string[] =>
+  typeof value === 'object' && 'refs' in value ? value.refs : [];
+
+function copySecurityGroups(desired: Desired, filtered: ReadonlySet<string>): void {
+  const groups = [...desired.rows.values()].filter(({ key }) => key.startsWith('group '));
+  for (const { columns, subject } of groups) {
+    const ports = refsOf(columns.ports).filter((key) => filtered.has(key));
+    if (ports.length === 0) continue;
+    const name = `fw_${columns.name}`;
+    const acls = refsOf(columns.acls).map((key) => {
+      const acl = desired.rows.get(key)?.columns;
+      const match = `${String(acl?.match).replace(`@${columns.name}`, `@${name}`)} && ${namedProtocols}`;
+      return [key, { ...acl, match, priority: Number(acl?.priority) + copyOffset }] as const;
+    });
+    addGroup(desired, { name, ports, subject }, new Map(acls));
+  }
+  // Reached only by ports without port security. It also makes OVN track connections on their networks.
+  const name = 'fw_filtered';
+  const acls = Object.values(sides).map(({ direction, port }) => {
+    const match = `${port} == @${name} && ${namedProtocols}`;
+    return [
+      direction,
+      { direction, match, priority: priorities.unguarded, action: 'allow-related' },
+    ] as const;
+  });
+  addGroup(desired, { name, ports: [...filtered], subject: undefined }, new Map(acls));
+}
+
+function addGroup(
+  desired: Desired,
+  {
+    name,
+    ports,
+    subject,
+  }: { name: string; ports: readonly string[]; subject: DesiredRow['subject'] },
+  acls: Acls,
+): void {
+  const refs = [...acls].map(([key, acl]) =>
+    desired.add('ACL', `firewall ${name} ${key}`, acl, subject),
+  );
+  desired.add(
+    'Port_Group',
+    `firewall ${name}`,
+    { name, ports: { refs: ports }, acls: { refs } },
+    subject,
+  );
+}

@@ -1,0 +1,76 @@
+/** Where a group is enforced. OVN tracks no connections at a router's ports, so their policies apply at the guests' ports behind them. */
+import { cidrOf } from '../addresses/ip.ts';
+import type { Port } from '../model/documents.ts';
+import type { Model } from '../ovn/model.ts';
+import type { Filter } from './compile.ts';
+import type { FirewallGroup } from './documents.ts';
+import { portsOf } from './filters.ts';
+
+export interface Scope {
+  /** The ID of the group or of a router's port. */
+  readonly id: string;
+  readonly ports: readonly Port[];
+  /** If there are any, only traffic through these router interfaces is filtered. */
+  readonly interfaces: readonly Port[];
+  /** For a gateway: the prefixes that the router reaches without it. */
+  readonly inside: readonly string[];
+}
+
+export type Direction = 'ingress' | 'egress';
+
+export const isRouterPort = (port: Port): boolean => port.device_owner.startsWith('network:router');
+
+export function scopesOf(model: Model, group: FirewallGroup): Scope[] {
+  const own = group.ports.flatMap((id) => model.port.get(id) ?? []);
+  const ports = own.filter((port) => !isRouterPort(port));
+  return [
+    { id: group.id, ports, interfaces: [], inside: [] },
+    ...own.filter(isRouterPort).map((port) => routerScope(model, port)),
+  ];
+}
+
+function routerScope(model: Model, port: Port): Scope {
+  const all = [...model.port.values()];
+  const isGateway = port.device_owner === 'network:router_gateway';
+  const interfaces = isGateway
+    ? all.filter((one) => one !== port && one.device_id === port.device_id && isRouterPort(one))
+    : [port];
+  const networks = new Set(interfaces.map((one) => one.network_id));
+  const subnets = interfaces
+    .flatMap((one) => one.fixed_ips)
+    .flatMap(({ subnet_id }) => model.subnet.get(subnet_id)?.cidr ?? []);
+  const tunneled = [...model.function.values()].flatMap(({ transit }) =>
+    transit?.routerId === port.device_id ? transit.remotePrefixes : [],
+  );
+  return {
+    id: port.id,
+    interfaces,
+    ports: all.filter((one) => networks.has(one.network_id)),
+    inside: isGateway ? [...subnets, ...tunneled].sort() : [],
+  };
+}
+
+const dhcpRequests: readonly Filter[] = (
+  [
+    [4, '68', '67'],
+    [6, '546', '547'],
+  ] as const
+).map(([ip_version, from, to]) => ({
+  ip_version,
+  action: 'allow',
+  protocol: 'udp',
+  sourcePort: portsOf(from),
+  destinationPort: portsOf(to),
+}));
+
+/** The traffic to which no policy applies. */
+export function exemptionsOf(
+  { interfaces, inside }: Scope,
+  direction: Direction,
+): readonly Filter[] {
+  if (interfaces.length === 0) return direction === 'egress' ? dhcpRequests : [];
+  const far = direction === 'ingress' ? 'source' : 'destination';
+  return [...Map.groupBy(inside.map(cidrOf), ({ version }) => version)].map(
+    ([ip_version, ranges]) => ({ ip_version, action: 'allow', protocol: null, [far]: ranges }),
+  );
+}

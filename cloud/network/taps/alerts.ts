@@ -1,0 +1,98 @@
+/** Alerts of detectors. Each becomes an event of the journal, and the newest of each service can be listed. */
+import { Check } from 'typebox/value';
+import { tablesOf } from '#cloud/state';
+import { canonicalIp } from '../addresses/ip.ts';
+import type { NetworkCore, Tx } from '../core.ts';
+import type { FunctionHooks } from '../functions/interface.ts';
+import { Detection } from '../host/functions/taps/shapes.ts';
+import type { NetworkTables } from '../migrations.ts';
+import { shown } from '../model/attributes.ts';
+import type { Port } from '../model/documents.ts';
+import type { Resource } from '../model/resource.ts';
+import { plainView } from '../model/views.ts';
+import { declared, type TapService } from './documents.ts';
+import { flowsOf, signatureIdOf } from './mirroring.ts';
+
+const keptMax = 200;
+
+const attributes = Object.fromEntries(
+  `id project_id tenant_id tap_service_id server_id port_id detected_at signature signature_id severity
+  protocol source_ip source_port destination_ip destination_port suppressed`
+    .split(/\s+/)
+    .map((name) => [name, shown()]),
+);
+
+export const tapAlerts: Resource<'tap_alert'> = {
+  ...declared('tap_alert'),
+  attributes,
+  views: async (_db, alerts) => alerts.map((one) => plainView(attributes, one)),
+};
+
+export const detectorHooks = (core: NetworkCore): FunctionHooks => ({
+  events: async ({ ownerId }, events, host) => {
+    const detections = events.filter((event) => Check(Detection, event));
+    if (detections.length < events.length)
+      core.log.warn({ host, tapService: ownerId }, 'dropped malformed alerts of a detector');
+    // Not `core.change`, which would wake the reconciler.
+    await core.state.transaction(async (untyped) => {
+      const tx = tablesOf<NetworkTables>(untyped);
+      const service = await core.find(tx, 'tap_service', ownerId);
+      if (service !== undefined) await record(core, tx, service, detections);
+    });
+  },
+});
+
+async function record(
+  core: NetworkCore,
+  tx: Tx,
+  service: TapService,
+  detections: readonly Detection[],
+): Promise<void> {
+  const { id: tap_service_id, project_id } = service;
+  const ids = (await flowsOf(core, tx, tap_service_id)).map((flow) => flow.source_port);
+  const ports = await core.list(tx, 'port', { ids });
+  const kept = await core.list(tx, 'tap_alert', { by: { tap_service_id } });
+  // Anything older may have been recorded and pruned.
+  const [horizon = ''] = kept.length < keptMax ? [] : kept.map((one) => one.detected_at).sort();
+  for (const detection of detections) {
+    const { key, ...payload } = alertOf(service, ports, detection);
+    if (payload.detected_at <= horizon || kept.some((one) => one.key === key)) continue;
+    kept.push(
+      await core.insert(tx, 'tap_alert', { ...payload, key, project_id, id: core.newId() }),
+    );
+    const { server_id } = payload;
+    await core.emit(tx, {
+      type: 'network.intrusion.alert',
+      resource:
+        server_id === null
+          ? { type: 'tap_service', id: tap_service_id }
+          : { type: 'server', id: server_id },
+      projectId: project_id,
+      payload,
+    });
+  }
+  for (const old of kept.slice(0, -keptMax)) await core.remove(tx, old);
+}
+
+function alertOf(service: TapService, ports: readonly Port[], { macs, atMs, ...found }: Detection) {
+  const [source_ip = '', destination_ip = ''] = [found.source_ip, found.destination_ip].map(
+    canonicalIp,
+  );
+  const has = (port: Port, address: string): boolean =>
+    port.fixed_ips.some((one) => one.ip_address === address);
+  // Networks may overlap, so the MAC decides between ports with one address.
+  const seen = ports.filter((one) => macs.includes(one.mac_address));
+  const holder = (address: string) => [...seen, ...ports].find((one) => has(one, address));
+  const port = holder(destination_ip) ?? holder(source_ip) ?? seen[0];
+  const own = service.signatures.find((one) => signatureIdOf(one) === found.signature_id);
+  return {
+    ...found,
+    source_ip,
+    destination_ip,
+    signature: own?.name ?? found.signature,
+    detected_at: new Date(atMs).toISOString(),
+    tap_service_id: service.id,
+    port_id: port?.id ?? null,
+    server_id: port?.device_id || null,
+  };
+}

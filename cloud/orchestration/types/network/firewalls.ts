@@ -1,0 +1,127 @@
+/** Heat's firewall types date from FWaaS v1. A firewall becomes a group that applies one policy in both directions. */
+import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
+import { type Entity, entityType, valueSpecs } from '../entity.ts';
+import { boolean, inPlace, list, needed, oneOf, text } from '../schema.ts';
+import type { Resource, ResourceType } from '../type.ts';
+
+const common = {
+  name: text(inPlace),
+  description: text(inPlace),
+  shared: boolean({ ...inPlace, default: false }),
+};
+const selectors = [
+  'source_ip_address',
+  'destination_ip_address',
+  'source_port',
+  'destination_port',
+];
+const groups = '/v2.0/fwaas/firewall_groups';
+
+function firewallType(
+  declared: Omit<Entity, 'attributes'>,
+  shown: readonly string[] = [],
+): ResourceType {
+  const properties = { ...common, ...declared.properties };
+  const fields = [...Object.keys(properties), ...shown, 'tenant_id'].filter(
+    (one) => one !== 'value_specs',
+  );
+  return entityType({
+    ...declared,
+    properties,
+    attributes: Object.fromEntries(
+      fields.map((one) => [one, `The ${one} of the ${declared.entity}.`]),
+    ),
+    cleared: { description: '', ...declared.cleared },
+  });
+}
+
+async function groupOf(thing: Resource, id = thing.physicalId): Promise<ValueMap> {
+  const answer = await thing.ask({ service: 'network', method: 'GET', path: `${groups}/${id}` });
+  return isMap(answer?.firewall_group) ? answer.firewall_group : {};
+}
+
+async function setPorts(thing: Resource, id: string | undefined, ports: string[]): Promise<void> {
+  await thing.ask({
+    service: 'network',
+    method: 'PUT',
+    path: `${groups}/${id}`,
+    body: { firewall_group: { ports } },
+  });
+}
+
+/** Unless `value_specs` has `ports`: the interfaces of its `router_ids`, or of all routers of the project. */
+async function attachToRouters(thing: Resource, id: string): Promise<void> {
+  const { value_specs } = thing.properties;
+  const specs = isMap(value_specs) ? value_specs : {};
+  if (specs.ports !== undefined) return;
+  const routers = specs.router_ids === undefined ? undefined : [specs.router_ids].flat();
+  const path = `/v2.0/ports?device_owner=network:router_interface&project_id=${(await groupOf(thing, id)).project_id}`;
+  const { ports = [] } = (await thing.ask({ service: 'network', method: 'GET', path })) ?? {};
+  const chosen = (isList(ports) ? ports : [])
+    .filter(isMap)
+    .filter((port) => routers?.includes(port.device_id ?? '') ?? true);
+  await setPorts(
+    thing,
+    id,
+    chosen.map((port) => textOf(port.id ?? '')),
+  );
+}
+
+export const firewallTypes: readonly ResourceType[] = [
+  firewallType(
+    {
+      name: 'OS::Neutron::FirewallRule',
+      entity: 'firewall_rule',
+      path: '/v2.0/fwaas/firewall_rules',
+      properties: {
+        ...Object.fromEntries(selectors.map((name) => [name, text(inPlace)])),
+        protocol: oneOf(['tcp', 'udp', 'icmp', 'any'], { ...inPlace, default: 'any' }),
+        ip_version: oneOf(['4', '6'], { ...inPlace, default: '4' }),
+        action: oneOf(['allow', 'deny', 'reject'], { ...inPlace, default: 'deny' }),
+        enabled: boolean({ ...inPlace, default: true }),
+      },
+      cleared: Object.fromEntries(selectors.map((name) => [name, null])),
+      body: (given) => ({
+        ...given,
+        ...(given.protocol === 'any' && { protocol: null }),
+        ...(given.ip_version !== undefined && { ip_version: Number(given.ip_version) }),
+      }),
+    },
+    ['firewall_policy_id'],
+  ),
+  firewallType({
+    name: 'OS::Neutron::FirewallPolicy',
+    entity: 'firewall_policy',
+    path: '/v2.0/fwaas/firewall_policies',
+    properties: {
+      audited: boolean({ ...inPlace, default: false }),
+      firewall_rules: list(text(), inPlace),
+    },
+    cleared: { firewall_rules: [] },
+    body: (given) => given,
+  }),
+  firewallType(
+    {
+      name: 'OS::Neutron::Firewall',
+      entity: 'firewall_group',
+      path: groups,
+      properties: {
+        ...valueSpecs,
+        admin_state_up: boolean({ ...inPlace, default: true }),
+        firewall_policy_id: text({ ...needed, ...inPlace }),
+      },
+      ownSpecs: ['router_ids'],
+      body: ({ firewall_policy_id: id, ...rest }) => ({
+        ...rest,
+        ...(id !== undefined && { ingress_firewall_policy_id: id, egress_firewall_policy_id: id }),
+      }),
+      attribute: async (thing, name) =>
+        at(await groupOf(thing), name.replace(/^firewall_policy_id$/, 'ingress_$&')) ?? null,
+      after: attachToRouters,
+      leave: async (thing) => {
+        if ((await groupOf(thing)).id !== undefined) await setPorts(thing, thing.physicalId, []);
+      },
+    },
+    ['status'],
+  ),
+];
