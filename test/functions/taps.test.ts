@@ -77,6 +77,10 @@ test('a server receives the chosen directions of local and remote ports', async 
 
 test('an alert names the server and the project, and ordinary traffic raises none', async () => {
   detector = await net.make('taas/tap_services', 'tap_service', { detector: 'suricata' });
+  // The switch has cached flows for this path when the mirror is added.
+  await net.client.guest.run(
+    `for n in $(seq 20); do curl -s ${addressOf(net.web.port)}:8080; sleep 1; done >/dev/null 2>&1 &`,
+  );
   await tap(detector, net.web, 'BOTH');
   await get('/index.html?q=select+a+union');
   await send(net.neighbor, 80, 'not mirrored: uid=0(root)');

@@ -37,7 +37,8 @@ const orders: readonly (readonly Field[])[] = [
 
 /** On one network, besides those that select the ports. OVN installs each match for new and for established connections. */
 export const flowsOf = (leaves: readonly Leaf[]): number =>
-  2 * leaves.reduce(
+  2 *
+  leaves.reduce(
     (all, leaf) => fields.reduce((sum, field) => sum + (leaf[field]?.length ?? 0), all + 1),
     0,
   );

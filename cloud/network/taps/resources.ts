@@ -65,10 +65,12 @@ export function tapServices(core: NetworkCore): Resource<'tap_service'> {
     ...declared('tap_service'),
     attributes: serviceAttributes,
     views: (db, services) =>
-      Array.fromAsync(services, async (one) => ({
-        ...plainView(serviceAttributes, one),
-        ...(await statusOf(core, db, one)),
-      })),
+      Promise.all(
+        services.map(async (one) => ({
+          ...plainView(serviceAttributes, one),
+          ...(await statusOf(core, db, one)),
+        })),
+      ),
     create: async (tx, values) => {
       const service = await insertCounted(core, tx, 'tap_service', values);
       checkService(service);
@@ -91,13 +93,15 @@ export function tapFlows(core: NetworkCore): Resource<'tap_flow'> {
     ...declared('tap_flow'),
     attributes: flowAttributes,
     views: (db, flows) =>
-      Array.fromAsync(flows, async (flow) => {
-        const service = await core.find(db, 'tap_service', flow.tap_service_id);
-        return {
-          ...plainView(flowAttributes, flow),
-          ...(service && (await statusOf(core, db, service, flow))),
-        };
-      }),
+      Promise.all(
+        flows.map(async (flow) => {
+          const service = await core.find(db, 'tap_service', flow.tap_service_id);
+          return {
+            ...plainView(flowAttributes, flow),
+            ...(service && (await statusOf(core, db, service, flow))),
+          };
+        }),
+      ),
     create: async (tx, values) => {
       if (values.vlan_filter) throw notImplemented('The vlan_filter of a tap flow');
       const flow = await insertCounted(core, tx, 'tap_flow', values);

@@ -1,4 +1,5 @@
 /** An Open vSwitch mirror from guests' ports to a function's monitor device. A port that is plugged in again must be selected again. */
+import { join } from 'node:path';
 import { Failure } from '#common';
 import { tapOf } from '../../names.ts';
 import type { Sandbox } from '../kind.ts';
@@ -52,6 +53,12 @@ export class PortMirror {
         ['--', '--id=@mirror', 'create', 'Mirror', ...columns],
         ['add', ...bridge, '@mirror'],
       );
+      // Open vSwitch 3.1 keeps its cached flows when a mirror changes, but revalidates them after any change of a table.
+      await changeFlow(
+        this.sandbox,
+        'add-flow',
+        'table=250,priority=0,hard_timeout=1,actions=drop',
+      );
     }
     this.dueMs = clock.monotonicMs() + refreshMs;
     return new Set(ports.keys());
@@ -72,4 +79,13 @@ export class PortMirror {
         .map(([id = '', output, sent = '', received = '']) => ({ id, output, sent, received })),
     };
   }
+}
+
+export function changeFlow(
+  { host }: Sandbox,
+  verb: 'add-flow' | 'del-flows',
+  flow: string,
+): Promise<string> {
+  const bridge = `unix:${join(host.options.folder, `${host.names.integration}.mgmt`)}`;
+  return host.tool('ovs-ofctl', '-O', 'OpenFlow14', '--strict', verb, bridge, flow);
 }

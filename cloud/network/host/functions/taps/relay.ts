@@ -5,12 +5,11 @@
  *  2. There the bridge reflects what arrives, so that all frames enter the switch by one port.
  *  3. One flow ahead of OVN's sends them to the server, regardless of their addresses.
  */
-import { join } from 'node:path';
 import { backplaneDevice } from '../../../functions/backplane.ts';
 import { tapOf } from '../../names.ts';
 import type { FunctionKind, Sandbox } from '../kind.ts';
 import { outerDevice } from '../links.ts';
-import { PortMirror } from './port-mirror.ts';
+import { changeFlow, PortMirror } from './port-mirror.ts';
 import { RelaySpec } from './shapes.ts';
 
 /** The flow of a deleted relay expires long before the switch reuses its port numbers. */
@@ -52,18 +51,11 @@ async function deliver(
   destination: string,
   present: ReadonlySet<string>,
 ): Promise<void> {
-  const { host } = sandbox;
   const id = sandbox.ports()[0]?.id ?? '';
-  const bridge = `unix:${join(host.options.folder, `${host.names.integration}.mgmt`)}`;
   const match = `table=0,priority=65534,in_port=${outerDevice(id, id)}`;
   const isHere = present.has(tapOf(destination));
-  const change = isHere
-    ? [
-        'add-flow',
-        bridge,
-        `${match},hard_timeout=${flowLifeS},actions=output:${tapOf(destination)}`,
-      ]
-    : ['--strict', 'del-flows', bridge, match];
-  await host.tool('ovs-ofctl', '-O', 'OpenFlow14', ...change);
+  const flow = `${match},hard_timeout=${flowLifeS},actions=output:${tapOf(destination)}`;
+  if (isHere) await changeFlow(sandbox, 'add-flow', flow);
+  else await changeFlow(sandbox, 'del-flows', match);
   await sandbox.tool('sh', '-ec', bridgeScript, isHere ? 'on' : 'off');
 }
