@@ -291,7 +291,7 @@ test('the dashboard creates a firewall and a detector, and shows alerts and heal
   expect(await list(`${net}/fwaas/firewall_rules?description~=dashboard`)).toEqual([]);
 });
 
-test('a stack replaces the firewall and the detector of the guides', async () => {
+test('a stack creates a firewall and a port mirror', async () => {
   await follow('firewalls', 'Remove a firewall');
   await follow('intrusion-detection', 'Stop watching');
   const project = (await cloud.session()).url.replace(/.*AUTH_/, '');
@@ -307,7 +307,7 @@ test('a stack replaces the firewall and the detector of the guides', async () =>
       firewall_policy_id: get('policy'),
       value_specs: { router_ids },
     }),
-    service: of('Neutron::TaaS::TapService', { detector: 'suricata' }),
+    service: of('Neutron::TaaS::TapService', { port: office.portId }),
     flow: of('Neutron::TaaS::TapFlow', { tap_service: get('service'), port: app.portId }),
   });
   expect(

@@ -24,6 +24,7 @@ function rendered(objects: Objects) {
       'address_group',
       'balancer',
       'function',
+      'firewall_group',
     ] as const),
     ...(['qos_policy', 'qos_rule', 'trunk'] as const),
   ];

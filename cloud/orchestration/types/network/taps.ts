@@ -21,7 +21,7 @@ const tapType = (
   });
 
 export const tapTypes: readonly ResourceType[] = [
-  tapType('Service', { port: found('neutron.port'), detector: text() }, { port: 'port_id' }),
+  tapType('Service', { port: found('neutron.port', needed) }, { port: 'port_id' }),
   tapType(
     'Flow',
     {
