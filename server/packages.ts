@@ -115,7 +115,14 @@ async function install(names: readonly string[], signal: AbortSignal | undefined
   const units = unitsOf(names).filter((name) => !isInstalled(name));
   const options = { env, timeout: installMsMax, ...(signal === undefined ? {} : { signal }) };
   const lock = ['-o', 'DPkg::Lock::Timeout=300'];
-  const wanted = ['-qq', 'install', '-y', '--no-install-recommends', ...lock, ...withBackports(names)];
+  const wanted = [
+    '-qq',
+    'install',
+    '-y',
+    '--no-install-recommends',
+    ...lock,
+    ...withBackports(names),
+  ];
   try {
     await execFileAsync('apt-get', wanted, options);
   } catch {
