@@ -64,6 +64,7 @@ const debian: Family = {
     ipsec: [
       'strongswan-charon',
       'strongswan-starter',
+      'strongswan-swanctl',
       'libcharon-extra-plugins',
       'libstrongswan-standard-plugins',
     ],

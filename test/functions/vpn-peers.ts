@@ -8,7 +8,7 @@ import { attempt } from '../../cloud/network/testing/lab.ts';
 
 export function ensureVpnPackages(): void {
   const { networks, ipsec, wireguard } = packagesFor;
-  const clients = ['strongswan-swanctl', 'wireguard-tools', 'iputils-ping', 'curl'];
+  const clients = ['wireguard-tools', 'iputils-ping', 'curl'];
   ensurePackages([...networks, ...ipsec, ...wireguard, ...clients, 'bubblewrap'], 'VPN tests');
 }
 

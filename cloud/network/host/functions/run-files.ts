@@ -49,6 +49,10 @@ export function connectIn(folder: string, name: string): Promise<Socket> {
     socket.on('error', () => socket.destroy());
     await once(socket, 'connect');
     return socket;
+  }).catch((cause: unknown) => {
+    if (systemCodeOf(cause) !== 'ENOENT' && systemCodeOf(cause) !== 'ECONNREFUSED') throw cause;
+    const message = `The daemon does not listen on ${name}: ask an operator to check its log`;
+    throw new Failure('unreachable', 'daemon-silent', message, { cause });
   });
 }
 

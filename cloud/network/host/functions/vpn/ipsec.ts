@@ -24,7 +24,7 @@ export const ipsec: FunctionKind<typeof IpsecSpec> = {
     charon,
     ...(charon.includes('libexec')
       ? []
-      : ['kernel-libipsec', 'openssl'].map(
+      : ['kernel-libipsec', 'openssl', 'vici'].map(
           (name) => `/usr/lib/ipsec/plugins/libstrongswan-${name}.so`,
         )),
   ],
