@@ -94,11 +94,15 @@ async function changeVersion(client: Client): Promise<void> {
   } = found;
   const { objects } = member.objects;
   const isChecked = key.bucket === 'versioned' && !isDeleteMarker;
-  const setField = (name: string, value: string) =>
-    objects.update(ref, (info) => ({ ...info, system: { ...info.system, [name]: value } }), {
-      versionId,
-      changesLock: name === legalHoldField,
-    });
+  const setField = async (name: string, value: string, by = member) =>
+    by.objects.objects.update(
+      await refOf(by, key),
+      (info) => ({ ...info, system: { ...info.system, [name]: value } }),
+      {
+        versionId,
+        changesLock: name === legalHoldField,
+      },
+    );
   const what = world.pick([
     'delete',
     'delete',
@@ -115,6 +119,8 @@ async function changeVersion(client: Client): Promise<void> {
   } else if (what === 'lock') {
     await setField(legalHoldField, 'ON');
     history.add('locked', region, key, etag);
+    // That region may not have heard of the lock yet.
+    await setField('tags', `${world.nowMs}`, world.pick(world.regions).member());
   } else
     await (what === 'tag'
       ? setField('tags', `${world.nowMs}`)
