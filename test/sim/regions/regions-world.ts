@@ -58,6 +58,12 @@ export class RegionsWorld implements Surroundings {
       for (let index = 0; index < region.size; index++) await region.restart(index);
   }
 
+  /** Ends all sleeps. Node keeps a combined abort signal, and with it this world, for as long as one listens to it. */
+  stop(): void {
+    for (const { members } of this.all) for (const { clock } of members) clock.isAlive = false;
+    while (this.time.step());
+  }
+
   pick<T>(items: readonly T[]): T {
     const item = items[this.random.below(items.length)];
     if (item === undefined) throw new RangeError('nothing to pick');

@@ -36,9 +36,9 @@ export async function simulateRegions({
       await episode(world, history, without);
   };
   await drive(world.time, world, run());
-  const trace = world.trace.digest('hex').slice(0, 16);
+  const trace = world.trace.copy().digest('hex').slice(0, 16);
   const violations = [...new Set(world.violations)].slice(0, 10);
-  return {
+  const report = {
     seed,
     violations,
     days: world.nowMs / (24 * hourMs),
@@ -47,6 +47,8 @@ export async function simulateRegions({
     verdicts: new Verdicts(),
     trace,
   };
+  world.stop();
+  return report;
 }
 
 async function prepare(world: RegionsWorld, history: History): Promise<void> {
