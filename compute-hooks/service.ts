@@ -1,4 +1,5 @@
 /** The compute service's HTTP API: every route, the policy, the dialect. */
+
 import {
   apiService,
   type MountableService,
@@ -17,6 +18,7 @@ import { extensionRoutes } from './resources/extensions.ts';
 import { externalEventRoutes } from './resources/external-events.ts';
 import { flavorRoutes } from './resources/flavors.ts';
 import { hostRoutes } from './resources/hosts.ts';
+import { hypervisorTypesRoute } from './resources/hypervisor-types.ts';
 import { interfaceRoutes } from './resources/interfaces.ts';
 import { keypairRoutes } from './resources/keypairs.ts';
 import { migrationRoutes } from './resources/migrations.ts';
@@ -53,6 +55,7 @@ export function computeApiRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     ...interfaceRoutes(core),
     ...serverGroupRoutes(core),
     ...hostRoutes(core),
+    hypervisorTypesRoute(core),
     ...olderHostRoutes(core),
     ...olderImageRoutes(core),
     ...olderSecurityGroupRoutes(core),

@@ -21,16 +21,18 @@ export interface DriverRequest {
   readonly imageProperties?: Readonly<Record<string, unknown>>;
   /** Set for a server that exists, and for a container image. */
   readonly driver?: string | undefined;
+  readonly hints?: Readonly<Record<string, unknown>>;
   readonly needs?: readonly Capability[];
 }
 
 type Placed = Pick<ServerRow, 'id' | 'host' | 'driver'>;
 
-/** The hypervisor types that the image and the flavor name. Nova's operator `s==` means the same as none. */
-export function requestedTypes({ flavor, imageProperties = {} }: DriverRequest): string[] {
+/** The hypervisor types that the image, the flavor and the scheduler hints name. Nova's operator `s==` means the same as none. */
+export function requestedTypes({ flavor, imageProperties = {}, hints }: DriverRequest): string[] {
   return [
     imageProperties.img_hv_type ?? imageProperties.hypervisor_type,
     flavor.specs['capabilities:hypervisor_type'],
+    ...[hints?.hypervisor_type].flat(),
   ].flatMap((type) =>
     typeof type === 'string' && type !== '' ? [type.replace(/^s==/, '').trim().toLowerCase()] : [],
   );

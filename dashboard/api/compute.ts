@@ -29,6 +29,8 @@ export interface Server extends Named {
   readonly image: { readonly id: string } | '';
   readonly tenant_id: string;
   readonly 'OS-EXT-SRV-ATTR:host'?: string | null;
+  /** Absent for QEMU, which has all of them. */
+  readonly 'pileus:capabilities'?: readonly string[];
   readonly key_name: string | null;
   readonly created: string;
   readonly fault?: { readonly message: string };
@@ -39,6 +41,7 @@ export interface Flavor extends Named {
   readonly vcpus: number;
   readonly ram: number;
   readonly disk: number;
+  readonly extra_specs?: Readonly<Record<string, string>>;
 }
 
 export interface KeyPair extends Named {
@@ -118,6 +121,7 @@ export interface ServerSpec {
   readonly bootGib: string;
   readonly securityGroup: string;
   readonly userData: string;
+  readonly hypervisorTypes: readonly string[];
 }
 
 export function createServer(spec: ServerSpec): Promise<unknown> {
@@ -129,6 +133,9 @@ export function createServer(spec: ServerSpec): Promise<unknown> {
     volume_size: Number(spec.bootGib),
   };
   return ask('POST', '/servers', {
+    ...(spec.hypervisorTypes.length > 0 && {
+      'os:scheduler_hints': { hypervisor_type: spec.hypervisorTypes },
+    }),
     server: {
       name: spec.name,
       flavorRef: spec.flavor,

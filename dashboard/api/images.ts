@@ -15,6 +15,9 @@ export interface Image extends Named {
   readonly visibility: string;
   readonly owner: string | null;
   readonly protected: boolean;
+  readonly container_format: string | null;
+  readonly hypervisor_type?: string;
+  readonly img_hv_type?: string;
   /** The server that a snapshot was made of. */
   readonly instance_uuid?: string;
 }
@@ -46,8 +49,13 @@ async function formatOf(file: File): Promise<string> {
 
 /** Creates an image from a file, and deletes it again if the upload fails. */
 export async function sendImage(file: File, control: TransferControl): Promise<void> {
-  const name = file.name.replace(/\.(img|raw|qcow2|vmdk|vdi|vhdx?|iso)$/i, '');
-  const body = { name, disk_format: await formatOf(file), container_format: 'bare' };
+  const archive = /\.(tar(\.(gz|xz|zst))?|tgz)$/i;
+  const name = file.name.replace(archive, '').replace(/\.(img|raw|qcow2|vmdk|vdi|vhdx?|iso)$/i, '');
+  const body = {
+    name,
+    disk_format: await formatOf(file),
+    container_format: archive.test(file.name) ? 'docker' : 'bare',
+  };
   const { id } = await call<Image>(root, { method: 'POST', body });
   images.touch();
   try {

@@ -1,8 +1,10 @@
 /** Images of servers, once and in turns. */
+
 import Type from 'typebox';
 import { messageOf } from '#common';
 import { callerOf, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
+import { isContainer } from '../../drivers/capabilities.ts';
 import { computeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { disksOf } from '../../rows.ts';
@@ -45,6 +47,7 @@ async function beginImage(
       protected: false,
       properties: {
         ...fields.parseMap(row.image_json),
+        ...(isContainer(row) && { hypervisor_type: 'lxc' }),
         instance_uuid: row.id,
         user_id: row.user_id,
         image_type: 'snapshot',

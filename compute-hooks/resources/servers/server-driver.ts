@@ -11,10 +11,11 @@ interface NewServer {
   readonly flavor: FlavorFacts;
   readonly image: BootImage | undefined;
   readonly disks: readonly DiskRequest[];
+  readonly hints: Readonly<Record<string, unknown>>;
   readonly wanted: { readonly config_drive?: unknown };
 }
 
-export function driverRequest({ flavor, image, disks, wanted }: NewServer): DriverRequest {
+export function driverRequest({ flavor, image, disks, hints, wanted }: NewServer): DriverRequest {
   const boot = disks.find(({ bootIndex }) => bootIndex === 0);
   const imageProperties = image?.properties ?? {};
   const needs: Capability[] = [];
@@ -24,7 +25,7 @@ export function driverRequest({ flavor, image, disks, wanted }: NewServer): Driv
   if ({ ...imageProperties, ...flavor.specs }['trait:COMPUTE_NET_ATTACH_INTERFACE'] === 'required')
     needs.push('attachInterface');
   const driver = boot?.image?.isContainer === true ? containerDriver.name : undefined;
-  return { flavor, imageProperties, needs, driver };
+  return { flavor, imageProperties, hints, needs, driver };
 }
 
 /** The value of the server's `driver` column. */

@@ -1,4 +1,5 @@
 /** Servers as the API shows them, version by version. */
+
 import { createHash } from 'node:crypto';
 import { findRow } from '#cloud/state';
 import type { Request } from '../../caller.ts';
@@ -6,6 +7,7 @@ import type { ComputeCore } from '../../core.ts';
 import { parseList, parseMap, stampOf, timeOf } from '../../fields.ts';
 import { parseFlavor } from '../../guests/flavor-facts.ts';
 import { pluggedPorts } from '../../guests/living-ports.ts';
+import { driverOfServer } from '../../hosts/driver-choice.ts';
 import { isUp } from '../../hosts/host-views.ts';
 import type { ServerPort } from '../../neighbours.ts';
 import { isBroken, powerState, serverStatus, taskState, vmState } from '../../status.ts';
@@ -17,6 +19,8 @@ export interface ServerFacts {
   readonly row: ServerRow;
   readonly ports: readonly ServerPort[];
   readonly disks: readonly DiskRow[];
+  /** Of its driver, unless that is QEMU's. */
+  readonly capabilities?: readonly string[] | undefined;
 }
 
 const oneQueryMax = 500;
@@ -27,6 +31,7 @@ export async function serverFacts(
   rows: readonly ServerRow[],
 ): Promise<ServerFacts[]> {
   const found: ServerFacts[] = [];
+  const capabilities = new Map<string, readonly string[] | undefined>();
   for (let from = 0; from < rows.length; from += oneQueryMax) {
     const batch = rows.slice(from, from + oneQueryMax);
     const ids = batch.map(({ id }) => id);
@@ -40,8 +45,17 @@ export async function serverFacts(
       .execute();
     const portsOf = Map.groupBy(ports, (port) => port.deviceId);
     const disksOf = Map.groupBy(disks, (disk) => disk.server_id);
-    for (const row of batch)
-      found.push({ row, ports: portsOf.get(row.id) ?? [], disks: disksOf.get(row.id) ?? [] });
+    for (const row of batch) {
+      const key = `${row.driver} ${row.host}`;
+      if (row.driver !== null && !capabilities.has(key))
+        capabilities.set(key, (await driverOfServer(core.db, row))?.can);
+      found.push({
+        row,
+        capabilities: capabilities.get(key),
+        ports: portsOf.get(row.id) ?? [],
+        disks: disksOf.get(row.id) ?? [],
+      });
+    }
   }
   return found;
 }
@@ -86,6 +100,7 @@ export function serverDetail(
     addresses: addressesOf(ports),
     accessIPv4: row.access_ip_v4,
     accessIPv6: row.access_ip_v6,
+    ...(minor >= 93 && facts.capabilities && { 'pileus:capabilities': facts.capabilities }),
     'OS-DCF:diskConfig': row.disk_config,
     ...(withProgress.has(serverStatus(row)) ? { progress: progressOf(core, row) } : {}),
     'OS-EXT-AZ:availability_zone': row.host === null ? '' : (row.zone ?? core.settings.zone),

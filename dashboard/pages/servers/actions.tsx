@@ -1,6 +1,7 @@
 /** The actions that a server's status allows. */
 
 import { act, deleteServer, flavors, renameServer, type Server } from '../../api/compute.ts';
+import { can } from '../../api/server-kinds.ts';
 import { operands, option } from '../../command-words.ts';
 import { type ActionList, deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
@@ -42,22 +43,26 @@ export function serverActions(server: Server): ActionList {
   const { id, status } = server;
   const disabled = server['OS-EXT-STS:task_state'] !== null;
   return [
-    (status === 'ACTIVE' || status === 'RESCUE') && {
-      label: p.server.console,
-      icon: 'console',
-      inline: 'icon',
-      run: () => go(`/servers/${id}?console`),
-    },
-    ...(actions[status] ?? []).map(({ name, input = null, label }) => ({
-      label,
-      disabled,
-      run: () => act(id, name, input),
-    })),
-    (status === 'ACTIVE' || status === 'SHUTOFF') && {
-      label: p.server.resize,
-      disabled,
-      run: () => showDialog(<Resize server={server} />),
-    },
+    (status === 'ACTIVE' || status === 'RESCUE') &&
+      can(server, 'screen') && {
+        label: p.server.console,
+        icon: 'console',
+        inline: 'icon',
+        run: () => go(`/servers/${id}?console`),
+      },
+    ...(actions[status] ?? [])
+      .filter((one) => one !== rescue || can(server, 'rescue'))
+      .map(({ name, input = null, label }) => ({
+        label,
+        disabled,
+        run: () => act(id, name, input),
+      })),
+    (status === 'ACTIVE' || status === 'SHUTOFF') &&
+      can(server, 'move') && {
+        label: p.server.resize,
+        disabled,
+        run: () => showDialog(<Resize server={server} />),
+      },
     namingAction(p.buckets.modes.rename, 'edit', server.name, (name) => renameServer(id, name)),
     deleteAction(server, deleteServer, true),
   ];

@@ -10,6 +10,7 @@ import {
 } from '../../api/compute.ts';
 import { images } from '../../api/images.ts';
 import { networks, securityGroups } from '../../api/network.ts';
+import { serverKinds, takesFlavor, takesImage } from '../../api/server-kinds.ts';
 import type { Priced } from '../../api/usage/costs.ts';
 import { operands, option, optional } from '../../command-words.ts';
 import { Commands } from '../../components/command.tsx';
@@ -28,8 +29,17 @@ const importKey = '+';
 const generateKey = '*';
 
 export function NewServer() {
-  const ready = useCollection(images)?.filter(({ status }) => status === 'active');
-  const sizes = useCollection(flavors) ?? [];
+  const active = useCollection(images)?.filter(({ status }) => status === 'active');
+  const kinds = useCollection(serverKinds) ?? [];
+  const asked = active?.filter(({ id }) => [id, ''].includes(queryParam('image')));
+  const [chosen, bindKind] = useFields({
+    kind:
+      (kinds.find((one) => asked?.some((image) => takesImage(one, image))) ?? kinds[0])?.id ?? '',
+  });
+  const kind = kinds.find(({ id }) => id === chosen.kind);
+  const ready = active?.filter((image) => !kind || takesImage(kind, image));
+  const sizes = useCollection(flavors)?.filter((one) => !kind || takesFlavor(kind, one)) ?? [];
+  const bootsVolume = kind?.capabilities.includes('bootFromVolume') !== false;
   const nets = useCollection(networks)?.filter(({ subnets }) => subnets.length > 0);
   const keys = useCollection(keyPairs) ?? [];
   const groups = useCollection(securityGroups) ?? [];
@@ -48,6 +58,13 @@ export function NewServer() {
   const { key, publicKey, count } = values;
   const spec = {
     ...values,
+    image: among(ready, values.image),
+    flavor: among(sizes, values.flavor),
+    bootGib: bootsVolume ? values.bootGib : '',
+    // The image selects a container, and the flavor bare metal.
+    hypervisorTypes: kinds.some(({ driver }) => driver === 'libvirt')
+      ? [...new Set(chosen.kind.split(' '))]
+      : [],
     key:
       key === importKey
         ? keyNameIn(publicKey)
@@ -72,11 +89,27 @@ export function NewServer() {
       disabled={!(spec.image && spec.flavor && spec.network)}
       errors={key === importKey ? { publicKey: /key ?pair|public.key/i } : {}}
     >
-      {[images, flavors, networks, keyPairs].map((of, at) => (
+      {[serverKinds, images, flavors, networks, keyPairs].map((of, at) => (
         <LoadProblem key={at} of={of} />
       ))}
       <Field label={w.name} {...bind('name')} focus required />
-      <Choice label={p.servers.image} options={ready ?? []} {...bind('image')} />
+      {kinds.length > 1 && (
+        <Choice
+          label={p.servers.kind}
+          options={kinds.map(({ id, driver, types }) => ({
+            id,
+            name:
+              driver === 'container'
+                ? p.servers.container
+                : driver === 'baremetal'
+                  ? p.servers.bareMetal
+                  : p.servers.virtualMachine,
+            detail: driver === 'libvirt' ? `libvirt, ${types[0]}` : undefined,
+          }))}
+          {...bindKind('kind')}
+        />
+      )}
+      <Choice label={p.servers.image} options={ready ?? []} {...bind('image')} value={spec.image} />
       {ready?.length === 0 && (
         <p class="notice">
           {p.servers.noImages} <a href="/images">{w.nav.images}</a>
@@ -86,6 +119,7 @@ export function NewServer() {
         label={p.servers.size}
         options={sizes.map((one) => ({ ...one, detail: flavorText(one) }))}
         {...bind('flavor')}
+        value={spec.flavor}
       />
       <Choice
         label={p.servers.network}
@@ -128,13 +162,15 @@ export function NewServer() {
           ]}
           {...bind('securityGroup')}
         />
-        <Field
-          label={p.servers.bootVolume}
-          hint={p.servers.bootVolumeHint}
-          type="number"
-          min={1}
-          {...bind('bootGib')}
-        />
+        {bootsVolume && (
+          <Field
+            label={p.servers.bootVolume}
+            hint={p.servers.bootVolumeHint}
+            type="number"
+            min={1}
+            {...bind('bootGib')}
+          />
+        )}
         <Field
           label={p.servers.userData}
           placeholder="#cloud-config"
@@ -152,6 +188,7 @@ export function NewServer() {
             ...option('--image', nameIn(ready, spec.image)),
             ...option('--flavor', nameIn(sizes, spec.flavor)),
             ...option('--network', nameIn(nets, spec.network)),
+            ...spec.hypervisorTypes.flatMap((type) => option('--hint', `hypervisor_type=${type}`)),
             ...optional('--key-name', spec.key),
             ...optional('--security-group', spec.securityGroup),
             ...optional('--boot-from-volume', spec.bootGib),
@@ -168,6 +205,10 @@ export function NewServer() {
     </FormDialog>
   );
 }
+
+/** A choice that was made for another kind of server gives way to the first of this kind. */
+const among = (all: readonly Named[] | undefined, id: string): string =>
+  (all?.find((one) => one.id === id) ?? all?.[0])?.id ?? '';
 
 /** As it is charged while it runs. */
 const priced = ({ name: flavor, vcpus, ram, disk }: Flavor): Priced => ({

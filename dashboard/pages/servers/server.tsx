@@ -3,6 +3,7 @@
 import { useEffect } from 'preact/hooks';
 import { findServer } from '../../api/compute.ts';
 import { images } from '../../api/images.ts';
+import { can } from '../../api/server-kinds.ts';
 import { ActionButtons } from '../../components/actions.tsx';
 import { Copyable } from '../../components/copy.tsx';
 import { Card, Facts, isMissing, Page, PendingPage } from '../../components/layout.tsx';
@@ -72,15 +73,15 @@ export function ServerPage({ id }: { readonly id: string }) {
               }}
             />
           </Card>
-          <ServerVolumes server={server} />
+          {can(server, 'attachVolume') && <ServerVolumes server={server} />}
         </div>
         <div class="stack">
           <Addresses server={server} />
-          <Snapshots server={server} />
+          {can(server, 'snapshot') && <Snapshots server={server} />}
         </div>
       </div>
-      <ServerMetrics id={id} />
-      <ServerLog id={id} status={status} />
+      {can(server, 'diagnostics') && <ServerMetrics id={id} />}
+      {can(server, 'consoleLog') && <ServerLog id={id} status={status} />}
     </Page>
   );
 }

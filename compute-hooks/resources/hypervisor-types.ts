@@ -1,0 +1,24 @@
+/** `GET /os-hypervisor-types`, which Nova does not have: the kinds of server that users can create, without the names of hosts. */
+import type { Route } from '#cloud/api';
+import { type ComputeCaller, compute } from '../caller.ts';
+import type { ComputeCore } from '../core.ts';
+import { driversOf } from '../drivers/capabilities.ts';
+import { reportedFacts } from '../hosts/host-views.ts';
+
+export const hypervisorTypesRoute = (core: ComputeCore): Route<ComputeCaller> =>
+  compute.get('/os-hypervisor-types', {
+    policy: 'os_compute_api:os-availability-zone:list',
+    handle: async () => {
+      const hosts = await core.db
+        .selectFrom('compute_host')
+        .select('facts_json')
+        .orderBy('created_at_us')
+        .execute();
+      const kinds = hosts
+        .flatMap((host) => driversOf(reportedFacts(host)))
+        .filter(({ problem }) => problem === undefined)
+        .map(({ name, types, can }) => ({ driver: name, types, capabilities: can }));
+      const distinct = new Map(kinds.map((kind) => [`${kind.driver} ${kind.types[0]}`, kind]));
+      return { body: { hypervisor_types: [...distinct.values()] } };
+    },
+  });
