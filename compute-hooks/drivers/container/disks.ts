@@ -52,15 +52,17 @@ export async function mountRoot(
   });
 }
 
-/** The link is created with the container's privileges, because the container controls its path. */
+/** The container controls where its `/dev` leads, so this runs with its privileges, and only in a directory that it owns. */
+const inDev = `nsenter --user --target "$pid" --wd="/proc/$pid/root/dev" sh -c '[ -O . ] && exec "$@"' dev`;
+
 const attachScript = `
 mountpoint -q "volumes/$device" || { touch "volumes/$device"; mount --bind "$file" "volumes/$device"; }
-nsenter --user --target "$pid" ln -sfT "volumes/$device" "/proc/$pid/root/dev/$device"`;
+${inDev} ln -sfT "volumes/$device" "$device"`;
 
 const detachScript = `
 if mountpoint -q "volumes/$device"; then sync "$file"; umount "volumes/$device"; fi
 rm -f "volumes/$device"
-nsenter --user --target "$pid" rm -f "/proc/$pid/root/dev/$device"`;
+${inDev} rm -f "$device"`;
 
 const optionsFor = (container: Container, { device }: GuestDisk, file: NbdFile) => ({
   cwd: container.path(),

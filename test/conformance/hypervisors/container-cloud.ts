@@ -30,14 +30,10 @@ export class ContainerCloud {
   static async start(registries = ''): Promise<ContainerCloud> {
     const compute = { hosts: 2, instancesPerProject: -1, coresPerProject: -1, cpuRatio: 64 };
     const settings = { image: { guest: false, registries }, cloud: { partPower: 6 }, compute };
-    const started = new ContainerCloud(
-      await TestCloud.start('containers', JSON.stringify(settings)),
-    );
-    await started.prepare();
-    return started;
+    return new ContainerCloud(await TestCloud.start('containers', JSON.stringify(settings)));
   }
 
-  private async prepare(): Promise<void> {
+  async prepare(): Promise<void> {
     const first = async (kind: string, name: string): Promise<string> => {
       const found = await this.api.call<Record<string, { id: string }[]>>(
         'GET',

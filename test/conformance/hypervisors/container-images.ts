@@ -38,3 +38,12 @@ export async function buildContainerImages(
     docker: join(folder, 'docker.tar'),
   };
 }
+
+/** A minimal system with systemd, from this machine's package sources. */
+export async function buildDebianImage(folder: string): Promise<string> {
+  ensurePackages(['mmdebstrap'], 'container tests');
+  const bootstrap =
+    '. /etc/os-release; mmdebstrap --variant=essential --include=systemd-sysv $VERSION_CODENAME debian.tar $(ls /etc/apt/sources.list /etc/apt/sources.list.d/$ID.sources 2>/dev/null)';
+  await runOk('sh', ['-ec', bootstrap], { cwd: folder, timeoutMs: 800_000 });
+  return join(folder, 'debian.tar');
+}

@@ -9,8 +9,9 @@ import { memoryBytes } from '../../../compute-hooks/drivers/container/cgroups.ts
 import { activeContainers } from '../../../compute-hooks/drivers/container/layout.ts';
 import { freePortBase, runOk } from '../../support/cloud.ts';
 import { unpackDebianPackage } from '../../support/programs.ts';
+import { Person } from '../dashboard/person.ts';
 import { ContainerCloud, serversPath } from './container-cloud.ts';
-import { buildContainerImages } from './container-images.ts';
+import { buildContainerImages, buildDebianImage } from './container-images.ts';
 
 let world: ContainerCloud;
 let archives: Awaited<ReturnType<typeof buildContainerImages>>;
@@ -20,6 +21,7 @@ let scratch: string;
 beforeAll(async () => {
   registry = `127.0.0.1:${await freePortBase()}`;
   world = await ContainerCloud.start(`http://${registry}`);
+  await world.prepare();
   scratch = dirname(world.cloud.data);
   archives = await buildContainerImages(scratch);
 });
@@ -30,6 +32,27 @@ const get = async (url: string, timeoutMs = 1_000): Promise<string> =>
 const running = () =>
   ['guests', 'guests-2'].flatMap((name) => activeContainers(join(world.cloud.data, name)));
 const slowly = { interval: 500, timeout: 60_000 };
+
+test('the dashboard offers containers, with only their images and actions', async () => {
+  await world.image(archives.oci, { name: 'web-container' });
+  await world.image(archives.oci, { name: 'raw-disk', container_format: 'bare' });
+  const person = await Person.before(world.cloud);
+  onTestFinished(() => person.close());
+  const radio = (name: string | RegExp) => person.page.getByRole('radio', { name });
+  await person.logIn();
+  await person.show('servers?new');
+  await radio('raw-disk').check();
+  await radio(/^Container/).check();
+  for (const name of ['web-container', 'isolated']) await radio(name).check();
+  expect(await radio(/raw-disk|Bare metal/).count()).toBe(0);
+  expect(await person.broken()).toEqual([]);
+  await person.submit({ Name: 'clicked' });
+  await person.row('clicked').getByText('Active', { exact: true }).waitFor();
+  await person.link('clicked').click();
+  await person.page.getByRole('heading', { name: 'Details' }).waitFor();
+  expect(await person.page.getByRole('button', { name: /^Console$/ }).count()).toBe(0);
+  expect(person.faults).toEqual([]);
+});
 
 describe('an application', () => {
   test.each(['oci', 'docker'] as const)(
@@ -208,6 +231,15 @@ describe('a system container', () => {
     }
     expect(await inside('cat /shut-down /data | md5sum')).toBe(sum);
     expect(await inside('df -h /')).toMatch(/(1\.9|2\.0)G/);
+  });
+
+  test('boots systemd, and shuts it down', async () => {
+    const debian = await world.server(await world.image(await buildDebianImage(scratch)), {
+      flavorRef: 'c2',
+    });
+    await expect.poll(() => world.log(debian), slowly).toMatch(/one login:/);
+    await world.act(debian, { 'os-stop': null }, 'SHUTOFF');
+    expect(await world.log(debian)).toContain('System Power Off');
   });
 
   test('writes on through kill -9 of the cloud, which finishes an interrupted start and leaves nothing', async () => {
