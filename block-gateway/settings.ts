@@ -279,6 +279,13 @@ export const blockGatewaySettings = declareSettings({
     about:
       'TLS for NBD over TCP: optional, required, or required with a client certificate or pre-shared key.',
   },
+  iscsiPort: {
+    type: 'integer',
+    default: 0,
+    min: 0,
+    max: 65_535,
+    about: 'Port of the iSCSI portal, whose standard is 3260. 0 means the port base plus 17.',
+  },
   openExports: {
     type: 'switch',
     default: false,

@@ -60,7 +60,7 @@ export function ensurePackages(names: readonly string[], why: string): void {
 const unitsOf = (packages: readonly string[]): string[] =>
   fs.existsSync('/run/systemd/system')
     ? packages.filter((name) =>
-        /^(ovn|openvswitch)-|^(haproxy|suricata|strongswan-starter)$/.test(name),
+        /^(ovn|openvswitch)-|^(tgt|haproxy|suricata|strongswan-starter)$/.test(name),
       )
     : [];
 

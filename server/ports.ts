@@ -17,6 +17,7 @@ const offsets = {
   admin: 9,
   storage: 10,
   regions: 16,
+  iscsi: 17,
 } as const;
 
 export type Service = keyof typeof offsets;

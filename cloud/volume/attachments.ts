@@ -9,6 +9,7 @@ import type { Tx, VolumeCore } from './core.ts';
 import type { EngineCredentials } from './engine.ts';
 import { volumeFailure } from './failures.ts';
 import { parseMap } from './fields.ts';
+import { chooseProtocol, iscsiData } from './iscsi/connections.ts';
 import { refuseMirror, refuseMirrorById } from './mirrors/mirror-rules.ts';
 import type { AttachmentRow, VolumeRow } from './tables.ts';
 import { factsOf } from './volume-facts.ts';
@@ -93,13 +94,14 @@ export async function connect(
     mode,
     note: [row.server_id, host].filter(Boolean).join(' on '),
   });
+  const protocol = await chooseProtocol(core, row, connector);
   const after: AttachmentRow = {
     ...row,
     mode,
     host,
     mountpoint: connector.mountpoint?.slice(0, 255) ?? row.mountpoint,
     stage: row.stage === 'reserved' ? 'attaching' : row.stage,
-    connector_json: JSON.stringify(connector),
+    connector_json: JSON.stringify({ ...connector, protocol }),
     connected: 1,
   };
   const written = await core.db
@@ -114,11 +116,11 @@ export async function connect(
 }
 
 export interface ConnectionInfo {
-  readonly driver_volume_type?: 'nbd';
+  readonly driver_volume_type?: 'nbd' | 'iscsi';
   readonly data?: Readonly<Record<string, unknown>>;
 }
 
-/** How an NBD client reaches the volume; empty while it is only reserved. */
+/** How a client reaches the volume, always including NBD; empty while it is only reserved. */
 export async function connectionInfo(
   core: VolumeCore,
   row: AttachmentRow,
@@ -131,9 +133,11 @@ export async function connectionInfo(
     .executeTakeFirstOrThrow();
   const credentials = await findCredentials(core, row);
   if (credentials === undefined) return {};
+  const iscsi = await iscsiData(core, row);
   return {
-    driver_volume_type: 'nbd',
+    driver_volume_type: iscsi === undefined ? 'nbd' : 'iscsi',
     data: {
+      ...iscsi,
       ...connectionData(core, credentials),
       volume_id: row.volume_id,
       attachment_id: row.id,

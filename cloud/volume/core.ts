@@ -40,6 +40,11 @@ export interface VolumeCoreOptions extends ServiceParts {
   readonly space: () => Promise<{ readonly totalBytes: number; readonly freeBytes: number }>;
   /** Where clients of NBD connect. */
   readonly nbd: { readonly host: string; readonly port: number; readonly socketPath: string };
+  /** Serves an attachment over iSCSI at NBD's host, for as long as the attachment exists. Idempotent. */
+  readonly exportIscsi?: (
+    volume: string,
+    attachment: string,
+  ) => Promise<Record<'iqn' | 'username' | 'password', string> & Record<'port' | 'lun', number>>;
 }
 
 export type OnGrown = (volumeId: string, sizeGib: number) => Promise<void>;
@@ -57,6 +62,7 @@ export class VolumeCore extends ServiceCore<VolumeTables> {
   readonly settings: VolumeSettings;
   readonly host: string;
   readonly nbd: VolumeCoreOptions['nbd'];
+  readonly exportIscsi: VolumeCoreOptions['exportIscsi'];
   readonly space: VolumeCoreOptions['space'];
   /** Told of each volume that has grown, before its growing counts as done: whoever has it attached is to see it. */
   readonly onGrown: OnGrown[] = [];
@@ -83,6 +89,7 @@ export class VolumeCore extends ServiceCore<VolumeTables> {
     this.settings = options.settings;
     this.host = options.host;
     this.nbd = options.nbd;
+    this.exportIscsi = options.exportIscsi;
     this.space = options.space;
   }
 

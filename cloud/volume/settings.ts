@@ -2,6 +2,12 @@
 import { declareSettings, type SettingsOf } from '#common';
 
 export const volumeSettings = declareSettings({
+  iscsiByInitiator: {
+    type: 'switch',
+    default: true,
+    about:
+      'Whether a connector with a valid iSCSI initiator name gets an iSCSI target. Otherwise it must say `protocol: iscsi`.',
+  },
   pageMax: {
     type: 'integer',
     default: 1000,

@@ -177,3 +177,14 @@ export interface UserLine {
   readonly enabled: boolean;
   readonly projects: readonly { readonly name: string; readonly role: string }[];
 }
+
+/** NBD has only the attachment and the URI. */
+export interface ExportLine {
+  readonly attachment: string;
+  readonly portal?: string;
+  readonly target?: string;
+  readonly lun?: number;
+  readonly username?: string;
+  readonly password?: string;
+  readonly uri: string;
+}

@@ -296,6 +296,12 @@ export const callTable = {
     id: optional(name),
     readOnly: flag,
   }).returns<answers.AttachmentLine>(),
+  'volume-export': takes({
+    volume,
+    id: optional(name),
+    readOnly: flag,
+    iscsi: flag,
+  }).returns<answers.ExportLine>(),
   'volume-attachments': takes({ volume }).returns<readonly answers.AttachmentLine[]>(),
   'volume-detach': takes({ volume, attachment: name, force: flag }).returns<void>(),
   'volume-backup': takes({ volume, full: flag, ...backupTarget }).returns<BackupRecord>(),

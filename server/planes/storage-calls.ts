@@ -23,7 +23,8 @@ export interface VolumeCalls
   contents(id: string, snapshot: string): Promise<StoredBytes>;
 }
 
-export interface GatewayCalls extends Pick<Gateway, 'socketPath' | 'socketOf' | 'admit'> {
+export interface GatewayCalls
+  extends Pick<Gateway, 'socketPath' | 'socketOf' | 'admit' | 'exportIscsi'> {
   readonly volumes: VolumeCalls;
   readonly keys: Pick<Gateway['keys'], 'ensure' | 'copyFiles' | 'compare'>;
 }
@@ -51,7 +52,7 @@ export function gatewayCalls(gateway: Gateway): GatewayCalls {
   const { volumes, socketPath } = gateway;
   return {
     socketPath,
-    ...methodsOf(gateway, ['socketOf', 'admit']),
+    ...methodsOf(gateway, ['socketOf', 'admit', 'exportIscsi']),
     keys: methodsOf(gateway.keys, ['ensure', 'copyFiles', 'compare']),
     volumes: {
       ...methodsOf(volumes, ['create', 'get', 'find', 'list', 'delete', 'usage', 'reconnect']),

@@ -295,7 +295,7 @@ export async function openDataPlane(
       listeners = await listenForObjects({ place, salt, tls, served }, context, opened);
     },
     listenForVolumes: async () => {
-      keep(await gateway.listen(addressOf(place, 'nbd'), certificates));
+      keep(await gateway.listen(place, certificates));
       keep(hosts);
       // The control plane tries again, and reports a failure as that of its service `hosts`.
       await hosts.listen().catch((error: unknown) => {

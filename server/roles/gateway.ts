@@ -15,17 +15,12 @@ import {
   volumeExports,
 } from '#block-gateway';
 import type { Cluster } from '#cluster';
-import {
-  type Address,
-  openKeptMemory,
-  systemClock,
-  systemDisk,
-  systemNet,
-  type Undo,
-} from '#common';
+import { openKeptMemory, systemClock, systemDisk, systemNet, type Undo } from '#common';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/data-folder';
 import { findMemberId } from '#membership/record/member-id';
 import type { TlsIdentity } from '#wire';
+import { type Iscsi, openIscsi } from '../iscsi/iscsi.ts';
+import { addressOf } from '../ports.ts';
 import type { RoleContext } from './context.ts';
 import { hostSocketOf, letGuestsIn } from './hosts/guest-sockets.ts';
 import { type FileKeys, type KeySources, volumeKeys } from './volumes/volume-keys.ts';
@@ -57,7 +52,12 @@ export interface Gateway extends Pick<NbdServer, 'accept'> {
   serveHost(host: string, stream: Duplex): void;
   /** The ring has changed, and with it perhaps the default durability. */
   follow(): Promise<void>;
-  listen(address: Address, certificates: TlsIdentity): Promise<{ close(): Promise<void> }>;
+  /** Serves an attachment over iSCSI, for as long as the attachment exists. */
+  readonly exportIscsi: Iscsi['ensure'];
+  listen(
+    place: Parameters<typeof addressOf>[0],
+    certificates: TlsIdentity,
+  ): Promise<{ close(): Promise<void> }>;
 }
 
 /** As in head rows. */
@@ -108,6 +108,7 @@ export async function openGateway(
   const socketPath = folder.path('run', 'nbd.sock');
   const admitted = new Set<string>();
   let server: NbdServer | undefined;
+  const iscsi = Promise.withResolvers<Iscsi>();
   let isAt: VolumeExportsOptions['isAt'];
   const accept: Gateway['accept'] = (stream, ...rest) => {
     if (server === undefined) stream.destroy();
@@ -142,7 +143,8 @@ export async function openGateway(
     },
     // A ring change must not wait for uploads.
     follow: async () => void volumes.defaultDurability.apply(),
-    async listen(address, certificates) {
+    exportIscsi: async (volume, attachment) => (await iscsi.promise).ensure(volume, attachment),
+    async listen(place, certificates) {
       const pskOf = (identity: string) => volumes.attachments.pskOf(identity);
       const { openExports } = settings;
       server = createNbdServer({
@@ -159,12 +161,24 @@ export async function openGateway(
         net: systemNet,
         ...common,
       });
-      await server.listen(address);
+      await server.listen(addressOf(place, 'nbd'));
       fs.rmSync(socketPath, { force: true });
       await server.listen({ path: socketPath });
       for (const host of admitted) await listenFor(host);
       void volumes.closeLeft();
-      return server;
+      const portal = {
+        host: place.host,
+        port: settings.iscsiPort || addressOf(place, 'iscsi').port,
+      };
+      const targets = await openIscsi({
+        folder: folder.path('iscsi'),
+        portal,
+        volumes,
+        accept,
+        log,
+      });
+      iscsi.resolve(targets);
+      return { close: () => targets.close().finally(() => server?.close()) };
     },
   };
 }

@@ -31,6 +31,7 @@ export function volumePointCommands(): Command[] {
     extendCommand(),
     setCommand(),
     attachCommand(),
+    exportCommand(),
     attachmentsCommand(),
     detachCommand(),
     backupCommand(),
@@ -226,6 +227,27 @@ function attachCommand(): Command {
       ) => {
         const made = await call(folderOf({ data }), 'volume-attach', { volume, ...rest });
         printAttachments([made], json, made);
+      },
+    );
+}
+
+function exportCommand(): Command {
+  return shown(
+    'export',
+    'export a volume over NBD or iSCSI until `volume detach`, and print its address',
+  )
+    .option('--iscsi', 'create an iSCSI target with CHAP credentials')
+    .option('--id <id>', 'a name for the attachment (default: nbd or iscsi, with -ro if read-only)')
+    .option('--read-only', 'export read-only')
+    .action(
+      async (
+        volume: string,
+        { data, json, ...rest }: Shown & { id?: string; readOnly?: boolean; iscsi?: boolean },
+      ) => {
+        const exported = await call(folderOf({ data }), 'volume-export', { volume, ...rest });
+        if (json === true) print(exported);
+        else
+          for (const [name, value] of Object.entries(exported)) print(`${name.padEnd(12)}${value}`);
       },
     );
 }

@@ -9,7 +9,7 @@ import {
 } from '#block-gateway/backups';
 import { Failure, isFailure, systemClock } from '#common';
 import { accountOf } from '#proxy/authenticator';
-import type { VolumeLine } from '../../control/answers.ts';
+import type { ExportLine, VolumeLine } from '../../control/answers.ts';
 import type { CallArguments, Handlers } from '../../control/call-table.ts';
 import type { Progress } from '../../control/protocol.ts';
 import { containerBackups, folderBackups } from '../volumes/backup-stores.ts';
@@ -85,6 +85,7 @@ export function volumePointCalls(
         ...(wanted.id === undefined ? {} : { id: wanted.id }),
       }),
     ),
+    'volume-export': on(({ id }, wanted) => exportVolume(parts, { ...wanted, volume: id })),
     'volume-attachments': on(({ id }) => volumes.listAttachments(id)),
     'volume-detach': on(({ id }, { attachment, force = false }) =>
       volumes.detach(id, attachment, { force }),
@@ -92,6 +93,26 @@ export function volumePointCalls(
     'volume-backup': on((info, wanted, report) => backUp(parts, info, wanted, report)),
     'volume-restore': async (args, report) => await restore(parts, args, report),
   };
+}
+
+async function exportVolume(
+  { gateway, endpoints }: VolumeCallParts,
+  { volume, iscsi, readOnly, id }: CallArguments<'volume-export'>,
+): Promise<ExportLine> {
+  const mode = readOnly === true ? 'ro' : 'rw';
+  const attachment = id ?? `${iscsi === true ? 'iscsi' : 'nbd'}${mode === 'ro' ? '-ro' : ''}`;
+  const attached = await gateway.volumes.attach({ volume, mode, id: attachment });
+  if (attached.mode !== mode)
+    throw new Failure(
+      'conflict',
+      'attachment-mode',
+      `The attachment ${attachment} exists with mode ${attached.mode}. Detach it, or choose another --id`,
+    );
+  if (iscsi !== true) return { attachment, uri: `${endpoints.nbd}/${attached.exportName}` };
+  const { port, iqn, lun, username, password } = await gateway.exportIscsi(volume, attachment);
+  const portal = `${new URL(endpoints.nbd).hostname}:${port}`;
+  const uri = `iscsi://${username}%${password}@${portal}/${iqn}/${lun}`;
+  return { attachment, portal, target: iqn, lun, username, password, uri };
 }
 
 function defined(limits: Readonly<Record<string, number | undefined>>): Record<string, number> {

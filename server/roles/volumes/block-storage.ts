@@ -71,6 +71,7 @@ export async function openBlockStorage(
     settings: context.settings.volume,
     host: context.name,
     nbd: { host: nbd.hostname, port: Number(nbd.port), socketPath: gateway.socketPath },
+    exportIscsi: gateway.exportIscsi,
     space: async () => usableSpace(await parts.status()),
     clock: systemClock,
     random: context.random,

@@ -1,0 +1,154 @@
+/** A tgtd of this process's own, which ends with it. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { createServer, isIPv6 } from 'node:net';
+import { join } from 'node:path';
+import { Failure, systemClock, systemNet } from '#common';
+import {
+  findProcess,
+  recordProcess,
+  runScript,
+  signalProcess,
+  toolEnvironment,
+} from '#common/system/tools';
+
+export interface Portal {
+  readonly host: string;
+  readonly port: number;
+}
+
+export interface TargetName {
+  readonly tid: number;
+  readonly iqn: string;
+  readonly username: string;
+}
+
+export interface LogicalUnit {
+  readonly path: string;
+  readonly password: string;
+  /** Initiators recognize a disk by it, whatever its target. */
+  readonly serial: string;
+  readonly readOnly: boolean;
+}
+
+export const lun = 1;
+const exitMs = 10_000;
+
+const prelude = `
+admin() { tgtadm --lld iscsi "$@"; }
+state() { value=$1; shift; admin --op update "$@" --value $value; }
+exists() { admin --op show --mode target --tid $tid >/dev/null 2>&1; }
+retry() { for attempt in $(seq 200); do "$@" 2>/dev/null && return; sleep 0.05; done; "$@"; }
+`;
+
+/** Initiators retry a target that is offline, and give up on one that does not exist. */
+const define = `
+admin --op new --mode target --tid $tid --targetname "$iqn"
+state offline --mode target --tid $tid --name state
+`;
+
+const remove = `
+! exists || retry admin --op delete --mode target --force --tid $tid
+! admin --op show --mode account | grep -q "$username" || admin --op delete --mode account --user "$username"
+`;
+
+/** Direct I/O leaves no cache between the initiator and the gateway. The target admits logins only after it has its account. */
+const serve = `
+admin --op new --mode logicalunit --tid $tid --lun ${lun} --bstype rdwr --bsoflags direct --backing-store "$path"
+admin --op update --mode logicalunit --tid $tid --lun ${lun} \\
+  --params "vendor_id=PILEUS,product_id=VOLUME,scsi_id=$serial,scsi_sn=$serial,thin_provisioning=1,readonly=$readOnly"
+for name in MaxRecvDataSegmentLength MaxXmitDataSegmentLength FirstBurstLength; do state 262144 --mode target --tid $tid --name $name; done
+admin --op new --mode account --user "$username" --password "$password"
+admin --op bind --mode account --tid $tid --user "$username"
+admin --op bind --mode target --tid $tid --initiator-address ALL
+state ready --mode target --tid $tid --name state`;
+
+const withoutLogins = `state offline --mode system --name State; trap 'state ready --mode system --name State' EXIT`;
+
+export class Tgt {
+  private readonly folder: string;
+  private readonly record: string;
+
+  constructor(folder: string) {
+    this.folder = folder;
+    this.record = join(folder, 'tgtd');
+  }
+
+  get isRunning(): boolean {
+    return findProcess(this.record) !== undefined;
+  }
+
+  /** The targets are offline until they are served. */
+  async start({ host, port }: Portal, targets: readonly TargetName[]): Promise<void> {
+    // tgtd keeps running when it cannot listen.
+    const probe = createServer((socket) => socket.destroy());
+    await systemNet.listen(probe, { host, port });
+    await new Promise((resolve) => probe.close(resolve));
+    const portal = `portal=${isIPv6(host) ? `[${host}]` : host}:${port}`;
+    const child = spawn(
+      'setpriv',
+      ['--pdeathsig=KILL', 'tgtd', '--foreground', '--nr_iothreads', '8', '--iscsi', portal],
+      { env: { ...toolEnvironment, ...this.variables({}) }, stdio: 'ignore' },
+    );
+    if (child.pid !== undefined) recordProcess(this.record, child.pid);
+    child.unref();
+    await once(child, 'spawn');
+    const all = targets.map(({ tid, iqn }) => `${tid} ${iqn}\n`).join('');
+    await this.run(
+      `retry ${withoutLogins}\nprintf %s "$all" | while read -r tid iqn; do ${define} done`,
+      { all },
+    );
+  }
+
+  serve(target: TargetName, unit: LogicalUnit): Promise<void> {
+    return this.run(serve, { ...target, ...unit, readOnly: Number(unit.readOnly) });
+  }
+
+  /** Ends the target's sessions. Commands that wait for the volume stay until its file fails them. */
+  disconnect(target: TargetName): Promise<void> {
+    const script = `exists || exit 0
+      state offline --mode target --tid $tid --name state
+      for sid in $(admin --op show --mode connection --tid $tid | sed -n 's/^Session: //p'); do
+        cid=$(admin --op show --mode connection --tid $tid | sed -n "/^Session: $sid$/{n;s/.*: //p}")
+        [ -z "$cid" ] || admin --op delete --mode connection --tid $tid --sid $sid --cid $cid
+      done`;
+    return this.run(script, target);
+  }
+
+  /** Leaves the target offline, without a logical unit. */
+  reset(target: TargetName): Promise<void> {
+    return this.run(`if exists; then ${withoutLogins}; fi${remove}${define}`, target);
+  }
+
+  remove(target: TargetName): Promise<void> {
+    return this.run(remove, target);
+  }
+
+  kill(): void {
+    signalProcess(this.record, 'SIGKILL');
+  }
+
+  async exited(): Promise<void> {
+    const untilMs = systemClock.monotonicMs() + exitMs;
+    while (this.isRunning) {
+      if (systemClock.monotonicMs() > untilMs)
+        throw new Failure(
+          'busy',
+          'tgtd-stuck',
+          'tgtd did not exit after SIGKILL. Check the machine for blocked I/O',
+        );
+      await systemClock.sleep(10);
+    }
+    fs.rmSync(this.record, { force: true });
+  }
+
+  private variables(values: object): Record<string, string> {
+    const texts = Object.entries(values).map(([name, value]) => [name, String(value)]);
+    return { ...Object.fromEntries(texts), TGT_IPC_SOCKET: join(this.folder, 'control') };
+  }
+
+  private async run(script: string, values: object): Promise<void> {
+    await runScript(prelude + script, { env: this.variables(values) });
+  }
+}

@@ -1,0 +1,200 @@
+/** Volumes over iSCSI, with libiscsi and QEMU as initiators. */
+import { spawn } from 'node:child_process';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { signalProcess } from '#common/system/tools';
+import { runtimeFolder } from '#server/iscsi/targets';
+import { ensurePackages, packagesFor } from '#server/packages';
+import { root, run, runOk, TestCloud } from '../../support/cloud.ts';
+import { ProjectClient } from '../../support/project-client.ts';
+
+let cloud: TestCloud;
+let uri: string;
+let runtime: string;
+const slowly = { interval: 500, timeout: 60_000 };
+
+const exported = async (volume: string, ...more: string[]): Promise<string> =>
+  JSON.parse(await cloud.pileus(['volume', 'export', volume, '--iscsi', '--json', ...more])).uri;
+const io = (target: string, ...commands: string[]): Promise<string> =>
+  runOk(
+    'qemu-io',
+    ['-f', 'raw', '-t', 'none', ...commands.flatMap((command) => ['-c', command]), target],
+    { timeoutMs: 60_000 },
+  );
+const logsIn = async (target: string): Promise<boolean> =>
+  (await run('iscsi-inq', [target])).code === 0;
+
+/** A program that runs until the end of the test. */
+function background(program: string, args: readonly string[]) {
+  const child = spawn(program, args);
+  onTestFinished(() => void child.kill('SIGKILL'));
+  let output = '';
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (chunk) => (output += chunk));
+  return { type: (line: string) => child.stdin.write(`${line}\n`), output: () => output };
+}
+
+beforeAll(async () => {
+  ensurePackages([...packagesFor.guest, 'libiscsi-bin', 'qemu-block-extra'], 'iSCSI tests');
+  cloud = await TestCloud.start('iscsi', 'cloud: { partPower: 6 }', ['--only', 'storage']);
+  runtime = runtimeFolder(join(cloud.data, 'iscsi'));
+  await cloud.pileus(['volume', 'create', '--name', 'disk', '--size', '64MiB']);
+  uri = await exported('disk');
+});
+afterAll(() => cloud.remove());
+
+test.each([
+  'Read6',
+  'Read10',
+  'Read12',
+  'Read16',
+  'ReadCapacity10',
+  'ReadCapacity16',
+  'Write10',
+  'Write12',
+  'Write16',
+  'Unmap.Simple',
+  'Unmap.VPD',
+])('iscsi-test-cu passes %s', async (suite) => {
+  const output = await runOk('iscsi-test-cu', [
+    '--dataloss',
+    '--normal',
+    `--test=SCSI.${suite}`,
+    uri,
+  ]);
+  expect(output).toMatch(/ tests +(\d+) +\1 +\1 +0 /);
+  expect(output).not.toContain('fully provisioned');
+});
+
+test('iscsi-test-cu passes Unmap.ZeroBlocks, except where it reads "no limit" as -1 descriptors', async () => {
+  const { stdout } = await run('iscsi-test-cu', [
+    '--dataloss',
+    '-V',
+    '--test=SCSI.Unmap.ZeroBlocks',
+    uri,
+  ]);
+  const results = [...stdout.matchAll(/list_len:\d.*\n *\[(\w+)\]/g)].map(([, result]) => result);
+  expect(results.length).toBeGreaterThan(256);
+  expect(new Set(results)).toEqual(new Set(['OK']));
+});
+
+test('SYNCHRONIZE CACHE reaches the gateway as a flush, and UNMAP frees space', async () => {
+  const flushes = async () =>
+    Number(
+      /^pileus_volume_flushes_total\S* (\d+)/m.exec(
+        await (await fetch(cloud.info.endpoints.metrics)).text(),
+      )?.[1],
+    );
+  const before = await flushes();
+  await io(
+    uri,
+    'write -P 1 0 4M',
+    'flush',
+    'discard 0 2M',
+    'flush',
+    'read -P 0 0 2M',
+    'read -P 1 2M 2M',
+  );
+  expect((await flushes()) - before).toBeGreaterThanOrEqual(2);
+  const nbd = JSON.parse(await cloud.pileus(['volume', 'export', 'disk', '--json'])).uri;
+  expect(await runOk('nbdinfo', ['--map', nbd])).toMatch(/^ *0 +2097152 +3 +hole/);
+  await io(nbd, 'write -P 2 2M 1M');
+  await io(uri, 'read -P 2 2M 1M');
+});
+
+test('each target needs its own CHAP credentials, and a read-only one takes no writes', async () => {
+  const readOnly = await exported('disk', '--read-only');
+  const [, address] = uri.split('@');
+  const refused = [
+    `iscsi://${address}`,
+    uri.replace('%', '%x'),
+    `${readOnly.split('@')[0]}@${address}`,
+  ];
+  expect(await Promise.all([readOnly, ...refused].map(logsIn))).toEqual([
+    true,
+    false,
+    false,
+    false,
+  ]);
+  await expect(io(readOnly, 'write 0 4k')).rejects.toThrow('write protected');
+});
+
+test('a session continues through kills, restarts and an extension, and loses no write', async () => {
+  const session = background('qemu-io', ['-f', 'raw', '-t', 'none', uri]);
+  const faults = [
+    () => undefined,
+    () => signalProcess(join(runtime, 'tgtd'), 'SIGKILL'),
+    () => cloud.killNine(),
+    () => cloud.down(),
+    async () => {
+      await cloud.pileus(['volume', 'extend', 'disk', '128MiB']);
+      await expect
+        .poll(() => runOk('iscsi-readcapacity16', ['-s', uri]), slowly)
+        .toContain(2 ** 27);
+    },
+  ];
+  for (const [at, fault] of faults.entries()) {
+    await fault();
+    session.type(`write -P 9 ${at}M 1M`);
+    await cloud.restart();
+    await expect.poll(session.output, slowly).toContain(`bytes at offset ${at * 2 ** 20}`);
+  }
+  for (const record of fs.globSync(join(runtime, 'files/*/nbdfuse')))
+    signalProcess(record, 'SIGKILL');
+  await expect.poll(() => io(uri, 'read -P 9 0 5M'), slowly).toContain('read 5242880/');
+});
+
+test('Cinder gives an iSCSI connector a target, and fences it when the connection is terminated', async () => {
+  const api = new ProjectClient(cloud);
+  const { volume } = await api.call<{ volume: { id: string } }>('POST', '/volume/v3/volumes', {
+    volume: { size: 1 },
+  });
+  const path = `/volume/v3/volumes/${volume.id}`;
+  await expect.poll(() => api.call('GET', path)).toMatchObject({ volume: { status: 'available' } });
+  type Answer = { connection_info: { driver_volume_type: string; data: Record<string, string> } };
+  const act = async (name: string, more = {}) =>
+    (
+      await api.call<Answer>('POST', `${path}/action`, {
+        [name]: { connector: { initiator: 'iqn.1998-01.com.vmware:one', ...more } },
+      })
+    ).connection_info;
+  const { driver_volume_type, data } = await act('os-initialize_connection');
+  expect([driver_volume_type, data.auth_method, data.uri]).toEqual([
+    'iscsi',
+    'CHAP',
+    expect.stringMatching(/^nbd:/),
+  ]);
+  const target = `iscsi://${data.auth_username}%${data.auth_password}@${data.target_portal}/${data.target_iqn}/${data.target_lun}`;
+  const session = background('qemu-io', ['-f', 'raw', target]);
+  session.type('write -P 1 0 4k');
+  await expect.poll(session.output).toContain('wrote 4096');
+  await act('os-terminate_connection');
+  session.type('write -P 2 0 8k');
+  await expect
+    .poll(() => fs.readdirSync(join(cloud.data, 'iscsi')).join(), slowly)
+    .not.toContain(volume.id);
+  expect(await logsIn(target)).toBe(false);
+  const next = await act('os-initialize_connection', { protocol: 'nbd' });
+  expect(next.driver_volume_type).toBe('nbd');
+  await io(String(next.data.uri), 'read -P 1 0 4k');
+  expect(session.output()).not.toContain('wrote 8192');
+});
+
+test('QEMU boots from a target', async () => {
+  const image = join(cloud.data, '../guest.qcow2');
+  await runOk(join(root, 'tools/guest-image/build.sh'), [image]);
+  await cloud.pileus(['volume', 'create', '--name', 'root', '--from', image]);
+  const drive = `file=${await exported('root')},format=raw,if=virtio`;
+  const guest = background('qemu-system-x86_64', [
+    ...'-nodefaults -display none -m 256 -machine q35 -serial stdio -drive'.split(' '),
+    drive,
+  ]);
+  await expect.poll(guest.output, { timeout: 400_000 }).toContain('login:');
+});
+
+test('nothing runs once the last export is detached', async () => {
+  for (const key of fs.readdirSync(join(cloud.data, 'iscsi')))
+    await cloud.pileus(['volume', 'detach', ...key.split('.')]);
+  await expect.poll(() => fs.existsSync(runtime), slowly).toBe(false);
+});
