@@ -22,6 +22,7 @@ import { alarmRows } from './alarms.ts';
 import { balancerRows } from './balancers.ts';
 import { billingRows } from './billing.ts';
 import { computeRows } from './compute.ts';
+import { hypervisorRows } from './hypervisors.ts';
 import { identityOperations } from './identity.ts';
 import { imageRows } from './image.ts';
 import { meteringRows } from './metering.ts';
@@ -111,6 +112,8 @@ export function renderCoverage(): string {
     `## Compute (Nova 2.1, microversions ${nova.versionMin} to ${nova.versionMax})`,
     'Paths are under `/v2.1`; an action is named by the only key of the request body.',
     table(['Operation', 'State', 'Rule or note'], computeRows(computeApiRoutes(hollow()))),
+    '### Hypervisors',
+    table(['Kind of host', 'State', 'Tested by'], hypervisorRows),
     `## Placement (microversions ${placementMin} to ${placementMax})`,
     table(['Operation', 'State', 'Rule or note'], placementRows(placementRoutes(hollow()))),
     '## Network (Neutron 2.0)',
