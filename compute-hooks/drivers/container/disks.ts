@@ -53,7 +53,7 @@ export async function mountRoot(
 }
 
 /** The container controls where its `/dev` leads, so this runs with its privileges, and only in a directory that it owns. */
-const inDev = `nsenter --user --target "$pid" --wd="/proc/$pid/root/dev" sh -c '[ -O . ] && exec "$@"' dev`;
+const inDev = `nsenter --user --target "$pid" --wd="/proc/$pid/root/dev/." sh -c '[ -O . ] && exec "$@"' dev`;
 
 const attachScript = `
 mountpoint -q "volumes/$device" || { touch "volumes/$device"; mount --bind "$file" "volumes/$device"; }

@@ -21,7 +21,8 @@ testGuides({
       ensurePackages(['libiscsi-bin'], 'the iSCSI guide');
       return 'qemu-img create -f vhdx disk.vhdx 16M';
     },
-    after: 'until openstack volume show imported -f value -c status | grep -E "available|error"; do sleep 1; done',
+    after:
+      'until openstack volume show imported -f value -c status | grep -E "available|error"; do sleep 1; done',
     prints: ['Vendor:PILEUS', 'target_iqn', /^available$/m],
   },
 });
