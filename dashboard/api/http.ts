@@ -186,7 +186,8 @@ interface Said {
 export function problemOf(status: number, text: string, requestId: string | null): Problem {
   const more = { status, ...(requestId === null ? {} : { requestId }) };
   try {
-    const parts = Object.values(JSON.parse(text) as Record<string, unknown>);
+    const body = JSON.parse(text) as Record<string, unknown>;
+    const parts = [body.faultstring, ...Object.values(body)];
     const said = parts.find((part): part is Said => typeof part === 'object' && part !== null);
     const sentence = parts.find((part) => typeof part === 'string');
     const words = said?.message ?? said?.reason ?? said?.cause ?? sentence ?? text;

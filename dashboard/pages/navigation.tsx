@@ -29,6 +29,9 @@ const Detection = lazy(async () => (await import('./security/detection.tsx')).De
 const Vpn = lazy(async () => (await import('./vpn/vpn.tsx')).Vpn);
 const Account = lazy(async () => (await import('./access/account.tsx')).Account);
 const Secrets = lazy(async () => (await import('./secrets/secrets.tsx')).Secrets);
+const balancers = () => import('./balancers/balancers.tsx');
+const Balancers = lazy(async () => (await balancers()).Balancers);
+const BalancerPage = lazy(async () => (await balancers()).BalancerPage);
 const Alarms = lazy(async () => (await import('./alarms/alarms.tsx')).Alarms);
 const Usage = lazy(async () => (await import('./usage/usage.tsx')).Usage);
 const Costs = lazy(async () => (await import('./costs/costs.tsx')).Costs);
@@ -166,6 +169,12 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
           label: w.nav.detection,
           icon: 'search',
           show: () => <Detection />,
+        },
+        full && {
+          name: 'load-balancers',
+          label: w.nav.balancers,
+          icon: 'balancer',
+          show: ([id]) => (id ? <BalancerPage key={id} id={id} /> : <Balancers />),
         },
         full && { name: 'vpn', label: 'VPN', icon: 'lock', show: () => <Vpn /> },
       ],

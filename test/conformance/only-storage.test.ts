@@ -68,7 +68,9 @@ function sourcesIn(urls: readonly string[]): string[] {
 const ofOtherServices = (sources: readonly string[]) =>
   sources
     .filter((path) =>
-      /^(compute-hooks|cloud\/(image|network|orchestration|metering|alarm|billing))\//.test(path),
+      /^(compute-hooks|cloud\/(image|network|orchestration|metering|alarm|billing|balancer))\//.test(
+        path,
+      ),
     )
     .filter((path) => !/\/(migrations(\/.*)?|settings|referrers)\.ts$/.test(path));
 

@@ -73,6 +73,7 @@ export const words: Words = {
     identity: 'الهوية',
     monitoring: 'المراقبة',
     users: 'المستخدمون',
+    balancers: 'موازنات الحمل',
     floatingIps: 'عناوين IP العائمة',
     securityGroups: 'مجموعات الأمان',
     account: 'الحساب',

@@ -3,6 +3,7 @@
 import type { PageWords } from '../en/pages.ts';
 import { access } from './access.ts';
 import { alarms } from './alarms.ts';
+import { balancers } from './balancers.ts';
 import { buckets } from './buckets.ts';
 import { cluster } from './cluster.ts';
 import { costs } from './costs.ts';
@@ -249,6 +250,7 @@ export const words: PageWords = {
     diskIo: 'إدخال/إخراج القرص',
   },
   alarms,
+  balancers,
   costs,
   secrets,
   stacks,
@@ -271,6 +273,7 @@ export const words: PageWords = {
       firewall: 'جدران الحماية',
       tap: 'نسخ الحركة والكواشف',
       vpn: 'شبكات VPN',
+      'load-balancer': 'موازنات الحمل',
       'floating-ip': 'عناوين IP العائمة',
       'object-storage': 'تخزين الكائنات',
       'object-traffic': 'حركة تخزين الكائنات',

@@ -76,6 +76,7 @@ export const words: Words = {
     identity: 'Identität',
     monitoring: 'Überwachung',
     users: 'Benutzer',
+    balancers: 'Load Balancer',
     floatingIps: 'Floating IPs',
     securityGroups: 'Sicherheitsgruppen',
     account: 'Konto',

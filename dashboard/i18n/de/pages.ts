@@ -3,6 +3,7 @@
 import type { PageWords } from '../en/pages.ts';
 import { access } from './access.ts';
 import { alarms } from './alarms.ts';
+import { balancers } from './balancers.ts';
 import { buckets } from './buckets.ts';
 import { cluster } from './cluster.ts';
 import { costs } from './costs.ts';
@@ -265,6 +266,7 @@ export const words: PageWords = {
     diskIo: 'Festplatten-E/A',
   },
   alarms,
+  balancers,
   costs,
   secrets,
   stacks,
@@ -287,6 +289,7 @@ export const words: PageWords = {
       firewall: 'Firewalls',
       tap: 'Taps und Detektoren',
       vpn: 'VPNs',
+      'load-balancer': 'Load Balancer',
       'floating-ip': 'Floating IPs',
       'object-storage': 'Objektspeicher',
       'object-traffic': 'Objektspeicher-Datenverkehr',

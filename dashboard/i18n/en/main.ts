@@ -72,6 +72,7 @@ export const words = {
     identity: 'Identity',
     monitoring: 'Monitoring',
     users: 'Users',
+    balancers: 'Load balancers',
     floatingIps: 'Floating IPs',
     securityGroups: 'Security groups',
     account: 'Account',

@@ -2,6 +2,7 @@
 
 import { access } from './access.ts';
 import { alarms } from './alarms.ts';
+import { balancers } from './balancers.ts';
 import { buckets } from './buckets.ts';
 import { cluster } from './cluster.ts';
 import { costs } from './costs.ts';
@@ -263,6 +264,7 @@ export const words = {
     diskIo: 'Disk I/O',
   },
   alarms,
+  balancers,
   costs,
   secrets,
   stacks,
@@ -285,6 +287,7 @@ export const words = {
       firewall: 'Firewalls',
       tap: 'Taps and detectors',
       vpn: 'VPNs',
+      'load-balancer': 'Load balancers',
       'floating-ip': 'Floating IPs',
       'object-storage': 'Object storage',
       'object-traffic': 'Object storage traffic',

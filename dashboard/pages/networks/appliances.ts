@@ -3,6 +3,7 @@
 import type { IconName } from '../../components/icon.tsx';
 import type { StateKind } from '../../components/state.tsx';
 import type { Collection, Named } from '../../live/collection.ts';
+import { balancerAppliances } from '../balancers/health.ts';
 import { securityAppliances } from '../security/health.tsx';
 import { vpnAppliances } from '../vpn/health.ts';
 
@@ -19,5 +20,6 @@ export interface Appliance extends Named {
 /** Polled while the topology is shown. */
 export const applianceSources: readonly Collection<Appliance>[] = [
   securityAppliances,
+  balancerAppliances,
   vpnAppliances,
 ];

@@ -132,6 +132,16 @@ describe.runIf(process.getuid?.() === 0)('a load balancer', { timeout: 300_000 }
     await answering(external.vip_address, 'h1').toBe('c');
   });
 
+  test('does not reach a network that it is not attached to', async () => {
+    const members = [member('a'), member('c')];
+    const made = await site.create(
+      [listener('HTTP', 80, { members, healthmonitor: monitor('TCP') })],
+      { vip_subnet_id: site.hosts.id('c subnet') },
+    );
+    await health(made.pools[0]).toBe('ERROR,ONLINE');
+    await answering(made.vip_address, 'c').toBe('c');
+  });
+
   test('proxies HTTP with headers, cookies, the PROXY protocol and statistics', async () => {
     const members = [member('a'), member('b', { subnet_id: site.hosts.id('b subnet') })];
     const made = await site.create([
