@@ -123,9 +123,10 @@ make_initramfs() {
   local root=$WORK/initramfs
   mkdir -p "$root"/{bin,modules}
   cp "$TREE/bin/busybox" "$root/bin/"
-  copy_modules "$root/modules" "" "$HERE/initramfs/modules" "$HERE/initramfs/modules.scsi"
+  copy_modules "$root/modules" "" "$HERE"/initramfs/modules{,.scsi,.xen}
   cp "$HERE/initramfs/modules" "$root/modules/list"
   cp "$HERE/initramfs/modules.scsi" "$root/modules/list.scsi"
+  cp "$HERE/initramfs/modules.xen" "$root/modules/list.xen"
   cp "$HERE/initramfs/init" "$root/init"
   find "$root" -exec touch -h -d "@$EPOCH" {} +
   (cd "$root" && find . | sort |
