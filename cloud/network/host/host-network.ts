@@ -1,6 +1,7 @@
 /** A host's networking as the compute service uses it: taps for guests, plugged and found again. */
 import { hasDevice, run } from './commands.ts';
 import { tapOf } from './names.ts';
+import { ensurePortBridge, removePortBridges } from './ports/port-bridges.ts';
 import type { AttachedPort, HostSwitch } from './switch.ts';
 import { ensureVeth } from './veth-ports.ts';
 
@@ -10,11 +11,13 @@ export interface PlugPort {
   readonly mtu: number;
   readonly deviceId: string;
   /** A tap if absent. */
-  readonly kind?: 'veth';
+  readonly kind?: 'veth' | 'bridge';
+  /** An interface of the host to put into the bridge. */
+  readonly nic?: string;
 }
 
 export interface Plugged {
-  /** The device that the hypervisor uses: the tap, or the peer of a veth. */
+  /** The device that the hypervisor uses: the tap, the peer of a veth, or the bridge. */
   readonly tap: string;
   /** Whether the hypervisor may give the tap a header of virtio's (offloads); never in the userspace datapath. */
   readonly vnetHeader: boolean;
@@ -58,7 +61,9 @@ export async function plugPort(
   const tap = tapOf(port.id);
   const { namespace } = host.options;
   await dropOthers(host, port.id, owner.uid);
-  const peer = port.kind === 'veth' ? await ensureVeth(host, tap) : undefined;
+  const peer = await (port.kind === 'bridge'
+    ? ensurePortBridge(host.options, port)
+    : port.kind && ensureVeth(host, tap));
   if (peer === undefined && !(await hasDevice(tap, namespace))) {
     const whose = [
       ...(owner.uid === undefined ? [] : ['user', String(owner.uid)]),
@@ -116,6 +121,7 @@ export async function detach(host: HostSwitch, device: string): Promise<void> {
 export async function unplugPort(host: HostSwitch, portId: string): Promise<void> {
   const tap = tapOf(portId);
   const { namespace } = host.options;
+  await removePortBridges(host.options.tag, portId);
   await detach(host, tap);
   if (await hasDevice(tap, namespace)) await run('ip', ['link', 'delete', tap], { namespace });
 }

@@ -37,7 +37,8 @@ export const Pluggable = Type.Object({
   macAddress: Text,
   mtu: Type.Number(),
   deviceId: Text,
-  kind: Type.Optional(Type.Literal('veth')),
+  kind: Type.Optional(Type.Enum(['veth', 'bridge'])),
+  nic: Type.Optional(Text),
   owner: Type.Optional(
     Type.Object({ uid: Type.Optional(Type.Integer()), gid: Type.Optional(Type.Integer()) }),
   ),

@@ -88,13 +88,14 @@ export class RemoteHost implements HostEnd {
 
   async plug(...[port, owner]: Parameters<HostNetwork['plug']>): Promise<Plugged> {
     if (!this.isStarted) await this.ensure();
-    const { id, macAddress, mtu, deviceId, kind } = port;
+    const { id, macAddress, mtu, deviceId, kind, nic } = port;
     const wanted = {
       id,
       macAddress,
       mtu,
       deviceId,
       kind,
+      nic,
       ...(owner === undefined ? {} : { owner }),
     };
     return readCall(PluggedShape, await this.asking.call('network-plug', wanted));

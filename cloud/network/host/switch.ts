@@ -12,6 +12,7 @@ import { type GuestPorts, InputFilter } from './firewall/input-filter.ts';
 import type { MemberLinkOptions } from './members/member-links.ts';
 import { type DeviceNames, deviceNames } from './names.ts';
 import { ensurePhysical, type PhysicalNetwork, physicalBridges, physicalMacs } from './physical.ts';
+import { removePortBridges } from './ports/port-bridges.ts';
 import { addNic, cutWires, ensureWire } from './wires.ts';
 
 export interface SwitchOptions {
@@ -455,6 +456,7 @@ export class HostSwitch {
     await this.filter.remove();
     // The kernel deletes a namespace's veth pairs only some time after the namespace.
     await cutWires(tag);
+    await removePortBridges(tag);
     if (ownNamespace !== true || namespace === undefined) return;
     await succeeds('ip', ['link', 'delete', this.names.external]);
     await succeeds('ip', ['netns', 'delete', namespace]);
