@@ -40,6 +40,8 @@ export interface ComputeHost {
   readonly hasShutDown?: (serverId: string) => Promise<boolean>;
   /** Only members have it. */
   readonly direct?: DirectMigration | undefined;
+  /** Only bare-metal nodes have it, which take their disk and ports by themselves. Returns whether the server's image is written. */
+  readonly deploy?: (serverId: string) => Promise<boolean>;
   readonly space: () => Promise<{ readonly totalBytes: number; readonly freeBytes: number }>;
 }
 

@@ -258,7 +258,7 @@ export interface HostNetwork {
       readonly macAddress: string;
       readonly mtu: number;
       readonly deviceId: string;
-      readonly kind?: 'veth';
+      readonly kind?: 'veth' | 'bridge';
     },
     options: { readonly uid?: number; readonly gid?: number },
   ): Promise<{

@@ -10,7 +10,7 @@ const quota = (value: number, what: string) =>
     about: `Default quota: ${what}; -1 is no limit.`,
   }) as const;
 
-const driverNames = ['qemu', 'container', 'fake'] as const;
+const driverNames = ['qemu', 'container', 'libvirt', 'fake'] as const;
 const anyDriver = `(${driverNames.join('|')})`;
 
 export const computeSettings = declareSettings({
@@ -35,6 +35,35 @@ export const computeSettings = declareSettings({
     max: 2,
     about:
       'Number of compute hosts on this machine, each with its own switch and network namespace. Use 2 to try migration.',
+  },
+  libvirtUri: {
+    type: 'text',
+    default: 'qemu:///system',
+    pattern: /^((qemu|xen)(\+unix)?:\/\/\/system|esx:\/\/[\w.%-]+@[\w.:[\]-]+\/?)(\?\S+)?$/,
+    example: 'xen:///system',
+    about: 'Hypervisor of the `libvirt` driver: QEMU or Xen on this machine, or `esx://USER@HOST`.',
+  },
+  esxPasswordFile: {
+    type: 'text',
+    default: '',
+    pattern: /^(|\/.+)$/,
+    example: '/etc/pileus/esx-password',
+    about: 'Absolute path of a file whose first line is the password of the ESXi user.',
+  },
+  esxDatastore: {
+    type: 'text',
+    default: 'datastore1',
+    pattern: /^\w[\w .()-]*$/,
+    example: 'datastore1',
+    about: 'ESXi datastore that receives the disks of servers.',
+  },
+  esxPortGroups: {
+    type: 'text',
+    default: '',
+    pattern: /^([\w.-]+:\w[\w.-]{0,14}(,[\w.-]+:\w[\w.-]{0,14})*)?$/,
+    example: 'vlan101:eth1.101,vlan102:eth1.102',
+    about:
+      "ESXi port groups, each with this machine's interface in its VLAN. Every port of a server takes one.",
   },
   qemuProgram: {
     type: 'text',

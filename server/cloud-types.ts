@@ -29,6 +29,7 @@ export interface Endpoints {
   readonly key_manager: string;
   readonly placement: string;
   readonly orchestration: string;
+  readonly baremetal: string;
   readonly metric: string;
   readonly rating: string;
   readonly alarming: string;
@@ -48,6 +49,7 @@ export type BeyondStorage =
   | 'compute'
   | 'placement'
   | 'orchestration'
+  | 'baremetal'
   | 'metric'
   | 'rating'
   | 'load_balancer'

@@ -8,6 +8,7 @@ import { blockGatewaySettings } from '#block-gateway/settings';
 import { alarmSettings } from '#cloud/alarm/settings';
 import { apiSettings, checkApiSettings } from '#cloud/api/settings';
 import { balancerSettings } from '#cloud/balancer/settings';
+import { bareMetalSettings } from '#cloud/baremetal/settings';
 import { identitySettings } from '#cloud/identity/settings';
 import { imageSettings } from '#cloud/image/settings';
 import { journalSettings } from '#cloud/journal/settings';
@@ -137,6 +138,7 @@ export const settingsSections = {
   alarm: alarmSettings,
   balancer: balancerSettings,
   compute: computeSettings,
+  baremetal: bareMetalSettings,
   network: networkSettings,
 } as const;
 

@@ -16,6 +16,7 @@ import type { MetadataHandler } from './host/metadata.ts';
 import { RemoteHost, type RemoteHostParts } from './host/remote-host.ts';
 import type { Uplink } from './host/switch.ts';
 import { UpWatch } from './host/up-watch.ts';
+import { machinePorts } from './machine-ports.ts';
 import { whoIs } from './metadata-askers.ts';
 import { type OutsideTraffic, outsideTraffic } from './outside-traffic.ts';
 import type { Drift } from './ovn/reconciler.ts';
@@ -43,6 +44,7 @@ export interface Networks {
   readonly service: MountableService;
   readonly servers: ServerPorts;
   readonly balancing: Balancing;
+  readonly machines: ReturnType<typeof machinePorts>;
   readonly functions: NetworkFunctions;
   readonly hosts: {
     get(name: string): HostNetwork | undefined;
@@ -97,6 +99,7 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
     service: networkService(core, options.authenticate),
     servers: serverPorts(core, up),
     balancing: balancingOf(core, () => backend?.vips),
+    machines: machinePorts(core, serverPorts(core, up), (name) => backend?.host(name)),
     functions: core.functions,
     hosts: {
       get: (name) => backend?.host(name),

@@ -8,6 +8,7 @@ export type Feature =
   | 'containers'
   | 'containerImages'
   | 'iscsi'
+  | 'libvirt'
   | 'guest'
   | 'demo'
   | 'ipsec'
@@ -58,6 +59,7 @@ const debian: Family = {
       'xz-utils',
       'zstd',
     ],
+    libvirt: ['libvirt-clients', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
     iscsi: ['tgt', 'libnbd-bin', 'qemu-system-common', 'qemu-utils'],
     guest: ['qemu-system-x86', 'qemu-utils', 'e2fsprogs', 'util-linux'],
     demo: ['python3-openstackclient', 'openssh-client'],
@@ -102,6 +104,7 @@ const fedora: Family = {
       'qemu-img',
     ],
     containerImages: ['skopeo', 'umoci', 'bubblewrap', 'e2fsprogs', 'qemu-img', 'xz', 'zstd'],
+    libvirt: ['libvirt-client', 'nbdfuse', 'qemu-img'],
     iscsi: ['scsi-target-utils', 'nbdfuse', 'qemu-img'],
     guest: [],
     demo: ['python3-openstackclient', 'openssh-clients'],
@@ -154,6 +157,7 @@ const unknown: Family = {
       'qemu-storage-daemon',
     ],
     containerImages: ['skopeo', 'umoci', 'bwrap', 'mkfs.ext4', 'qemu-img', 'xz', 'zstd'],
+    libvirt: ['virsh', 'nbdfuse', 'qemu-storage-daemon'],
     iscsi: ['tgtd', 'nbdfuse', 'qemu-storage-daemon'],
     guest: [],
     demo: ['openstack', 'ssh'],

@@ -2,6 +2,7 @@
 import type { ComputeCore, Db, Tx } from '../core.ts';
 import { parseMap } from '../fields.ts';
 import { parseFlavor } from '../guests/flavor-facts.ts';
+import { driverOfServer } from '../hosts/driver-choice.ts';
 import type { Asker } from '../operations.ts';
 import { disksOf } from '../rows.ts';
 import type { ServerRow } from '../tables.ts';
@@ -42,6 +43,8 @@ export async function findObstacle(
   server: ServerRow,
 ): Promise<string | undefined> {
   if (isOptedOut(server)) return 'it has HA_Enabled=False';
+  if ((await driverOfServer(core.db, server))?.can.includes('move') === false)
+    return 'its disks are on its hypervisor';
   if (server.power === 'suspended') return 'it is suspended, and its memory is on that host';
   for (const { volume_id } of await disksOf(core.db, server.id))
     if ((await core.engine.get(volume_id)).durability === 'local')

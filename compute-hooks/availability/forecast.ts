@@ -20,7 +20,8 @@ export async function forecastHosts(core: ComputeCore): Promise<HostForecast[]> 
     ({ row }) => row.disabled === 0 && row.forced_down === 0 && core.hosts.has(row.name),
   );
   const forecasts: HostForecast[] = [];
-  for (const host of core.hosts.keys()) {
+  for (const [host, { deploy }] of core.hosts) {
+    if (deploy !== undefined) continue;
     const freeMib = usable
       .filter(({ row }) => row.name !== host)
       .map(({ capacity, used }) => (capacity.MEMORY_MB ?? 0) - (used.MEMORY_MB ?? 0));

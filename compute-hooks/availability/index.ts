@@ -3,6 +3,7 @@ export { containerDriver, type DriverFacts, qemuDriver } from '../drivers/capabi
 export type { Hypervisor } from '../drivers/driver.ts';
 export { type OfferedDriver, openDriverSet } from '../drivers/driver-set.ts';
 export { FakeHypervisor } from '../drivers/fake.ts';
+export { libvirtDriver } from '../drivers/libvirt/describe.ts';
 export { directMigrationCalls, type MemoryStreams } from '../remote/direct-migration.ts';
 export { hypervisorCalls } from '../remote/serve-hypervisor.ts';
 export type { HostLeases } from './host-recovery.ts';
@@ -15,3 +16,4 @@ export { shutdownCalls } from './shutdowns.ts';
 /** QEMU's driver is loaded only where guests run. */
 export const loadQemu = () => import('../drivers/qemu/qemu.ts');
 export const loadContainers = () => import('../drivers/container/containers.ts');
+export const loadLibvirt = () => import('../drivers/libvirt/open-libvirt.ts');

@@ -12,6 +12,7 @@ import { frozenState, outerGroup, setFrozen } from '../drivers/container/cgroups
 import { activeContainers } from '../drivers/container/layout.ts';
 import type { Hypervisor } from '../drivers/driver.ts';
 import { countGuests } from '../drivers/left-guests.ts';
+import { activeDomains } from '../drivers/libvirt/run-folder.ts';
 import { files } from '../drivers/qemu/arguments.ts';
 import { guestsIn, runningGuests } from '../drivers/qemu/processes.ts';
 import type { GuestGuard } from './lease-holder.ts';
@@ -34,7 +35,7 @@ while read -r owner deadline <"$1" && [ "$owner" = $$ ]; do
   left=$((deadline - \${now%.*}))
   if [ "$left" -gt 0 ]; then sleep "$left"; continue; fi
   found=
-  for guest in "$2"/*; do
+  for guest in "$2"/* "$2"/libvirt/*; do
     [ -f "$guest/${files.pid}" ] || continue
     pid=$(head -c 10 "$guest/${files.pid}" | tr -cd 0-9)
     grep -qF "guest=\${guest##*/}," "/proc/$pid/cmdline" && kill -STOP "$pid" && found=1
@@ -97,7 +98,11 @@ export class ProcessGuard implements GuestGuard {
 
   async removeAllBut(kept: readonly string[]): Promise<void> {
     const { folder, hypervisor, log } = this.parts;
-    for (const id of [...guestsIn(folder), ...activeContainers(folder).map(({ id }) => id)]) {
+    for (const id of [
+      ...guestsIn(folder),
+      ...activeDomains(folder),
+      ...activeContainers(folder).map(({ id }) => id),
+    ]) {
       if (kept.includes(id)) continue;
       log.info({ server: id }, 'removing a guest whose server has left this host');
       await hypervisor.remove(id);

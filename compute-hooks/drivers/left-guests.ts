@@ -1,13 +1,15 @@
 /** The guests of all drivers in a host's folder, for commands that run without a cloud. */
 import type { Clock } from '#common';
 import { activeContainers } from './container/layout.ts';
-import { powerOffQemu, runningGuests } from './qemu/processes.ts';
+import { activeDomains, powerOffDomains } from './libvirt/run-folder.ts';
+import { powerOffQemu, processesIn } from './qemu/processes.ts';
 
 export const countGuests = (folder: string): number =>
-  runningGuests(folder).length + activeContainers(folder).length;
+  processesIn(folder).length + activeDomains(folder).length + activeContainers(folder).length;
 
 export async function powerOffGuests(folder: string, clock: Clock): Promise<void> {
   await powerOffQemu(folder, clock);
+  await powerOffDomains(folder, clock);
   for (const container of activeContainers(folder))
     await (await import('./container/teardown.ts')).tearDown(container, 0, clock);
 }

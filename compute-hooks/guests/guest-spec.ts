@@ -18,10 +18,10 @@ export async function guestSpec(core: ComputeCore, server: ServerRow): Promise<G
   const host = core.host(server.host);
   const flavor = parseFlavor(server.flavor_json);
   const disks: GuestDisk[] = [];
-  for (const row of await disksOf(core.db, server.id))
+  for (const row of host.deploy ? [] : await disksOf(core.db, server.id))
     disks.push(await guestDisk(core, host, server, row));
   const ports: GuestPort[] = [];
-  for (const row of await livingPorts(core, server))
+  for (const row of host.deploy ? [] : await livingPorts(core, server))
     if (row.made === 1) ports.push(await guestPort(core, host, server, row));
   return {
     id: server.id,
@@ -98,6 +98,7 @@ async function plugIn(host: ComputeHost, server: ServerRow, port: ServerPort): P
       mtu: port.mtu,
       deviceId: server.id,
       ...(isContainer(server) && { kind: 'veth' as const }),
+      ...(server.driver === 'libvirt' && { kind: 'bridge' as const }),
     },
     { uid: guestUser(server.id) },
   );

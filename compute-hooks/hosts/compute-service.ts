@@ -6,6 +6,8 @@ import { Evacuations } from '../availability/evacuations.ts';
 import { forecastHosts, type HostForecast } from '../availability/forecast.ts';
 import { ConsoleProxy } from '../consoles/proxy.ts';
 import { ComputeCore, type ComputeCoreOptions, type ComputeHost } from '../core.ts';
+import type { BareMetalNodes } from '../drivers/bare-metal/node-driver.ts';
+import { followNodes } from '../drivers/bare-metal/node-hosts.ts';
 import { diskGrown } from '../guests/grown-disks.ts';
 import { type Asking, MetadataService } from '../metadata/service.ts';
 import type { Asker } from '../operations.ts';
@@ -40,6 +42,7 @@ export interface Compute {
   diskGrown(volumeId: string, sizeGib: number): Promise<void>;
   /** A host in another process; returns how it leaves. */
   join(host: ComputeHost): Promise<() => void>;
+  followNodes(nodes: BareMetalNodes): Promise<void>;
   /** Brings all servers of a host to others; `plan` says what that would do. */
   readonly emptying: {
     plan(host: string): Promise<readonly LeavingServer[]>;
@@ -81,6 +84,7 @@ export async function createCompute(options: ComputeOptions): Promise<Compute> {
     placement: placementService(core, options.authenticate.placement),
     diskGrown: (volumeId, sizeGib) => diskGrown(core, volumeId, sizeGib),
     join: (host) => keeper.join(host),
+    followNodes: (nodes) => followNodes(core, nodes, (host) => keeper.join(host)),
     emptying: {
       plan: (host) => planDrain(core, host),
       begin: (host, asker) => drainHost(core, host, asker),

@@ -1,6 +1,6 @@
 /** The hosts as rows: what each has to give, and when it was last heard of. And what guests do by themselves, brought to their servers. */
 import { findRow, type State } from '#cloud/state';
-import { messageOf, reportFailure, reportSuccess, type Timer } from '#common';
+import { isFailure, messageOf, reportFailure, reportSuccess, type Timer } from '#common';
 import { restartLostGuest } from '../availability/restarts.ts';
 import type { ComputeCore, ComputeHost } from '../core.ts';
 import type { GuestState } from '../drivers/driver.ts';
@@ -184,7 +184,25 @@ async function reconcileHost(core: ComputeCore, host: ComputeHost): Promise<void
   const plugged = await network.plugged();
   const still = new Set((await serversAt(core, host.name)).map(({ id }) => id));
   for (const { portId, deviceId } of plugged)
-    if (!still.has(deviceId)) await network.unplug(portId);
+    if (
+      !still.has(deviceId) &&
+      !(deviceId.startsWith('node-') && (await isBound(core, portId, host)))
+    )
+      await network.unplug(portId);
+}
+
+/** The port of a bare-metal node is bound to a host before it is plugged there. */
+async function isBound(
+  { ports }: ComputeCore,
+  portId: string,
+  host: ComputeHost,
+): Promise<boolean> {
+  try {
+    return (await ports?.get(portId))?.host === host.name;
+  } catch (error) {
+    if (isFailure(error, 'missing')) return false;
+    throw error;
+  }
 }
 
 /** What an operation is at work on is the operation's: one that moves is at two hosts. */
@@ -262,6 +280,7 @@ export async function hostSummaries({ db }: State): Promise<HostSummary[]> {
     .$extendTables<ComputeTables>()
     .selectFrom('compute_host')
     .select(['name', 'facts_json'])
+    .where('type', '<>', 'ironic')
     .orderBy('name')
     .execute();
   return hosts.map((row) => {

@@ -317,7 +317,7 @@ function serviceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
 }
 
 /** What others made below it is on its own from now on. */
-async function removeHost(transaction: Tx, id: string): Promise<void> {
+export async function removeHost(transaction: Tx, id: string): Promise<void> {
   await deleteRows(transaction, 'compute_host', { id });
   await forget(transaction, id);
   await updateRows(transaction, 'compute_provider', { parent_id: id }, { parent_id: null });

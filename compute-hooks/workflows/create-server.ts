@@ -58,6 +58,8 @@ export function createServerWorkflow(core: ComputeCore): Workflow {
         retriesMax: 2,
         run: async ({ input, signal, operation }) => {
           const server = await getServer(core, input.serverId);
+          if ((await core.host(server.host).deploy?.(server.id)) === false)
+            return askAgain(operation, core.clock);
           await startGuest(core, server, signal);
           return {
             commit: (transaction) =>

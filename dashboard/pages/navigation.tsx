@@ -43,6 +43,7 @@ const Machines = lazy(async () => (await cluster()).Machines);
 export const Outage = lazy(async () => (await cluster()).Outage);
 const admin = () => import('./admin/pages.ts');
 const Hosts = lazy(async () => (await admin()).Hosts);
+const BareMetal = lazy(async () => (await admin()).BareMetal);
 const Projects = lazy(async () => (await admin()).Projects);
 const Users = lazy(async () => (await admin()).Users);
 const Flavors = lazy(async () => (await admin()).Flavors);
@@ -226,6 +227,13 @@ export function navigation(): readonly (readonly [title: string, routes: readonl
       [
         operator &&
           full && { name: 'hosts', label: w.nav.hosts, icon: 'host', show: () => <Hosts /> },
+        operator &&
+          full && {
+            name: 'bare-metal',
+            label: w.nav.bareMetal,
+            icon: 'host',
+            show: () => <BareMetal />,
+          },
         operator &&
           full && {
             name: 'flavors',

@@ -45,7 +45,10 @@ export const open: OpenService<'compute'> = async (parts) => {
     listen: {
       beforeApi: async () =>
         networks.metadata.serve((request, response, who) => {
-          void compute.answerGuest(request, response, who);
+          // Only the ports of the provisioning network belong to no project.
+          const bareMetal = who.projectId === '' ? services.find('baremetal') : undefined;
+          if (bareMetal) void bareMetal.serveBoot({ request, response, portId: who.portId });
+          else void compute.answerGuest(request, response, who);
         }),
     },
     status: async () => ({

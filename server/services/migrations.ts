@@ -3,6 +3,7 @@
 import { alarmMigrations } from '#cloud/alarm/migrations';
 import { apiMigrations } from '#cloud/api';
 import { balancerMigrations } from '#cloud/balancer/migrations';
+import { bareMetalMigrations } from '#cloud/baremetal/migrations';
 import { billingMigrations } from '#cloud/billing/migrations';
 import { identityMigrations } from '#cloud/identity';
 import { imageMigrations } from '#cloud/image/migrations';
@@ -26,6 +27,7 @@ export const allMigrations: readonly ModuleMigrations[] = [
   journalMigrations,
   volumeMigrations,
   computeMigrations,
+  bareMetalMigrations,
   networkMigrations,
   secretMigrations,
   apiMigrations,

@@ -65,6 +65,12 @@ export const serviceTable: { readonly [Name in ServiceName]: ServiceEntry<Name> 
     policies: ['compute', 'placement'],
     calls: ['stop-guests'],
   },
+  baremetal: {
+    load: () => import('./baremetal.ts'),
+    needs: ['image', 'network', 'compute'],
+    paths: ['/baremetal'],
+    policies: ['baremetal'],
+  },
   hosts: {
     load: () => import('./hosts.ts'),
     inStorage: true,

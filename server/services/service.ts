@@ -1,5 +1,6 @@
 /** What the function that opens a service gets, and what it returns. */
 import type { MountableService, RawHandler, UpgradeHandler } from '#cloud/api';
+import type { BareMetal } from '#cloud/baremetal';
 import type { Images } from '#cloud/image';
 import type { Metering, Monitor } from '#cloud/metering';
 import type { Networks } from '#cloud/network';
@@ -33,6 +34,7 @@ export interface Provided {
   readonly network: { readonly networks: Networks; readonly outside: OutsideWatch };
   readonly volume: BlockStorage;
   readonly compute: Compute;
+  readonly baremetal: BareMetal;
   readonly hosts: HostSessions;
   readonly monitors: readonly Monitor[];
   readonly metric: Metering;

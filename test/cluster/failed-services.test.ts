@@ -109,6 +109,7 @@ test('a bad backup-targets.yaml, a broken monitor and a port in use', async () =
     monitors: 'failed',
     dashboard: 'failed',
     compute: 'volume',
+    baremetal: 'compute',
     orchestration: 'volume',
   });
   const cause = /service volume failed to start: .*backup-targets.yaml: expected names/;
@@ -150,6 +151,7 @@ test('volumes and storage nodes work without images and networks; what needs an 
     'host-registry': 'failed',
     network: 'host-registry',
     compute: 'image',
+    baremetal: 'image',
     orchestration: 'image',
   });
   await available((await volumes.ok('POST', '/volumes', { volume: { size: 1 } })).volume.id);

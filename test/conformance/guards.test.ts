@@ -35,6 +35,7 @@ test('a credential with access rules is good for what they name, at every servic
   const { project, user: owner } = whole.json.token as Record<'project' | 'user', { id: string }>;
   const named: readonly (readonly [service: string, mount: string, path: string])[] = [
     ['alarming', 'alarming', '/v2/alarms'],
+    ['baremetal', 'baremetal', '/v1/nodes'],
     ['block-storage', 'volume', `/v3/${project.id}/volumes`],
     ['compute', 'compute', '/v2.1/servers'],
     ['image', 'image', '/v2/images'],

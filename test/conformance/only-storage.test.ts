@@ -68,7 +68,7 @@ function sourcesIn(urls: readonly string[]): string[] {
 const ofOtherServices = (sources: readonly string[]) =>
   sources
     .filter((path) =>
-      /^(compute-hooks|cloud\/(image|network|orchestration|metering|alarm|billing|balancer))\//.test(
+      /^(compute-hooks|cloud\/(image|network|orchestration|metering|alarm|billing|balancer|baremetal))\//.test(
         path,
       ),
     )

@@ -6,6 +6,26 @@ export const hypervisorRows: string[][] = [
     'works',
     'the driver contract and the server tour, with runc on cgroups v1; not yet run on cgroups v2',
   ],
+  [
+    'QEMU through libvirt',
+    'works',
+    'the driver contract and the server tour, with real guests under libvirt 9.0; not with KVM, AppArmor or udev',
+  ],
+  [
+    'Xen through libvirt',
+    'partly',
+    "the driver has started an HVM domain under Debian's Xen 4.17 in QEMU; the guest's boot has not been seen to finish",
+  ],
+  [
+    'ESXi through libvirt',
+    'simulator only',
+    "the driver contract against govmomi's vcsim, behind a proxy that completes its responses for libvirt; it has never met an ESXi host or run a guest",
+  ],
+  [
+    'Bare metal (Redfish)',
+    'works',
+    'inspection, deployment, cleaning and the server tour, with an empty QEMU machine behind sushy-tools, booted by iPXE and by virtual media; not with physical hardware or UEFI',
+  ],
   ['Hyper-V', 'refused', '501: there is no driver; VHDX images can be imported'],
   [
     'Any iSCSI initiator (volumes only)',

@@ -74,10 +74,8 @@ const absences: readonly (readonly [types: RegExp, reason: string])[] = [
   ],
   [/LBMember/, 'there are no alarms on the health of pool members'],
   [/^OS::Aodh::PrometheusAlarm/, 'there are no alarms on Prometheus queries'],
-  [
-    /^OS::(Blazar|Designate|Ironic|Magnum|Manila|Mistral|Trove|Zaqar|Zun)::/,
-    'there is no such service',
-  ],
+  [/^OS::Ironic::/, 'Use `openstack baremetal port create`'],
+  [/^OS::(Blazar|Designate|Magnum|Manila|Mistral|Trove|Zaqar|Zun)::/, 'there is no such service'],
   [
     /^OS::Neutron::(FlowClassifier|L2Gateway|Metering|NetworkGateway|PortChain|PortPair|QoSMinimumPacket|Segment)/,
     'their Neutron extensions are not implemented',

@@ -2,6 +2,7 @@
 
 import { alarmApiRoutes } from '../../cloud/alarm/service.ts';
 import { balancerApiRoutes } from '../../cloud/balancer/service.ts';
+import { bareMetalApiRoutes } from '../../cloud/baremetal/service.ts';
 import { billingApiRoutes } from '../../cloud/billing/service.ts';
 import { controlRoutes } from '../../cloud/control/service.ts';
 import { imageApiRoutes } from '../../cloud/image/service.ts';
@@ -20,6 +21,7 @@ import { serviceTable } from '../../server/services/service-table.ts';
 import { reasons } from '../conformance/client-options/reasons.ts';
 import { alarmRows } from './alarms.ts';
 import { balancerRows } from './balancers.ts';
+import { bareMetalRows } from './baremetal.ts';
 import { billingRows } from './billing.ts';
 import { computeRows } from './compute.ts';
 import { hypervisorRows } from './hypervisors.ts';
@@ -130,6 +132,9 @@ export function renderCoverage(): string {
     '### Missing types of resources',
     'A template that uses one of these types is refused. So are the other names in Heat’s default environment: `OS::Metering::Alarm`, `OS::Ceilometer::Alarm`, `OS::Ceilometer::CombinationAlarm` and `AWS::CloudWatch::Alarm`, which need retired alarm types, and `AWS::RDS::DBInstance`, a template that installs MySQL in a Fedora guest.',
     table(['Types', 'Reason'], absentTypeRows()),
+    '## Bare metal (Ironic v1)',
+    'Microversions 1.11 to 1.51, all with the same fields. [bare-metal.md](operator/bare-metal.md) describes the setup.',
+    table(['Operation', 'State', 'Rule or note'], bareMetalRows(bareMetalApiRoutes(hollow()))),
     '## Measures (Gnocchi v1)',
     '[metering.md](user/metering.md) describes how measures are stored and queried.',
     table(['Operation', 'State', 'Rule or note'], meteringRows(meteringApiRoutes(hollow()))),

@@ -49,6 +49,39 @@ const installScript = `
   [ -z "$FROM_PYPI" ] || "$INTO/bin/python" -m pip install --quiet --no-compile $FROM_PYPI
   touch "$INTO/complete"`;
 
+/** Runs `script` once for each package, with `$0` as the package and `$1` as its folder in the cache. */
+async function installOnce(name: string, script: string): Promise<string> {
+  const folder = cacheFolder(name);
+  const once = `[ -e "$1/complete" ] || { ${script} && touch "$1/complete"; }`;
+  await runOk('flock', [folder, 'sh', '-c', once, name, folder], {
+    env: proxyVariables,
+    timeoutMs: 850_000,
+  });
+  return folder;
+}
+
+export function cacheFolder(name: string): string {
+  const folder = join(cache, name.replaceAll(/[^\w.]+/g, '-'));
+  fs.mkdirSync(folder, { recursive: true });
+  return folder;
+}
+
+/** Returns a virtual environment that also sees Debian's Python packages. */
+export const installPythonPackage = (name: string): Promise<string> =>
+  installOnce(
+    name,
+    '/usr/bin/python3 -m venv --system-site-packages "$1" && "$1/bin/pip" install --quiet --no-compile "$0"',
+  );
+
+/** `name` is `PACKAGE@VERSION`. Needs Go, and returns the program's path. */
+export async function installGoProgram(name: string): Promise<string> {
+  const folder = await installOnce(
+    name,
+    'CGO_ENABLED=0 GOBIN="$1" go install -gcflags="all=-N -l -dwarf=false" "$0"',
+  );
+  return join(folder, name.replaceAll(/.*\/|@.*/g, ''));
+}
+
 const providerSources = {
   aws: 'hashicorp/aws',
   openstack: 'terraform-provider-openstack/openstack',

@@ -17,6 +17,7 @@ const layerOf: Readonly<Record<string, number>> = {
   'cloud/network': 3,
   'cloud/volume': 3,
   'cloud/secret': 3,
+  'cloud/baremetal': 3,
   'cloud/orchestration': 3,
   'cloud/metering': 3,
   'cloud/alarm': 3,

@@ -12,8 +12,11 @@ const endMs = 10_000;
 export const guestsIn = (folder: string): string[] =>
   (ifThere(() => fs.readdirSync(folder)) ?? []).filter((name) => /^[0-9a-f-]{36}$/.test(name));
 
-/** The process ids of the guests in this folder that run, whoever started them. */
-export function runningGuests(folder: string): number[] {
+/** The process ids of the guests in this folder that run, whoever started them. It includes those under libvirt. */
+export const runningGuests = (folder: string): number[] =>
+  [folder, join(folder, 'libvirt')].flatMap(processesIn);
+
+export function processesIn(folder: string): number[] {
   return guestsIn(folder).flatMap((id) => {
     const written = ifThere(() => fs.readFileSync(join(folder, id, files.pid), 'utf8'));
     const pid = Number(written);

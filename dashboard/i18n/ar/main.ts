@@ -63,6 +63,7 @@ export const words: Words = {
     cluster: 'العنقود',
     overview: 'نظرة عامة',
     machines: 'الآلات',
+    bareMetal: 'الأجهزة الفعلية',
     hosts: 'المضيفات',
     projects: 'المشاريع',
     flavors: 'أنواع الخوادم',

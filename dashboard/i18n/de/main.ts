@@ -66,6 +66,7 @@ export const words: Words = {
     cluster: 'Cluster',
     overview: 'Übersicht',
     machines: 'Maschinen',
+    bareMetal: 'Bare Metal',
     hosts: 'Hosts',
     projects: 'Projekte',
     flavors: 'Varianten',

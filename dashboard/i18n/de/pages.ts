@@ -4,6 +4,7 @@ import type { PageWords } from '../en/pages.ts';
 import { access } from './access.ts';
 import { alarms } from './alarms.ts';
 import { balancers } from './balancers.ts';
+import { bareMetal } from './bare-metal.ts';
 import { buckets } from './buckets.ts';
 import { cluster } from './cluster.ts';
 import { costs } from './costs.ts';
@@ -267,6 +268,7 @@ export const words: PageWords = {
   },
   alarms,
   balancers,
+  bareMetal,
   costs,
   secrets,
   stacks,

@@ -62,6 +62,7 @@ export const words = {
     cluster: 'Cluster',
     overview: 'Overview',
     machines: 'Machines',
+    bareMetal: 'Bare metal',
     hosts: 'Hosts',
     projects: 'Projects',
     flavors: 'Flavors',

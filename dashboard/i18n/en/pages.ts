@@ -3,6 +3,7 @@
 import { access } from './access.ts';
 import { alarms } from './alarms.ts';
 import { balancers } from './balancers.ts';
+import { bareMetal } from './bare-metal.ts';
 import { buckets } from './buckets.ts';
 import { cluster } from './cluster.ts';
 import { costs } from './costs.ts';
@@ -265,6 +266,7 @@ export const words = {
   },
   alarms,
   balancers,
+  bareMetal,
   costs,
   secrets,
   stacks,

@@ -1,5 +1,6 @@
 /** The administration pages, which are loaded together. */
 export { Audit } from './audit.tsx';
+export { BareMetal } from './bare-metal.tsx';
 export { Flavors } from './flavors.tsx';
 export { Hosts } from './hosts.tsx';
 export { Projects } from './projects.tsx';

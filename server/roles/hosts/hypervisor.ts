@@ -8,7 +8,9 @@ import {
   type DriverFacts,
   FakeHypervisor,
   type Hypervisor,
+  libvirtDriver,
   loadContainers,
+  loadLibvirt,
   loadQemu,
   type OfferedDriver,
   openDriverSet,
@@ -55,6 +57,17 @@ const driverTable: Readonly<Record<DriverName, DriverEntry>> = {
         prepare: () => ensureFeature('containers', 'Containers'),
         clock: systemClock,
         log: log.child({ room: 'container' }),
+      }),
+  },
+  libvirt: {
+    describe: ({ compute }) => libvirtDriver(compute.libvirtUri),
+    open: async (folder, { settings, log }) =>
+      (await loadLibvirt()).openLibvirt(settings.compute, {
+        folder,
+        prepare: () => ensureFeature('libvirt', 'Servers under libvirt'),
+        net: systemNet,
+        clock: systemClock,
+        log: log.child({ room: 'libvirt' }),
       }),
   },
   fake: {

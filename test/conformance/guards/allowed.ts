@@ -11,7 +11,7 @@ export interface Allowance {
 
 export const allowed: readonly Allowance[] = [
   {
-    what: /^GET (\/|\/v3|\/(image|network|key-manager|volume|compute|placement|metric|rating|alarming|load-balancer|orchestration|control)(\/(versions|v[\d.]+)?)?)$/,
+    what: /^GET (\/|\/v3|\/(baremetal|image|network|key-manager|volume|compute|placement|metric|rating|alarming|load-balancer|orchestration|control)(\/(versions|v[\d.]+)?)?)$/,
     why: 'clients find versions and paths before they log in',
   },
   {

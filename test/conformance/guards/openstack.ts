@@ -3,6 +3,7 @@
 import { alarmApiRoutes } from '../../../cloud/alarm/service.ts';
 import type { Method, Route } from '../../../cloud/api/index.ts';
 import { balancerApiRoutes } from '../../../cloud/balancer/service.ts';
+import { bareMetalApiRoutes } from '../../../cloud/baremetal/service.ts';
 import { billingApiRoutes } from '../../../cloud/billing/service.ts';
 import { controlRoutes } from '../../../cloud/control/service.ts';
 import { identityRoutes } from '../../../cloud/identity/service.ts';
@@ -45,6 +46,7 @@ const tables: Readonly<Record<string, readonly [prefix: string, routes: readonly
   volume: ['/volume', volumeApiRoutes(hollow())],
   compute: ['/compute', computeApiRoutes(hollow())],
   placement: ['/placement', placementRoutes(hollow())],
+  baremetal: ['/baremetal', bareMetalApiRoutes(hollow())],
   metric: ['/metric', meteringApiRoutes(hollow())],
   rating: ['/rating', billingApiRoutes(hollow())],
   alarming: ['/alarming', alarmApiRoutes(hollow())],

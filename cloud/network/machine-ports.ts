@@ -1,0 +1,176 @@
+/** Ports of bare-metal nodes. A compute host bridges the interface that leads to a node's NIC into an ordinary OVN port. All calls are idempotent. */
+import { Failure, isFailure } from '#common';
+import { programFor } from './caller.ts';
+import type { NetworkCore, Tx } from './core.ts';
+import type { HostNetwork } from './host/host-network.ts';
+import { readBody } from './model/attributes.ts';
+import type { Network, Port } from './model/documents.ts';
+import { unclaim } from './model/store.ts';
+import { addEgress } from './resources/default-group.ts';
+import { networks } from './resources/networks.ts';
+import { makePort, takeMac } from './resources/ports/making.ts';
+import { serviceOwner } from './resources/ports/service-port.ts';
+import { subnets } from './resources/subnets.ts';
+import type { ServerPorts } from './servers.ts';
+
+interface Link {
+  readonly portId: string;
+  /** A port with another `device_id` is no longer the node's, and is left alone. */
+  readonly deviceId: string;
+  readonly macAddress: string;
+  readonly host: string;
+  readonly device: string;
+}
+
+const provisioning = { name: 'baremetal-provisioning', project_id: '' };
+/** It has no router, so its range can overlap with any other. */
+const provisioningRange = '100.127.0.0/16';
+const deviceOwner = 'baremetal:none';
+const upMs = 60_000;
+
+const unusable = (kind: 'invalid' | 'unreachable', why: string) =>
+  new Failure(kind, 'link-unusable', why, { facts: { why }, worded: true });
+
+export function machinePorts(
+  core: NetworkCore,
+  servers: ServerPorts,
+  hostOf: (name: string) => HostNetwork | undefined,
+) {
+  async function unplug(name: string, portId: string): Promise<void> {
+    // Otherwise the compute service unplugs it when the host is back.
+    if (hostOf(name)?.status().state === 'ready') await hostOf(name)?.unplug(portId);
+  }
+
+  async function connect(link: Link): Promise<void> {
+    const host = hostOf(link.host);
+    if (host === undefined)
+      throw unusable(
+        'unreachable',
+        `The compute host ${link.host} is unknown, down, or has no networking. Check switch_info in the port's local_link_connection.`,
+      );
+    const port = await core.find(core.db, 'port', link.portId);
+    if (port?.device_id !== link.deviceId) return;
+    if (port['binding:host_id'] !== link.host) await unplug(port['binding:host_id'], port.id);
+    if (port['binding:host_id'] !== link.host || port.mac_address !== link.macAddress)
+      await bind(core, port.id, link);
+    const { mtu } = await core.get(core.db, 'network', port.network_id);
+    try {
+      const { tap } = await host.plug({
+        id: port.id,
+        macAddress: link.macAddress,
+        mtu,
+        deviceId: `node-${link.deviceId}`,
+        kind: 'bridge',
+        nic: link.device,
+      });
+      if (tap.startsWith('tap'))
+        throw unusable('invalid', 'Its release cannot connect bare-metal nodes. Upgrade it');
+    } catch (error) {
+      throw isFailure(error, 'invalid')
+        ? unusable('invalid', `Host ${link.host}: ${error.sentence}.`)
+        : error;
+    }
+  }
+
+  return {
+    connect,
+    connectForBoot: async (link: Link): Promise<void> => {
+      if (!(await core.find(core.db, 'port', link.portId)))
+        await core.change((tx) => createBootPort(core, tx, link), 'network subnets');
+      await connect(link);
+      await servers.waitUp([link.portId], AbortSignal.timeout(upMs));
+    },
+    disconnect: async (link: Link): Promise<void> => {
+      const port = await core.find(core.db, 'port', link.portId);
+      if (port !== undefined && ![link.deviceId, ''].includes(port.device_id)) return;
+      await unplug(link.host, link.portId);
+      // The NIC's address must be free for the node's next port in this network.
+      if (port?.mac_address === link.macAddress) await bind(core, port.id, undefined);
+    },
+    reserve: async (portId: string, deviceId: string): Promise<void> => {
+      const port = await core.find(core.db, 'port', portId);
+      if (port === undefined || ![deviceId, ''].includes(port.device_id))
+        throw unusable(
+          'invalid',
+          `The network port ${portId} does not exist or is in use. Give the ID of an unused port.`,
+        );
+      await servers.adopt(portId, { projectId: port.project_id, deviceId, deviceOwner });
+    },
+    release: servers.release,
+  };
+}
+
+function bind(core: NetworkCore, portId: string, link: Link | undefined): Promise<Port> {
+  return core.change(async (tx) => {
+    const port = await core.get(tx, 'port', portId);
+    await unclaim(tx, `mac ${port.network_id}`, port.mac_address, port.id);
+    const mac_address = await takeMac(core, tx, { id: port.network_id }, link?.macAddress, port.id);
+    return core.update(tx, 'port', port, { mac_address, 'binding:host_id': link?.host ?? '' });
+  });
+}
+
+/** The metadata service answers at the service port's address too, which iPXE reaches without a route. */
+async function createBootPort(core: NetworkCore, tx: Tx, link: Link): Promise<void> {
+  const network = await ensureNetwork(core, tx);
+  const [service] = await core.list(tx, 'port', {
+    by: { network_id: network.id, device_owner: serviceOwner },
+  });
+  const address = service?.fixed_ips[0]?.ip_address;
+  if (address === undefined)
+    throw unusable(
+      'invalid',
+      `The network ${provisioning.name} has no subnet with DHCP. Delete the network, so that it is created again.`,
+    );
+  await makePort(core, tx, network, {
+    id: link.portId,
+    project_id: '',
+    device_id: link.deviceId,
+    device_owner: deviceOwner,
+    rest: {
+      port_security_enabled: true,
+      security_groups: [await ensureGroup(core, tx)],
+      extra_dhcp_opts: [
+        { ip_version: 4, opt_name: 'bootfile-name', opt_value: `http://${address}/boot.ipxe` },
+      ],
+      madeForServer: true,
+    },
+  });
+}
+
+const isProvisioning = ({ name, project_id }: typeof provisioning) =>
+  name === provisioning.name && project_id === '';
+
+async function ensureNetwork(core: NetworkCore, tx: Tx): Promise<Network> {
+  const found = (await core.list(tx, 'network', { projectId: '' })).find(isProvisioning);
+  if (found !== undefined) return found;
+  const change = { asker: programFor(''), explicit: new Set<string>() };
+  const [network, subnet] = [networks(core), subnets(core)];
+  const made = await network.create?.(
+    tx,
+    { ...readBody(network.attributes, {}, 'post').values, ...provisioning },
+    change,
+    {},
+  );
+  const range = { network_id: made?.id, ip_version: 4, cidr: provisioningRange, gateway_ip: null };
+  await subnet.create?.(
+    tx,
+    { ...readBody(subnet.attributes, range, 'post').values, ...provisioning },
+    change,
+    {},
+  );
+  return core.get(tx, 'network', made?.id ?? '');
+}
+
+/** It allows no ingress, so nodes cannot reach each other. */
+async function ensureGroup(core: NetworkCore, tx: Tx): Promise<string> {
+  const found = (await core.list(tx, 'security_group', { projectId: '' })).find(isProvisioning);
+  if (found !== undefined) return found.id;
+  const group = await core.insert(tx, 'security_group', {
+    ...provisioning,
+    id: core.newId(),
+    description: '',
+    stateful: true,
+  });
+  await addEgress(core, tx, group);
+  return group.id;
+}

@@ -1,0 +1,38 @@
+/** What the libvirt driver can do with each hypervisor. Hosts read this without loading the driver. */
+import type { Capability, DriverFacts } from '../capabilities.ts';
+
+const onVolumes: Capability[] = [
+  'pause',
+  'move',
+  'snapshot',
+  'rescue',
+  'bootFromVolume',
+  'attachVolume',
+  'consoleLog',
+];
+
+const byScheme = {
+  qemu: {
+    types: ['qemu', 'kvm'],
+    can: [
+      ...onVolumes,
+      'suspend',
+      'attachInterface',
+      'configDrive',
+      'screen',
+      'serial',
+      'diagnostics',
+      'crashDump',
+    ],
+  },
+  xen: { types: ['xen'], can: onVolumes },
+  esx: { types: ['vmware', 'esxi'], can: [] },
+} satisfies Record<string, { types: string[]; can: Capability[] }>;
+
+export const schemeOf = (uri: string): keyof typeof byScheme =>
+  (['xen', 'esx'] as const).find((scheme) => uri.startsWith(scheme)) ?? 'qemu';
+
+export const libvirtDriver = (uri: string): DriverFacts => ({
+  name: 'libvirt',
+  ...byScheme[schemeOf(uri)],
+});

@@ -1,0 +1,148 @@
+/** libvirt's domain XML (https://libvirt.org/formatdomain.html). A domain is named by its server's ID, and contains no text of a user. */
+import { XMLBuilder } from 'fast-xml-parser';
+import type { GuestDisk, GuestPort, GuestSpec } from '../driver.ts';
+
+export type DomainType = 'kvm' | 'qemu' | 'xen';
+
+export interface DomainPaths {
+  disk(id: string): string;
+  readonly configDrive: string;
+  readonly consoleLog: string;
+  readonly serial: string;
+  readonly screen: string;
+}
+
+const builder = new XMLBuilder({
+  ignoreAttributes: false,
+  attributeNamePrefix: '$',
+  suppressEmptyNode: true,
+});
+
+export const toXml = (document: object): string => builder.build(document);
+
+export const letters = [...'abcdefghijklmnopqrstuvwxyz'];
+
+export const inBootOrder = (disks: readonly GuestDisk[]): GuestDisk[] =>
+  disks.toSorted((a, b) => (a.bootIndex ?? letters.length) - (b.bootIndex ?? letters.length));
+
+const common = (type: string, { id, memoryMib, vcpus }: GuestSpec) => ({
+  $type: type,
+  name: id,
+  uuid: id,
+  memory: memoryMib * 1024,
+  vcpu: vcpus,
+});
+
+const hvm = { $arch: 'x86_64', '#text': 'hvm' };
+
+export const diskElement = (
+  type: DomainType,
+  disk: GuestDisk,
+  place: { path: string; letter: string | undefined },
+) => ({
+  $type: 'block',
+  source: { $dev: place.path },
+  ...(disk.readOnly && { readonly: '' }),
+  ...(type === 'xen'
+    ? {
+        driver: { $name: 'phy', $type: 'raw' },
+        target: { $dev: `xvd${place.letter}`, $bus: 'xen' },
+      }
+    : {
+        driver: {
+          $name: 'qemu',
+          $type: 'raw',
+          $cache: 'none',
+          $discard: 'unmap',
+          $error_policy: 'stop',
+        },
+        target: { $dev: `vd${place.letter}`, $bus: 'virtio' },
+        serial: disk.serial.slice(0, 20),
+      }),
+});
+
+export const portElement = (type: DomainType, port: GuestPort) => ({
+  $type: 'bridge',
+  source: { $bridge: port.tap },
+  mac: { $address: port.macAddress },
+  ...(type !== 'xen' && {
+    model: { $type: 'virtio' },
+    mtu: { $size: port.mtu },
+    alias: { $name: `ua-${port.id}` },
+  }),
+});
+
+export function localDomain(type: DomainType, spec: GuestSpec, paths: DomainPaths): string {
+  const disk = inBootOrder(spec.disks).map((one, at) =>
+    diskElement(type, one, { path: paths.disk(one.id), letter: letters[at] }),
+  );
+  const devices = { disk, interface: spec.ports.map((port) => portElement(type, port)) };
+  const domain = {
+    ...common(type, spec),
+    os: { type: hvm, boot: { $dev: 'hd' } },
+    features: { acpi: '', apic: '', pae: '' },
+    clock: { $offset: 'utc' },
+  };
+  if (type === 'xen') {
+    const serial = { $type: 'file', source: { $path: paths.consoleLog } };
+    return toXml({ domain: { ...domain, devices: { ...devices, serial } } });
+  }
+  const configDrive = {
+    $type: 'file',
+    $device: 'cdrom',
+    source: { $file: paths.configDrive },
+    target: { $dev: 'hdc', $bus: 'ide' },
+  };
+  const { shares, quotaUs: quota, periodUs: period } = spec.cpu ?? {};
+  return toXml({
+    domain: {
+      ...domain,
+      os: { ...domain.os, type: { ...hvm, $machine: 'pc' }, smbios: { $mode: 'sysinfo' } },
+      // cloud-init recognizes the cloud by this name.
+      sysinfo: {
+        $type: 'smbios',
+        system: { entry: { $name: 'product', '#text': 'OpenStack Nova' } },
+      },
+      cpu: { $mode: type === 'kvm' ? 'host-model' : 'maximum' },
+      cputune: { shares, quota, period },
+      devices: {
+        ...devices,
+        disk: spec.configDrive === undefined ? disk : [...disk, configDrive],
+        controller: { $type: 'usb', $model: 'none' },
+        serial: {
+          $type: 'unix',
+          source: { $mode: 'bind', $path: paths.serial },
+          log: { $file: paths.consoleLog, $append: 'on' },
+        },
+        graphics: { $type: 'vnc', listen: { $type: 'socket', $socket: paths.screen } },
+        video: { model: { $type: 'vga' } },
+        rng: { $model: 'virtio', backend: { $model: 'random', '#text': '/dev/urandom' } },
+      },
+    },
+  });
+}
+
+export const esxDomain = (
+  spec: GuestSpec,
+  names: { disks: readonly string[]; portGroups: readonly string[] },
+): string =>
+  toXml({
+    domain: {
+      ...common('vmware', spec),
+      os: { type: hvm },
+      devices: {
+        controller: { $type: 'scsi', $index: 0, $model: 'vmpvscsi' },
+        disk: names.disks.map(($file, at) => ({
+          $type: 'file',
+          source: { $file },
+          target: { $dev: `sd${letters[at]}`, $bus: 'scsi' },
+        })),
+        interface: spec.ports.map((port, at) => ({
+          $type: 'bridge',
+          source: { $bridge: names.portGroups[at] },
+          mac: { $address: port.macAddress },
+          model: { $type: 'vmxnet3' },
+        })),
+      },
+    },
+  });

@@ -1,0 +1,137 @@
+/** QEMU under the machine's libvirtd. */
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { basename, dirname } from 'node:path';
+import type { Duplex } from 'node:stream';
+import { Failure, ifThere, type Net } from '#common';
+import type { Diagnostics, GuestPort, GuestPower, GuestSpec } from '../driver.ts';
+import { type Accelerator, files } from '../qemu/arguments.ts';
+import { connectToGuest } from '../qemu/confinement.ts';
+import { isRunning } from '../qemu/processes.ts';
+import { type DomainType, portElement } from './domain-xml.ts';
+import { LocalLibvirt, type LocalOptions } from './local-libvirt.ts';
+
+interface QemuOptions extends LocalOptions {
+  readonly net: Net;
+  accelerator(): Promise<Accelerator>;
+}
+
+export class QemuLibvirt extends LocalLibvirt<QemuOptions> {
+  protected override async domainType(): Promise<DomainType> {
+    return (await this.options.accelerator()) === 'kvm' ? 'kvm' : 'qemu';
+  }
+
+  protected override async prepare(spec: GuestSpec): Promise<void> {
+    await super.prepare(spec);
+    fs.rmSync(this.path(spec.id, files.pid), { force: true });
+    const { screen, configDrive } = this.pathsOf(spec.id);
+    const [, uid = 0, gid = 0] =
+      />\+(\d+):\+(\d+)<\/baselabel>/.exec(await this.virsh('capabilities')) ?? [];
+    fs.mkdirSync(dirname(screen), 0o700);
+    fs.chownSync(dirname(screen), Number(uid), Number(gid));
+    if (spec.configDrive !== undefined)
+      fs.writeFileSync(configDrive, spec.configDrive, { mode: 0o600 });
+  }
+
+  protected override async maintain(id: string, power: GuestPower): Promise<void> {
+    this.recordPid(id);
+    // QEMU repeats the failed write, so a guest waits for a full cluster and loses nothing.
+    if (power === 'paused' && (await this.virsh('domstate', id, '--reason')).includes('I/O error'))
+      await this.virsh('resume', id);
+    await super.maintain(id, power);
+  }
+
+  /** For the guard that pauses guests when the host's lease ends. A container's process could imitate the command line. */
+  private recordPid(id: string): void {
+    if (fs.existsSync(this.path(id, files.pid))) return;
+    const namespaceOf = (pid: string) => ifThere(() => fs.readlinkSync(`/proc/${pid}/ns/pid`));
+    const pid = fs
+      .readdirSync('/proc')
+      .find(
+        (name) =>
+          /^\d+$/.test(name) &&
+          isRunning(Number(name), id) &&
+          namespaceOf(name) === namespaceOf('self'),
+      );
+    if (pid !== undefined) fs.writeFileSync(this.path(id, files.pid), pid);
+  }
+
+  override suspend(id: string): Promise<void> {
+    const memory = this.path(id, files.memory);
+    return this.locks.within(id, async () => {
+      if (!fs.existsSync(memory) || (await this.power(id)) !== 'off') {
+        await this.requireOn(id);
+        await this.virsh('save', id, memory);
+      }
+      await this.powerOff(id);
+    });
+  }
+
+  override async wake(spec: GuestSpec): Promise<void> {
+    const memory = this.path(spec.id, files.memory);
+    await this.launch(spec.id, async () => {
+      if (!fs.existsSync(memory))
+        throw new Failure(
+          'conflict',
+          'guest-failed',
+          "The server's saved memory is missing. Hard reboot the server",
+        );
+      await this.prepare(spec);
+      await this.virsh('restore', memory, '--running');
+    });
+    fs.rmSync(memory, { force: true });
+  }
+
+  override plugPort(id: string, port: GuestPort): Promise<void> {
+    return this.plug(id, port.id, async () => ({ interface: portElement('qemu', port) }));
+  }
+
+  override unplugPort(id: string, portId: string, signal: AbortSignal): Promise<void> {
+    return this.unplug({ id, deviceId: portId, signal }, () =>
+      this.virsh('detach-device-alias', id, `ua-${portId}`),
+    );
+  }
+
+  override async open(id: string, what: 'screen' | 'serial'): Promise<Duplex> {
+    await this.requireOn(id);
+    const path = this.pathsOf(id)[what];
+    if (what === 'screen') return connectToGuest(path, this.options.net);
+    const socket = this.options.net.connect({ path });
+    await once(socket, 'connect');
+    return socket;
+  }
+
+  override async interrupt(id: string): Promise<void> {
+    await this.requireOn(id);
+    await this.virsh('inject-nmi', id);
+  }
+
+  override async diagnostics(id: string): Promise<Diagnostics> {
+    const state = await this.requireOn(id);
+    const lines = (await this.virsh('domstats', id, '--vcpu', '--balloon', '--block')).matchAll(
+      /([\w.-]+)=(.*)/g,
+    );
+    const stats = new Map([...lines].map(([, name, value]) => [name, value]));
+    const count = (name: string) => Number(stats.get(name) ?? 0);
+    const mib = (name: string) => Math.round(count(name) / 1024);
+    const startedMs = fs.statSync(dirname(this.pathsOf(id).screen)).mtimeMs;
+    return {
+      state,
+      uptimeS: Math.max(0, Math.floor(this.options.clock.nowUs() / 1e6 - startedMs / 1e3)),
+      cpuTimesNs: Array.from({ length: count('vcpu.current') }, (_, at) =>
+        count(`vcpu.${at}.time`),
+      ),
+      memoryMaxMib: mib('balloon.maximum'),
+      memoryUsedMib: mib('balloon.current'),
+      memoryResidentMib: mib('balloon.rss'),
+      disks: Array.from({ length: count('block.count') }, (_, at) => ({
+        id: basename(stats.get(`block.${at}.path`) ?? ''),
+        readBytes: count(`block.${at}.rd.bytes`),
+        readRequests: count(`block.${at}.rd.reqs`),
+        writeBytes: count(`block.${at}.wr.bytes`),
+        writeRequests: count(`block.${at}.wr.reqs`),
+        errors: count(`block.${at}.errors`),
+      })).filter((disk) => disk.id !== files.configDrive),
+    };
+  }
+}
