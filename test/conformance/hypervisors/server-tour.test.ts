@@ -1,17 +1,32 @@
 /** One cloud runs the README's server tour on each kind of host. */
+
+import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import { afterAll, beforeAll, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { runFolderOf } from '../../../compute-hooks/drivers/libvirt/run-folder.ts';
 import { runOk, TestCloud } from '../../support/cloud.ts';
-import { environmentOf } from '../../support/openstack-client.ts';
+import { environmentOf, OpenStackClient } from '../../support/openstack-client.ts';
 import { until } from '../../support/until.ts';
+import { scriptOf } from '../guides/guide-script.ts';
 import { buildContainerImages } from './container-images.ts';
+import { Libvirtd } from './libvirtd.ts';
+import { enrollUncleaned, startRedfishMachine } from './redfish-machine.ts';
 import { serverTour } from './tour.ts';
 
 let cloud: TestCloud;
+let libvirtd: Libvirtd;
 beforeAll(async () => {
-  cloud = await TestCloud.start('tour', 'image: { guest: true }');
+  libvirtd = await new Libvirtd().start();
+  cloud = await TestCloud.start(
+    'tour',
+    `compute: { drivers: 'container,libvirt', libvirtUri: '${libvirtd.uri}', accelerator: tcg }`,
+  );
 });
-afterAll(() => cloud.remove());
+afterAll(async () => {
+  await cloud.pileus(['down', '--all']);
+  await cloud.remove();
+  await libvirtd.remove();
+});
 
 test('a container', async () => {
   const { system } = await buildContainerImages(dirname(cloud.data));
@@ -23,10 +38,75 @@ test('a container', async () => {
   await serverTour(cloud, { flavor: 'm1.tiny', image: 'system' });
 });
 
-test('QEMU', async () => {
-  await until(
+const guestImage = () =>
+  until(
     () => cloud.pileus(['image', 'list']),
     (list) => /active.*pileus-guest/.test(list),
   );
+
+test('QEMU', async () => {
+  await guestImage();
   await serverTour(cloud, { flavor: 'm1.tiny', image: 'pileus-guest' });
+});
+
+test('libvirt', async () => {
+  await guestImage();
+  await runOk('bash', ['-ec', scriptOf('operator/libvirt.md', 'QEMU')], {
+    env: environmentOf(cloud),
+  });
+  await serverTour(cloud, { flavor: 'libvirt.tiny', image: 'pileus-guest' });
+  expect(fs.readdirSync(`${libvirtd.folder}/var/log/libvirt/qemu`)).toHaveLength(1);
+  expect((await libvirtd.virsh('list', '--all', '--name')).trim()).toBe('');
+});
+
+test('bare metal', async () => {
+  const machine = await startRedfishMachine(libvirtd);
+  onTestFinished(() => machine.remove());
+  await enrollUncleaned(cloud, machine);
+  await guestImage();
+  await serverTour(cloud, { flavor: 'metal.small', image: 'pileus-guest', device: false });
+  expect(machine.console()).toContain('pileus-guest ready hostname=web');
+});
+
+test('a libvirt server survives kill -9 of the cloud, and has the capabilities of its driver', async () => {
+  const client = new OpenStackClient(cloud, { version: '3' });
+  onTestFinished(() => client.close());
+  const act = async (command: string, status = 'ACTIVE') => {
+    await client.ok(command);
+    return client.until('server show more', { status, 'OS-EXT-STS:task_state': null });
+  };
+  await client.ok('network create more');
+  await client.ok('subnet create --network more --subnet-range 10.2.0.0/24 more');
+  await client.ok('port create --network more second');
+  await client.ok('volume create --size 1 more');
+  const { id } = await act(
+    'server create --image pileus-guest --flavor libvirt.tiny --network more --use-config-drive more',
+  );
+  const count = (element: string) =>
+    expect.poll(async () => (await libvirtd.virsh('dumpxml', id)).split(element).length - 1, {
+      interval: 1_000,
+    });
+  cloud.killNine();
+  await cloud.restart();
+  await expect
+    .poll(() => client.ok('console log show more'), { interval: 2_000 })
+    .toContain('source=config-drive');
+  for (const [verb, devices] of [
+    ['add', 2],
+    ['remove', 1],
+  ] as const) {
+    await act(`server ${verb} volume more more`);
+    await count("<disk type='block'").toBe(devices);
+    await act(`server ${verb} port more second`);
+    await count('<interface ').toBe(devices);
+  }
+  await act('server image create --name saved more');
+  await client.until('image show saved', { status: 'active' });
+  await act('server rescue more', 'RESCUE');
+  await count("<disk type='block'").toBe(2);
+  const bridge = /bridge='(\w+)'/.exec(await libvirtd.virsh('dumpxml', id))?.[1];
+  const leftovers = [`/sys/class/net/${bridge}`, runFolderOf(`${cloud.data}/guests/libvirt/${id}`)];
+  expect(leftovers.filter(fs.existsSync)).toEqual(leftovers);
+  await client.ok('server delete --wait more');
+  expect(leftovers.filter(fs.existsSync)).toEqual([]);
 });

@@ -1,0 +1,81 @@
+/** A libvirtd of the test's own. Its configuration and state are in a private mount namespace, so it shares nothing with the machine's. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { ensurePackages, packagesFor } from '#server/packages';
+import { runOk, scratchFolder } from '../../support/cloud.ts';
+import { until } from '../../support/until.ts';
+
+const qemuConf = `stdio_handler = "file"
+security_driver = "none"
+remember_owner = 0
+cgroup_controllers = []
+namespaces = []
+`;
+
+/** A probe takes seconds. libvirt would probe QEMU's other emulators, and again at each call if only root can open /dev/kvm. */
+const script = `
+for path in /etc/libvirt /run/libvirt /var/lib/libvirt /var/cache/libvirt /var/log/libvirt; do
+  mkdir -p $path "$0$path"
+  mount --bind "$0$path" $path
+done
+for file in passwd group; do
+  sed -E 's/^no(body|group):/libvirt-qemu:/' /etc/$file >"$0/$file"
+  mount --bind "$0/$file" /etc/$file
+done
+install -m 0 /dev/null "$0/no-kvm"
+[ ! -e /dev/kvm ] || mount --bind "$0/no-kvm" /dev/kvm
+cp "$0"/*.conf /etc/libvirt/
+mkdir -p "$0/bin"
+ln -sf /usr/bin/qemu-system-x86_64 /usr/bin/qemu-img "$0/bin/"
+PATH="$0/bin:/usr/sbin" exec libvirtd >>"$0/log" 2>&1`;
+
+export class Libvirtd {
+  readonly folder = scratchFolder('libvirtd');
+  private readonly socket = join(this.folder, 'run/libvirt/libvirt-sock');
+  readonly uri = `qemu+unix:///system?socket=${this.socket}`;
+  private end: () => Promise<unknown> = async () => undefined;
+
+  async start(): Promise<this> {
+    // These packages start no service, and define no network.
+    ensurePackages(
+      [...packagesFor.libvirt, 'libvirt-daemon', 'libvirt-daemon-driver-qemu'],
+      'the libvirt tests',
+    );
+    fs.chmodSync(this.folder, 0o711);
+    fs.writeFileSync(join(this.folder, 'qemu.conf'), qemuConf);
+    fs.writeFileSync(
+      join(this.folder, 'libvirtd.conf'),
+      'auth_unix_rw = "none"\nauth_unix_ro = "none"\nunix_sock_rw_perms = "0700"\n',
+    );
+    fs.rmSync(this.socket, { force: true });
+    const child = spawn('unshare', ['--mount', 'sh', '-ec', script, this.folder], {
+      stdio: 'ignore',
+    });
+    const exited = once(child, 'exit');
+    this.end = () => {
+      child.kill('SIGKILL');
+      return exited;
+    };
+    await until(async () => fs.existsSync(this.socket), Boolean);
+    await this.virsh('version');
+    return this;
+  }
+
+  virsh(...args: string[]): Promise<string> {
+    return runOk('virsh', ['--quiet', '--keepalive-interval=0', `--connect=${this.uri}`, ...args]);
+  }
+
+  async killAndRestart(): Promise<void> {
+    await this.end();
+    await this.start();
+  }
+
+  async remove(): Promise<void> {
+    for (const name of (await this.virsh('list', '--name')).match(/\S+/g) ?? [])
+      await this.virsh('destroy', name);
+    await this.end();
+    fs.rmSync(this.folder, { recursive: true, force: true });
+  }
+}

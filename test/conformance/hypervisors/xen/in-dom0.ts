@@ -1,0 +1,102 @@
+/** Runs in dom0: takes the guest image through the libvirt driver, and prints each check that passed. */
+import assert from 'node:assert/strict';
+import { execSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { silentLogger, systemClock } from '#common';
+import type { GuestDisk } from '../../../../compute-hooks/drivers/driver.ts';
+import { LocalLibvirt } from '../../../../compute-hooks/drivers/libvirt/local-libvirt.ts';
+
+const id = '00000000-0000-4000-8000-000000000001';
+const never = new AbortController().signal;
+const sh = (command: string) => execSync(command, { encoding: 'utf8' });
+const passed = (what: string) => process.stdout.write(`passed: ${what}\n`);
+
+const openDriver = () =>
+  new LocalLibvirt({
+    folder: '/tmp/guests',
+    uri: 'xen:///system',
+    pollMs: 3_600_000,
+    consoleBytesMax: 2 ** 20,
+    prepare: async () => undefined,
+    clock: systemClock,
+    log: silentLogger,
+  });
+
+function serve(name: string, bootIndex?: number): GuestDisk {
+  const socketPath = `/tmp/${name}-${process.pid}.sock`;
+  sh(`qemu-nbd --fork -f raw -x disk -k ${socketPath} /tmp/${name}.raw >/dev/null 2>&1`);
+  return {
+    id: `${name}-disk`,
+    device: '',
+    bootIndex,
+    socketPath,
+    exportName: 'disk',
+    readOnly: false,
+    serial: '',
+  };
+}
+
+async function until(isDone: () => Promise<boolean> | boolean): Promise<void> {
+  while (!(await isDone())) await systemClock.sleep(3_000);
+}
+
+async function main(): Promise<void> {
+  const first = openDriver();
+  const { type, version, problem } = await first.facts();
+  assert.equal(problem, undefined);
+  passed(`${type} ${version}`);
+
+  sh('cp /share/guest.raw /tmp/root.raw && truncate -s 1M /tmp/data.raw');
+  const port = {
+    id,
+    macAddress: 'fa:16:3e:00:00:01',
+    mtu: 1500,
+    tap: 'port0',
+    vnetHeader: false,
+    enter: [],
+  };
+  await first.start(
+    {
+      id,
+      name: 'guest',
+      vcpus: 1,
+      memoryMib: 160,
+      disks: [serve('root', 0)],
+      ports: [port],
+      configDrive: undefined,
+    },
+    never,
+  );
+  passed('start');
+  await until(async () => (await first.consoleLog(id, 2 ** 16)).includes('pileus-guest ready'));
+  passed('boot');
+  assert.match(sh('bridge fdb show br port0'), /fa:16:3e:00:00:01 dev vif/);
+  passed('network');
+
+  await first.close();
+  const driver = openDriver();
+  await driver.pause(id);
+  assert.deepEqual(await driver.list(), [{ id, power: 'paused' }]);
+  await driver.resume(id);
+  passed('pause');
+
+  const data = serve('data');
+  await driver.plugDisk(id, data);
+  // 51728 is xvdb, and state 4 means that the guest has connected.
+  await until(() => /vbd\/51728\/state = "4"/.test(sh('xenstore-ls -f /local/domain')));
+  await driver.unplugDisk(id, data.id, never);
+  passed('volume');
+
+  await driver.remove(id);
+  assert.notEqual(
+    Buffer.compare(fs.readFileSync('/tmp/root.raw'), fs.readFileSync('/share/guest.raw')),
+    0,
+  );
+  assert.deepEqual([await driver.list(), sh('losetup --all')], [[], '']);
+  passed('remove');
+  await driver.close();
+}
+
+// The clock's timers do not keep the process alive.
+const alive = setInterval(() => undefined, 60_000);
+await main().finally(() => clearInterval(alive));
