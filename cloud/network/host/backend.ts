@@ -21,6 +21,7 @@ import { probeColumns, VipWatch } from '../balancing/vip-watch.ts';
 import type { NetworkCore } from '../core.ts';
 import { Dispatcher } from '../functions/dispatcher.ts';
 import { metadataPlacesOf, whoIs } from '../metadata-askers.ts';
+import { hasPortOrRouter } from '../model/store.ts';
 import { agentsOf, removeChassis } from '../ovn/chassis.ts';
 import { followed } from '../ovn/desired.ts';
 import type { Model } from '../ovn/model.ts';
@@ -198,7 +199,11 @@ export class Backend {
   }
 
   private async startIfNeeded(): Promise<void> {
-    if (this.isClosed || this.starting !== undefined || !(await isNeeded(this.options.core)))
+    if (
+      this.isClosed ||
+      this.starting !== undefined ||
+      !(await hasPortOrRouter(this.options.core.db))
+    )
       return;
     // In the background: what cannot be started says so in `status`, and is tried again at the next change.
     this.ensure().catch((error: unknown) =>
@@ -487,14 +492,4 @@ export class Backend {
     for (const host of this.local) await host.stop();
     await this.central.stop();
   }
-}
-
-async function isNeeded(core: NetworkCore): Promise<boolean> {
-  const row = await core.db
-    .selectFrom('network_object')
-    .select('id')
-    .where('kind', 'in', ['port', 'router'])
-    .limit(1)
-    .executeTakeFirst();
-  return row !== undefined;
 }

@@ -203,3 +203,13 @@ export async function countClaims(db: Db, scope: string): Promise<number> {
     .executeTakeFirstOrThrow();
   return Number(count);
 }
+
+export async function hasPortOrRouter(db: Db): Promise<boolean> {
+  const row = await db
+    .selectFrom('network_object')
+    .select('id')
+    .where('kind', 'in', ['port', 'router'])
+    .limit(1)
+    .executeTakeFirst();
+  return row !== undefined;
+}
