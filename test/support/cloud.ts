@@ -1,4 +1,5 @@
 /** A real cloud for tests: started by the launcher as a person would, on a folder and ports of its own. */
+
 import { spawn, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { createServer, type Server } from 'node:net';
@@ -8,6 +9,7 @@ import { parse, stringify } from 'yaml';
 import { systemClock } from '#common';
 import { withoutClientVariables } from '../../cli/client-variables.ts';
 import { quickly } from '../../common/testing/python-programs.ts';
+import { activeContainers } from '../../compute-hooks/drivers/container/layout.ts';
 import { powerOffGuests } from '../../compute-hooks/drivers/left-guests.ts';
 
 export const root = join(import.meta.dirname, '../..');
@@ -254,6 +256,9 @@ export class TestCloud {
   async remove(): Promise<void> {
     // They would outlive the cloud, and keep its networks in the way of the next.
     const guests = fs.globSync(['guests', 'guests-*', 'hosts/*/data/guests'], { cwd: this.data });
+    // A running cloud would tear containers down at the same time as the loop below.
+    if (guests.some((folder) => activeContainers(join(this.data, folder)).length > 0))
+      await this.pileus(['down', '--all', '--timeout', '0']);
     for (const folder of guests) await powerOffGuests(join(this.data, folder), systemClock);
     await this.down();
     clouds.delete(this);

@@ -248,7 +248,7 @@ const openLists: readonly OpenLists[] = [
       '/metric/v1': 'archive_policy archive_policy_rule capabilities resource resource_type',
       '/volume/v3': 'extensions os-availability-zone resource_filters types group_types',
       '/compute/v2.1':
-        'flavors flavors/detail os-availability-zone extensions os-floating-ip-pools',
+        'flavors flavors/detail os-availability-zone extensions os-floating-ip-pools os-hypervisor-types',
     },
   },
 ];

@@ -8,6 +8,7 @@ import { findProcess } from '#common/system/tools';
 import { memoryBytes } from '../../../compute-hooks/drivers/container/cgroups.ts';
 import { activeContainers } from '../../../compute-hooks/drivers/container/layout.ts';
 import { freePortBase, runOk } from '../../support/cloud.ts';
+import { ComputeProcess } from '../../support/compute-process.ts';
 import { unpackDebianPackage } from '../../support/programs.ts';
 import { Person } from '../dashboard/person.ts';
 import { ContainerCloud, serversPath } from './container-cloud.ts';
@@ -49,8 +50,8 @@ test('the dashboard offers containers, with only their images and actions', asyn
   await person.submit({ Name: 'clicked' });
   await person.row('clicked').getByText('Active', { exact: true }).waitFor();
   await person.link('clicked').click();
-  await person.page.getByRole('heading', { name: 'Details' }).waitFor();
-  expect(await person.page.getByRole('button', { name: /^Console$/ }).count()).toBe(0);
+  await person.button('Shut down').waitFor();
+  expect(await person.page.getByRole('button', { name: /^(Console|Rescue)/ }).count()).toBe(0);
   expect(person.faults).toEqual([]);
 });
 
@@ -259,6 +260,18 @@ describe('a system container', () => {
     const host = await runOk('sh', ['-c', 'cat /proc/mounts; losetup; ps axww']);
     expect(names.filter((name) => host.includes(name))).toEqual([]);
   });
+});
+
+test('a container on a compute-only host survives kill -9 of that role', async () => {
+  const host = await ComputeProcess.start(world.cloud, 'remote');
+  onTestFinished(() => host.stop());
+  const id = await world.server(await world.image(archives.system), { host: host.name });
+  expect(await world.shell(id, 'kept=yes; ip address show eth0')).toContain('inet 10.2.0.');
+  await host.killNine();
+  await host.again();
+  expect(await world.shell(id, 'echo $kept >/kept && sync /kept && cat /kept')).toBe('yes');
+  await world.deleteServers();
+  expect(activeContainers(join(host.data, 'guests'))).toEqual([]);
 });
 
 describe('figures', () => {
