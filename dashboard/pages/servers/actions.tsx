@@ -1,7 +1,6 @@
 /** The actions that a server's status allows. */
 
 import { act, deleteServer, flavors, renameServer, type Server } from '../../api/compute.ts';
-import { can } from '../../api/server-kinds.ts';
 import { operands, option } from '../../command-words.ts';
 import { type ActionList, deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
@@ -11,6 +10,7 @@ import { FormDialog, namingAction } from '../../components/form.tsx';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { go } from '../../routes.ts';
+import { can } from './server-kinds.ts';
 import { flavorText } from './server-state.tsx';
 
 interface Transition {

@@ -10,7 +10,6 @@ import {
 } from '../../api/compute.ts';
 import { images } from '../../api/images.ts';
 import { networks, securityGroups } from '../../api/network.ts';
-import { serverKinds, takesFlavor, takesImage } from '../../api/server-kinds.ts';
 import type { Priced } from '../../api/usage/costs.ts';
 import { operands, option, optional } from '../../command-words.ts';
 import { Commands } from '../../components/command.tsx';
@@ -22,6 +21,7 @@ import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { type Named, useCollection } from '../../live/collection.ts';
 import { queryParam } from '../../routes.ts';
+import { serverKinds, takesFlavor, takesImage } from './server-kinds.ts';
 import { flavorText } from './server-state.tsx';
 
 /** Choices that cannot be the name of a key pair. */

@@ -3,7 +3,6 @@
 import { useEffect } from 'preact/hooks';
 import { findServer } from '../../api/compute.ts';
 import { images } from '../../api/images.ts';
-import { can } from '../../api/server-kinds.ts';
 import { ActionButtons } from '../../components/actions.tsx';
 import { Copyable } from '../../components/copy.tsx';
 import { Card, Facts, isMissing, Page, PendingPage } from '../../components/layout.tsx';
@@ -18,6 +17,7 @@ import { go, place, replace } from '../../routes.ts';
 import { serverActions } from './actions.tsx';
 import { Addresses } from './address-section.tsx';
 import { CreateAgain, whyFailed } from './failure.tsx';
+import { can } from './server-kinds.ts';
 import { ServerLog } from './server-log.tsx';
 import { flavorText, ServerState } from './server-state.tsx';
 import { Snapshots } from './snapshots.tsx';

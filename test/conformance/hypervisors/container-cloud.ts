@@ -27,8 +27,8 @@ export class ContainerCloud {
     this.api = new ProjectClient(cloud);
   }
 
-  static async start(registries = ''): Promise<ContainerCloud> {
-    const compute = { hosts: 2, instancesPerProject: -1, coresPerProject: -1, cpuRatio: 64 };
+  static async start({ hosts = 1, registries = '' } = {}): Promise<ContainerCloud> {
+    const compute = { hosts, instancesPerProject: -1, coresPerProject: -1, cpuRatio: 64 };
     const settings = { image: { guest: false, registries }, cloud: { partPower: 6 }, compute };
     return new ContainerCloud(await TestCloud.start('containers', JSON.stringify(settings)));
   }

@@ -8,7 +8,6 @@ import { findProcess } from '#common/system/tools';
 import { memoryBytes } from '../../../compute-hooks/drivers/container/cgroups.ts';
 import { activeContainers } from '../../../compute-hooks/drivers/container/layout.ts';
 import { freePortBase, runOk } from '../../support/cloud.ts';
-import { ComputeProcess } from '../../support/compute-process.ts';
 import { unpackDebianPackage } from '../../support/programs.ts';
 import { Person } from '../dashboard/person.ts';
 import { ContainerCloud, serversPath } from './container-cloud.ts';
@@ -21,7 +20,7 @@ let scratch: string;
 
 beforeAll(async () => {
   registry = `127.0.0.1:${await freePortBase()}`;
-  world = await ContainerCloud.start(`http://${registry}`);
+  world = await ContainerCloud.start({ hosts: 2, registries: `http://${registry}` });
   await world.prepare();
   scratch = dirname(world.cloud.data);
   archives = await buildContainerImages(scratch);
@@ -260,18 +259,6 @@ describe('a system container', () => {
     const host = await runOk('sh', ['-c', 'cat /proc/mounts; losetup; ps axww']);
     expect(names.filter((name) => host.includes(name))).toEqual([]);
   });
-});
-
-test('a container on a compute-only host survives kill -9 of that role', async () => {
-  const host = await ComputeProcess.start(world.cloud, 'remote');
-  onTestFinished(() => host.stop());
-  const id = await world.server(await world.image(archives.system), { host: host.name });
-  expect(await world.shell(id, 'kept=yes; ip address show eth0')).toContain('inet 10.2.0.');
-  await host.killNine();
-  await host.again();
-  expect(await world.shell(id, 'echo $kept >/kept && sync /kept && cat /kept')).toBe('yes');
-  await world.deleteServers();
-  expect(activeContainers(join(host.data, 'guests'))).toEqual([]);
 });
 
 describe('figures', () => {

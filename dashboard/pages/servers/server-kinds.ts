@@ -1,8 +1,8 @@
 /** The kinds of server that this cloud can run, and the images and flavors of each. */
 
-import { Collection, type Named } from '../live/collection.ts';
-import { ask, type Flavor, type Server } from './compute.ts';
-import type { Image } from './images.ts';
+import { ask, type Flavor, type Server } from '../../api/compute.ts';
+import type { Image } from '../../api/images.ts';
+import { Collection, type Named } from '../../live/collection.ts';
 
 interface HypervisorType {
   readonly driver: string;
