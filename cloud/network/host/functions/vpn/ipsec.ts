@@ -41,6 +41,7 @@ interface History {
   isUp?: boolean;
   wasUp?: boolean;
   initiatedAtMs?: number;
+  wasSilent?: boolean;
   probedAtMs?: number;
   reason?: string | undefined;
 }
@@ -133,7 +134,10 @@ class IpsecDriver implements FunctionDriver<IpsecSpec> {
     // A peer that has restarted drops our packets silently. A rekeying finds that out before the next DPD message would.
     const mayProbe = nowMs - (history.probedAtMs ?? -Infinity) > probeEveryMs;
     const silent = children.find(isUnanswered);
-    if (silent !== undefined && mayProbe && tunnel.dpdIntervalS > 0) {
+    // The first packet after a pause is unanswered too, for one round trip.
+    const { wasSilent } = history;
+    history.wasSilent = silent !== undefined;
+    if (silent !== undefined && wasSilent && mayProbe && tunnel.dpdIntervalS > 0) {
       history.probedAtMs = nowMs;
       await this.ask({ name: 'rekey', message: { 'child-id': String(silent.uniqueid) } });
     }
