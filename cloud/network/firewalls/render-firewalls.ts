@@ -16,7 +16,9 @@ import { filtersOf } from './filters.ts';
 import { type Block, blocksOf } from './matches.ts';
 import { type Direction, exemptionsOf, type Scope, scopesOf } from './scopes.ts';
 
-const priorities = { named: 2_000, unguarded: 1_100, remaining: 1_050 };
+const priorities = { named: 2_000, unguarded: 1_100, remaining: 1_010 };
+/** Conjunctions of one priority share flows, whose actions must fit one OpenFlow message, so scopes are spread over several. */
+const prioritySpread = 90;
 /** Lifts the ACLs of security groups just above `priorities.unguarded`. */
 const copyOffset = 100;
 const namedProtocols = '(tcp || udp || icmp)';
@@ -76,8 +78,9 @@ function aclOf(
   const through = macs.length === 0 ? [] : [`${router} == {${macs.join(', ')}}`];
   return {
     direction,
-    // Where two groups block a packet, `deny` wins.
-    priority: priorities[protocol === null ? 'remaining' : 'named'] + Number(action === 'deny'),
+    priority:
+      priorities[protocol === null ? 'remaining' : 'named'] +
+      (Number.parseInt(scope.id.slice(-6), 16) % prioritySpread),
     match: [`${port} == @${name}`, ...through, match].join(' && '),
     action: action === 'deny' ? 'drop' : 'reject',
   };
