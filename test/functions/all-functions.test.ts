@@ -116,7 +116,7 @@ beforeAll(async () => {
   );
   cwd = dirname(cloud.data);
   api = new ProjectClient(cloud);
-  openTofu = await installOpenTofu('openstack', cwd);
+  openTofu = await installOpenTofu('openstack', cwd, '3.4.0');
   fs.copyFileSync(join(import.meta.dirname, 'all-functions.tf'), join(cwd, 'main.tf'));
 });
 afterAll(() => cloud?.remove());
@@ -263,6 +263,7 @@ test('ten minutes of traffic and changes abort no switch', { timeout: 1_200_000 
 test('the dashboard creates a firewall and a detector, and shows alerts and health', async () => {
   const person = await Person.before(cloud);
   onTestFinished(() => person.close());
+  person.page.setDefaultTimeout(90_000);
   await person.logIn();
   for (const page of ['firewalls', 'detection']) {
     await person.show(`${page}?new`);

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { run, runOk } from './cloud.ts';
 
 /** Shared by all checkouts. Delete it to get the newest versions. */
@@ -97,15 +97,13 @@ export interface OpenTofu {
 export async function installOpenTofu(
   provider: keyof typeof providerSources,
   folder: string,
+  /** A version to build from source, where conda-forge's is too old. */
+  release?: string,
 ): Promise<OpenTofu> {
   const name = `terraform-provider-${provider}`;
   const prefix = await installPrograms({ conda: ['opentofu', name] });
-  const [record = ''] = fs.globSync(join(prefix, 'conda-meta', `${name}-*.json`));
-  const { version, files }: { version: string; files: string[] } = JSON.parse(
-    fs.readFileSync(record, 'utf8'),
-  );
-  const binary = files.find((file) => file.split('/').at(-1)?.startsWith(name));
-  if (binary === undefined) throw new Error(`The package ${name} in ${prefix} has no provider`);
+  const { version, binary } =
+    release === undefined ? packagedProvider(prefix, name) : await buildProvider(provider, release);
   const mirror = join(folder, 'provider-mirror');
   const platform = `linux_${process.arch === 'x64' ? 'amd64' : process.arch}`;
   const target = join(
@@ -116,7 +114,7 @@ export async function installOpenTofu(
     platform,
   );
   fs.mkdirSync(target, { recursive: true });
-  fs.symlinkSync(join(prefix, binary), join(target, `${name}_v${version}`));
+  fs.symlinkSync(binary, join(target, `${name}_v${version}`));
   const configuration = join(folder, 'tofurc');
   fs.writeFileSync(
     configuration,
@@ -126,6 +124,32 @@ export async function installOpenTofu(
     program: join(prefix, 'bin/tofu'),
     env: { TF_CLI_CONFIG_FILE: configuration, TF_IN_AUTOMATION: '1', TF_INPUT: '0' },
   };
+}
+
+function packagedProvider(prefix: string, name: string) {
+  const [record = ''] = fs.globSync(join(prefix, 'conda-meta', `${name}-*.json`));
+  const { version, files }: { version: string; files: string[] } = JSON.parse(
+    fs.readFileSync(record, 'utf8'),
+  );
+  const binary = files.find((file) => file.split('/').at(-1)?.startsWith(name));
+  if (binary === undefined) throw new Error(`The package ${name} in ${prefix} has no provider`);
+  return { version, binary: join(prefix, binary) };
+}
+
+async function buildProvider(provider: keyof typeof providerSources, version: string) {
+  const name = `terraform-provider-${provider}`;
+  const GOBIN = join(cache, `${name}-${version}`);
+  const binary = join(GOBIN, name);
+  if (fs.existsSync(binary)) return { version, binary };
+  const hasGo = (await run('sh', ['-c', 'command -v go'])).code === 0;
+  const go = hasGo ? 'go' : join(await installPrograms({ conda: ['go'] }), 'bin/go');
+  const module = `github.com/${dirname(providerSources[provider])}/${name}/v${Number.parseInt(version, 10)}@v${version}`;
+  // Without optimization it compiles faster.
+  await runOk(go, ['install', '-gcflags=all=-N -l -dwarf=false', '-ldflags=-s', module], {
+    env: { ...proxyVariables, GOBIN, CGO_ENABLED: '0', GOGC: '400' },
+    timeoutMs: 850_000,
+  });
+  return { version, binary };
 }
 
 /** Unpacks a Debian package into `folder`. Installing a server's package would start it as a system service. */
