@@ -155,6 +155,12 @@ test('it filters a VLAN network, where hosts route with MACs of their own', asyn
   await becomes('timed out', net.client, server, 81);
   expect(await probe(net.client, server)).toBe('open');
   expect(await probe(server, net.client)).toBe('timed out');
+  for (let count = 0; count < 3; count++) {
+    const router = await net.make('routers', 'router', {});
+    const port_id = await net.make('ports', 'port', { network_id: site.id('v') });
+    await net.call('PUT', `routers/${router}/add_router_interface`, { port_id });
+    expect(await probe(net.client, server, 81), 'with further routers').toBe('timed out');
+  }
 });
 
 test('a policy of 100 rules adds a bounded number of flows', async () => {

@@ -6,7 +6,9 @@
  *  3. blocked packets of the remaining protocols, which OVN could otherwise match only by listing all 253;
  *  4. the security groups.
  */
+
 import { versionOf } from '../addresses/ip.ts';
+import type { Port } from '../model/documents.ts';
 import type { Desired, DesiredRow } from '../ovn/desired.ts';
 import type { Model } from '../ovn/model.ts';
 import { groupName } from '../ovn/render-groups.ts';
@@ -41,9 +43,14 @@ export function renderFirewalls(desired: Desired, model: Model): void {
       if (ports.length === 0) continue;
       for (const key of ports) filtered.add(key);
       const name = groupName(`fw-${scope.id}`);
+      const routers = { egress: scope.interfaces, ingress: sendersOf(desired, model, scope) };
       const acls = (['ingress', 'egress'] as const).flatMap((side) =>
         blocked(desired, model, { group, scope, side }).map(
-          (block) => [`${side} ${block.digest}`, aclOf(block, { name, scope, side })] as const,
+          (block) =>
+            [
+              `${side} ${block.digest}`,
+              aclOf(block, { name, scope, side }, routers[side]),
+            ] as const,
         ),
       );
       addGroup(desired, { name, ports, subject }, new Map(acls));
@@ -69,12 +76,24 @@ function blocked(
   return blocksOf(group, 'closed', []) ?? [];
 }
 
+/** A routed frame crosses a physical network with its host's MAC. The receiving host restores that of any one router on the network. */
+function sendersOf(desired: Desired, model: Model, { interfaces, ports }: Scope): Port[] {
+  if (interfaces.length === 0) return [];
+  const others = ports.filter(
+    ({ id, network_id }) =>
+      desired.rows.get(`port ${id}`)?.columns.type === 'router' &&
+      model.network.get(network_id)?.['provider:physical_network'] != null,
+  );
+  return [...new Set([...interfaces, ...others])];
+}
+
 function aclOf(
   { action, protocol, match }: Block,
   { name, scope, side }: { name: string; scope: Scope; side: Direction },
+  routers: readonly Port[],
 ): DesiredRow['columns'] {
   const { direction, port, router } = sides[side];
-  const macs = scope.interfaces.map((one) => one.mac_address).sort();
+  const macs = routers.map((one) => one.mac_address).sort();
   const through = macs.length === 0 ? [] : [`${router} == {${macs.join(', ')}}`];
   return {
     direction,
