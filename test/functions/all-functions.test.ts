@@ -89,14 +89,14 @@ async function boot(name: string, ip_address: string, services: Readonly<Record<
   return { id, portId: String(port.id), address: String(floating.floating_ip_address) };
 }
 
-/** Returns the path of a new first rule of the guide's ingress policy. */
-async function insertRule(rule: object): Promise<string> {
+/** Returns the path of a new first rule of a policy. */
+async function insertRule(policyName: string, rule: object): Promise<string> {
   const { id } = await create(`${net}/fwaas/firewall_rules`, 'firewall_rule', {
     protocol: 'tcp',
     action: 'allow',
     ...rule,
   });
-  const policy = await idOf(`${net}/fwaas/firewall_policies?name=incoming`);
+  const policy = await idOf(`${net}/fwaas/firewall_policies?name=${policyName}`);
   await api.call('PUT', `${net}/fwaas/firewall_policies/${policy}/insert_rule`, {
     firewall_rule_id: id,
   });
@@ -146,20 +146,11 @@ test('guests reach each other through them', async () => {
     await expect.poll(() => ask(office.address, port), slowly).toBe('200');
 });
 
-test('the guides protect and watch a server, and an alert raises an alarm', async () => {
-  expect(await follow('firewalls', 'Protect a network', 'Block an address')).toContain('ACTIVE');
-  const printed = await follow(
-    'intrusion-detection',
-    'Watch a server',
-    'Receive alerts',
-    'Signatures',
-  );
-  expect(printed).toContain(`"server_id": "${app.id}"`);
-  expect(await shell('openstack alarm show intrusion -f value -c state', {})).toMatch(/^alarm/);
-});
-
 test('a firewall rule cuts an open connection within a second', async () => {
-  const rule = await insertRule({ destination_port: relayed.echo });
+  const rule = await insertRule('office', {
+    destination_ip_address: '10.2.0.50',
+    destination_port: relayed.echo,
+  });
   const timesMs: number[] = [];
   for (let round = 0; round < 5; round++) {
     await api.call('PUT', rule, { firewall_rule: { action: 'allow' } });
@@ -179,6 +170,18 @@ test('a firewall rule cuts an open connection within a second', async () => {
     }
   }
   expectWithinSecond('rule requested to last echo', timesMs);
+});
+
+test('the guides protect and watch a server, and an alert raises an alarm', async () => {
+  expect(await follow('firewalls', 'Protect a network', 'Block an address')).toContain('ACTIVE');
+  const printed = await follow(
+    'intrusion-detection',
+    'Watch a server',
+    'Receive alerts',
+    'Signatures',
+  );
+  expect(printed).toContain(`"server_id": "${app.id}"`);
+  expect(await shell('openstack alarm show intrusion -f value -c state', {})).toMatch(/^alarm/);
 });
 
 test('a request becomes an alert in the journal within a second', async () => {
@@ -236,13 +239,13 @@ test('ten minutes of traffic and changes abort no switch', { timeout: 1_200_000 
     ['VPN to balancer', office.address, relayed.balancer],
   ] as const;
   for (const [, host, port] of paths) await expect.poll(() => ask(host, port), slowly).toBe('200');
-  const rule = await insertRule({ action: 'deny', source_ip_address: '192.0.2.0' });
+  const rule = await insertRule('incoming', { action: 'deny', source_ip_address: '192.0.2.0' });
   const outcomes: Record<string, number> = {};
   let isRunning = true;
   const traffic = paths.map(async ([name, host, port], at) => {
     for (let count = 0; isRunning; count++) {
       // Reusing a source port after about half a minute provokes the abort of decision 14.
-      const localPort = 28_000 + at * 100 + (count % 64);
+      const localPort = 61_000 + at * 100 + (count % 64);
       const [status] = await Promise.all([ask(host, port, { localPort }), sleep(500)]);
       outcomes[`${name}: ${status}`] = (outcomes[`${name}: ${status}`] ?? 0) + 1;
     }
