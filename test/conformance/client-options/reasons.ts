@@ -20,7 +20,11 @@ export const reasons: readonly Reason[] = [
     what: 'network log, network loggable, network segment, network meter, network l3 conntrack, local ip',
     why: 'the whole verb is refused, which is tried by network-client.test.ts',
   },
-  { which: /^(firewall|taas|tap) /, what: 'firewall, tap', why: 'tried by all-functions.test.ts' },
+  {
+    which: /^(firewall|taas|tap) /,
+    what: 'firewall, tap',
+    why: 'all-functions.test.ts runs the commands of their guides',
+  },
   { which: /^vpn /, what: 'vpn', why: 'its verbs are tried by vpn-clients.test.ts' },
   {
     which: /^compute agent /,
