@@ -86,6 +86,8 @@ export function firewallPolicyActions(core: NetworkCore): Route<Caller>[] {
             asker,
           );
           enforceChange(resource, 'update', target, new Set(), asker);
+          const ids = [request.body.firewall_rule_id];
+          await checkReferences(core, tx, { user: document, kind: 'firewall_rule', ids, asker });
           const changes = { audited: false, firewall_rules: edit(document, request.body) };
           const policy = await core.update(tx, 'firewall_policy', document, changes);
           await announce(core, tx, resource, policy, asker, 'update');
