@@ -24,7 +24,7 @@ export interface NbdServerOptions {
   readonly net: Net;
   readonly clock: Clock;
   readonly log: Logger;
-  readonly metrics?: Metrics;
+  readonly metrics?: Metrics | undefined;
   /** Without it STARTTLS is refused. */
   readonly tls?: NbdTls;
 }

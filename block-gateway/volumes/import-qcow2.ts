@@ -34,6 +34,8 @@ export async function importQcow2(
   const path = joinPath(tmpdir(), `pileus-import-${name}.sock`);
   const server = createNbdServer({
     ...options,
+    // The caller's options may carry the registry, in which the gateway's own server already counts.
+    metrics: undefined,
     net,
     exports: {
       find: async (asked) =>
