@@ -81,7 +81,10 @@ export class StackValues {
   }
 
   private async answer({ resource, path }: Question): Promise<Value> {
-    if (this.willChange(resource, path === null ? 'reference' : 'attribute'))
+    if (
+      this.willChange(resource, path === null ? 'reference' : 'attribute') ||
+      (this.willChange(resource, 'attribute') && this.liveOf(resource).type.isReferenceMutable)
+    )
       throw new Unknown(`The resource ${resource}`);
     return path === null ? this.reference(resource) : await this.attribute(resource, path);
   }

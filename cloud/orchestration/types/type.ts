@@ -290,6 +290,8 @@ export interface ResourceType {
   renews?(before: ValueMap, after: ValueMap, find: Configs['find']): Promise<boolean>;
   /** What `get_resource` stands for; the physical id unless said. */
   reference?(thing: Resource): Value;
+  /** An update in place can change its reference. */
+  readonly isReferenceMutable?: boolean;
   /** `path` is what will be selected of the answer. */
   attribute?(thing: Resource, name: string, path: readonly Value[]): Promise<Value>;
   /** Attributes that are not named above are asked for, too. */

@@ -113,6 +113,9 @@ export function interfaceOf(source: string): TemplateInterface {
   return { properties: schemaOf(template), attributes: Object.fromEntries(attributes) };
 }
 
+/** The output that `get_resource` returns in place of the nested stack's ID. */
+const idOutput = 'OS::stack_id';
+
 /** A type that a template is. */
 export function templateType(
   name: string,
@@ -123,12 +126,22 @@ export function templateType(
     template: source,
     parameters: properties,
   });
+  const hasOwnId = Object.hasOwn(offered.attributes, idOutput);
+  const converge = async (thing: Resource, takesId: boolean): Promise<Progress> => {
+    const progress = await settle(thing, within(thing.properties));
+    if (!progress.done || !takesId) return progress;
+    const reference = at(await thing.nested.outputs(idOutput), idOutput) ?? null;
+    return { ...progress, data: { ...progress.data, reference } };
+  };
   return {
     name,
     ...offered,
-    ...stackActs((thing) => settle(thing, within(thing.properties))),
+    ...stackActs((thing) => converge(thing, hasOwnId)),
+    // A resource that was created without the output keeps its reference, since a new one would replace its dependents.
+    update: (thing) => converge(thing, thing.data.reference !== undefined),
     within,
-    reference: ({ physicalId }) => physicalId ?? null,
+    isReferenceMutable: hasOwnId,
+    reference: ({ physicalId, data }) => data.reference ?? physicalId ?? null,
     attribute: async (thing, attribute) => {
       try {
         return at(await thing.nested.outputs(attribute), attribute) ?? null;
