@@ -131,7 +131,7 @@ export class Guests {
         pending.push(attempt);
         await Promise.all([
           sleep(40),
-          Promise.race([attempt, sleep(seen.length === 0 ? 150 : 1_000)]),
+          Promise.race([attempt, sleep(seen.some(({ name }) => name) ? 1_000 : 150)]),
         ]);
       }
     };

@@ -35,6 +35,7 @@ const monitor: ResourceType = {
   create: async ({ id }) => done({ physicalId: id }),
   update: async () => done(),
   remove: async () => done(),
+  isReferenceMutable: true,
   reference: ({ properties }) => properties,
 };
 

@@ -14,7 +14,7 @@ import {
   type Property,
   text,
 } from '../schema.ts';
-import { type Act, type Progress, type ResourceType, waiting } from '../type.ts';
+import { type Act, done, type Progress, type ResourceType } from '../type.ts';
 
 export const lbaas = '/v2/lbaas';
 export const enabled = { admin_state_up: boolean({ ...inPlace, default: true }) };
@@ -32,8 +32,7 @@ export function onceActive(shown: ValueMap | undefined, progress: Progress): Pro
   const { provisioning_status: status = 'ACTIVE', status_reason: reason } = shown;
   if (status === 'ERROR')
     throw unready('load balancer', reason ? `in ERROR (${textOf(reason)})` : 'in ERROR');
-  const { done: _, ...kept } = progress;
-  return status === 'ACTIVE' ? progress : waiting({ ...kept, progress: { isSent: true } });
+  return { ...progress, done: status === 'ACTIVE' };
 }
 
 export function octaviaType(declared: Omit<Entity, 'body'>): ResourceType {
@@ -55,9 +54,8 @@ export function octaviaType(declared: Omit<Entity, 'body'>): ResourceType {
   const awaited =
     (act: Act): Act =>
     async (thing) => {
-      const progress: Progress = thing.progress.isSent ? { done: true } : await act(thing);
-      const physicalId = progress.physicalId ?? thing.physicalId;
-      return onceActive(await type.show?.({ ...thing, physicalId }), progress);
+      if (thing.progress.isSent) return onceActive(await type.show?.(thing), done());
+      return { ...(await act(thing)), done: false, progress: { isSent: true } };
     };
   return {
     ...type,

@@ -26,8 +26,11 @@ export class ProxyDriver implements FunctionDriver<ProxySpec> {
 
   async apply(spec: ProxySpec, before: ProxySpec | undefined): Promise<void> {
     const { sandbox } = this;
-    if (before === undefined) this.counted = [];
+
     if (!(await this.runs(spec))) await this.reload(spec, before ?? spec);
+    // Also after a reload that outlasted its deadline.
+    if (before === undefined || digestOf(before) !== digestOf(spec)) this.counted = [];
+    await this.saveStates('');
     if (spec.address !== null)
       await sandbox.tool('ip', 'address', 'replace', spec.address, 'dev', 'vip');
     // A client in a member's subnet arrives on `vip`, which strict reverse path filtering would drop.
@@ -63,8 +66,6 @@ export class ProxyDriver implements FunctionDriver<ProxySpec> {
         );
       await clock.sleep(reloadPollMs);
     } while (!(await this.runs(spec)));
-    this.counted = [];
-    await this.saveStates('');
   }
 
   /** A new worker takes all servers for healthy. A saved state also overrides settings, so changed servers are left out. */
