@@ -14,7 +14,7 @@ export const hypervisorRows: string[][] = [
   [
     'Xen through libvirt',
     'partly',
-    "the driver has started an HVM domain under Debian's Xen 4.17 in QEMU; the guest's boot has not been seen to finish",
+    "Debian's Xen 4.17 in QEMU, with the driver and no cloud. An HVM guest runs a boot sector. The guest image boots from its volume, sends frames, pauses and takes a volume as a PV guest with direct kernel boot, because Linux under HVM was too slow to emulate",
   ],
   [
     'ESXi through libvirt',

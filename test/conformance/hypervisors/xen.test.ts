@@ -9,7 +9,7 @@ import { root, runOk } from '../../support/cloud.ts';
 import { cacheFolder } from '../../support/programs.ts';
 import { bundleCheck, xenArguments } from './xen/xen-machine.ts';
 
-test('the guest image runs as an HVM guest of Xen', { timeout: 3_600_000 }, async () => {
+test('Xen runs the guest image, and boots an HVM guest from its disk', async () => {
   ensurePackages(
     [...packagesFor.libvirt, ...packagesFor.guest, 'libvirt-daemon', 'iproute2'],
     'the Xen test',
@@ -19,6 +19,8 @@ test('the guest image runs as an HVM guest of Xen', { timeout: 3_600_000 }, asyn
   await runOk(join(import.meta.dirname, 'xen/build.sh'), ['.'], options);
   await runOk(join(root, 'tools/guest-image/build.sh'), ['guest.qcow2'], options);
   await runOk('qemu-img', ['convert', '-O', 'raw', 'guest.qcow2', 'guest.raw'], options);
+  for (const files of ['vmlinuz guest-kernel', 'initrd.gz guest-initrd'])
+    await runOk('debugfs', ['-R', `dump /boot/${files}`, 'guest.raw'], options);
   fs.copyFileSync(process.execPath, join(folder, 'node'));
   await bundleCheck(folder);
 
@@ -34,5 +36,5 @@ test('the guest image runs as an HVM guest of Xen', { timeout: 3_600_000 }, asyn
       machine.stdin.write('/share/node --jitless /share/in-dom0.mjs; echo status=$?\n');
     if (/status=\d/.test(line)) break;
   }
-  expect(printed.slice(-4_000)).toMatch(/passed: remove\s+status=0/);
+  expect(printed.slice(-4_000)).toMatch(/passed: HVM\s+status=0/);
 });

@@ -1,18 +1,36 @@
-/** Runs in dom0: takes the guest image through the libvirt driver, and prints each check that passed. */
+/** Runs in dom0: takes two guests through the libvirt driver, and prints each check that passed. */
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { silentLogger, systemClock } from '#common';
 import type { GuestDisk } from '../../../../compute-hooks/drivers/driver.ts';
-import { LocalLibvirt } from '../../../../compute-hooks/drivers/libvirt/local-libvirt.ts';
+import {
+  LocalLibvirt,
+  type LocalOptions,
+} from '../../../../compute-hooks/drivers/libvirt/local-libvirt.ts';
 
 const id = '00000000-0000-4000-8000-000000000001';
 const never = new AbortController().signal;
 const sh = (command: string) => execSync(command, { encoding: 'utf8' });
 const passed = (what: string) => process.stdout.write(`passed: ${what}\n`);
 
-const openDriver = () =>
-  new LocalLibvirt({
+/** Under nested emulation the BIOS needs many minutes to read a kernel, so Xen loads the image's kernel into a PV domain. */
+class DirectBoot extends LocalLibvirt {
+  protected override writeXml(guest: string, xml: string): string {
+    const boot = '<kernel>/share/guest-kernel</kernel><initrd>/share/guest-initrd</initrd>';
+    const os = `<os><type>xen</type>${boot}<cmdline>console=hvc0 quiet mitigations=off cryptomgr.notests</cmdline></os>`;
+    return super.writeXml(
+      guest,
+      xml.replace(/<os>.*<\/features>/, os).replace(/<serial .*<\/serial>/, ''),
+    );
+  }
+}
+
+/** It writes `OK` to the serial port and halts. */
+const bootSector = Buffer.from(`${'baf803b04feeb04beefaf4'.padEnd(1020, '0')}55aa`, 'hex');
+
+const openDriver = (Driver = LocalLibvirt<LocalOptions>) =>
+  new Driver({
     folder: '/tmp/guests',
     uri: 'xen:///system',
     pollMs: 3_600_000,
@@ -41,7 +59,7 @@ async function until(isDone: () => Promise<boolean> | boolean): Promise<void> {
 }
 
 async function main(): Promise<void> {
-  const first = openDriver();
+  const first = openDriver(DirectBoot);
   const { type, version, problem } = await first.facts();
   assert.equal(problem, undefined);
   passed(`${type} ${version}`);
@@ -55,20 +73,10 @@ async function main(): Promise<void> {
     vnetHeader: false,
     enter: [],
   };
-  await first.start(
-    {
-      id,
-      name: 'guest',
-      vcpus: 1,
-      memoryMib: 160,
-      disks: [serve('root', 0)],
-      ports: [port],
-      configDrive: undefined,
-    },
-    never,
-  );
+  const spec = { id, name: 'guest', vcpus: 1, memoryMib: 160, configDrive: undefined };
+  await first.start({ ...spec, disks: [serve('root', 0)], ports: [port] }, never);
   passed('start');
-  await until(async () => (await first.consoleLog(id, 2 ** 16)).includes('pileus-guest ready'));
+  await until(() => fs.readFileSync(`/tmp/guest-${id}.log`).includes('pileus-guest ready'));
   passed('boot');
   assert.match(sh('bridge fdb show br port0'), /fa:16:3e:00:00:01 dev vif/);
   passed('network');
@@ -94,6 +102,12 @@ async function main(): Promise<void> {
   );
   assert.deepEqual([await driver.list(), sh('losetup --all')], [[], '']);
   passed('remove');
+
+  fs.writeFileSync('/tmp/sector.raw', Buffer.concat([bootSector], 2 ** 20));
+  await driver.start({ ...spec, disks: [serve('sector', 0)], ports: [] }, never);
+  await until(async () => (await driver.consoleLog(id, 100)).includes('OK'));
+  await driver.remove(id);
+  passed('HVM');
   await driver.close();
 }
 
