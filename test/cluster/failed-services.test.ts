@@ -109,7 +109,7 @@ test('a bad backup-targets.yaml, a broken monitor and a port in use', async () =
     monitors: 'failed',
     dashboard: 'failed',
     compute: 'volume',
-    baremetal: 'compute',
+    baremetal: 'volume',
     orchestration: 'volume',
   });
   const cause = /service volume failed to start: .*backup-targets.yaml: expected names/;
@@ -150,6 +150,7 @@ test('volumes and storage nodes work without images and networks; what needs an 
     image: 'failed',
     'host-registry': 'failed',
     network: 'host-registry',
+    'load-balancer': 'host-registry',
     compute: 'image',
     baremetal: 'image',
     orchestration: 'image',
