@@ -44,6 +44,7 @@ export async function startRedfishMachine(libvirtd: Libvirtd) {
       <rng model="virtio"><backend model="random">/dev/urandom</backend></rng>
     </devices></domain>`,
   );
+  fs.writeFileSync(file('console'), '');
   await libvirtd.virsh('define', file('machine.xml'));
   // The emulator keeps virtual media there.
   await libvirtd.virsh('pool-create-as', 'default', 'dir', '--target', file('media'), '--build');
