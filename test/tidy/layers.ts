@@ -29,7 +29,7 @@ const layerOf: Readonly<Record<string, number>> = {
   cli: 6,
 };
 
-/** Neighbours of a layer that one may stand on the other: the dialects of the front door render the object service, and balancers are made of networks. */
+/** Imports allowed within a layer: S3 and Swift use the object service, and load balancers use networks. */
 const over: Readonly<Record<string, string>> = {
   proxy: 'objects',
   'cloud/balancer': 'cloud/network',

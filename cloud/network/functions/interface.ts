@@ -73,7 +73,7 @@ export interface InstanceStatus extends FunctionInstance {
   readonly reason: string | undefined;
   /** Whether a daemon serves some version, possibly an earlier one. */
   readonly isServing: boolean;
-  /** A daemon's counters begin anew when this or the host changes. */
+  /** A daemon's counters are reset when this or the host changes. */
   readonly restarts: number;
   /** The last `Observation.state`; undefined while no daemon answers. It comes from a host, so check its shape. */
   readonly state: unknown;

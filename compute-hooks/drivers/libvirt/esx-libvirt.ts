@@ -97,7 +97,7 @@ export class EsxLibvirt extends Libvirt<EsxOptions> {
     return names.length > 0;
   }
 
-  /** The bridges are created anew after this machine restarts. */
+  /** The bridges are recreated after this machine restarts. */
   protected async maintain(id: string): Promise<void> {
     for (const { device, bridge } of this.linksOf(id)) {
       const members = ifThere(() => fs.readdirSync(`/sys/class/net/${bridge}/brif`));
