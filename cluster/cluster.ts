@@ -30,6 +30,8 @@ export interface ClusterParts {
   readonly salt: Buffer;
   /** 32 bits, different for every process and every start of one: take it at random. */
   readonly coordinator: number;
+  /** The device slice of new blobs; 0 by default. */
+  readonly blobSlice?: () => number;
   readonly clock: Clock;
   readonly random: Random;
   readonly settings: ClusterSettings;
@@ -78,6 +80,7 @@ export function createCluster(parts: ClusterParts): Cluster {
     hasher: new KeyHasher(parts.salt),
     // The last one is nobody's: it marks rows that have moved.
     versions: new HybridClock(parts.clock, Math.min(parts.coordinator, movedCoordinator - 1)),
+    blobSlice: parts.blobSlice ?? (() => 0),
     wheel,
     clock: parts.clock,
     random: parts.random,

@@ -25,6 +25,7 @@ export interface CoreParts {
   readonly settings: ClusterSettings;
   readonly log: Logger;
   readonly metrics: Metrics;
+  readonly blobSlice: () => number;
 }
 
 const oneMachine = new FailureDomains();
@@ -40,6 +41,7 @@ export class Core {
   readonly random: Random;
   readonly settings: ClusterSettings;
   readonly log: Logger;
+  readonly blobSlice: () => number;
   readonly counters: Counters;
   readonly streamLag: StreamLag;
   private readonly replicas = new Map<number, Replica>();
@@ -61,6 +63,7 @@ export class Core {
       totalBytes: 0,
     };
     this.log = parts.log;
+    this.blobSlice = parts.blobSlice;
     this.counters = createCounters(parts.metrics);
     for (const [device, service] of parts.devices) this.addReplica(device, service);
   }

@@ -1,12 +1,13 @@
 /** Blob ids and their place. */
-import { Failure, type Random, randomHex } from '#common';
-import { type BlobKey, blobBytesMax } from '#wire';
+import { Failure, randomHex } from '#common';
+import { type BlobKey, blobBytesMax, blobIdInSlice } from '#wire';
+import type { Core } from '../core.ts';
 import type { KeyHasher } from '../key-hash.ts';
 
 const idPattern = /^[0-9a-f]{32}$/;
 
-export function newBlobId(random: Random): string {
-  return randomHex(random, 16);
+export function newBlobId({ random, blobSlice }: Pick<Core, 'random' | 'blobSlice'>): string {
+  return blobIdInSlice(randomHex(random, 16), blobSlice());
 }
 
 export function blobKeyOf(hasher: KeyHasher, id: string): BlobKey {

@@ -128,7 +128,7 @@ export class ReplicatedBlobs implements Blobs {
   }
 
   private keyFor(options: BlobOptions): BlobKey {
-    return blobKeyOf(this.core.hasher, options.id ?? newBlobId(this.core.random));
+    return blobKeyOf(this.core.hasher, options.id ?? newBlobId(this.core));
   }
 
   private readAhead(key: BlobKey, at: number, end: number): Promise<Buffer> | undefined {

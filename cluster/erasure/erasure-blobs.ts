@@ -172,7 +172,7 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
       const message = 'A blob with a preset ID or a fence cannot be erasure-coded. Use replication';
       throw new Failure('invalid', 'bad-code', message);
     }
-    const stem = newBlobId(this.core.random);
+    const stem = newBlobId(this.core);
     return { id: codedId(stem, code), code, hash: this.core.hasher.ofBlob(stem) };
   }
 

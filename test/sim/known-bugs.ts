@@ -159,7 +159,7 @@ export const bugs: readonly Bug[] = [
   {
     name: 'bodies of two versions share an id, and their fragments mix',
     file: 'cluster/erasure/erasure-blobs.ts',
-    from: 'const stem = newBlobId(this.core.random);',
+    from: 'const stem = newBlobId(this.core);',
     to: "const stem = Math.floor(this.core.clock.monotonicMs() / 600_000).toString(16).padStart(32, '0');",
   },
   {
