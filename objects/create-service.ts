@@ -59,6 +59,8 @@ export interface ObjectServiceOptions {
   readonly withoutShards?: () => readonly string[] | undefined;
   /** API nodes over the same tables whose program cannot read object row version 4. While there are any, versions are not changed. */
   readonly withoutVersionHeads?: () => readonly string[];
+  /** Over how many device slices busy containers are spread. Must be 1 until all nodes have the ability `device-slices`. */
+  readonly slices?: () => number;
   /** For tests: all services over the same tables must agree on it. */
   readonly mapLifeMs?: number;
   /** Storage and API nodes without the ability `container-epochs`; undefined where this process cannot know. While there are any, changes wait instead of fencing. */
@@ -88,12 +90,18 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     log,
     mapLifeMs: lifeMs,
     rowsMax: settings.shardRowsMax,
+    requestsMax: settings.shardRequestsPerSecondMax,
+    slices: given.slices ?? (() => 1),
     withoutShards: given.withoutShards ?? (() => []),
   });
   const options = {
     ...given,
     sole,
-    tables: new SpreadTables(given.tables, shardMaps, { onWrite: shards.noteWrite, sole }),
+    tables: new SpreadTables(given.tables, shardMaps, {
+      onWrite: shards.noteWrite,
+      onRequest: shards.noteRequest,
+      sole,
+    }),
   };
   const garbage = new BlobGarbage(options);
   const cache = new ContainerCache(options.clock, fences, {

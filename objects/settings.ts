@@ -78,6 +78,14 @@ export const objectSettings = declareSettings({
     about:
       'Number of objects per shard above which a container is resharded automatically. Shards are merged when it shrinks. 0 disables automatic resharding.',
   },
+  shardRequestsPerSecondMax: {
+    type: 'integer',
+    default: 50,
+    min: 0,
+    max: 1_000_000,
+    about:
+      'Requests a second in one worker above which a container is resharded over all workers. Applies only with several workers. 0 disables it.',
+  },
   containerCacheMax: {
     type: 'integer',
     default: 10_000,

@@ -21,9 +21,7 @@ export type RowLetter =
   | 'w'
   | 'x';
 
-const version = 1;
-
-export function encodeJsonRow(letter: RowLetter, value: unknown): Buffer {
+export function encodeJsonRow(letter: RowLetter, value: unknown, version = 1): Buffer {
   const text = JSON.stringify(value);
   const meta = Buffer.allocUnsafe(2 + Buffer.byteLength(text));
   meta[0] = letter.charCodeAt(0);
@@ -37,9 +35,11 @@ export class JsonRow {
   readonly values: Readonly<Record<string, unknown>>;
   private readonly letter: RowLetter;
 
-  constructor(letter: RowLetter, meta: Buffer) {
+  constructor(letter: RowLetter, meta: Buffer, versionMax = 1) {
     this.letter = letter;
-    if (meta[0] !== letter.charCodeAt(0) || meta[1] !== version) throw this.malformed('magic');
+    const version = meta[1] ?? 0;
+    if (meta[0] !== letter.charCodeAt(0) || version < 1 || version > versionMax)
+      throw this.malformed('magic');
     let parsed: unknown;
     try {
       parsed = JSON.parse(meta.toString('utf8', 2, meta.length));

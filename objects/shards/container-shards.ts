@@ -1,11 +1,11 @@
 /** The sharding interface for operators and background workers. */
 import type { Tables } from '#cluster';
-import type { BackgroundWork, Clock, Logger, Random } from '#common';
+import type { BackgroundWork } from '#common';
 import type { Container } from '../containers/container-service.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
-import { ShardKeeper } from './shard-keeper.ts';
-import type { ShardMap, ShardRow } from './shard-map.ts';
+import { type KeeperParts, ShardKeeper } from './shard-keeper.ts';
+import { layoutOf, type ShardMap, type ShardRow } from './shard-map.ts';
 import type { ShardMaps } from './shard-maps.ts';
 import { type MoverParts, ShardMover } from './shard-mover.ts';
 
@@ -31,28 +31,24 @@ export interface ContainerShards {
   /** As this process saw and did it, without asking anybody. */
   progress(): { readonly containersMoving: number; readonly rowsMoved: number };
   readonly work: BackgroundWork;
+  /** For a worker that does not run `work`: requests resharding, but moves no rows. */
+  readonly watch: BackgroundWork;
 }
 
-export interface ContainerShardsParts extends Pick<MoverParts, 'fences' | 'epochs' | 'sole'> {
-  readonly tables: Tables;
+export interface ContainerShardsParts extends Omit<MoverParts, 'mark'>, Omit<KeeperParts, 'mover'> {
   readonly maps: ShardMaps;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
-  readonly rowsMax: number;
-  readonly withoutShards: () => readonly string[] | undefined;
-  readonly mapLifeMs: number;
 }
 
 export function createContainerShards(
   parts: ContainerShardsParts,
-): ContainerShards & { readonly noteWrite: (id: string) => void } {
+): ContainerShards & Pick<ShardKeeper, 'noteWrite' | 'noteRequest'> {
   const { tables, maps } = parts;
   const mover = new ShardMover({ ...parts, mark: (row) => markSpread(tables, row) });
   const keeper = new ShardKeeper({ ...parts, mover });
   return {
     show: async (container) => stateOf(await keeper.find(container)),
-    spread: async (container, shards) => stateOf(await keeper.want(container, shards)),
+    spread: async (container, shards) =>
+      stateOf(await keeper.want(container, layoutOf(shards, shards > 1 ? parts.slices() : 1))),
     moving: async () => {
       const states: ShardState[] = [];
       for await (const row of keeper.all()) {
@@ -72,6 +68,14 @@ export function createContainerShards(
         return keeper.lastError;
       },
     },
+    watch: {
+      name: 'container-load',
+      step: async () => {
+        await keeper.watch((id) => maps.placeOf(id));
+        return 'idle';
+      },
+    },
+    noteRequest: (id, map) => keeper.noteRequest(id, map),
     noteWrite: (id) => keeper.noteWrite(id),
   };
 }

@@ -1,4 +1,4 @@
-/** Decides when to reshard. Busy containers are counted on a sample of writes, and sharded ones periodically. Any process may run the move. */
+/** Decides when to reshard, by size and by load. Busy containers are counted on a sample of writes, and sharded ones periodically. Any process may run the move. */
 import type { StoredRow, Tables } from '#cluster';
 import {
   type Clock,
@@ -10,10 +10,13 @@ import {
   type StepOutcome,
 } from '#common';
 import { objectTable, versionTable } from '../rows/tables.ts';
+import { evenCount, planSpread, ShardLoad, slicesUsed } from './shard-load.ts';
 import {
   allMaps,
   decodeShardRow,
   encodeShardRow,
+  layoutOf,
+  type ShardLayout,
   type ShardMap,
   type ShardRow,
   shardMapRef,
@@ -32,6 +35,9 @@ export interface KeeperParts {
   readonly mover: ShardMover;
   /** So many rows a shard; 0 for never by itself. */
   readonly rowsMax: number;
+  /** Requests a second in this worker above which a container is spread over the slices; 0 for never. */
+  readonly requestsMax: number;
+  readonly slices: () => number;
   /** Processes that know of no shard maps. */
   readonly withoutShards: () => readonly string[] | undefined;
 }
@@ -52,6 +58,8 @@ export class ShardKeeper {
   /** Containers to be counted. */
   private readonly due = new Set<string>();
   private nextRoundMs: number;
+  /** Only while there are several slices. */
+  private load: ShardLoad | undefined;
 
   constructor(parts: KeeperParts) {
     this.parts = parts;
@@ -63,13 +71,18 @@ export class ShardKeeper {
     if (this.due.size < dueMax) this.due.add(id);
   }
 
+  noteRequest(id: string, { now, move, wanted }: ShardMap): void {
+    if (move === undefined && wanted === undefined) this.load?.note(id, now);
+  }
+
   async find({ id, account, name }: Place): Promise<ShardRow> {
     const row = await this.parts.tables.get(shardMapRef(id));
     return row === undefined ? { id, account, name, map: wholeMap } : decodeShardRow(row);
   }
 
-  /** From now on the container is on its way to so many shards. */
-  async want(place: Place, count: number): Promise<ShardRow> {
+  /** From now on the container is on its way to this layout. A plan that was made for the map `planned` lapses if that has changed. */
+  async want(place: Place, layout: ShardLayout, planned?: ShardMap): Promise<ShardRow> {
+    const { count, slices } = layout;
     if (!Number.isInteger(count) || count < 1 || count > shardsMax) {
       const message = 'A container must have between 1 and 256 shards';
       throw new Failure('invalid', 'shards-invalid', message, { facts: { shards: count } });
@@ -85,15 +98,19 @@ export class ShardKeeper {
     await this.parts.tables.update(shardMapRef(place.id), (present) => {
       const { map } = present === undefined ? { map: wholeMap } : decodeShardRow(present);
       row = { ...place, map };
+      if (planned && (map.epoch !== planned.epoch || map.wanted !== undefined)) return 'keep';
       if (map.move !== undefined) {
         const message = 'The container is already being resharded. Wait until that finishes';
         throw new Failure('conflict', 'shards-moving', message, {
           facts: { container: place.name, shards: map.move.to.count },
         });
       }
-      const { wanted, ...still } = map;
-      if (count === (wanted ?? map.now.count)) return 'keep';
-      row = { ...place, map: count === map.now.count ? still : { ...still, wanted: count } };
+      const { wanted, wantedSlices, ...still } = map;
+      const isReached = isSame(layout, map.now);
+      if (wanted === undefined ? isReached : isSame(layout, layoutOf(wanted, wantedSlices)))
+        return 'keep';
+      const next = { ...still, wanted: count, ...(slices && { wantedSlices: slices }) };
+      row = { ...place, map: isReached ? still : next };
       return encodeShardRow(row);
     });
     return row;
@@ -105,7 +122,7 @@ export class ShardKeeper {
     placeOf: (id: string) => Place | undefined,
   ): Promise<StepOutcome> {
     const { clock, mover } = this.parts;
-    await this.countGrown(placeOf);
+    await this.watch(placeOf);
     this.lastError = undefined;
     const isRound = clock.monotonicMs() >= this.nextRoundMs;
     let isBusy = false;
@@ -129,6 +146,31 @@ export class ShardKeeper {
     this.movingCount = movingCount;
     if (isRound) this.nextRoundMs = clock.monotonicMs() + roundMs;
     return isBusy ? 'busy' : 'idle';
+  }
+
+  /** Requests the resharding that this worker's own traffic calls for. Reads nothing while it is idle. */
+  async watch(placeOf: (id: string) => Place | undefined): Promise<void> {
+    await this.countGrown(placeOf);
+    const { clock, rowsMax, requestsMax: perSecondMax } = this.parts;
+    const slices = this.parts.slices();
+    if (slices === 1 || rowsMax === 0 || perSecondMax === 0) {
+      this.load = undefined;
+      return;
+    }
+    this.load ??= new ShardLoad(clock.monotonicMs());
+    const loads = this.load.sample(clock.monotonicMs());
+    for (const [id, layout] of planSpread(loads, { slices, perSecondMax })) {
+      const place = placeOf(id);
+      if (place !== undefined) await this.attempt(place, () => this.widen(place, layout));
+    }
+  }
+
+  private async widen(place: Place, layout: ShardLayout): Promise<void> {
+    const { map } = await this.find(place);
+    const { now } = map;
+    const isWider = now.slices === undefined || slicesUsed(layout) > slicesUsed(now);
+    if (map.move === undefined && isWider && layout.count >= now.count)
+      await this.start(place, layout, map);
   }
 
   /** One container whose devices are away does not keep the others waiting. */
@@ -168,20 +210,30 @@ export class ShardKeeper {
 
   /** Starts resharding a container that has too many rows per shard, or far too few. */
   private async fit(place: Place, map: ShardMap): Promise<void> {
-    const { tables, rowsMax, log } = this.parts;
+    const { tables, rowsMax } = this.parts;
     if (rowsMax === 0 || map.move !== undefined || map.wanted !== undefined) return;
     const objects = await sumOf(tables, objectTable, place.id, { map });
     const versions = await sumOf(tables, versionTable, place.id, { map });
     const wanted = fittingCount(Math.max(objects.rows, versions.rows), map.now.count, rowsMax);
     if (wanted === map.now.count) return;
+    // It keeps a shard in every slice, or the next busy second would undo the merge.
+    const count = evenCount(wanted, slicesUsed(map.now));
+    if (count !== map.now.count) await this.start(place, layoutOf(count, map.now.slices), map);
+  }
+
+  private async start(place: Place, layout: ShardLayout, planned: ShardMap): Promise<void> {
+    const { log } = this.parts;
     try {
-      await this.want(place, wanted);
+      await this.want(place, layout, planned);
     } catch (error) {
       if (!isFailure(error, 'conflict')) throw error;
       log.info({ container: place.name }, `the container was not resharded: ${messageOf(error)}`);
     }
   }
 }
+
+const isSame = (a: ShardLayout, b: ShardLayout): boolean =>
+  a.count === b.count && a.slices === b.slices;
 
 /** Pure. Grows when shards are full, shrinks when a quarter of them would still be half empty; in between all stays. */
 export function fittingCount(rows: number, count: number, rowsMax: number): number {

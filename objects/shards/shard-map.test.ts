@@ -6,6 +6,7 @@ import {
   decodeShardRow,
   encodeShardRow,
   partitionOf,
+  partitionsOf,
   placeRow,
   type ShardRow,
   spreadOf,
@@ -44,6 +45,21 @@ describe('a shard map', () => {
     expect(decodeShardRow(rowOf(moving))).toEqual(moving);
     const still = { ...moving, map: wholeMap };
     expect(decodeShardRow(rowOf(still))).toEqual(still);
+  });
+
+  test('with slices has version 2, and its shards name their slices', () => {
+    const now = { generation: 2, count: 4, slices: 3 };
+    const left = [wholeMap.now, { generation: 1, count: 1, slices: 2 }];
+    const sliced = { ...moving, map: { epoch: 8, now, left, wanted: 8, wantedSlices: 8 } };
+    const meta = fs.readFileSync(golden.replace('v1.bin', 'v2.bin'));
+    expect(encodeShardRow(sliced).meta).toEqual(meta);
+    expect(decodeShardRow({ ...rowOf(sliced), meta })).toEqual(sliced);
+    expect(partitionsOf('0c3b', now)).toEqual([
+      '0c3b/2.0@2',
+      '0c3b/2.1',
+      '0c3b/2.2@1',
+      '0c3b/2.3@2',
+    ]);
   });
 
   test('gives a name the shard that it has had from the first day', () => {

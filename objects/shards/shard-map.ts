@@ -6,14 +6,19 @@
 import { Buffer } from 'node:buffer';
 import type { PassageStep, RowRef, RowValue, Spread, StoredRow } from '#cluster';
 import { compareUtf8 } from '#common';
-import type { Fence } from '#wire';
+import { type Fence, partitionInSlice } from '#wire';
 import { inGeneration } from '../epochs/row-epoch.ts';
 import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
 import { objectTable, uploadTable, versionTable } from '../rows/tables.ts';
 
-export interface ShardSet {
-  readonly generation: number;
+export interface ShardLayout {
   readonly count: number;
+  /** The shards are dealt to so many device slices. Without it, all are in slice 0. */
+  readonly slices?: number;
+}
+
+export interface ShardSet extends ShardLayout {
+  readonly generation: number;
 }
 
 export interface ShardMove {
@@ -32,6 +37,7 @@ export interface ShardMap {
   readonly move?: ShardMove;
   /** The number of shards that it is to have. */
   readonly wanted?: number;
+  readonly wantedSlices?: number;
   /** Where its rows were before, newest last: what a device was given long ago may still turn up there. */
   readonly left: readonly ShardSet[];
   /** From this epoch on, the users of earlier maps were fenced before each step. */
@@ -52,6 +58,7 @@ export const wholeMap: ShardMap = { epoch: 0, now: { generation: 0, count: 1 }, 
 export const shardsMax = 256;
 export const leftMax = 16;
 
+const slicedVersion = 2;
 const shardTable = 'container-shards';
 export const allMaps = { table: shardTable, partition: 'all' };
 
@@ -62,7 +69,8 @@ export function shardMapRef(id: string): RowRef {
 export function encodeShardRow({ account, name, map }: ShardRow): RowValue {
   const { epoch, now, move, wanted = 0, left, fencedSince, rowEpochs } = map;
   const { objects, versions } = move?.after ?? {};
-  const meta = encodeJsonRow('m', {
+  const slices = slicesByGeneration(map);
+  const values = {
     account,
     name,
     epoch,
@@ -73,6 +81,7 @@ export function encodeShardRow({ account, name, map }: ShardRow): RowValue {
     step: move?.step ?? '',
     ...(fencedSince === undefined ? {} : { fencedSince }),
     ...(rowEpochs && { rowEpochs }),
+    ...(slices.length > 0 && { slices }),
     ...(move === undefined
       ? {}
       : {
@@ -85,31 +94,47 @@ export function encodeShardRow({ account, name, map }: ShardRow): RowValue {
             ...(versions === undefined ? {} : { versions }),
           },
         }),
-  });
+  };
+  // A release without slices must fail, since it would look for the rows under other keys.
+  const meta = encodeJsonRow('m', values, slices.length > 0 ? slicedVersion : 1);
   return { meta, bytes: 0, body: Buffer.alloc(0) };
 }
 
+function slicesByGeneration({ now, move, left, wantedSlices }: ShardMap): [string, number][] {
+  const next = move?.to ?? { generation: now.generation + 1, slices: wantedSlices };
+  return [...left, now, next].flatMap(({ generation, slices }) =>
+    slices === undefined ? [] : [[`${generation}`, slices]],
+  );
+}
+
+export function layoutOf(count: number, slices = 1): ShardLayout {
+  return slices > 1 ? { count, slices } : { count };
+}
+
 export function decodeShardRow(row: StoredRow): ShardRow {
-  const values = new JsonRow('m', row.meta);
-  const setOf = (generation: string, count: string): ShardSet => ({
-    generation: values.number(generation),
-    count: values.number(count),
+  const values = new JsonRow('m', row.meta, slicedVersion);
+  const slices = new Map(values.has('slices') ? values.pairs('slices') : []);
+  const setOf = (generation: number, count: number): ShardSet => ({
+    generation,
+    ...layoutOf(count, slices.get(`${generation}`)),
   });
+  const now = setOf(values.number('generation'), values.number('count'));
+  const wantedSlices = slices.get(`${now.generation + 1}`);
   const step = stepOf(values.text('step'));
   const wanted = values.number('wanted');
   const { objects, versions } = values.fields('after');
   const map: ShardMap = {
     epoch: values.number('epoch'),
-    now: setOf('generation', 'count'),
-    left: values.pairs('left').map(([generation, count]) => ({ generation: +generation, count })),
-    ...(wanted === 0 ? {} : { wanted }),
+    now,
+    left: values.pairs('left').map(([generation, count]) => setOf(+generation, count)),
+    ...(wanted === 0 ? {} : { wanted, ...(wantedSlices && { wantedSlices }) }),
     ...(values.has('fencedSince') ? { fencedSince: values.number('fencedSince') } : {}),
     ...(values.has('rowEpochs') ? { rowEpochs: true } : {}),
     ...(step === undefined
       ? {}
       : {
           move: {
-            to: setOf('toGeneration', 'toCount'),
+            to: setOf(values.number('toGeneration'), values.number('toCount')),
             step,
             startedUs: values.number('startedUs'),
             rowsMoved: values.number('rowsMoved'),
@@ -124,13 +149,13 @@ function stepOf(text: string): PassageStep | undefined {
   return text === 'heed' || text === 'seal' || text === 'carry' ? text : undefined;
 }
 
-export function partitionsOf(id: string, { generation, count }: ShardSet): readonly string[] {
-  return Array.from({ length: count }, (_, shard) => partitionAt(id, generation, shard));
+export function partitionsOf(id: string, set: ShardSet): readonly string[] {
+  return Array.from({ length: set.count }, (_, shard) => partitionAt(id, set, shard));
 }
 
 /** The partition key of an unsharded container. References from other rows always use it. */
 export function firstPartition(id: string): string {
-  return partitionAt(id, 0, 0);
+  return partitionAt(id, wholeMap.now, 0);
 }
 
 /** The container whose rows are stored there. */
@@ -138,16 +163,26 @@ export function containerAt(partition: string): string {
   return partition.slice(0, partition.lastIndexOf('/'));
 }
 
-function partitionAt(id: string, generation: number, shard: number): string {
-  return generation === 0 ? `${id}/${shard}` : `${id}/${generation}.${shard}`;
+function partitionAt(id: string, { generation, slices }: ShardSet, shard: number): string {
+  if (generation === 0) return `${id}/${shard}`;
+  const partition = `${id}/${generation}.${shard}`;
+  if (slices === undefined) return partition;
+  const first = Number.parseInt(id.slice(0, 4), 16);
+  return partitionInSlice(partition, (first + shard) % slices);
+}
+
+export function partitionOf(id: string, set: ShardSet, name: string): string {
+  return partitionAt(id, set, set.count === 1 ? 0 : hashOf(name) % set.count);
 }
 
 /** FNV-1a over the UTF-8 bytes of an object's name: part of the format. */
-export function partitionOf(id: string, { generation, count }: ShardSet, name: string): string {
-  if (count === 1) return partitionAt(id, generation, 0);
+function hashOf(name: string): number {
+  const isAscii = Buffer.byteLength(name) === name.length;
+  const bytes = isAscii ? name : Buffer.from(name).toString('latin1');
   let hash = 0x811c9dc5;
-  for (const byte of Buffer.from(name)) hash = Math.imul(hash ^ byte, 0x01000193) >>> 0;
-  return partitionAt(id, generation, hash % count);
+  for (let at = 0; at < bytes.length; at++)
+    hash = Math.imul(hash ^ bytes.charCodeAt(at), 0x01000193);
+  return hash >>> 0;
 }
 
 /** The object's name in a row's sort key. */

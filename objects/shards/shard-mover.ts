@@ -13,6 +13,7 @@ import { objectTable, versionTable } from '../rows/tables.ts';
 import {
   decodeShardRow,
   encodeShardRow,
+  layoutOf,
   leftMax,
   nameIn,
   partitionOf,
@@ -42,7 +43,7 @@ export interface MoverParts {
 const patience = 2.1;
 const pageRows = 1_000;
 /** Moved at a time; then others have their turn. */
-const sliceMs = 200;
+const turnMs = 200;
 /** A deletion may have been under way for so long when its container's move began. */
 const underWayUs = 3_600_000_000;
 
@@ -159,7 +160,7 @@ export class ShardMover {
     signal: AbortSignal,
   ): Promise<boolean> {
     const { clock } = this.parts;
-    const untilMs = clock.monotonicMs() + sliceMs;
+    const untilMs = clock.monotonicMs() + turnMs;
     let now = move;
     while (clock.monotonicMs() < untilMs && !signal.aborted && !isCarried(now))
       now = await this.carryPage(row, now);
@@ -256,12 +257,12 @@ const fromTheFirst = { objects: '', versions: '' };
  * whatever their clocks say, so versions alone tell a deletion before the move from one after it.
  */
 export function nextStep(map: ShardMap, versionUs: number): ShardMap {
-  const { move, wanted, ...rest } = map;
+  const { move, wanted, wantedSlices, ...rest } = map;
   const epoch = map.epoch + 1;
   if (move !== undefined)
     return { ...map, epoch, move: { ...move, step: move.step === 'heed' ? 'seal' : 'carry' } };
   if (wanted === undefined) return map;
-  const to = { generation: map.now.generation + 1, count: wanted };
+  const to = { generation: map.now.generation + 1, ...layoutOf(wanted, wantedSlices) };
   const begun = {
     to,
     step: 'heed' as const,

@@ -34,6 +34,7 @@ import type { KnownMap, ShardMaps } from './shard-maps.ts';
 
 export interface SpreadOptions {
   readonly onWrite?: (id: string) => void;
+  readonly onRequest?: (id: string, map: ShardMap) => void;
   readonly sole?: SoleCoordinator;
 }
 
@@ -166,6 +167,7 @@ export class SpreadTables implements Tables {
     run: (known: KnownMap, resume: WriteAttempts | undefined) => Promise<T>,
   ): Promise<T> {
     let known = this.maps.find(id) ?? (await this.maps.read(id));
+    this.options.onRequest?.(id, known.map);
     let resume: WriteAttempts | undefined;
     for (let tries = 1; tries <= triesMax; tries++) {
       const { map } = known;
