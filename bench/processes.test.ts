@@ -43,6 +43,7 @@ describe('processes', () => {
       const use = used();
       expect(use.serverCpuS).toBeGreaterThan(0.05);
       expect(use.serverCpuS).toBeGreaterThan(use.generatorCpuS);
+      expect(use.busiestThreadPct).toBeGreaterThan(50);
       expect(use.serverMemoryBytes).toBeGreaterThan(0);
       expect(watchMachine(undefined)().serverCpuS).toBeUndefined();
     } finally {

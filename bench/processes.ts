@@ -42,21 +42,35 @@ export function readProcesses(): Processes {
   const found = new Map<number, ProcessTime>();
   for (const entry of fs.readdirSync('/proc')) {
     if (!/^\d+$/.test(entry)) continue;
-    try {
-      found.set(Number(entry), parseStat(fs.readFileSync(`/proc/${entry}/stat`, 'utf8'), ticks()));
-    } catch (error) {
-      // It ended between the listing and the reading; its time is in its parent's.
-      if (
-        !(
-          error instanceof Error &&
-          'code' in error &&
-          ['ENOENT', 'ESRCH'].includes(`${error.code}`)
-        )
-      )
-        throw error;
-    }
+    const stat = readProc(`${entry}/stat`);
+    if (stat !== undefined) found.set(Number(entry), parseStat(stat, ticks()));
   }
   return found;
+}
+
+/** A process or thread can end between the listing and the reading. */
+function unlessEnded<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    const code = error instanceof Error && 'code' in error ? error.code : undefined;
+    if (code === 'ENOENT' || code === 'ESRCH') return undefined;
+    throw error;
+  }
+}
+
+const readProc = (path: string): string | undefined =>
+  unlessEnded(() => fs.readFileSync(`/proc/${path}`, 'utf8'));
+
+/** Seconds of processor time by thread ID; empty on a kernel without scheduler statistics. */
+function readThreads(pids: Iterable<number>): Map<string, number> {
+  const threads = new Map<string, number>();
+  for (const pid of pids)
+    for (const thread of unlessEnded(() => fs.readdirSync(`/proc/${pid}/task`)) ?? []) {
+      const times = readProc(`${pid}/task/${thread}/schedstat`);
+      if (times !== undefined) threads.set(thread, Number.parseInt(times, 10) / 1e9);
+    }
+  return threads;
 }
 
 /** Seconds that all processors were busy since the start of the machine, interrupts and stolen time included. */
@@ -110,6 +124,8 @@ export interface MachineUse {
   readonly elapsedS: number;
   /** Absent when the target names no process. */
   readonly serverCpuS: number | undefined;
+  /** The share of the server's time that its busiest thread took. It limits the gain from more cores. */
+  readonly busiestThreadPct: number | undefined;
   readonly generatorCpuS: number;
   /** Percent of the whole machine. */
   readonly generatorPct: number;
@@ -122,10 +138,13 @@ export interface MachineUse {
 /** Starts to watch; the function it returns says what was used since. */
 export function watchMachine(place: ServerLocation | undefined): () => MachineUse {
   const [before, startedMs, busyBefore] = [readProcesses(), performance.now(), busyS()];
+  const threadsBefore = readThreads(family(before, serverRoots(place)));
   return () => {
     const [after, elapsedS] = [readProcesses(), (performance.now() - startedMs) / 1000];
     const busy = busyS() - busyBefore;
     const server = family(after, serverRoots(place));
+    const threads = [...readThreads(server)].map(([id, s]) => s - (threadsBefore.get(id) ?? 0));
+    const threadsS = threads.reduce((sum, s) => sum + s, 0);
     const own = [...family(after, [process.pid])].filter((pid) => !server.has(pid));
     const used = (pids: Iterable<number>): number => {
       let sum = 0;
@@ -139,6 +158,7 @@ export function watchMachine(place: ServerLocation | undefined): () => MachineUs
     return {
       elapsedS,
       serverCpuS: known ? serverS : undefined,
+      busiestThreadPct: threadsS > 0 ? (100 * Math.max(...threads)) / threadsS : undefined,
       generatorCpuS: generatorS,
       generatorPct: (100 * generatorS) / whole,
       otherPct: (100 * Math.max(0, busy - serverS - generatorS - kernelS)) / whole,
@@ -150,19 +170,8 @@ export function watchMachine(place: ServerLocation | undefined): () => MachineUs
 function memoryOf(pids: Iterable<number>): number {
   let sum = 0;
   for (const pid of pids) {
-    try {
-      const rollup = fs.readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8');
-      sum += Number(/^Pss:\s+(\d+) kB/m.exec(rollup)?.[1] ?? 0) * 1024;
-    } catch (error) {
-      if (
-        !(
-          error instanceof Error &&
-          'code' in error &&
-          ['ENOENT', 'ESRCH'].includes(`${error.code}`)
-        )
-      )
-        throw error;
-    }
+    const rollup = readProc(`${pid}/smaps_rollup`) ?? '';
+    sum += Number(/^Pss:\s+(\d+) kB/m.exec(rollup)?.[1] ?? 0) * 1024;
   }
   return sum;
 }

@@ -45,6 +45,7 @@ export const RowSchema = Type.Object({
   corrupt: number,
   server_cpu_ms_per_op: optionalNumber,
   server_cpu_s: optionalNumber,
+  busiest_thread_pct: optionalNumber,
   server_memory_bytes: optionalNumber,
   disk_bytes_per_write: optionalNumber,
   generator_cpu_ms_per_op: number,

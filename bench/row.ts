@@ -64,6 +64,9 @@ export function machineColumns(machine: MachineUse, operations: number) {
       server_cpu_s: round(machine.serverCpuS, 3),
       server_cpu_ms_per_op: round(machine.serverCpuS * each, 5),
     }),
+    ...(machine.busiestThreadPct !== undefined && {
+      busiest_thread_pct: round(machine.busiestThreadPct, 1),
+    }),
     ...(machine.serverMemoryBytes !== undefined && {
       server_memory_bytes: machine.serverMemoryBytes,
     }),

@@ -38,6 +38,7 @@ export function renderRows(rows: readonly Row[]): string {
     'verified',
     'gen %',
     'other %',
+    'top thread %',
   ];
   return renderTable(
     heads,
@@ -64,6 +65,7 @@ function rowLine(row: Row, label: string, part: Row['total']): string[] {
     `${row.verified}`,
     `${row.generator_pct}`,
     `${row.other_pct}`,
+    `${row.busiest_thread_pct ?? ''}`,
   ];
 }
 
