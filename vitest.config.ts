@@ -30,7 +30,10 @@ function kind(
       name,
       include,
       exclude: [...elsewhere, ...(options.exclude ?? [])],
-      setupFiles: options.properties === true ? ['cli/testing/properties.ts'] : [],
+      setupFiles: [
+        'common/testing/poison-memory.ts',
+        ...(options.properties === true ? ['cli/testing/properties.ts'] : []),
+      ],
       pool: 'forks' as const,
       isolate: options.isolate ?? true,
       fileParallelism: options.serial !== true,

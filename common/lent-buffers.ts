@@ -9,6 +9,7 @@
  */
 
 import { Buffer } from 'node:buffer';
+import { isMarkedAsUntransferable } from 'node:worker_threads';
 import { assert } from './failure.ts';
 import { shrinkWhenIdle } from './work/idle-caches.ts';
 
@@ -129,6 +130,16 @@ export function lendFor(lender: Lender, memory: Buffer, start: number, end: numb
   return view;
 }
 
+/** Another view of the same loan, for a second holder. The memory returns when all views have. Of memory that is not lent, a plain `subarray`. */
+export function shareLoan(view: Buffer, start = 0, end = view.length): Buffer {
+  const shared = view.subarray(start, end);
+  const loan = loans.get(view);
+  if (loan === undefined) return shared;
+  loan.views += 1;
+  loans.set(shared, loan);
+  return shared;
+}
+
 export interface TakenOver {
   /** The bytes of the view; the memory behind them may go to another thread. */
   readonly bytes: Uint8Array<ArrayBuffer>;
@@ -136,11 +147,12 @@ export interface TakenOver {
   readonly lender: Lender | undefined;
 }
 
-/** Takes ownership of a view's memory instead of returning it. Undefined if it is not lent, or other parts still are. */
+/** Takes ownership of a view's memory instead of returning it. Undefined if it is not lent, is part of a slab, or other parts are still lent. */
 export function takeOver(view: Buffer): TakenOver | undefined {
   const loan = loans.get(view);
   const { buffer, byteOffset, length } = view;
   if (loan === undefined || loan.views > 1 || !(buffer instanceof ArrayBuffer)) return undefined;
+  if (isMarkedAsUntransferable(buffer)) return undefined;
   loans.delete(view);
   return { bytes: new Uint8Array(buffer, byteOffset, length), lender: loan.lender };
 }

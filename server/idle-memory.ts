@@ -11,7 +11,7 @@
 import { flushCompileCache } from 'node:module';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { type Clock, returnFreeMemory, shrinkCaches, type Timer } from '#common';
+import { alignedPool, type Clock, returnFreeMemory, shrinkCaches, type Timer } from '#common';
 
 const lookMs = 10_000;
 const quietLooks = 2;
@@ -99,7 +99,7 @@ export function watchIdleMemory(clock: Clock, options: IdleMemoryOptions = {}): 
       const { user, system } = process.cpuUsage();
       return (user + system) / 1000;
     },
-    shrink: () => (shrinksCaches ? shrinkCaches() : 0),
+    shrink: () => (shrinksCaches ? shrinkCaches() : alignedPool.shrink()),
     collect: () => {
       dropPools?.();
       // Otherwise Node.js keeps the compile cache in memory until the process ends.

@@ -1,4 +1,5 @@
 /** The four calls of the system that mapped memory needs and Node does not offer, through koffi (docs/decisions/0012-shared-memory.md). */
+import { markAligned } from '../memory/aligned-pool.ts';
 import { loadKoffi } from './koffi.ts';
 
 export interface Mapping {
@@ -42,6 +43,7 @@ function load(): Mapping {
       const pointer = mmap(null, bytes, readAndWrite, shared | populate, file, 0);
       if (pointer === null || koffi.address(pointer) === failed) return undefined;
       const memory = koffi.view(pointer, bytes);
+      markAligned(memory);
       unmapped.register(memory, { pointer, bytes });
       return Buffer.from(memory);
     },

@@ -1,0 +1,60 @@
+/** Page-aligned memory from the system. It is freed by the garbage collector, so no view can outlive it. */
+import { findKoffi, type Koffi } from '../system/koffi.ts';
+import { wasmMemory } from '../webassembly.ts';
+
+export const hugePageBytes = 2 * 1024 * 1024;
+
+export interface Region {
+  readonly buffer: ArrayBuffer;
+  /** Returns all its pages to the system now. */
+  readonly discard?: () => void;
+}
+
+/** `bytes` is a multiple of `hugePageBytes`. Undefined when the system refuses. */
+export type AllocateRegion = (bytes: number, wantsHugePages: boolean) => Region | undefined;
+
+const protReadWrite = 3;
+const mapPrivateAnonymous = 0x22;
+const madviseDontNeed = 4;
+const madviseHugePage = 14;
+
+let allocate: AllocateRegion | undefined;
+
+export const allocateRegion: AllocateRegion = (bytes, wantsHugePages) => {
+  if (allocate === undefined) {
+    const koffi = process.platform === 'linux' ? findKoffi() : undefined;
+    allocate = koffi === undefined ? allocateWasmRegion : mappedRegions(koffi);
+  }
+  return allocate(bytes, wantsHugePages);
+};
+
+/** Without koffi, only WebAssembly memory is known to be aligned. */
+export const allocateWasmRegion: AllocateRegion = (bytes) => {
+  try {
+    return { buffer: wasmMemory(bytes).buffer };
+  } catch (error) {
+    if (error instanceof RangeError) return undefined;
+    throw error;
+  }
+};
+
+function mappedRegions(koffi: Koffi): AllocateRegion {
+  const libc = koffi.load(null);
+  const mmap = libc.func('intptr_t mmap(void *, size_t, int, int, int, int64_t)');
+  const munmap = libc.func('int munmap(uintptr_t, size_t)');
+  const madvise = libc.func('int madvise(uintptr_t, size_t, int)');
+  const mappings = new FinalizationRegistry<readonly [at: number, bytes: number]>((mapping) =>
+    munmap(...mapping),
+  );
+  return (bytes, wantsHugePages) => {
+    // Kernels before 6.7 do not align a mapping to a huge page. The slack is never touched.
+    const mappedBytes = bytes + hugePageBytes;
+    const mapped = Number(mmap(null, mappedBytes, protReadWrite, mapPrivateAnonymous, -1, 0));
+    if (mapped === -1) return undefined;
+    const at = Math.ceil(mapped / hugePageBytes) * hugePageBytes;
+    if (wantsHugePages) madvise(at, bytes, madviseHugePage);
+    const buffer = koffi.view(BigInt(at), bytes);
+    mappings.register(buffer, [mapped, mappedBytes]);
+    return { buffer, discard: () => madvise(at, bytes, madviseDontNeed) };
+  };
+}
