@@ -207,6 +207,8 @@ export interface CloudStatus {
   readonly accelerators: Readonly<Record<string, string>>;
   /** The Open vSwitch datapath, by compute host. */
   readonly datapaths: Readonly<Record<string, 'kernel' | 'userspace'>>;
+  /** The implementation of each checksum on this machine. */
+  readonly checksums: Readonly<Record<string, string>>;
   readonly missingRequirements: readonly MissingRequirement[];
   /** Alias of `missingRequirements`. */
   readonly lacks: readonly MissingRequirement[];

@@ -1,6 +1,7 @@
 /** One machine's cloud, alone or as a member: every role, on embedded defaults and what the operator's settings change. */
 import * as fs from 'node:fs';
 import {
+  crcImplementations,
   createLogger,
   createMetrics,
   messageOf,
@@ -120,6 +121,7 @@ export async function openCloud(
     const keeping = startKeeping(folder, systemClock, log);
     opened.add(() => keeping.stop());
     remember(folder, { ...cluster, firstBuckets: [] }, place, only);
+    log.info(crcImplementations(), 'checksum implementations');
     log.info({ cluster: cluster.clusterId, place, restarts: supervisor.restarts }, 'up');
     return {
       info: front.info,

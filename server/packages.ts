@@ -103,6 +103,15 @@ export async function installPackages(
   }
 }
 
+/** With them comes ISA-L, for faster checksums from the next start on. `onOptionalFailure` hears if only that could not be installed. */
+export async function installServerPackages(
+  onOptionalFailure: (error: unknown) => void,
+  signal?: AbortSignal,
+): Promise<void> {
+  await installPackages(packagesFor.servers, signal);
+  await installPackages(packagesFor.checksums, signal).catch(onOptionalFailure);
+}
+
 /** Installs the programs of a feature that needs root, on its first use. */
 export async function ensureFeature(feature: Feature, title: string): Promise<void> {
   if (process.getuid?.() !== 0)

@@ -23,8 +23,8 @@ export function doctorCommand(): Command {
     .action(async (options: DoctorOptions) => {
       const folder = folderOf(options);
       const { findings } = await import('../doctor/findings.ts');
-      const found = await findings(folder, (line) =>
-        process.stderr.write(`warning: ${printable(line)}\n`),
+      const found = await findings(folder, (line, level = 'warning') =>
+        process.stderr.write(`${level}: ${printable(line)}\n`),
       );
       print(options.json === true ? found : renderFindings(printable(found)));
       if (options.bundle !== undefined) {

@@ -16,6 +16,7 @@ const testPackages = [
   ...packagesFor.guest,
   ...packagesFor.images,
   ...packagesFor.networks,
+  ...packagesFor.checksums,
   'busybox',
   'openssh-client',
   'tcpdump',

@@ -6,7 +6,7 @@ import { dataFolder } from '#membership/data-folder';
 import { call } from '#server/control/client';
 import { documentFindings } from './documents.ts';
 import { findings } from './findings.ts';
-import { hostNameFindings } from './host.ts';
+import { checksumNotes, hostNameFindings, speedWarnings } from './host.ts';
 import { redactorOf } from './redactor.ts';
 
 const scratch = fs.mkdtempSync(join(tmpdir(), 'pileus-doctor-'));
@@ -119,4 +119,13 @@ test.each([
     { what: `The ${kind} second is not running`, do: expect.stringContaining(command) },
   ]);
   await expect(call(folder, 'status')).rejects.toThrow(command);
+});
+
+test('the checksum implementations are named, and the slow one comes with a remedy', () => {
+  const fast = { checksums: { crc32c: 'ISA-L', crc64nvme: 'WebAssembly' } };
+  expect(checksumNotes(fast)).toEqual(['checksums: CRC32C by ISA-L, CRC64NVME by WebAssembly']);
+  expect([...speedWarnings(fast), ...checksumNotes({})]).toEqual([]);
+  expect(speedWarnings({ checksums: { crc32c: 'WebAssembly' } })).toEqual([
+    expect.stringMatching(/isa-?l.*\)$/),
+  ]);
 });

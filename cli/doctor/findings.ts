@@ -14,7 +14,7 @@ import { renderBytes } from '#server/progress';
 import { readSettings } from '#server/settings';
 import { checkStart } from '#server/start-check';
 import { documentFindings } from './documents.ts';
-import { firewallFindings, hostNameFindings, speedWarnings } from './host.ts';
+import { checksumNotes, firewallFindings, hostNameFindings, speedWarnings } from './host.ts';
 import { singleFailures } from './machines.ts';
 
 export interface Finding {
@@ -28,9 +28,9 @@ export interface Finding {
 const memoryBytesMin = 300 * 1024 * 1024;
 const freeBytesWanted = 2 * 1024 * 1024 * 1024;
 
-type Warn = (warning: string) => void;
+type Warn = (text: string, level?: 'warning' | 'note') => void;
 
-/** `warn` receives what works, but not as well as it could. */
+/** `warn` receives what works, but not as well as it could, and notes on how it works. */
 export async function findings(folder: DataFolder, warn?: Warn): Promise<Finding[]> {
   const machine = await machineFindings(folder);
   const isRunning = findRunning(folder) !== undefined;
@@ -139,6 +139,7 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
       { what: `The cloud is running but not responding: ${sentenceOf(error)}`, do: `tail ${log}` },
     ];
   }
+  for (const note of checksumNotes(status)) warn?.(note, 'note');
   for (const warning of [...speedWarnings(status), ...status.notes, ...singleFailures(status)])
     warn?.(warning);
   const found = status.problems.map(findingOf);

@@ -3,6 +3,7 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { firewallProblems } from '#cloud/network';
 import { isFailure, systemCodeOf } from '#common';
+import { installAdvice } from '#common/system/distribution';
 import { kvmProblem } from '#compute-hooks';
 import type { CloudStatus } from '#server/cloud-types';
 import { networkBar } from '#server/roles/hosts/network-host';
@@ -41,10 +42,11 @@ export async function hostNameFindings(host: string, resolve = addressesOf): Pro
   }
 }
 
-/** Hosts that work, but slowly. A running cloud of an older release reports neither field. */
+/** Hosts that work, but slowly. A running cloud of an older release lacks these fields. */
 export function speedWarnings({
   accelerators = {},
   datapaths = {},
+  checksums = {},
 }: Partial<CloudStatus>): string[] {
   const hostsWith = (value: string, byHost: Readonly<Record<string, string>>): string =>
     Object.keys(byHost)
@@ -61,5 +63,14 @@ export function speedWarnings({
     warnings.push(
       `Open vSwitch on ${inUserspace} uses the slower userspace datapath: check \`modprobe openvswitch\` and the setting network.datapath`,
     );
+  if (checksums.crc32c === 'WebAssembly')
+    warnings.push(
+      `checksums are computed in WebAssembly, which takes three times as long as ISA-L: restart the cloud after installing it (${installAdvice('checksums')})`,
+    );
   return warnings;
+}
+
+export function checksumNotes({ checksums = {} }: Partial<CloudStatus>): string[] {
+  const parts = Object.entries(checksums).map(([sum, by]) => `${sum.toUpperCase()} by ${by}`);
+  return parts.length === 0 ? [] : [`checksums: ${parts.join(', ')}`];
 }

@@ -3,6 +3,9 @@ import { createCRC64 } from 'hash-wasm';
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../random.ts';
 import { Crc64Nvme, crc32c } from './crc.ts';
+import { type Crc64Code, isCrc32cRight, isCrc64Right } from './crc-code.ts';
+import { findIsal } from './isal.ts';
+import { portableCrcs } from './portable.ts';
 
 const random = seededRandom(7);
 const pool = random.bytes(200_000);
@@ -57,5 +60,49 @@ describe('CRC64NVME', () => {
       other.update(Buffer.alloc(3000, at));
     }
     expect(one.digest().toString('hex')).toBe(crc64Of(pool.subarray(0, 50_000)));
+  });
+});
+
+describe('implementations', () => {
+  const isal = findIsal();
+
+  test.each([
+    ['WebAssembly', portableCrcs],
+    ['ISA-L, from the package libisal2', isal.crc32c],
+  ])('CRC32C by %s is that of the processor', (_, code) => {
+    expect(code && isCrc32cRight(code)).toBe(true);
+    for (const length of lengths) {
+      const [data, before] = [somewhere(length), random.below(2 ** 32)];
+      expect(code?.crc32c(data, before), `${length}`).toBe(byInstruction(data, before));
+    }
+  });
+
+  const wide: readonly Crc64Code[] = [portableCrcs, isal.crc64 ?? []].flat();
+  test.each(wide)('CRC64NVME by $name is that of another implementation', async (code) => {
+    expect(isCrc64Right(code)).toBe(true);
+    const other = await createCRC64('9a6c9329ac4bc9b5');
+    for (const length of lengths) {
+      const [data, cut, sum] = [somewhere(length), random.below(length + 1), new Uint32Array(2)];
+      code.crc64(data.subarray(0, cut), sum);
+      code.crc64(data.subarray(cut), sum);
+      const found = Buffer.from(sum.buffer).reverse().toString('hex');
+      expect(found, `${length}`).toBe(other.init().update(data).digest('hex'));
+    }
+  });
+
+  test('the self-test refuses one that is wrong for long inputs only', () => {
+    const cut = (data: Uint8Array) => data.subarray(0, 4096);
+    const name = 'wrong';
+    expect(isCrc32cRight({ name, crc32c: (data, before) => crc32c(cut(data), before) })).toBe(
+      false,
+    );
+    expect(isCrc64Right({ name, crc64: (data, sum) => portableCrcs.crc64(cut(data), sum) })).toBe(
+      false,
+    );
+  });
+
+  test('a library that is absent, or lacks the functions, offers nothing', () => {
+    for (const file of ['libisal-absent.so.2', 'libm.so.6'])
+      expect(findIsal(file)).toEqual({ crc32c: undefined, crc64: undefined });
   });
 });

@@ -17,7 +17,8 @@ export type Feature =
   | 'networks'
   | 'balancers'
   | 'namespaces'
-  | 'address';
+  | 'address'
+  | 'checksums';
 
 export interface Family {
   /** `apt`: Pileus installs missing packages and builds its guest image. `manual`: it only says what to install. */
@@ -76,6 +77,7 @@ const debian: Family = {
     balancers: ['haproxy', 'iputils-ping'],
     namespaces: ['iproute2'],
     address: ['keepalived', 'iproute2'],
+    checksums: ['libisal2'],
   },
   qemu: 'qemu-system-x86_64',
   install: (packages) => `apt-get install -y --no-install-recommends ${packages.join(' ')}`,
@@ -115,6 +117,7 @@ const fedora: Family = {
     balancers: ['haproxy', 'iputils'],
     namespaces: ['iproute'],
     address: ['keepalived', 'iproute'],
+    checksums: ['isa-l'],
   },
   qemu: 'qemu-system-x86_64',
   install: (packages) => `dnf install -y ${packages.join(' ')}`,
@@ -168,6 +171,7 @@ const unknown: Family = {
     balancers: ['haproxy', 'ping'],
     namespaces: ['ip'],
     address: ['keepalived', 'ip'],
+    checksums: ['libisal.so.2'],
   },
   qemu: 'qemu-system-x86_64',
   install: (programs) => `install the packages that provide ${programs.join(', ')}`,

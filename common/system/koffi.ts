@@ -5,7 +5,7 @@ type Call = (...values: unknown[]) => unknown;
 
 /** What is used of koffi. Its pointers and types are opaque. */
 export interface Koffi {
-  load(path: null): {
+  load(path: string | null): {
     func(declaration: string): Call;
     func(name: string, result: string, parameters: readonly unknown[]): Call;
   };

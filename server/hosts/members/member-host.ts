@@ -11,7 +11,7 @@ import {
 } from '#compute-hooks/member';
 import { guestsFolder } from '#membership/data-folder';
 import type { MemberContext, MemberRole } from '../../members/member-interfaces.ts';
-import { installPackages, mayInstall, packagesFor } from '../../packages.ts';
+import { installServerPackages, mayInstall } from '../../packages.ts';
 import { readLine } from '../../planes/host-connections.ts';
 import { isQemuMissing, openHypervisor } from '../../roles/hosts/hypervisor.ts';
 import { stopGuests } from '../../roles/hosts/stop-guests.ts';
@@ -100,5 +100,7 @@ function memoryStreams({ peers }: MemberContext): MemoryStreams {
 /** After a failure the host joins all the same, and reports that it cannot start servers. */
 async function installQemu({ context: { settings, log } }: MemberContext): Promise<void> {
   if (!mayInstall() || !isQemuMissing(settings) || settings.compute.qemuProgram !== '') return;
-  await installPackages(packagesFor.servers).catch((error: unknown) => log.error(messageOf(error)));
+  await installServerPackages((error) => log.warn(messageOf(error))).catch((error: unknown) =>
+    log.error(messageOf(error)),
+  );
 }

@@ -1,27 +1,29 @@
 /** The packages that servers need, installed beside a cloud that is up already; where that may not be, `server-requirements.ts` says what to run. */
 import Type from 'typebox';
 import { declareWorkflow, hasEnded, type Operations, type Workflow } from '#cloud/operations';
-import { installPackages, mayInstall, packagesFor } from '../../packages.ts';
+import { type Logger, messageOf } from '#common';
+import { installServerPackages, mayInstall } from '../../packages.ts';
 import type { Settings } from '../../settings.ts';
 import { isQemuMissing } from './hypervisor.ts';
 import { packagesResource } from './server-requirements.ts';
 
-export const hostPackagesWorkflow: Workflow = declareWorkflow({
-  name: 'host.packages',
-  destroys: false,
-  input: Type.Object({}),
-  steps: [
-    {
-      name: 'install',
-      timeoutMs: 900_000,
-      retriesMax: 3,
-      run: async ({ signal }) => {
-        await installPackages(packagesFor.servers, signal);
-        return undefined;
+export const hostPackagesWorkflow = (log: Logger): Workflow =>
+  declareWorkflow({
+    name: 'host.packages',
+    destroys: false,
+    input: Type.Object({}),
+    steps: [
+      {
+        name: 'install',
+        timeoutMs: 900_000,
+        retriesMax: 3,
+        run: async ({ signal }) => {
+          await installServerPackages((error) => log.warn(messageOf(error)), signal);
+          return undefined;
+        },
       },
-    },
-  ],
-});
+    ],
+  });
 
 /** Called at every start; does nothing when they are there. */
 export async function prepareHost(operations: Operations, settings: Settings): Promise<void> {

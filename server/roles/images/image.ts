@@ -61,7 +61,7 @@ export async function openImages(
   opened.add(() => images.close());
   operations.add([
     guestWorkflow(images.local, () => parts.identity.projectId('admin')),
-    hostPackagesWorkflow,
+    hostPackagesWorkflow(context.log),
   ]);
   return images;
 }

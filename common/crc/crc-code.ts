@@ -1,0 +1,47 @@
+/** What an implementation of the CRCs offers, and the test that it must pass before it is used. */
+import { Buffer } from 'node:buffer';
+
+export interface Crc32cCode {
+  readonly name: string;
+  /** `before`: the CRC of what came before these bytes. */
+  crc32c(data: Uint8Array, before: number): number;
+}
+
+export interface Crc64Code {
+  readonly name: string;
+  /** Replaces `sum`, the CRC64NVME of what came before these bytes: its low word, then its high word. */
+  crc64(data: Uint8Array, sum: Uint32Array): void;
+}
+
+/** Lengths that reach the short, the folded and the wide loop of each implementation, with the CRCs of that much of `knownBytes`. */
+const known = [
+  { length: 9, crc32c: 0x944ed844, crc64: [0x7a0c3dfd, 0x7444b5d6] },
+  { length: 100, crc32c: 0xceafeb18, crc64: [0x869f216e, 0xba23508f] },
+  { length: 1000, crc32c: 0xaa59acab, crc64: [0x78eed79c, 0x97a41dcc] },
+  { length: 20011, crc32c: 0x042cb3b7, crc64: [0x006e3b04, 0x4f2a9f38] },
+] as const;
+
+/** At an odd address. */
+function knownBytes(): Buffer {
+  const bytes = Buffer.alloc(20_012);
+  for (let at = 0; at < bytes.length; at++) bytes[at] = Math.imul(at, 0x9e3779b1) >>> 24;
+  return bytes.subarray(1);
+}
+
+export function isCrc32cRight(code: Crc32cCode): boolean {
+  const bytes = knownBytes();
+  return known.every(({ length, crc32c }) => {
+    const first = code.crc32c(bytes.subarray(0, 3), 0);
+    return code.crc32c(bytes.subarray(3, length), first) === crc32c;
+  });
+}
+
+export function isCrc64Right(code: Crc64Code): boolean {
+  const bytes = knownBytes();
+  return known.every(({ length, crc64: [high, low] }) => {
+    const sum = new Uint32Array(2);
+    code.crc64(bytes.subarray(0, 3), sum);
+    code.crc64(bytes.subarray(3, length), sum);
+    return sum[0] === low && sum[1] === high;
+  });
+}

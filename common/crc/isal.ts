@@ -1,0 +1,55 @@
+/** The CRCs of the system's ISA-L (Intelligent Storage Acceleration Library), which picks its instructions by the processor. */
+import { findKoffi } from '../system/koffi.ts';
+import type { Crc32cCode, Crc64Code } from './crc-code.ts';
+
+export interface IsalCrcs {
+  readonly crc32c: Crc32cCode | undefined;
+  /** From ISA-L 2.31 on. */
+  readonly crc64: Crc64Code | undefined;
+}
+
+const name = 'ISA-L';
+/** `crc32_iscsi` takes its length as an `int`. */
+const callBytesMax = 2 ** 30;
+
+export function findIsal(file = 'libisal.so.2'): IsalCrcs {
+  const library = unlessAbsent(() => findKoffi()?.load(file));
+  const find = (declaration: string) => unlessAbsent(() => library?.func(declaration));
+  const iscsi = find('uint32_t crc32_iscsi(const uint8_t *data, int bytes, uint32_t state)');
+  const rocksoft = find(
+    'uint64_t crc64_rocksoft_refl(uint64_t before, const uint8_t *data, uint64_t bytes)',
+  );
+  return {
+    crc32c: iscsi && {
+      name,
+      crc32c(data, before) {
+        let state = ~before >>> 0;
+        let rest = data;
+        for (; rest.length > callBytesMax; rest = rest.subarray(callBytesMax))
+          state = Number(iscsi(rest, callBytesMax, state));
+        return ~Number(iscsi(rest, rest.length, state)) >>> 0;
+      },
+    },
+    crc64: rocksoft && {
+      name,
+      crc64(data, sum) {
+        const before = (BigInt(sum[1] ?? 0) << 32n) | BigInt(sum[0] ?? 0);
+        // koffi returns a number where that is exact.
+        const found = rocksoft(before, data, data.length);
+        const after = typeof found === 'bigint' ? found : BigInt(Number(found));
+        sum[0] = Number(after & 0xffffffffn);
+        sum[1] = Number(after >> 32n);
+      },
+    },
+  };
+}
+
+/** koffi throws for a library or a function that is not there, and both are optional. */
+function unlessAbsent<T>(find: () => T): T | undefined {
+  try {
+    return find();
+  } catch (error) {
+    if (error instanceof Error) return undefined;
+    throw error;
+  }
+}
