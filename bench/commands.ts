@@ -24,6 +24,7 @@ interface Options {
   readonly warmUp: number;
   readonly rounds: number;
   readonly retries: number;
+  readonly settle: number;
   readonly workers: number;
   readonly concurrency: number;
   readonly mix?: string;
@@ -125,9 +126,18 @@ const targetHelp =
   'keystone+http://USER:PASSWORD@HOST:PORT/v3?project=P, a JSON file, or what `up --json` printed';
 
 const commonOptions = (command: Command): Command =>
-  runOptions(command).addOption(
-    new Option('--preset <name>', 'set of workloads to run').choices(presetNames).default('quick'),
-  );
+  runOptions(command)
+    .addOption(
+      new Option('--preset <name>', 'set of workloads to run')
+        .choices(presetNames)
+        .default('quick'),
+    )
+    .option(
+      '--settle <seconds>',
+      'wait this long, and until the server is quiet, before and after each run; the CPU time after it counts',
+      within(0, bounds.durationSMax),
+      0,
+    );
 
 function runOptions(command: Command): Command {
   return command
@@ -247,6 +257,7 @@ function measureOptions(options: Options, say: (line: string) => void): MeasureO
       volumePreset(preset(), pace, parseSize(options.span)).filter(wanted),
     rounds: options.rounds,
     retries: options.retries,
+    settleS: options.settle,
     container: options.container,
     workers: options.workers,
     deletes: options.deletes,

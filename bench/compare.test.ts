@@ -53,6 +53,19 @@ describe('results', () => {
     expect(compareRows(rows, 'fast', 'nobody')).toEqual([]);
   });
 
+  it('compares the p99 of each kind of operation in a mixed workload', () => {
+    const rows = readResult(golden).rows.map((row) => {
+      const p99 = row.target === 'fast' ? 40 : 10;
+      const write = { ...row.total, latency_ms: { p50: 1, p90: 2, p99, p99_9: 50, max: 50 } };
+      return { ...row, operations: { read: row.total, write } };
+    });
+    const compared = compareRows(rows, 'fast', 'slow');
+    expect(compared[0]?.kinds.map(({ p99Ratio }) => p99Ratio)).toEqual([5, 0.25]);
+    expect(renderComparison(compared, 'fast', 'slow')).toMatch(
+      /write: p99 40.0 and 10.0 ms +0.250×/,
+    );
+  });
+
   it('uses disturbed rounds, and says so, when there are no others', () => {
     const rows = readResult(golden).rows.map((row) => ({ ...row, other_pct: 50 }));
     const [only] = compareRows(rows, 'fast', 'slow');

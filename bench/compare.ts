@@ -13,6 +13,8 @@ export interface Comparison {
   readonly opsRatio: number;
   /** p99 of B over that of A: above one, A is quicker. */
   readonly p99Ratio: number | undefined;
+  /** Of a mixed workload, the p99 of each kind of operation. */
+  readonly kinds: readonly KindComparison[];
   readonly cpuA: number | undefined;
   readonly cpuB: number | undefined;
   /** CPU per operation of B over that of A: above one, A is cheaper. */
@@ -20,6 +22,13 @@ export interface Comparison {
   /** Rounds used of A and of B. */
   readonly rounds: readonly [number, number];
   readonly quiet: boolean;
+}
+
+export interface KindComparison {
+  readonly kind: string;
+  readonly p99A: number | undefined;
+  readonly p99B: number | undefined;
+  readonly p99Ratio: number | undefined;
 }
 
 export function compareRows(rows: readonly Row[], a: string, b: string): Comparison[] {
@@ -40,6 +49,7 @@ export function compareRows(rows: readonly Row[], a: string, b: string): Compari
         opsB: opsB ?? 0,
         opsRatio: ratio(opsA, opsB) ?? 0,
         p99Ratio: ratio(p99B, p99A),
+        kinds: compareKinds(rowsA, rowsB),
         cpuA,
         cpuB,
         cpuRatio: ratio(cpuB, cpuA),
@@ -47,6 +57,15 @@ export function compareRows(rows: readonly Row[], a: string, b: string): Compari
         quiet: [...rowsA, ...rowsB].every((row) => row.other_pct <= QUIET_PCT),
       },
     ];
+  });
+}
+
+function compareKinds(rowsA: readonly Row[], rowsB: readonly Row[]): KindComparison[] {
+  const kinds = [...new Set(rowsA.flatMap((row) => Object.keys(row.operations)))];
+  return (kinds.length > 1 ? kinds : []).map((kind) => {
+    const of = (row: Row) => row.operations[kind]?.latency_ms?.p99;
+    const [p99A, p99B] = [medianOf(rowsA, of), medianOf(rowsB, of)];
+    return { kind, p99A, p99B, p99Ratio: ratio(p99B, p99A) };
   });
 }
 
@@ -92,16 +111,25 @@ export function renderComparison(rows: readonly Comparison[], a: string, b: stri
     value === undefined ? '' : shown(value) + unit;
   return renderTable(
     heads,
-    rows.map((row) => [
-      row.workload + (row.quiet ? '' : ' *'),
-      cell(row.opsA),
-      cell(row.opsB),
-      cell(row.opsRatio, '×'),
-      cell(row.p99Ratio, '×'),
-      cell(row.cpuA),
-      cell(row.cpuB),
-      cell(row.cpuRatio, '×'),
-      row.rounds.join('+'),
+    rows.flatMap((row) => [
+      [
+        row.workload + (row.quiet ? '' : ' *'),
+        cell(row.opsA),
+        cell(row.opsB),
+        cell(row.opsRatio, '×'),
+        cell(row.p99Ratio, '×'),
+        cell(row.cpuA),
+        cell(row.cpuB),
+        cell(row.cpuRatio, '×'),
+        row.rounds.join('+'),
+      ],
+      ...row.kinds.map(({ kind, p99A, p99B, p99Ratio }) => [
+        `  ${kind}: p99 ${cell(p99A)} and ${cell(p99B)} ms`,
+        '',
+        '',
+        '',
+        cell(p99Ratio, '×'),
+      ]),
     ]),
   );
 }

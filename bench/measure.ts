@@ -22,6 +22,8 @@ export interface MeasureOptions {
   readonly rounds: number;
   /** How often a row that others disturbed is run again; the least disturbed try counts. */
   readonly retries: number;
+  /** The shortest wait for the server's background work, before and after each row; none by default. */
+  readonly settleS?: number;
   readonly container: string;
   readonly workers: number;
   readonly deletes: number;
@@ -94,13 +96,14 @@ async function openBench(target: Target, options: MeasureOptions): Promise<Bench
   }
   if (target.kind === 'nbd') return openVolume(target, options);
   const workloads = options.objects();
-  const { container, workers, deletes, keep, say } = options;
+  const { container, workers, deletes, keep, say, settleS = 0 } = options;
   const bench = await ObjectBench.open(target, {
     container,
     workers,
     deletes,
     keep,
     say,
+    settleS,
     seed: SEED,
   });
   return {
@@ -122,7 +125,7 @@ function openVolume(target: Extract<Target, { kind: 'nbd' }>, options: MeasureOp
     );
   }
   const workloads = options.volumes();
-  const bench = new VolumeBench(target, options.say);
+  const bench = new VolumeBench(target, options.say, options.settleS ?? 0);
   return {
     count: workloads.length,
     run: async (at, round) => await bench.run(picked(workloads, at), round),

@@ -3,7 +3,7 @@
  * end what was written is removed.
  *
  * A run: 1. what the workload needs is there (population, rows to list, objects to delete); 2. warm-up, not counted;
- * 3. the measured time, between two looks at the processes and at the data folder; 4. some of the bodies that were
+ * 3. the measured time and the settling period, between two looks at the processes and at the data folder; 4. some of the bodies that were
  * written are read back and compared.
  */
 import { Failure } from '#common';
@@ -11,7 +11,7 @@ import { Connection } from './connection.ts';
 import { type Dialect, dialectOf } from './dialect.ts';
 import { listedName, type NamedObject, populationName } from './lane.ts';
 import { Load, type LoadResult } from './load.ts';
-import { bytesOnDisk, type MachineUse, watchMachine } from './processes.ts';
+import { bytesOnDisk, settle, watchLoad } from './processes.ts';
 import type { Row } from './result.ts';
 import { objectRow } from './row.ts';
 import { type ObjectTarget, openSession } from './session.ts';
@@ -29,6 +29,8 @@ export interface ObjectBenchOptions {
   readonly deletes: number;
   /** Leave container and objects behind, and find them there next time. */
   readonly keep: boolean;
+  /** The shortest settling period after a run; none by default. */
+  readonly settleS?: number;
   readonly say: (line: string) => void;
 }
 
@@ -83,11 +85,13 @@ export class ObjectBench {
     await this.#prepare(workload, onlyDeletes);
     // Deletes cannot be warmed up without using up what is to be deleted.
     if (workload.warmUpS > 0 && !onlyDeletes) await this.#load.timed(workload, workload.warmUpS);
+    const settling = { place: this.#target.server, settleS: this.#options.settleS ?? 0 };
+    await settle(settling);
     const startedAt = new Date();
     const diskBefore = bytesOnDisk(this.#target.server?.data_folder);
-    const used = watchMachine(this.#target.server);
-    const result = await this.#load.timed(workload, workload.durationS);
-    const machine: MachineUse = used();
+    const { result, machine } = await watchLoad(settling, () =>
+      this.#load.timed(workload, workload.durationS),
+    );
     const diskAfter = bytesOnDisk(this.#target.server?.data_folder);
     const readBack = await this.#readBack(result);
     const diskBytes =

@@ -1,10 +1,18 @@
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { bytesOnDisk, family, parseStat, serverRoots, watchMachine } from './processes.ts';
+import {
+  bytesOnDisk,
+  family,
+  parseStat,
+  serverRoots,
+  watchLoad,
+  watchMachine,
+} from './processes.ts';
 
 describe('processes', () => {
   it('reads a stat line whose command holds blanks and brackets', () => {
@@ -49,6 +57,24 @@ describe('processes', () => {
     } finally {
       if (busy.pid !== undefined) process.kill(-busy.pid, 'SIGKILL');
       rmSync(folder, { recursive: true, force: true });
+    }
+  });
+
+  it('charges a load with the work that it leaves behind', async () => {
+    const work = 'while (process.cpuUsage().user < 400_000);';
+    const script = `process.stdin.on('data', () => { ${work} }); console.log('ready');`;
+    const server = spawn(process.execPath, ['-e', script]);
+    try {
+      await once(server.stdout, 'data');
+      const settling = { place: { pids: [server.pid ?? 0] }, settleS: 1 };
+      const { machine } = await watchLoad(settling, async () => {
+        setImmediate(() => server.stdin.write('work'));
+      });
+      expect(machine.background?.waitedS).toBeGreaterThan(0.9);
+      expect(machine.background?.cpuS).toBeGreaterThan(0);
+      expect(machine.serverCpuS).toBeGreaterThanOrEqual(machine.background?.cpuS ?? Number.NaN);
+    } finally {
+      server.kill('SIGKILL');
     }
   });
 

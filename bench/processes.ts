@@ -4,6 +4,7 @@ import * as fs from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '#common';
 import type { ServerLocation } from './target.ts';
 
@@ -133,6 +134,61 @@ export interface MachineUse {
   readonly otherPct: number;
   /** Memory of the server's processes at the end, shared pages divided among those that share them. */
   readonly serverMemoryBytes: number | undefined;
+  /** Absent without a settling period. Its time is part of `serverCpuS`. */
+  readonly background?: Settling & { readonly cpuS: number };
+}
+
+export interface Settling {
+  readonly waitedS: number;
+  /** False when the server was still busy at the limit. */
+  readonly isSettled: boolean;
+}
+
+/** A server that uses less of one core than this has no work left. */
+const SETTLED_SHARE = 0.05;
+const SETTLE_STEP_S = 0.5;
+/** The longest wait, as a multiple of the shortest. */
+const SETTLE_FACTOR_MAX = 5;
+
+export interface Settle {
+  readonly place: ServerLocation | undefined;
+  /** The shortest wait; 0 for none. */
+  readonly settleS: number;
+}
+
+/** Runs `load` and reports what it used, including the server's work until that has settled. */
+export async function watchLoad<T>(
+  { place, settleS }: Settle,
+  load: () => Promise<T>,
+): Promise<{ readonly result: T; readonly machine: MachineUse }> {
+  const used = watchMachine(place);
+  const result = await load();
+  const during = used();
+  const settling = await settle({ place, settleS });
+  if (settling === undefined) return { result, machine: during };
+  const { serverCpuS = 0, busiestThreadPct } = used();
+  const background = { ...settling, cpuS: serverCpuS - (during.serverCpuS ?? 0) };
+  return { result, machine: { ...during, serverCpuS, busiestThreadPct, background } };
+}
+
+/** Waits for `settleS`, and then until the server is quiet. Undefined when there is nothing to wait for. */
+export async function settle({ place, settleS }: Settle): Promise<Settling | undefined> {
+  const roots = serverRoots(place);
+  if (settleS === 0 || roots.length === 0) return undefined;
+  const cpuS = (): number => {
+    const processes = readProcesses();
+    return [...family(processes, roots)].reduce((s, pid) => s + (processes.get(pid)?.cpuS ?? 0), 0);
+  };
+  const stepS = Math.min(SETTLE_STEP_S, settleS);
+  const startedMs = performance.now();
+  await sleep((settleS - stepS) * 1000);
+  for (;;) {
+    const before = cpuS();
+    await sleep(stepS * 1000);
+    const isSettled = cpuS() - before <= SETTLED_SHARE * stepS;
+    const waitedS = (performance.now() - startedMs) / 1000;
+    if (isSettled || waitedS >= settleS * SETTLE_FACTOR_MAX) return { waitedS, isSettled };
+  }
 }
 
 /** Starts to watch; the function it returns says what was used since. */

@@ -64,6 +64,11 @@ export function machineColumns(machine: MachineUse, operations: number) {
       server_cpu_s: round(machine.serverCpuS, 3),
       server_cpu_ms_per_op: round(machine.serverCpuS * each, 5),
     }),
+    ...(machine.background !== undefined && {
+      background_cpu_s: round(machine.background.cpuS, 3),
+      settle_s: round(machine.background.waitedS, 1),
+      settled: machine.background.isSettled,
+    }),
     ...(machine.busiestThreadPct !== undefined && {
       busiest_thread_pct: round(machine.busiestThreadPct, 1),
     }),

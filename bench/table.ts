@@ -34,6 +34,7 @@ export function renderRows(rows: readonly Row[]): string {
     'p99.9',
     'errors',
     'CPU ms/op',
+    'after %',
     'disk B/write',
     'verified',
     'gen %',
@@ -54,19 +55,25 @@ export function renderRows(rows: readonly Row[]): string {
 }
 
 function rowLine(row: Row, label: string, part: Row['total']): string[] {
-  const marks = `${row.generator_bound ? ' (generator-bound)' : ''}${row.other_pct > QUIET_PCT ? ' *' : ''}`;
+  const marks = `${row.generator_bound ? ' (generator-bound)' : ''}${row.settled === false ? ' (unsettled)' : ''}${row.other_pct > QUIET_PCT ? ' *' : ''}`;
   return [
     label + marks,
     row.target,
     ...figures(part),
     `${part.errors + row.corrupt}`,
     row.server_cpu_ms_per_op === undefined ? '' : shown(row.server_cpu_ms_per_op),
+    backgroundPct(row),
     row.disk_bytes_per_write === undefined ? '' : `${row.disk_bytes_per_write}`,
     `${row.verified}`,
     `${row.generator_pct}`,
     `${row.other_pct}`,
     `${row.busiest_thread_pct ?? ''}`,
   ];
+}
+
+/** The share of the server's CPU time that it used after the load had ended. */
+function backgroundPct({ background_cpu_s: afterS, server_cpu_s: totalS }: Row): string {
+  return afterS === undefined || !totalS ? '' : `${Math.round((100 * afterS) / totalS)}`;
 }
 
 function partLine(kind: string, part: Row['total']): string[] {

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { type Static, Type } from 'typebox';
 import { Failure, messageOf } from '#common';
-import { type MachineUse, watchMachine } from './processes.ts';
+import { type MachineUse, settle, watchLoad } from './processes.ts';
 import type { Latency, OperationResult, Row } from './result.ts';
 import { machineColumns, round } from './row.ts';
 import { check, parseJson, type Target } from './target.ts';
@@ -39,24 +39,35 @@ const run = promisify(execFile);
 export class VolumeBench {
   readonly #target: VolumeTarget;
   readonly #say: (line: string) => void;
+  readonly #settleS: number;
   #filledBytes = 0;
+  #runs = 0;
   #verified = false;
 
-  constructor(target: VolumeTarget, say: (line: string) => void) {
+  constructor(target: VolumeTarget, say: (line: string) => void, settleS: number) {
+    this.#settleS = settleS;
     this.#target = target;
     this.#say = say;
   }
 
   async run(workload: VolumeWorkload, roundNumber: number): Promise<Row> {
     await this.#prepare(workload);
-    const startedAt = new Date();
     // fio counts nothing of its ramp; the watch would, so the warm-up is a run of its own.
-    if (workload.warmUpS > 0)
-      await this.#fio(argumentsOf(workload, workload.warmUpS), workload.warmUpS);
-    const used = watchMachine(this.#target.server);
-    const job = await this.#fio(argumentsOf(workload, workload.durationS), workload.durationS);
+    if (workload.warmUpS > 0) await this.#timed(workload, workload.warmUpS);
+    const settling = { place: this.#target.server, settleS: this.#settleS };
+    await settle(settling);
+    const startedAt = new Date();
+    const { result: job, machine } = await watchLoad(settling, () =>
+      this.#timed(workload, workload.durationS),
+    );
     const target = this.#target.name ?? 'nbd';
-    return volumeRow({ workload, target, round: roundNumber, startedAt, job, machine: used() });
+    return volumeRow({ workload, target, round: roundNumber, startedAt, job, machine });
+  }
+
+  #timed(workload: VolumeWorkload, durationS: number): Promise<FioJob> {
+    // Writing the same blocks in every run would leave a log-structured volume nothing to reclaim.
+    const seed = workload.pattern === 'randwrite' ? [`--randseed=${++this.#runs}`] : [];
+    return this.#fio([...argumentsOf(workload, durationS), ...seed], durationS);
   }
 
   /** Once for a volume: written through, so that reads find data; and a part of it written and verified. */
