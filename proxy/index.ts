@@ -2,8 +2,6 @@
 export * from './authenticator.ts';
 export { textOfHeader } from './header-text.ts';
 export type { ListeningServer } from './http-server.ts';
-export { HttpWorkers } from './http-workers/http-workers.ts';
-export { httpWorkersMax } from './http-workers/load.ts';
 export { encodeTags, tagsField } from './s3/config/tags.ts';
 export { doubtfulS3Documents, type S3Settings, s3Settings } from './s3/index.ts';
 export type { ForeignStores } from './s3/replication/foreign-stores.ts';

@@ -1,22 +1,11 @@
 /** The Swift and S3 listeners. */
 
-import {
-  type Address,
-  type Clock,
-  ensureFree,
-  type Logger,
-  type Metrics,
-  type Random,
-  type ServerTls,
-  systemNet,
-  type TrustedProxies,
-} from '#common';
+import type { Address, Clock, Logger, Metrics, Random, ServerTls, TrustedProxies } from '#common';
 import type { ObjectService } from '#objects';
 import { cacheAuthenticator } from './auth-cache.ts';
 import type { Authenticator } from './authenticator.ts';
 import type { Handler, Reply } from './exchange.ts';
-import { type HttpServerOptions, type ListeningServer, listenHttp } from './http-server.ts';
-import type { HttpWorkers } from './http-workers/http-workers.ts';
+import { type ListeningServer, listenHttp } from './http-server.ts';
 import { createPipeline } from './pipeline.ts';
 import {
   AccessLog,
@@ -49,8 +38,6 @@ export interface ObjectListenerOptions {
   /** Plain HTTP without it. */
   readonly tls?: ServerTls;
   readonly proxies?: TrustedProxies | undefined;
-  /** Threads that listen at the same address while there is much to do. */
-  readonly workers?: HttpWorkers | undefined;
   /** See `HttpServerOptions`. */
   readonly isNodeOnly?: boolean;
 }
@@ -170,11 +157,7 @@ async function openListener(
     refuse: dialect.refuse,
   };
   const listener = { clock, random, log, settings, proxies, isNodeOnly, ...served, ...tls };
-  const server = await listenWith(options, listener);
-  if (options.workers !== undefined && 'host' in options.address) {
-    const address = { host: options.address.host, port: server.port };
-    options.workers.add({ name: dialect.name, address }, served);
-  }
+  const server = await listenHttp(listener, options.address);
   return {
     ...server,
     close: async () => {
@@ -182,14 +165,4 @@ async function openListener(
       authenticator.close();
     },
   };
-}
-
-async function listenWith(
-  { address, workers }: ObjectListenerOptions,
-  listener: HttpServerOptions,
-): Promise<ListeningServer> {
-  if (workers === undefined) return await listenHttp(listener, address);
-  // Another cloud that shares its ports too would be let in beside this one.
-  await ensureFree(systemNet, address);
-  return await listenHttp({ ...listener, isLeft: workers.areOpen }, { ...address, isShared: true });
 }

@@ -13,7 +13,7 @@ import type { Authenticator, Identity } from '../authenticator.ts';
 import { createSwiftServer } from '../server.ts';
 import { type ProxySettings, proxySettings } from '../settings.ts';
 import { type SwiftSettings, swiftSettings } from '../swift/index.ts';
-import { isNodeOnly, portThrough, testWorkers } from './through-worker.ts';
+import { isNodeOnly } from './node-only.ts';
 
 export interface TestUser {
   readonly project: string;
@@ -94,25 +94,22 @@ export async function startSwiftServer(
     feed: { open: cluster.openFeed, pollMs: 10 },
     ...shared,
   });
-  const workers = testWorkers({ ...shared });
   const server = await createSwiftServer({
     ...shared,
     address: { host: '127.0.0.1', port: 0 },
     objects,
-    workers,
     isNodeOnly,
     authenticator: createTestAuthenticator(),
     swift: { ...defaultsOf(swiftSettings), ...swift },
     metrics: createMetrics(),
   });
-  const port = await portThrough(workers, 'swift', server.port);
+  const { port } = server;
   return {
     origin: `http://127.0.0.1:${port}`,
     port,
     cluster,
     objects,
     close: async () => {
-      await workers?.close();
       await server.close();
       await objects.close();
     },

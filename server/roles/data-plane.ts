@@ -4,7 +4,6 @@
  */
 
 import assert from 'node:assert/strict';
-import { availableParallelism } from 'node:os';
 import { trustedProxiesOf } from '#cloud/api/settings';
 import { type Cluster, createCluster } from '#cluster';
 import { isFailure, systemClock, type Undo } from '#common';
@@ -19,14 +18,7 @@ import type { Membership } from '#membership/membership';
 import { renewalOf } from '#membership/node-certificate';
 import { RingChange } from '#membership/ring-change';
 import { createObjectService, type ObjectService, parseCodingPolicies } from '#objects';
-import {
-  createS3Server,
-  createSwiftServer,
-  doubtfulS3Documents,
-  HttpWorkers,
-  httpWorkersMax,
-  TrafficCounts,
-} from '#proxy';
+import { createS3Server, createSwiftServer, doubtfulS3Documents, TrafficCounts } from '#proxy';
 import type { DeviceService } from '#wire';
 import type { Only } from '../cloud-types.ts';
 import { dispatch } from '../control/dispatch.ts';
@@ -409,11 +401,7 @@ async function listenForObjects(
     proxies: trustedProxiesOf(settings.api),
     ...(tls && { tls: tls.tls }),
   };
-  const httpWorkers = httpWorkersMax(settings.proxy.httpWorkers, availableParallelism());
-  const proxy = { ...settings.proxy, httpWorkers };
-  const hasWorkers = httpWorkers + proxy.httpWorkersMin > 0;
-  const workers = hasWorkers ? new HttpWorkers({ settings: proxy, ...common }) : undefined;
-  const shared = { ...served, ...common, settings: proxy, workers };
+  const shared = { ...served, ...common, settings: settings.proxy };
   const s3 = await createS3Server({
     ...shared,
     address: addressOf(place, 's3'),
@@ -427,7 +415,5 @@ async function listenForObjects(
     swift: settings.swift,
   });
   opened.add(() => swift.close());
-  workers?.watch();
-  opened.add(async () => await workers?.close());
   return { swift: swift.serve, s3: s3.serve };
 }

@@ -25,7 +25,6 @@ const entries = [
   'cloud/orchestration/jobs/thread.ts',
   'cloud/state/sqlite/worker.ts',
   'common/work/task-thread.ts',
-  'proxy/http-workers/worker-thread.ts',
   'server/failover/managed/copier-main.ts',
   'server/planes/control-plane-main.ts',
 ];

@@ -18,7 +18,7 @@ import type { AccessKey, Authenticator, Identity } from '../../authenticator.ts'
 import { createS3Server, createSwiftServer } from '../../server.ts';
 import { type ProxySettings, proxySettings } from '../../settings.ts';
 import { swiftSettings } from '../../swift/index.ts';
-import { isNodeOnly, portThrough, testWorkers } from '../../testing/through-worker.ts';
+import { isNodeOnly } from '../../testing/node-only.ts';
 import { TrafficCounts } from '../../traffic.ts';
 import type { ForeignStores } from '../replication/foreign-stores.ts';
 import { type S3Settings, s3Settings } from '../settings.ts';
@@ -111,12 +111,10 @@ export async function startS3World(options: WorldOptions = {}): Promise<S3World>
     settings,
     ...shared,
   });
-  const workers = testWorkers({ ...shared, settings });
   const traffic = new TrafficCounts();
   const server = await createS3Server({
     address: { host: '127.0.0.1', port: 0 },
     objects,
-    workers,
     traffic,
     isNodeOnly,
     foreignStores: options.foreignStores,
@@ -137,7 +135,7 @@ export async function startS3World(options: WorldOptions = {}): Promise<S3World>
     metrics: createMetrics(),
     ...shared,
   });
-  const port = await portThrough(workers, 's3', server.port);
+  const { port } = server;
   return {
     port,
     swift: `http://127.0.0.1:${swift.port}/v1`,
@@ -147,7 +145,6 @@ export async function startS3World(options: WorldOptions = {}): Promise<S3World>
     traffic,
     flushLogs: () => server.flushLogs(),
     close: async () => {
-      await workers?.close();
       await server.close();
       await swift.close();
       await objects.close();
