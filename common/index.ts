@@ -25,6 +25,7 @@ export * from './memory/read-into.ts';
 export * from './memory-disk.ts';
 export * from './memory-kept.ts';
 export * from './metrics.ts';
+export { checksumImplementations } from './native/implementations.ts';
 export * from './net.ts';
 export * from './random.ts';
 export * from './server-tls.ts';

@@ -1,7 +1,6 @@
 /** One machine's cloud, alone or as a member: every role, on embedded defaults and what the operator's settings change. */
 import * as fs from 'node:fs';
 import {
-  crcImplementations,
   createLogger,
   createMetrics,
   messageOf,
@@ -18,6 +17,7 @@ import { linkDevices } from '#membership/link-device';
 import { copyMap, takeNewerMap } from '#membership/map-copies';
 import { Membership, noSuchDevice } from '#membership/membership';
 import { findMemberId } from '#membership/record/member-id';
+import { prepareChecksums } from './checksums/prepare-checksums.ts';
 import type { CloudInfo, CloudStatus, Only } from './cloud-types.ts';
 import { type ClusterFile, dataFormatVersion, findCluster, newCluster } from './cluster-file.ts';
 import { readFirstStart } from './first-start.ts';
@@ -55,6 +55,7 @@ export async function openCloud(
     level: settings.cloud.logLevel,
     file: folder.path('log', 'pileus.log'),
   });
+  void prepareChecksums(settings.cloud, log);
   const opened = new Undo();
   try {
     const found = findCluster(folder);
@@ -121,7 +122,6 @@ export async function openCloud(
     const keeping = startKeeping(folder, systemClock, log);
     opened.add(() => keeping.stop());
     remember(folder, { ...cluster, firstBuckets: [] }, place, only);
-    log.info(crcImplementations(), 'checksum implementations');
     log.info({ cluster: cluster.clusterId, place, restarts: supervisor.restarts }, 'up');
     return {
       info: front.info,

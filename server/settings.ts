@@ -38,6 +38,12 @@ const cloudSettings = declareSettings({
     choices: ['trace', 'debug', 'info', 'warn', 'error'],
     about: 'Minimum severity of logged messages.',
   },
+  nativeChecksums: {
+    type: 'switch',
+    default: true,
+    about:
+      'Compile a small library for MD5 and CRCs into the cache folder, if there is a C compiler, and use it. It makes large uploads cheaper.',
+  },
   devices: {
     type: 'integer',
     default: 4,

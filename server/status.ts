@@ -1,7 +1,7 @@
 /** Collects the cloud's status from its devices, the replicator and the control plane. */
 
 import type { Cluster, Code } from '#cluster';
-import { crcImplementations, isFailure, messageOf, systemClock } from '#common';
+import { checksumImplementations, isFailure, messageOf, systemClock } from '#common';
 import { weightedDevices, widthProblems } from '#membership/code-width';
 import type { Links } from '#membership/links';
 import type { Membership } from '#membership/membership';
@@ -130,7 +130,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       containers: typeof containers === 'string' ? [] : containers,
       accelerators: control.accelerators,
       datapaths: control.datapaths,
-      checksums: crcImplementations(),
+      checksums: checksumImplementations(),
       missingRequirements: control.missingRequirements,
       lacks: control.missingRequirements,
       services: control.services,

@@ -17,6 +17,8 @@ const testPackages = [
   ...packagesFor.images,
   ...packagesFor.networks,
   ...packagesFor.checksums,
+  'gcc',
+  'libc6-dev',
   'busybox',
   'openssh-client',
   'tcpdump',

@@ -72,5 +72,10 @@ export function speedWarnings({
 
 export function checksumNotes({ checksums = {} }: Partial<CloudStatus>): string[] {
   const parts = Object.entries(checksums).map(([sum, by]) => `${sum.toUpperCase()} by ${by}`);
-  return parts.length === 0 ? [] : [`checksums: ${parts.join(', ')}`];
+  const notes = parts.length === 0 ? [] : [`checksums: ${parts.join(', ')}`];
+  if (checksums.md5 === 'WebAssembly' && process.arch === 'x64')
+    notes.push(
+      'large uploads are cheaper with the native checksum library, which needs AVX2, a C compiler (cc) at the start and cloud.nativeChecksums',
+    );
+  return notes;
 }

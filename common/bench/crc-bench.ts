@@ -1,23 +1,30 @@
 /**
- * µs of processor time for the CRCs of 1 MiB in pieces of 64 KiB, by `crc/` and by the libraries, in turns.
+ * µs of processor time for the CRCs of 1 MiB in pieces of 64 KiB, by each implementation and by other libraries, in turns.
  *
  *     node common/bench/crc-bench.ts
  */
 import { hash } from 'node:crypto';
 import { crc32c as byInstruction } from '@node-rs/crc32';
 import { createCRC64 } from 'hash-wasm';
-import { Crc64Nvme, crc32c } from '#common';
+import { findIsal } from '../crc/isal.ts';
+import { portableCrcs } from '../crc/portable.ts';
+import { builtChecksums } from '../testing/built-checksums.ts';
 
 const piece = Buffer.alloc(65_536, 'piece ');
 const mebibytes = 10;
 const rounds = 21;
 
 const byTable = await createCRC64('9a6c9329ac4bc9b5');
-const ours = new Crc64Nvme();
+const [isal, { crcs: native }] = [findIsal(), await builtChecksums()];
+const sum = new Uint32Array(2);
+const ours: Record<string, () => unknown> = {};
+for (const code of [portableCrcs, isal.crc32c, native])
+  if (code) ours[`CRC32C by ${code.name}`] = () => code.crc32c(piece, 0);
+for (const code of [portableCrcs, isal.crc64, native])
+  if (code) ours[`CRC64NVME by ${code.name}`] = () => code.crc64(piece, sum);
 const ways = Object.entries({
-  CRC32C: () => crc32c(piece),
+  ...ours,
   'CRC32C by @node-rs/crc32': () => byInstruction(piece),
-  CRC64NVME: () => ours.update(piece),
   'CRC64NVME by hash-wasm': () => byTable.update(piece),
   'MD5 by OpenSSL': () => hash('md5', piece),
 }).map(([name, work]) => ({ name, work, costs: [] as number[] }));

@@ -1,35 +1,36 @@
 /**
- * µs of processor time for the MD5 of 1 MiB, by how many bodies are summed at once, and by OpenSSL for one.
+ * µs of processor time for the MD5 of 1 MiB, by implementation and by how many bodies are summed at once.
  *
  *     node common/bench/md5-bench.ts
  */
 import { hash } from 'node:crypto';
 import { Md5 } from '#common';
+import { portableMd5 } from '../md5/lanes.ts';
+import { builtChecksums } from '../testing/built-checksums.ts';
 
 const bodyBytes = 1_048_576;
 const pieceBytes = 65_536;
-const rounds = 40;
+const rounds = 20;
 
-function cost(work: () => void): string {
+function cost(work: () => void): number {
   for (let round = 0; round < rounds; round++) work();
   const before = process.cpuUsage();
   for (let round = 0; round < rounds; round++) work();
   const { user, system } = process.cpuUsage(before);
-  return ((user + system) / rounds).toFixed(0);
+  return (user + system) / rounds;
 }
 
-const bodies = Array.from({ length: 8 }, (_, at) => Buffer.alloc(bodyBytes, `body ${at} `));
-console.log(`OpenSSL: ${cost(() => hash('md5', bodies[0] ?? ''))}`);
-for (const count of [1, 2, 3, 4, 6, 8]) {
-  const together = bodies.slice(0, count);
-  const all = Number(
-    cost(() => {
-      const sums = together.map(() => new Md5());
+const bodies = Array.from({ length: 16 }, (_, at) => Buffer.alloc(bodyBytes, `body ${at} `));
+console.log(`OpenSSL: ${cost(() => hash('md5', bodies[0] ?? '')).toFixed(0)}`);
+for (const code of [portableMd5, (await builtChecksums()).md5 ?? []].flat())
+  for (const count of [1, 2, 4, 8, 16]) {
+    const together = bodies.slice(0, count);
+    const all = cost(() => {
+      const sums = together.map(() => new Md5(code));
       for (let at = 0; at < bodyBytes; at += pieceBytes)
         for (const [which, sum] of sums.entries())
           sum.update(together[which]?.subarray(at, at + pieceBytes) ?? Buffer.alloc(0));
       for (const sum of sums) sum.digest();
-    }),
-  );
-  console.log(`${count} at once: ${(all / count).toFixed(0)} each`);
-}
+    });
+    console.log(`${code.name}, ${count} at once: ${(all / count).toFixed(0)} each`);
+  }

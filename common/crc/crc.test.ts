@@ -1,18 +1,35 @@
 import { crc32c as byInstruction } from '@node-rs/crc32';
 import { createCRC64 } from 'hash-wasm';
 import { describe, expect, test } from 'vitest';
+import { feature } from '../native/native-checksums.ts';
 import { seededRandom } from '../random.ts';
+import { builtChecksums } from '../testing/built-checksums.ts';
 import { Crc64Nvme, crc32c } from './crc.ts';
-import { type Crc64Code, isCrc32cRight, isCrc64Right } from './crc-code.ts';
+import { type Crc32cCode, type Crc64Code, isCrc32cRight, isCrc64Right } from './crc-code.ts';
 import { findIsal } from './isal.ts';
 import { portableCrcs } from './portable.ts';
 
+const [{ crcs: native }, { crcs: narrow }] = [
+  await builtChecksums(),
+  await builtChecksums(feature.clmul),
+];
 const random = seededRandom(7);
 const pool = random.bytes(200_000);
 /** Around the longest distances, the least that is divided, and the ends of pieces. */
-const lengths = [0, 266, 876, 8192, 16_384 + 266, 16_384 + 876, 32_768, 65_536, 150_000].flatMap(
-  (near) => Array.from({ length: 70 }, (_, at) => Math.max(0, near - 35 + at)),
-);
+const lengths = [
+  0,
+  70,
+  140,
+  210,
+  266,
+  876,
+  8192,
+  16_384 + 266,
+  16_384 + 876,
+  32_768,
+  65_536,
+  150_000,
+].flatMap((near) => Array.from({ length: 70 }, (_, at) => Math.max(0, near - 35 + at)));
 
 function somewhere(length: number): Buffer {
   const from = random.below(pool.length - length);
@@ -66,9 +83,10 @@ describe('CRC64NVME', () => {
 describe('implementations', () => {
   const isal = findIsal();
 
-  test.each([
+  test.each<readonly [string, Crc32cCode | undefined]>([
     ['WebAssembly', portableCrcs],
     ['ISA-L, from the package libisal2', isal.crc32c],
+    ...[native ?? [], narrow ?? []].flat().map((code) => [code.name, code] as const),
   ])('CRC32C by %s is that of the processor', (_, code) => {
     expect(code && isCrc32cRight(code)).toBe(true);
     for (const length of lengths) {
@@ -77,7 +95,12 @@ describe('implementations', () => {
     }
   });
 
-  const wide: readonly Crc64Code[] = [portableCrcs, isal.crc64 ?? []].flat();
+  const wide: readonly Crc64Code[] = [
+    portableCrcs,
+    isal.crc64 ?? [],
+    native ?? [],
+    narrow ?? [],
+  ].flat();
   test.each(wide)('CRC64NVME by $name is that of another implementation', async (code) => {
     expect(isCrc64Right(code)).toBe(true);
     const other = await createCRC64('9a6c9329ac4bc9b5');

@@ -1,20 +1,21 @@
-/** `md5-module.ts` at work: takes up to eight bodies as many bytes further, side by side. */
-import { Buffer } from 'node:buffer';
+/** `md5-module.ts` at work: takes up to eight bodies as many bytes further, side by side. It needs nothing from the system. */
 import { loadWasm, type WasmFunction, wasmMemory } from '../webassembly.ts';
+import type { Lane, Md5Code } from './md5-code.ts';
 import { dataAt, laneBytes, laneStride, lanesInVector, lanesMax, md5Module } from './md5-module.ts';
-
-export interface Lane {
-  /** The words a, b, c and d. */
-  readonly state: Int32Array;
-  /** Puts its next bytes there, so many. */
-  moveTo(target: Buffer, at: number, bytes: number): void;
-}
 
 interface Machine {
   readonly words: Int32Array;
-  readonly data: Buffer;
+  readonly data: Uint8Array;
   readonly advance: readonly [one: WasmFunction, four: WasmFunction, eight: WasmFunction];
 }
+
+export const portableMd5: Md5Code = {
+  name: 'WebAssembly',
+  lanesMax,
+  lanesMin: 3,
+  isFastAlone: false,
+  advance: advanceLanes,
+};
 
 // Loaded when the first bodies meet: many processes never need it.
 let machine: Machine | undefined;
@@ -24,27 +25,38 @@ function load(): Machine {
   const find = loadWasm(md5Module(), memory);
   return {
     words: new Int32Array(memory.buffer),
-    data: Buffer.from(memory.buffer),
+    data: new Uint8Array(memory.buffer),
     advance: [find('advance1'), find('advance4'), find('advance8')],
   };
 }
 
-/** `bytes` is a multiple of 64, and each lane has as many. */
-export function advanceLanes(lanes: readonly Lane[], bytes: number): void {
+function advanceLanes(lanes: readonly Lane[], bytes: number): void {
   machine ??= load();
   const { words, data } = machine;
   const [one, four, eight] = machine.advance;
   const several = lanes.length <= lanesInVector ? four : eight;
   const advance = lanes.length === 1 ? one : several;
+  const unread = lanes.map((lane) => lane.peek(bytes).toReversed());
   for (const [at, { state }] of lanes.entries())
     for (const [word, value] of state.entries()) words[placeOf(at, word)] = value;
   for (let left = bytes; left > 0; left -= laneBytes) {
     const now = Math.min(left, laneBytes);
-    for (const [at, lane] of lanes.entries()) lane.moveTo(data, dataAt + at * laneStride, now);
+    for (const [at, pieces] of unread.entries()) move(pieces, data, dataAt + at * laneStride, now);
     advance(now);
   }
   for (const [at, { state }] of lanes.entries())
     for (const word of state.keys()) state[word] = words[placeOf(at, word)] ?? 0;
+}
+
+/** Copies bytes from a stack of pieces, and takes them off it. */
+function move(pieces: Uint8Array[], target: Uint8Array, at: number, bytes: number): void {
+  for (let moved = 0, piece = pieces.pop(); piece !== undefined; piece = pieces.pop()) {
+    const count = Math.min(piece.length, bytes - moved);
+    target.set(piece.subarray(0, count), at + moved);
+    if (count < piece.length) pieces.push(piece.subarray(count));
+    moved += count;
+    if (moved === bytes) return;
+  }
 }
 
 /** Vectors hold the same word of four lanes. */

@@ -2,8 +2,14 @@ import { hash } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { lendFor } from '../lent-buffers.ts';
+import { builtChecksums } from '../testing/built-checksums.ts';
 import { casesOf } from '../testing/cases.ts';
+import { portableMd5 } from './lanes.ts';
 import { Md5 } from './md5.ts';
+import type { Md5Code } from './md5-code.ts';
+
+const { md5: nativeMd5 } = await builtChecksums();
+const codes = [portableMd5, nativeMd5 ?? []].flat();
 
 /** Different for each seed, and without a short period. */
 function bytesOf(seed: number, length: number): Buffer {
@@ -33,54 +39,57 @@ interface Step {
 }
 
 const step: fc.Arbitrary<Step> = fc.record({
-  body: fc.nat({ max: 11 }),
+  body: fc.nat({ max: 19 }),
   piece: fc.oneof(fc.integer({ min: 1, max: 130 }), fc.integer({ min: 1, max: 90_000 })),
   memory: fc.constantFrom('kept', 'reused', 'released'),
 });
 
-test('bodies of any length, in any pieces and any order, have the sums that they have alone', () => {
-  fc.assert(
-    fc.property(
-      fc.array(length, { minLength: 1, maxLength: 12 }),
-      fc.array(step, { maxLength: 60 }),
-      (lengths, steps) => {
-        const bodies = lengths.map((bytes, seed) => bytesOf(seed, bytes));
-        const sums = bodies.map(() => new Md5());
-        const taken = bodies.map(() => 0);
-        let lent = 0;
-        const lender = {
-          keep: (back: Buffer) => {
-            back.fill(0);
-            lent -= 1;
-          },
-        };
-        const give = (at: number, bytes: number): Buffer => {
-          const from = taken[at] ?? 0;
-          const copy = Buffer.from(bodies[at]?.subarray(from, from + bytes) ?? '');
-          const piece = lendFor(lender, copy, 0, copy.length);
-          taken[at] = from + piece.length;
-          sums[at]?.update(piece);
-          return piece;
-        };
-        for (const { body, piece, memory } of steps) {
-          const at = body % bodies.length;
-          const given = give(at, piece);
-          if (memory === 'released') {
-            lent += 1;
-            sums[at]?.release(given);
+test.each(codes)(
+  '$name: bodies of any length, in any pieces and any order, have the sums that they have alone',
+  (code) => {
+    fc.assert(
+      fc.property(
+        fc.array(length, { minLength: 1, maxLength: 20, size: 'max' }),
+        fc.array(step, { maxLength: 60, size: 'max' }),
+        (lengths, steps) => {
+          const bodies = lengths.map((bytes, seed) => bytesOf(seed, bytes));
+          const sums = bodies.map(() => new Md5(code));
+          const taken = bodies.map(() => 0);
+          let lent = 0;
+          const lender = {
+            keep: (back: Buffer) => {
+              back.fill(0);
+              lent -= 1;
+            },
+          };
+          const give = (at: number, bytes: number): Buffer => {
+            const from = taken[at] ?? 0;
+            const copy = Buffer.from(bodies[at]?.subarray(from, from + bytes) ?? '');
+            const piece = lendFor(lender, copy, 0, copy.length);
+            taken[at] = from + piece.length;
+            sums[at]?.update(piece);
+            return piece;
+          };
+          for (const { body, piece, memory } of steps) {
+            const at = body % bodies.length;
+            const given = give(at, piece);
+            if (memory === 'released') {
+              lent += 1;
+              sums[at]?.release(given);
+            }
+            if (memory !== 'reused') continue;
+            sums[at]?.settle();
+            given.fill(0);
           }
-          if (memory !== 'reused') continue;
-          sums[at]?.settle();
-          given.fill(0);
-        }
-        for (const at of bodies.keys()) give(at, 1_100_000);
-        expect(sums.map((sum) => sum.digest())).toEqual(bodies.map((body) => hash('md5', body)));
-        expect(lent).toBe(0);
-      },
-    ),
-    { numRuns: casesOf({ usual: 15, all: 300 }) },
-  );
-});
+          for (const at of bodies.keys()) give(at, 1_100_000);
+          expect(sums.map((sum) => sum.digest())).toEqual(bodies.map((body) => hash('md5', body)));
+          expect(lent).toBe(0);
+        },
+      ),
+      { numRuns: casesOf({ usual: 15, all: 300 }) },
+    );
+  },
+);
 
 test('a body that nobody wants any more is in nobody’s way', () => {
   const body = bytesOf(1, 100_000);
@@ -92,11 +101,44 @@ test('a body that nobody wants any more is in nobody’s way', () => {
   expect(one.digest()).toBe(hash('md5', body));
 });
 
-test('memory that was taken away too early is noticed', () => {
-  const sum = new Md5();
+test.each(codes)('$name: memory that was taken away too early is noticed', (code) => {
+  const sum = new Md5(code);
   const piece = Buffer.alloc(70_000, 1);
   sum.update(piece);
   structuredClone(piece.buffer, { transfer: [piece.buffer] });
   expect(() => sum.digest()).toThrow('released before');
   sum.drop();
+});
+
+test.each(codes)('$name: a body in thousands of tiny pieces', (code) => {
+  const body = bytesOf(2, 30_000);
+  const sums = Array.from({ length: 3 }, () => new Md5(code));
+  for (const [at, sum] of sums.entries())
+    for (let from = 0; from < body.length; from += at + 1)
+      sum.update(body.subarray(from, from + at + 1));
+  expect(sums.map((sum) => sum.digest())).toEqual(sums.map(() => hash('md5', body)));
+});
+
+test('a lone body is hashed early, unless the last one had company', () => {
+  const widths: number[] = [];
+  const code: Md5Code = {
+    ...portableMd5,
+    isFastAlone: true,
+    advance: (lanes, bytes) => {
+      if (bytes > 128) widths.push(lanes.length);
+      portableMd5.advance(lanes, bytes);
+    },
+  };
+  const begin = () => {
+    const sum = new Md5(code);
+    sum.update(bytesOf(3, 65_536));
+    sum.settleIfAlone();
+    return sum;
+  };
+  new Md5(code).digest();
+  const first = Array.from({ length: 5 }, begin);
+  expect(widths).toEqual([1, 1, 1, 1, 1]);
+  for (const sum of first) sum.digest();
+  for (const sum of Array.from({ length: 5 }, begin)) sum.digest();
+  expect(widths.slice(5)).toEqual([5]);
 });

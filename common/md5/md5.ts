@@ -1,9 +1,9 @@
 /**
- * Streaming multi-buffer MD5: hashing eight bodies together costs less than half as much.
+ * Streaming multi-buffer MD5: hashing 8 or 16 bodies together costs a half to a seventh as much.
  *
- * 1. `update` queues a chunk until eight bodies have enough data.
+ * 1. `update` queues a chunk until there is a body with enough data for every lane.
  * 2. `settle` and `digest` hash this body's queue immediately, along with those of others, so no caller waits for another.
- * 3. A body that starts alone uses OpenSSL, which is faster for one stream. Its state cannot move to a lane later.
+ * 3. Where a single lane is slower than OpenSSL, a body that starts alone uses that. Its state cannot move to a lane later.
  *
  * Invariant: a chunk is not modified until `settle` or `release`. Detached memory is detected, but overwritten memory is not.
  */
@@ -11,25 +11,32 @@ import { strict as assert } from 'node:assert';
 import { Buffer } from 'node:buffer';
 import { createHash, type Hash } from 'node:crypto';
 import { giveBack } from '../lent-buffers.ts';
-import { advanceLanes, type Lane } from './lanes.ts';
-import { lanesMax } from './md5-module.ts';
+import { implementations } from '../native/implementations.ts';
+import { blockBytes, endOf, firstState, hexOf, type Lane, type Md5Code } from './md5-code.ts';
 
-const blockBytes = 64;
 /** Less than this is worth neither a lane nor company. */
 const worthwhileBytes = 8_192;
-/** With fewer, each by itself is cheaper. */
-const lanesMin = 3;
 /** What one body may have waiting. */
 const waitingBytesMax = 1_048_576;
 
+/** Of each lane in one call, whose lengths have 32 bits. */
+const advanceBytesMax = 2 ** 30;
 /** Pieces that are done with are forgotten so many at a time. */
 const doneMax = 256;
 
 /** The bodies of this thread that have something worthwhile waiting. */
 const waiting = new Set<Md5>();
 
+/** Counts the beginnings and the digests of this thread's bodies. */
+let events = 0;
+/** So many during one body's life mean that three or more are in progress. */
+const crowdedEventsMin = 4;
+let wasCrowded = false;
+
 export class Md5 implements Lane {
-  readonly state = Int32Array.of(0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476);
+  readonly state = firstState();
+  private readonly eventsBefore = ++events;
+  private readonly fixedCode: Md5Code | undefined;
   private size = 0;
   private waitingBytes = 0;
   private pieces: Buffer[] = [];
@@ -41,6 +48,11 @@ export class Md5 implements Lane {
   private hasBegun = false;
   private alone: Hash | undefined;
 
+  /** `code` is for tests and benchmarks, and must be the same for all bodies in progress. */
+  constructor(code?: Md5Code) {
+    this.fixedCode = code;
+  }
+
   update(piece: Buffer): void {
     this.size += piece.length;
     if (this.alone !== undefined) {
@@ -48,24 +60,26 @@ export class Md5 implements Lane {
       return;
     }
     if (piece.length > 0) this.wait(piece);
-    if (waiting.size >= lanesMax) together([...waiting]);
+    if (waiting.size >= this.code.lanesMax)
+      this.advanceAll([...waiting].slice(0, this.code.lanesMax));
     else if (this.waitingBytes > waitingBytesMax) this.settle();
   }
 
   /** From now on the memory of the pieces may be used for something else. */
   settle(): void {
+    const { lanesMin, lanesMax, isFastAlone } = this.code;
     while (this.waitingBytes >= blockBytes) {
-      const company = this.waitingBytes < worthwhileBytes ? [] : companyOf(this);
-      if (company.length >= lanesMin) together(company);
-      else if (this.hasBegun) together([this]);
+      const company = this.waitingBytes < worthwhileBytes ? [] : companyOf(this, lanesMax);
+      if (company.length >= lanesMin) this.advanceAll(company);
+      else if (this.hasBegun || isFastAlone) this.advanceAll([this]);
       else this.leaveAlone();
     }
     if (this.waitingBytes > 0) this.wait(this.takeRest());
   }
 
-  /** For a moment in which its caller only waits: a body that is the only one has nothing to gain by putting its sum off. */
+  /** For a moment in which its caller only waits: a body that expects no company has nothing to gain by putting its sum off. */
   settleIfAlone(): void {
-    if (waiting.size === 1 && waiting.has(this)) this.settle();
+    if (!wasCrowded && waiting.size === 1 && waiting.has(this)) this.settle();
   }
 
   /** Of a piece that came by `update`: its memory goes back to who lent it, now or as soon as it is summed. */
@@ -76,12 +90,13 @@ export class Md5 implements Lane {
 
   /** Hex; nothing can follow. */
   digest(): string {
+    wasCrowded = events++ - this.eventsBefore >= crowdedEventsMin;
     this.settle();
     if (!this.hasBegun && this.alone === undefined) this.leaveAlone();
     if (this.alone !== undefined) return this.alone.digest('hex');
     this.wait(endOf(this.takeRest(), this.size));
-    together([this]);
-    return Buffer.from(this.state.buffer).toString('hex');
+    this.advanceAll([this]);
+    return hexOf(this.state);
   }
 
   /** Nobody wants the sum. */
@@ -95,22 +110,40 @@ export class Md5 implements Lane {
     waiting.delete(this);
   }
 
-  /** Whole blocks that wait. */
-  get readyBytes(): number {
-    return this.waitingBytes - (this.waitingBytes % blockBytes);
+  peek(bytes: number): Buffer[] {
+    const found: Buffer[] = [];
+    for (let at = this.next, from = this.offset, left = bytes; left > 0; at++, from = 0) {
+      const piece = this.pieces[at] ?? nothing;
+      assert(from < piece.length, isGone);
+      const part = from === 0 && piece.length <= left ? piece : piece.subarray(from, from + left);
+      found.push(part);
+      left -= part.length;
+    }
+    return found;
   }
 
-  /** Together with others, or before them. */
-  begin(): void {
-    this.hasBegun = true;
+  private get code(): Md5Code {
+    return this.fixedCode ?? implementations().md5;
   }
 
-  moveTo(target: Buffer, at: number, bytes: number): void {
-    for (let moved = 0; moved < bytes; ) {
+  /** As far as all of them have whole blocks. */
+  private advanceAll(lanes: readonly Md5[]): void {
+    let bytes = advanceBytesMax;
+    for (const { waitingBytes } of lanes)
+      bytes = Math.min(bytes, waitingBytes - (waitingBytes % blockBytes));
+    this.code.advance(lanes, bytes);
+    for (const lane of lanes) {
+      lane.hasBegun = true;
+      lane.consume(bytes);
+    }
+  }
+
+  private consume(bytes: number): void {
+    for (let left = bytes; left > 0; ) {
       const piece = this.pieces[this.next] ?? nothing;
       assert(this.offset < piece.length, isGone);
-      const taken = piece.copy(target, at + moved, this.offset, this.offset + bytes - moved);
-      moved += taken;
+      const taken = Math.min(left, piece.length - this.offset);
+      left -= taken;
       this.offset += taken;
       if (this.offset < piece.length) continue;
       if (this.released.delete(piece)) giveBack(piece);
@@ -134,8 +167,9 @@ export class Md5 implements Lane {
   }
 
   private takeRest(): Buffer {
-    const rest = Buffer.alloc(this.waitingBytes);
-    this.moveTo(rest, 0, rest.length);
+    if (this.waitingBytes === 0) return nothing;
+    const rest = Buffer.concat(this.peek(this.waitingBytes));
+    this.consume(rest.length);
     return rest;
   }
 
@@ -153,22 +187,6 @@ const nothing = Buffer.alloc(0);
 const isGone = 'a buffer was released before it was hashed';
 
 /** This one first. */
-function companyOf(one: Md5): readonly Md5[] {
+function companyOf(one: Md5, lanesMax: number): readonly Md5[] {
   return [one, ...[...waiting].filter((other) => other !== one).slice(0, lanesMax - 1)];
-}
-
-/** As far as all of them have something. */
-function together(lanes: readonly Md5[]): void {
-  for (const lane of lanes) lane.begin();
-  advanceLanes(lanes, Math.min(...lanes.map(({ readyBytes }) => readyBytes)));
-}
-
-/** The last block or two: a bit, zeroes, and how many bits there were (RFC 1321, 3.1 and 3.2). */
-function endOf(rest: Buffer, size: number): Buffer {
-  const end = Buffer.alloc(rest.length + 9 > blockBytes ? 2 * blockBytes : blockBytes);
-  rest.copy(end);
-  end[rest.length] = 0x80;
-  end.writeUInt32LE((size * 8) % 2 ** 32, end.length - 8);
-  end.writeUInt32LE(Math.floor(size / 2 ** 29), end.length - 4);
-  return end;
 }

@@ -21,6 +21,7 @@ import { type ClusterPort, stayLinked } from '#membership/node-link';
 import { decodeRingFile } from '#ring';
 import { dropAlignedMemory } from '#storage-node';
 import { connectNode, type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
+import { prepareChecksums } from '../checksums/prepare-checksums.ts';
 import { firstSignal } from '../first-signal.ts';
 import { watchIdleMemory } from '../idle-memory.ts';
 import { addressOf, portOf } from '../ports.ts';
@@ -67,6 +68,7 @@ function contextOf(config: NodeConfig): RoleContext {
   const { clusterId, name, settings } = config;
   const file = join(config.data, 'log', 'pileus.log');
   const log = createLogger({ level: settings.cloud.logLevel, file }).child({ node: config.name });
+  void prepareChecksums(settings.cloud, log);
   return {
     clusterId,
     name,

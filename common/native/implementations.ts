@@ -1,0 +1,41 @@
+/** Chooses, for each checksum, the fastest implementation that is there and passes its self-test. WebAssembly is always there. */
+import { type Crc32cCode, type Crc64Code, isCrc32cRight, isCrc64Right } from '../crc/crc-code.ts';
+import { findIsal, type IsalCrcs } from '../crc/isal.ts';
+import { portableCrcs } from '../crc/portable.ts';
+import { portableMd5 } from '../md5/lanes.ts';
+import { isMd5Right, type Md5Code } from '../md5/md5-code.ts';
+import type { NativeChecksums } from './native-checksums.ts';
+import { findNativeChecksums } from './shared-library.ts';
+
+export interface Implementations {
+  readonly crc32c: Crc32cCode;
+  readonly crc64nvme: Crc64Code;
+  readonly md5: Md5Code;
+}
+
+let chosen: Implementations | undefined;
+let chosenWith: NativeChecksums | undefined;
+
+/** Those of this thread. They change at most once, when the native library has been built; a sum in progress continues with the new one. */
+export function implementations(): Implementations {
+  const native = findNativeChecksums();
+  if (chosen === undefined || native !== chosenWith) {
+    chosen = chooseImplementations(findIsal(), native);
+    chosenWith = native;
+  }
+  return chosen;
+}
+
+export function chooseImplementations(isal: IsalCrcs, native?: NativeChecksums): Implementations {
+  return {
+    crc32c: [isal.crc32c, native?.crcs].find((code) => code && isCrc32cRight(code)) ?? portableCrcs,
+    crc64nvme:
+      [isal.crc64, native?.crcs].find((code) => code && isCrc64Right(code)) ?? portableCrcs,
+    md5: [native?.md5].find((code) => code && isMd5Right(code)) ?? portableMd5,
+  };
+}
+
+export function checksumImplementations(): Record<keyof Implementations, string> {
+  const { crc32c, crc64nvme, md5 } = implementations();
+  return { crc32c: crc32c.name, crc64nvme: crc64nvme.name, md5: md5.name };
+}

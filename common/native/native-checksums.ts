@@ -1,0 +1,75 @@
+/** Calls `checksums.c`. Every length that it is given is read from the buffer itself, in the same tick. */
+import { strict as assert } from 'node:assert';
+import type { Crc32cCode, Crc64Code } from '../crc/crc-code.ts';
+import { blockBytes, type Md5Code } from '../md5/md5-code.ts';
+import { loadKoffi } from '../system/koffi.ts';
+
+/** Each is undefined if the processor lacks its instructions. */
+export interface NativeChecksums {
+  readonly crcs: (Crc32cCode & Crc64Code) | undefined;
+  readonly md5: Md5Code | undefined;
+}
+
+/** The bits of `pileus_features`. */
+export const feature = { clmul: 1, avx2: 2, wideClmul: 4, all: 7 } as const;
+
+const lanesMax = 16;
+
+/** `allowed`: the features that may be used, if the processor has them. Throws if the file cannot be loaded. */
+export function loadNativeChecksums(file: string, allowed: number = feature.all): NativeChecksums {
+  const library = loadKoffi().load(file);
+  const features = Number(library.func('uint32_t pileus_features()')()) & allowed;
+  const crc32c = library.func(
+    'uint32_t pileus_crc32c(const uint8_t *data, size_t bytes, uint32_t before, uint32_t features)',
+  );
+  const crc64 = library.func(
+    'void pileus_crc64(const uint8_t *data, size_t bytes, _Inout_ uint32_t *sum, uint32_t features)',
+  );
+  const md5 = library.func(
+    'void pileus_md5(_Inout_ int32_t *states, uint32_t lanes, const uint8_t **pieces, const uint32_t *lengths, const uint32_t *firsts, size_t blocks)',
+  );
+  const crcs: NativeChecksums['crcs'] = {
+    name: features & feature.wideClmul ? 'native VPCLMULQDQ' : 'native PCLMULQDQ',
+    crc32c: (data, before) => Number(crc32c(data, data.length, before >>> 0, features)),
+    crc64: (data, sum) => {
+      assert(sum.length === 2, 'a CRC64 has two words');
+      crc64(data, data.length, sum, features);
+    },
+  };
+  return {
+    crcs: features & feature.clmul ? crcs : undefined,
+    md5: features & feature.avx2 ? md5Code(md5) : undefined,
+  };
+}
+
+function md5Code(call: (...values: unknown[]) => unknown): Md5Code {
+  const states = new Int32Array(4 * lanesMax);
+  const firsts = new Uint32Array(lanesMax);
+  let lengths = new Uint32Array(256);
+  return {
+    name: 'native AVX2',
+    lanesMax,
+    lanesMin: 2,
+    isFastAlone: true,
+    advance(lanes, bytes) {
+      assert(lanes.length <= lanesMax, 'there is a lane for each body');
+      const pieces: Uint8Array[] = [];
+      for (const [at, lane] of lanes.entries()) {
+        states.set(lane.state, 4 * at);
+        firsts[at] = pieces.length;
+        // Invariant: the library reads no byte beyond the pieces.
+        let found = 0;
+        for (const piece of lane.peek(bytes)) {
+          pieces.push(piece);
+          found += piece.length;
+        }
+        assert(found === bytes, 'a buffer was released before it was hashed');
+      }
+      if (pieces.length > lengths.length) lengths = new Uint32Array(2 * pieces.length);
+      for (const [at, piece] of pieces.entries()) lengths[at] = piece.length;
+      call(states, lanes.length, pieces, lengths, firsts, bytes / blockBytes);
+      for (const [at, { state }] of lanes.entries())
+        for (let word = 0; word < 4; word++) state[word] = states[4 * at + word] ?? 0;
+    },
+  };
+}
