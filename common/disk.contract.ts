@@ -1,6 +1,7 @@
 /** What every Disk promises; the real one and the one in memory pass the same. */
 import { describe, expect, test } from 'vitest';
 import { type Disk, directBlockBytes, joinPath, readWhole, replaceWhole } from './disk.ts';
+import { alignedPool } from './memory/aligned-pool.ts';
 
 export function diskContract(
   name: string,
@@ -34,6 +35,20 @@ export function diskContract(
       expect(await file.read(found, directBlockBytes)).toBe(written);
       expect(found.equals(whole.subarray(0, written))).toBe(true);
       expect(await file.writeDirect([Buffer.from('odd')], 0)).toBe(0);
+      await file.close();
+    });
+
+    test('reads past the page cache what was written either way, aligned or not', async () => {
+      const { disk, folder } = await make();
+      const file = await disk.open(joinPath(folder, 'both'), 'create');
+      const memory = alignedPool.take(3 * directBlockBytes).fill('d');
+      expect([0, memory.length]).toContain(await file.writeDirect([memory], 0, { isSynced: true }));
+      const content = Buffer.alloc(memory.length + 5, 'buffered');
+      await file.write([content], 0);
+      for (const position of [0, 3, directBlockBytes]) {
+        const got = await file.read(memory, position, { isDirect: true });
+        expect(memory.subarray(0, got)).toEqual(content.subarray(position).subarray(0, 12_288));
+      }
       await file.close();
     });
 

@@ -77,8 +77,8 @@ test('a synced write goes through a descriptor that waits for the disk', async (
   const writing = file.writeSynced([Buffer.from('safe')], 0);
   expect(isSynced()).toBe(true);
   await writing;
-  expect(isSynced()).toBe(false);
   await file.close();
+  expect(isSynced()).toBe(false);
 });
 diskContract('memory', async () => {
   const disk = new MemoryDisk();
@@ -121,6 +121,21 @@ describe('a crash of the disk in memory', () => {
       seen.add(String(size));
     }
     expect([...seen].sort()).toEqual(['1024', '1536', '2048']);
+  });
+
+  test('keeps any of the sectors of a direct write that was cut short', async () => {
+    const seen = new Set<string>();
+    for (let seed = 0; seed < 1000; seed++) {
+      const disk = new MemoryDisk();
+      const file = await disk.open('/f', 'create');
+      await disk.syncDirectory('/');
+      await file.writeSynced([Buffer.alloc(4096, 'a')], 0);
+      await file.writeDirect([Buffer.alloc(8192, 'b')], 0);
+      const found = Buffer.alloc(8192, '-');
+      await (await disk.crash(seededRandom(seed)).open('/f', 'read')).read(found, 0);
+      seen.add([0, 512, 8191].map((at) => found.toString('latin1', at, at + 1)).join(''));
+    }
+    expect([...seen]).toEqual(expect.arrayContaining(['aa-', 'ab-', 'ba\0', 'aab', 'bbb']));
   });
 
   test('may forget a name that was not synced in its directory', async () => {

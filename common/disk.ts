@@ -7,9 +7,9 @@ import * as fs from 'node:fs';
 import { promises } from 'node:fs';
 import { type FileHandle, open as openHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { systemClock, type Timer } from './clock.ts';
 import { Failure, isFailure, systemCodeOf } from './failure.ts';
 import { readCached } from './system/cached-reads.ts';
+import { ReopenedFile } from './system/reopened-file.ts';
 
 export type OpenMode =
   /** The file must exist; reading only. */
@@ -30,7 +30,7 @@ export interface DiskFile {
   /** The same, and after it these bytes survive a power loss; of other writes it says nothing. It costs one call of a thread where `write` and `sync` cost two. */
   writeSynced(chunks: readonly Uint8Array[], position: number): Promise<void>;
   /**
-   * The same past the page cache, for what is large and not read soon. Returns how many bytes were written; the others are left to `write`: all of them where the file
+   * The same past the page cache. Returns how many bytes were written; the others are left to `write`: all of them where the file
    * system does not do that, or the memory is not aligned. With `isSynced` those that were written are safe, as by `writeSynced`.
    */
   writeDirect(
@@ -38,8 +38,11 @@ export interface DiskFile {
     position: number,
     how?: { readonly isSynced: boolean },
   ): Promise<number>;
-  /** Fills `target` from `position`; returns the bytes read, fewer only at the end of the file. */
-  read(target: Uint8Array, position: number): Promise<number>;
+  /**
+   * Fills `target` from `position`; returns the bytes read, fewer only at the end of the file. With `isDirect` it reads past the page cache
+   * where the file system and the alignment allow it.
+   */
+  read(target: Uint8Array, position: number, how?: { readonly isDirect: boolean }): Promise<number>;
   /** The same, blocking: three times cheaper when the bytes are in the page cache, a stall when they are not. */
   readNow(target: Uint8Array, position: number): number;
   /** The same as far as the bytes are in the page cache, which may be not at all: it never waits for the disk. */
@@ -180,9 +183,8 @@ async function guarded<T>(path: string, work: () => Promise<T>): Promise<T> {
 
 const flagsOf: Readonly<Record<OpenMode, string>> = { read: 'r', write: 'r+', create: 'wx+' };
 
-const { O_DIRECT, O_DSYNC, O_WRONLY } = fs.constants;
+const { O_DIRECT, O_DSYNC, O_RDONLY, O_WRONLY } = fs.constants;
 const isLinux = O_DIRECT !== undefined;
-const spareSyncedMs = 1000;
 
 /** Returns how many bytes the system took. */
 type WriteSome = (pieces: readonly Uint8Array[], position: number) => Promise<number>;
@@ -190,9 +192,8 @@ type WriteSome = (pieces: readonly Uint8Array[], position: number) => Promise<nu
 class SystemFile implements DiskFile {
   readonly path: string;
   private readonly handle: FileHandle;
-  /** An `O_DSYNC` descriptor that no write is using. A log writes thousands of times a second, and reopening costs a tenth of that. */
-  private spareSynced: number | undefined;
-  private spareTimer: Timer | undefined;
+  /** By their flags. */
+  private readonly reopened = new Map<number, ReopenedFile>();
 
   constructor(path: string, handle: FileHandle) {
     this.path = path;
@@ -206,8 +207,8 @@ class SystemFile implements DiskFile {
   }
 
   async writeSynced(chunks: readonly Uint8Array[], position: number): Promise<void> {
-    const synced = this.spareSynced ?? this.openAgain(O_DSYNC);
-    this.spareSynced = undefined;
+    const file = this.withFlags(O_WRONLY | O_DSYNC);
+    const synced = file.acquire();
     if (synced === undefined) {
       await this.write(chunks, position);
       await this.sync();
@@ -222,24 +223,17 @@ class SystemFile implements DiskFile {
     } catch (error) {
       throw diskFailure(error, this.path);
     } finally {
-      // A file that is written from its start is not a log.
-      if (position > 0 && this.handle.fd >= 0) this.keepSynced(synced);
-      else fs.closeSync(synced);
+      file.release();
     }
   }
 
-  private keepSynced(synced: number): void {
-    if (this.spareSynced !== undefined) fs.closeSync(this.spareSynced);
-    this.spareSynced = synced;
-    this.spareTimer ??= systemClock.after(spareSyncedMs, () => this.closeSpare());
-  }
-
-  private closeSpare(): void {
-    const { spareSynced } = this;
-    this.spareTimer?.cancel();
-    this.spareTimer = undefined;
-    this.spareSynced = undefined;
-    if (spareSynced !== undefined) fs.closeSync(spareSynced);
+  private withFlags(flags: number): ReopenedFile {
+    let file = this.reopened.get(flags);
+    if (file === undefined) {
+      file = new ReopenedFile(this.handle, flags);
+      this.reopened.set(flags, file);
+    }
+    return file;
   }
 
   private async writeAll(some: WriteSome, chunks: readonly Uint8Array[], position: number) {
@@ -262,7 +256,8 @@ class SystemFile implements DiskFile {
     position: number,
     how?: { readonly isSynced: boolean },
   ): Promise<number> {
-    const direct = this.openAgain(O_DIRECT | (how?.isSynced === true ? O_DSYNC : 0));
+    const file = this.withFlags(O_WRONLY | O_DIRECT | (how?.isSynced === true ? O_DSYNC : 0));
+    const direct = file.acquire();
     if (direct === undefined) return 0;
     let pending: readonly Uint8Array[] = chunks;
     let written = 0;
@@ -277,27 +272,32 @@ class SystemFile implements DiskFile {
     } catch (error) {
       if (!refusedDirect.includes(systemCodeOf(error) ?? '')) throw diskFailure(error, this.path);
     } finally {
-      fs.closeSync(direct);
+      file.release();
     }
     return written;
   }
 
-  /** The same file once more, whatever became of its name. It is known to the system, so this waits for no disk. */
-  private openAgain(flags: number): number | undefined {
-    // Other systems than Linux have no such folder, and no `O_DIRECT`.
-    if (!isLinux) return undefined;
+  private async readDirect(target: Uint8Array, position: number): Promise<number> {
+    const file = this.withFlags(O_RDONLY | O_DIRECT);
+    const direct = file.acquire();
+    if (direct === undefined) return 0;
     try {
-      return fs.openSync(`/proc/self/fd/${this.handle.fd}`, O_WRONLY | flags);
+      return await read(direct, target, position);
     } catch (error) {
-      // Whatever the reason, `write` does without, or says what is wrong with the file.
-      if (systemCodeOf(error) === undefined) throw error;
-      return undefined;
+      if (refusedDirect.includes(systemCodeOf(error) ?? '')) return 0;
+      throw error;
+    } finally {
+      file.release();
     }
   }
 
-  async read(target: Uint8Array, position: number): Promise<number> {
+  async read(
+    target: Uint8Array,
+    position: number,
+    how?: { readonly isDirect: boolean },
+  ): Promise<number> {
     try {
-      let filled = 0;
+      let filled = how?.isDirect === true ? await this.readDirect(target, position) : 0;
       while (filled < target.length) {
         const { bytesRead } = await this.handle.read(
           target,
@@ -352,7 +352,7 @@ class SystemFile implements DiskFile {
 
   close(): Promise<void> {
     return guarded(this.path, () => {
-      this.closeSpare();
+      for (const file of this.reopened.values()) file.close();
       return this.handle.close();
     });
   }
@@ -360,6 +360,15 @@ class SystemFile implements DiskFile {
 
 /** What a file system says that writes through the page cache only, or wants other blocks. */
 const refusedDirect = ['EINVAL', 'ENOTSUP', 'EOPNOTSUPP'];
+
+function read(file: number, target: Uint8Array, position: number): Promise<number> {
+  return new Promise((resolve, reject) => {
+    fs.read(file, target, 0, target.length, position, (error, got) => {
+      if (error === null) resolve(got);
+      else reject(error);
+    });
+  });
+}
 
 function write(file: number, bytes: Uint8Array, position: number): Promise<number> {
   return new Promise((resolve, reject) => {

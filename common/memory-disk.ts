@@ -1,7 +1,7 @@
 /**
  * A disk in memory that forgets as real ones do. `crash` gives the disk as it may look after a power loss:
  * what was synced is there; each later write may be there, torn at a sector, or lost, in any combination;
- * each name that was not synced in its directory may be there or not.
+ * of a direct write any of the sectors may be there; each name that was not synced in its directory may be there or not.
  */
 import { dirname } from 'node:path';
 import {
@@ -17,7 +17,12 @@ import type { Random } from './random.ts';
 const sectorBytes = 512;
 
 type Change =
-  | { readonly kind: 'write'; readonly position: number; readonly bytes: Uint8Array }
+  | {
+      readonly kind: 'write';
+      readonly position: number;
+      readonly bytes: Uint8Array;
+      readonly isDirect?: boolean;
+    }
   | { readonly kind: 'truncate'; readonly size: number };
 
 class Content {
@@ -107,11 +112,24 @@ class Inode {
       const fate = this.safe.has(change) ? 1 : random.below(3);
       if (fate === 0) continue;
       if (fate === 1 || change.kind === 'truncate') survivor.apply(change);
+      else if (change.isDirect === true) survivor.applySomeSectors(change, random);
       else
         survivor.apply({ ...change, bytes: change.bytes.subarray(0, tornLength(change, random)) });
     }
     survivor.sync();
     return survivor;
+  }
+
+  /** The file may have grown or not. Where it has, the sectors that were lost read as zeroes, like an unwritten extent. */
+  private applySomeSectors({ position, bytes }: Change & { kind: 'write' }, random: Random): void {
+    const size = Math.max(this.length, random.below(2) === 0 ? 0 : position + bytes.length);
+    this.apply({ kind: 'truncate', size });
+    const lostOneIn = 2 ** (1 + random.below(4));
+    for (let at = 0; at < bytes.length && position + at < size; at += sectorBytes) {
+      const sector = bytes.subarray(at, Math.min(at + sectorBytes, size - position));
+      if (random.below(lostOneIn) > 0)
+        this.apply({ kind: 'write', position: position + at, bytes: sector });
+    }
   }
 }
 
@@ -132,6 +150,8 @@ export interface DiskFaults {
   syncing?: () => Promise<void>;
   /** Bytes the disk holds at most; beyond it writes fail with `disk-full`. */
   capacityBytes?: number;
+  /** As a file system without direct I/O. */
+  refusesDirect?: boolean;
 }
 
 type Names = Map<string, Inode | 'directory'>;
@@ -169,13 +189,13 @@ export class MemoryDisk implements Disk {
       use('read');
       return inode.read(target, position);
     };
-    const write = (chunks: readonly Uint8Array[], position: number): Change => {
+    const write = (chunks: readonly Uint8Array[], position: number, isDirect = false): Change => {
       use('write');
       const bytes = Buffer.concat(chunks);
       const lacking = this.lacking(position + bytes.length - inode.length);
       // As much as there is space for is written.
       const fitting = bytes.subarray(0, Math.max(0, bytes.length - lacking));
-      const change = { kind: 'write', position, bytes: fitting } as const;
+      const change = { kind: 'write', position, bytes: fitting, isDirect } as const;
       if (fitting.length > 0 || lacking === 0) inode.apply(change);
       if (lacking > 0)
         throw new Failure('busy', 'disk-full', 'The disk is full. Free some space', {
@@ -183,8 +203,7 @@ export class MemoryDisk implements Disk {
         });
       return change;
     };
-    const writeSynced = async (chunks: readonly Uint8Array[], position: number): Promise<void> => {
-      const change = write(chunks, position);
+    const syncOne = async (change: Change): Promise<void> => {
       await this.faults.syncing?.();
       use('sync');
       inode.syncOne(change);
@@ -196,12 +215,13 @@ export class MemoryDisk implements Disk {
       readCached: (target, position) => readNow(target.subarray(0, target.length >> 1), position),
       read: async (target, position) => readNow(target, position),
       write: async (chunks, position) => void write(chunks, position),
-      writeSynced,
+      writeSynced: async (chunks, position) => await syncOne(write(chunks, position)),
       writeDirect: async (chunks, position, how) => {
         const bytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
         if (position % directBlockBytes !== 0 || bytes % directBlockBytes !== 0) return 0;
-        if (how?.isSynced === true) await writeSynced(chunks, position);
-        else write(chunks, position);
+        if (this.faults.refusesDirect === true) return 0;
+        const change = write(chunks, position, true);
+        if (how?.isSynced === true) await syncOne(change);
         return bytes;
       },
       sync: async () => {

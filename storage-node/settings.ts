@@ -17,7 +17,13 @@ export const storageNodeSettings = declareSettings({
     min: 0,
     max: 64 * mebibyte,
     about:
-      'Amount of the log that is zero-filled ahead of writes, so that a sync updates no file metadata.',
+      'Amount of the log that is zero-filled ahead of small writes, so that a sync updates no file metadata.',
+  },
+  directLog: {
+    type: 'switch',
+    default: true,
+    about:
+      'Write the log with direct I/O. This costs less CPU time, but the first read of a row body or small blob comes from disk.',
   },
   groupBytesMax: {
     type: 'integer',

@@ -1,5 +1,5 @@
 /**
- * The files of the log: numbered, appended to at the last one (the tail), zero-filled ahead of the writing so that a
+ * The files of the log: numbered, appended to at the last one (the tail), zero-filled ahead of small groups so that a
  * sync carries no metadata. Three promises:
  *
  * 1. A file is cut to its length and synced before its successor exists. So only the last file can end in a torn
@@ -12,12 +12,14 @@
 
 import { assert, crc32c, type Disk, type DiskFile, Failure, joinPath } from '#common';
 import { refusalOf } from '../failures.ts';
-import { parseHead, type RecordHead, recordAlignment, recordLengthAt } from './record.ts';
+import { type GroupBuffer, wholeBlocks } from './group-buffer.ts';
+import { TailWriter } from './tail-writer.ts';
 
 export const logHeaderBytes = 64;
 const logMagic = 'PILEUSLG';
 const logVersion = 1;
-const scanChunkBytes = 1024 * 1024;
+/** For larger groups, writing each block twice costs more than allocating blocks in each sync. */
+const zeroFilledGroupBytesMax = 128 * 1024;
 
 export interface LogFile {
   readonly number: number;
@@ -38,14 +40,13 @@ export interface LogOptions {
   readonly deviceId: string;
   readonly fileBytes: number;
   readonly aheadBytes: number;
+  readonly isDirect: boolean;
 }
 
 export interface LogPosition {
   readonly file: number;
   readonly offset: number;
 }
-
-const zeroes = Buffer.alloc(256 * 1024);
 
 function nameOf(number: number): string {
   return `${String(number).padStart(8, '0')}.log`;
@@ -59,14 +60,16 @@ export class Log {
   private dirtyTail = false;
   /** What waits until those are cut off. */
   private cutWork: (() => void)[] = [];
-  private extending: Promise<void> | undefined;
-  private extendingFrom = 0;
+  private readonly writer: TailWriter;
+  /** A moving average. */
+  usualGroupBytes = 0;
   private closed = false;
   /** The next group goes to a new file. */
   private isLeft = false;
 
   private constructor(options: LogOptions) {
     this.options = options;
+    this.writer = new TailWriter(options);
   }
 
   static async open(options: LogOptions): Promise<Log> {
@@ -132,27 +135,26 @@ export class Log {
   }
 
   /** Writes one group and syncs it; returns where it begins. On failure nothing of it will be found later. */
-  async append(bytes: Buffer): Promise<LogPosition> {
+  async append(group: GroupBuffer): Promise<LogPosition> {
     if (this.closed) throw refusalOf('closed');
     if (this.dirtyTail) await this.repairTail();
-    const tail = this.tailWithRoom(bytes.length) ?? (await this.nextTail());
+    const tail = this.tailWithRoom(group.length) ?? (await this.nextTail());
     const offset = tail.end;
     this.dirtyTail = true;
-    // Zeroes on their way must not land on the group.
-    if (offset + bytes.length > this.extendingFrom) await this.extending;
-    await tail.file.writeSynced([bytes], offset);
+    await this.writer.write(tail.file, group, offset);
     assert(tail === this.tail || this.closed, 'the log does not roll during a write');
     assert(tail.end === offset, 'one group is written at a time');
     this.dirtyTail = false;
-    tail.end = offset + bytes.length;
-    tail.size = Math.max(tail.size, tail.end);
+    tail.end = offset + group.length;
+    tail.size = Math.max(tail.size, this.writer.sizeAfter(tail.end));
+    this.usualGroupBytes += (group.length - this.usualGroupBytes) / 8;
     this.extendSoon(tail);
     return { file: tail.number, offset };
   }
 
   private async repairTail(): Promise<void> {
     if (!this.dirtyTail || this.tail === undefined) return;
-    await this.extending;
+    await this.writer.filled;
     await this.tail.file.truncate(this.tail.end);
     await this.tail.file.sync();
     this.tail.size = this.tail.end;
@@ -198,7 +200,7 @@ export class Log {
   }
 
   private async seal(tail: LogFile): Promise<void> {
-    await this.extending;
+    await this.writer.filled;
     if (tail.size === tail.end) return;
     await tail.file.truncate(tail.end);
     await tail.file.sync();
@@ -244,26 +246,12 @@ export class Log {
   private extendSoon(tail: LogFile): void {
     const { aheadBytes, fileBytes } = this.options;
     const enough = tail.size - tail.end >= aheadBytes / 2 || tail.size >= fileBytes;
-    if (aheadBytes === 0 || enough || this.extending !== undefined) return;
-    const until = Math.min(tail.size + aheadBytes, fileBytes);
-    // A disk that has no space for zeroes has none for the next group either, which will say so.
-    this.extending = this.extend(tail, until)
-      .catch(() => {})
-      .finally(() => {
-        this.extending = undefined;
-      });
-  }
-
-  private async extend(tail: LogFile, until: number): Promise<void> {
-    const chunks: Buffer[] = [];
-    for (let at = tail.size; at < until; at += zeroes.length)
-      chunks.push(zeroes.subarray(0, Math.min(zeroes.length, until - at)));
+    if (aheadBytes === 0 || enough || this.writer.filled !== undefined) return;
+    if (this.usualGroupBytes > zeroFilledGroupBytesMax) return;
     const from = tail.size;
-    this.extendingFrom = from;
     // Before they are written, as some may stay when it fails: a file that is sealed must not end in them.
-    tail.size = until;
-    // Blocks are allotted when they are synced, which no group is to wait for.
-    await tail.file.writeSynced(chunks, from);
+    tail.size = wholeBlocks(Math.min(from + aheadBytes, fileBytes));
+    this.writer.fill(tail.file, { from, until: tail.size });
   }
 
   /** Keeps the file readable until `unpin`, even when it is removed meanwhile. */
@@ -292,87 +280,11 @@ export class Log {
 
   async close(): Promise<void> {
     this.closed = true;
-    await this.extending;
+    await this.writer.filled;
     for (const file of this.files.values()) await file.file.close();
     this.files.clear();
     this.tail = undefined;
   }
-}
-
-/** What a walk over a file met: a record, or a stretch in which none can be read. */
-export type Found =
-  | {
-      readonly kind: 'record';
-      readonly offset: number;
-      readonly head: RecordHead;
-      /** The whole record; valid until the next step. Shorter than `head.length` at a torn end. */
-      readonly bytes: Buffer;
-    }
-  | { readonly kind: 'gap'; readonly offset: number; readonly length: number };
-
-export interface WalkRange {
-  readonly from: number;
-  readonly end: number;
-  /** Records that nobody wants are gone past. */
-  readonly isDead?: (offset: number) => boolean;
-  /** Read at a time. */
-  readonly pieceBytes?: number;
-}
-
-/** Reads records from `from` to `end`, resynchronising on the next valid head after a bad stretch. */
-export async function* walkLog(
-  file: DiskFile,
-  range: WalkRange,
-  seed: number,
-): AsyncGenerator<Found> {
-  const { from, end, isDead, pieceBytes = scanChunkBytes } = range;
-  let window = Buffer.alloc(0);
-  let windowAt = from;
-  const load = async (at: number, bytes: number): Promise<void> => {
-    const next = Buffer.allocUnsafe(Math.min(Math.max(bytes, pieceBytes), end - at));
-    window = next.subarray(0, await file.read(next, at));
-    windowAt = at;
-  };
-  let gapAt: number | undefined;
-  for (let at = from; at < end; ) {
-    // Room for the largest head, so that a head is never missed at a window's edge.
-    if (at < windowAt || at + 4096 > windowAt + window.length) {
-      if (windowAt + window.length < end || at < windowAt) await load(at, pieceBytes);
-    }
-    const deadBytes = isDead?.(at) === true ? recordLengthAt(window, at - windowAt, seed) : 0;
-    const head = deadBytes > 0 ? undefined : parseHead(window, at - windowAt, seed);
-    if (head === undefined && deadBytes === 0) {
-      gapAt ??= at;
-      at = nextMagic(window, at + recordAlignment - windowAt) + windowAt;
-      continue;
-    }
-    if (gapAt !== undefined) {
-      yield { kind: 'gap', offset: gapAt, length: at - gapAt };
-      gapAt = undefined;
-    }
-    if (head === undefined) {
-      at += deadBytes;
-      continue;
-    }
-    if (at + head.length > windowAt + window.length && windowAt + window.length < end)
-      await load(at, head.length);
-    const start = at - windowAt;
-    yield { kind: 'record', offset: at, head, bytes: window.subarray(start, start + head.length) };
-    at += head.length;
-  }
-  if (gapAt !== undefined) yield { kind: 'gap', offset: gapAt, length: end - gapAt };
-}
-
-/** The next aligned place that begins like a record, or the window's end. */
-function nextMagic(window: Buffer, from: number): number {
-  let at = from;
-  while (at + 4 <= window.length) {
-    const found = window.indexOf('PLRC', at, 'latin1');
-    if (found < 0) break;
-    if (found % recordAlignment === 0) return found;
-    at = found + 1;
-  }
-  return Math.max(from, window.length & ~(recordAlignment - 1));
 }
 
 export function checkLogHeader(header: Buffer, path: string): void {

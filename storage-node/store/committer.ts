@@ -10,9 +10,10 @@
  * they were decided upon it. When 3 fails, the group is kept and goes first next time: the log has it already. While the index
  * cannot write its batches, groups are refused before 2.
  */
-import { Failure, isFailure, shrinkWhenIdle } from '#common';
+import { Failure, isFailure } from '#common';
 import type { GatheredIndex } from '../index/gathered-index.ts';
 import { chainKey } from '../index/keys.ts';
+import { GroupBuffer, leadBytesMax } from '../log/group-buffer.ts';
 import type { Log, LogPosition } from '../log/log.ts';
 import { type Encoded, encodeRecord, lengthBound, type RecordFields } from '../log/record.ts';
 import { type Ledger, writeLink } from './ledger.ts';
@@ -56,8 +57,7 @@ interface Member {
 
 class Group {
   readonly number: number;
-  buffer: Buffer;
-  used = 0;
+  readonly buffer: GroupBuffer;
   records = 0;
   /** It begins a new file, even without records. */
   rolls = false;
@@ -66,7 +66,7 @@ class Group {
   resolve: () => void = () => {};
   reject: (error: unknown) => void = () => {};
 
-  constructor(number: number, buffer: Buffer) {
+  constructor(number: number, buffer: GroupBuffer) {
     this.number = number;
     this.buffer = buffer;
     this.done = new Promise((resolve, reject) => {
@@ -76,9 +76,11 @@ class Group {
     // Each member's caller awaits it; a group of notes alone may have none.
     this.done.catch(() => {});
   }
-}
 
-const firstBufferBytes = 256 * 1024;
+  get used(): number {
+    return this.buffer.length;
+  }
+}
 
 /** A group that the log has and the index does not. */
 interface Unapplied {
@@ -93,7 +95,8 @@ export class Committer {
   private running: Promise<void> | undefined;
   private nextGroup: number;
   private nextBatch: number;
-  private spare: Buffer[] = [];
+  /** Of the group in flight, until the log has it. */
+  private writingBytes = 0;
   private unapplied: Unapplied | undefined;
   private closed = false;
   /** Log bytes since the last checkpoint. */
@@ -103,11 +106,6 @@ export class Committer {
     this.options = options;
     this.nextGroup = options.nextGroup;
     this.nextBatch = options.nextBatch;
-    shrinkWhenIdle(this);
-  }
-
-  shrink(): number {
-    return this.spare.splice(0).reduce((bytes, { length }) => bytes + length, 0);
   }
 
   /** The number of the last batch that is in the index. */
@@ -135,11 +133,12 @@ export class Committer {
     const bound = lengthBound(fields);
     const group = this.groupFor(bound);
     const stamp = { group: group.number, ordinal: group.records, seed: this.options.seed };
-    const encoded = encodeRecord(group.buffer, group.used, stamp, fields);
+    const at = group.buffer.reserve(bound);
+    const encoded = encodeRecord(group.buffer.memory, at, stamp, fields);
     // Decided upon what the index says; when that cannot be read, the next record is written over this one.
     group.members.push({ effect: effectOf(encoded), at: group.used });
     group.records += 1;
-    group.used += encoded.length;
+    group.buffer.length += encoded.length;
     this.waitingBytes += encoded.length;
     this.start();
     return group.done;
@@ -192,37 +191,14 @@ export class Committer {
 
   private groupFor(bytes: number): Group {
     const last = this.waiting.at(-1);
-    if (last !== undefined) {
-      if (last.used + bytes <= last.buffer.length) return last;
-      if (last.used + bytes <= this.options.groupBytesMax) {
-        this.enlarge(last, bytes);
-        return last;
-      }
-    }
-    const group = new Group(this.nextGroup++, this.bufferOf(bytes));
+    const { groupBytesMax, log } = this.options;
+    if (last !== undefined && (bytes === 0 || leadBytesMax + last.used + bytes <= groupBytesMax))
+      return last;
+    const offset = log.position.offset + this.writingBytes + this.waitingBytes;
+    const length = Math.max(bytes, Math.min(2 * log.usualGroupBytes, groupBytesMax - leadBytesMax));
+    const group = new Group(this.nextGroup++, new GroupBuffer({ offset, length }));
     this.waiting.push(group);
     return group;
-  }
-
-  private enlarge(group: Group, bytes: number): void {
-    const size = Math.min(
-      Math.max(group.buffer.length * 2, group.used + bytes),
-      this.options.groupBytesMax,
-    );
-    const larger = Buffer.allocUnsafeSlow(size);
-    group.buffer.copy(larger, 0, 0, group.used);
-    group.buffer = larger;
-  }
-
-  private bufferOf(bytes: number): Buffer {
-    const spare = this.spare.pop();
-    if (spare !== undefined && spare.length >= bytes) return spare;
-    return Buffer.allocUnsafeSlow(Math.max(bytes, firstBufferBytes));
-  }
-
-  private recycle(buffer: Buffer): void {
-    if (this.spare.length < 2 && buffer.length <= this.options.groupBytesMax)
-      this.spare.push(buffer);
   }
 
   private start(): void {
@@ -234,6 +210,7 @@ export class Committer {
     await undefined;
     for (let group = this.waiting.shift(); group !== undefined; group = this.waiting.shift()) {
       this.waitingBytes -= group.used;
+      this.writingBytes = group.used;
       try {
         await this.commit(group);
         this.options.onOutcome(undefined);
@@ -242,7 +219,7 @@ export class Committer {
         this.options.onOutcome(asFailure(error));
         group.reject(error);
       }
-      this.recycle(group.buffer);
+      group.buffer.release();
     }
     this.running = undefined;
   }
@@ -254,11 +231,12 @@ export class Committer {
       if (this.unapplied !== undefined) await this.applyLeftover();
       if (group.rolls) await this.options.log.roll();
       start = this.options.log.position;
-      if (group.used > 0)
-        start = await this.options.log.append(group.buffer.subarray(0, group.used));
+      if (group.used > 0) start = await this.options.log.append(group.buffer);
     } catch (error) {
       this.refuse(group, error);
       throw error;
+    } finally {
+      this.writingBytes = 0;
     }
     this.sinceCheckpointBytes += group.used;
     const { number, used, members } = group;
@@ -307,7 +285,10 @@ export class Committer {
     for (const group of [...behind.reverse(), failed]) {
       for (let at = group.members.length - 1; at >= 0; at--) group.members[at]?.effect.discard();
     }
-    for (const group of behind) group.reject(error);
+    for (const group of behind) {
+      group.buffer.release();
+      group.reject(error);
+    }
   }
 }
 

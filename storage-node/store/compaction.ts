@@ -11,8 +11,9 @@
  */
 import type { Clock, Logger, StepOutcome } from '#common';
 import type { IndexStore } from '../index/index-store.ts';
-import { type Found, type Log, type LogFile, logHeaderBytes, walkLog } from '../log/log.ts';
+import { type Log, type LogFile, logHeaderBytes } from '../log/log.ts';
 import { recordTypes } from '../log/record.ts';
+import { type Found, walkLog } from '../log/walk-log.ts';
 import type { Blobs } from './blobs/blobs.ts';
 import type { Committer } from './committer.ts';
 import type { Fences } from './fences.ts';
@@ -89,11 +90,13 @@ export class Compaction {
       await this.options.committer.roll();
       return 'busy';
     }
+    const { walk } = this;
     try {
-      if (await this.advance(this.walk, msMax)) await this.finish(this.walk);
+      if (await this.advance(walk, msMax)) await this.finish(walk);
       return 'busy';
     } catch (error) {
       this.walk = undefined;
+      await walk.found.return(undefined);
       throw error;
     }
   }

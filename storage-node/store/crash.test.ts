@@ -14,6 +14,7 @@ async function story(seed: number): Promise<void> {
     await check(device, model);
     world.crashAfter(1 + random.below(random.below(2) === 0 ? 30 : 400), random);
     while (world.left === undefined) {
+      if (seed % 3 === 0) world.refuseDirectAtTimes(random);
       const acts = Array.from({ length: 1 + random.below(8) }, () => act(device, model, random));
       for (const result of await Promise.allSettled(acts)) {
         if (result.status === 'rejected' && world.left === undefined) throw result.reason;

@@ -60,6 +60,7 @@ async function story(seed: number): Promise<void> {
     await checkAlone(device, model);
     for (let spell = 0; spell < 4; spell++) {
       await world.trouble(random);
+      if (seed % 3 === 0) world.refuseDirectAtTimes(random);
       for (let round = random.below(8); round >= 0; round--) {
         const acts = Array.from({ length: 1 + random.below(8) }, () => act(device, model, random));
         for (const result of await Promise.allSettled([...acts, standIn(device, random)])) {
@@ -128,7 +129,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
   'the log goes on at the end of a whole record when the disk had no room for its last %i bytes',
   async (lacking) => {
     const random = seededRandom(1);
-    const more = { logAheadBytes: 0 };
+    const more = { logAheadBytes: 0, directLog: false };
     const write = (device: DeviceStore, sort: string) =>
       device.acceptRow({
         key: { table: 't', partition: 'p', sort, hash: 1 },

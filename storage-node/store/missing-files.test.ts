@@ -141,9 +141,9 @@ test('a log file that is sealed after the disk was full ends with its last recor
   const world = new World();
   const device = await world.open();
   for (let at = 0; at < 25; at++) {
-    // There is space for the next record, and not for all the zeroes behind it.
+    // There is space for the next record's blocks, and not for all the zeroes behind it.
     const { totalBytes, freeBytes } = await world.disk.space();
-    world.disk.faults.capacityBytes = totalBytes - freeBytes + 700;
+    world.disk.faults.capacityBytes = totalBytes - freeBytes + 4096 + 700;
     await putSmall(device, at, 500);
   }
   delete world.disk.faults.capacityBytes;

@@ -138,6 +138,7 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
       deviceId: identity.device,
       fileBytes: settings.logFileBytes,
       aheadBytes: settings.logAheadBytes,
+      isDirect: settings.directLog,
     });
     const found = { identity, opened, log, refill };
     if ((await checkLog(found, options)) === 'matches') return await assemble(options, found);

@@ -23,7 +23,9 @@ import { openDevice } from './open-device.ts';
 const settings = {
   ...defaultsOf(storageNodeSettings),
   logFileBytes: 16 * 1024,
+  // Neither zeroes nor padding, which a restart cuts off.
   logAheadBytes: 0,
+  directLog: false,
   groupBytesMax: 8192,
   reserveBytes: 0,
   // Nothing is remembered, so that all is looked up.

@@ -10,14 +10,13 @@
 import type { Logger } from '#common';
 import {
   checkLogHeader,
-  type Found,
   type Log,
   type LogFile,
   type LogPosition,
   logHeaderBytes,
-  walkLog,
 } from '../log/log.ts';
 import { matches } from '../log/record.ts';
+import { type Found, walkLog } from '../log/walk-log.ts';
 import type { Replayed } from './committer.ts';
 import { effectOf, type ReplayParts } from './replay.ts';
 

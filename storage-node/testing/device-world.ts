@@ -147,6 +147,11 @@ export class DeviceWorld {
     this.disk.faults.capacityBytes = usedBytes;
   }
 
+  /** Both ways of writing must be safe, and so must a change between them. */
+  refuseDirectAtTimes(random: Random): void {
+    this.disk.faults.refusesDirect = random.below(4) === 0;
+  }
+
   loseIndex(): Promise<void> {
     return this.index.wipe();
   }

@@ -36,15 +36,15 @@ export const bugs: readonly Bug[] = [
   ...memberBugs,
   {
     name: 'skipped sync of the log',
-    file: 'storage-node/log/log.ts',
-    from: 'await tail.file.writeSynced([bytes], offset);',
-    to: 'await tail.file.write([bytes], offset);',
+    file: 'storage-node/log/tail-writer.ts',
+    from: 'const synced = { isSynced: true } as const;',
+    to: 'const synced = { isSynced: false } as const;',
   },
   {
     name: 'zeroes ahead land on a group of the log',
-    file: 'storage-node/log/log.ts',
-    from: 'if (offset + bytes.length > this.extendingFrom) await this.extending;',
-    to: 'if (offset + bytes.length > tail.size) await this.extending;',
+    file: 'storage-node/log/tail-writer.ts',
+    from: 'if (offset + group.length > this.fillingFrom) await this.filling;',
+    to: '',
   },
   {
     name: 'wrong merge: an older version replaces a newer',

@@ -118,7 +118,7 @@ export class FileGuard {
       writeSynced: (chunks, position) => file.writeSynced(chunks, position).then(synced),
       writeDirect: (chunks, position, how) => file.writeDirect(chunks, position, how).then(synced),
       sync: () => file.sync().then(synced),
-      read: async (target, position) => readable().read(target, position),
+      read: async (target, position, how) => readable().read(target, position, how),
       readNow: (target, position) => readable().readNow(target, position),
       readCached: (target, position) => readable().readCached(target, position),
       truncate: (size) => file.truncate(size),

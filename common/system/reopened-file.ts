@@ -1,0 +1,77 @@
+/** A further descriptor of an open file, with flags such as `O_DIRECT`. It is opened at first use and closed when idle. Linux only. */
+import * as fs from 'node:fs';
+import { systemClock, type Timer } from '../clock.ts';
+import { systemCodeOf } from '../failure.ts';
+
+const idleMs = 10_000;
+
+export class ReopenedFile {
+  private readonly original: { readonly fd: number };
+  private readonly flags: number;
+  private descriptor: number | undefined;
+  /** Invariant: the descriptor stays open while a call uses it, since its number could be given to another file. */
+  private users = 0;
+  private wasUsed = false;
+  private isClosed = false;
+  private timer: Timer | undefined;
+
+  constructor(original: { readonly fd: number }, flags: number) {
+    this.original = original;
+    this.flags = flags;
+  }
+
+  /** Undefined when the system refuses. Otherwise `release` must follow. */
+  acquire(): number | undefined {
+    if (this.isClosed) return undefined;
+    this.descriptor ??= this.open();
+    if (this.descriptor === undefined) return undefined;
+    this.users += 1;
+    this.wasUsed = true;
+    this.timer ??= systemClock.after(idleMs, () => this.closeIfIdle());
+    return this.descriptor;
+  }
+
+  release(): void {
+    this.users -= 1;
+    if (this.isClosed) this.closeIfUnused();
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.timer?.cancel();
+    this.closeIfUnused();
+  }
+
+  /** The same file, whatever became of its name. The kernel has its inode, so this waits for no disk. */
+  private open(): number | undefined {
+    if (process.platform !== 'linux') return undefined;
+    try {
+      return fs.openSync(`/proc/self/fd/${this.original.fd}`, this.flags);
+    } catch (error) {
+      // The caller falls back to the original descriptor, which reports what is wrong with the file.
+      if (systemCodeOf(error) === undefined) throw error;
+      return undefined;
+    }
+  }
+
+  private closeIfIdle(): void {
+    if (!this.wasUsed) this.closeIfUnused();
+    this.wasUsed = false;
+    this.timer =
+      this.descriptor === undefined
+        ? undefined
+        : systemClock.after(idleMs, () => this.closeIfIdle());
+  }
+
+  private closeIfUnused(): void {
+    const { descriptor } = this;
+    if (descriptor === undefined || this.users > 0) return;
+    this.descriptor = undefined;
+    try {
+      fs.closeSync(descriptor);
+    } catch (error) {
+      // Linux frees the descriptor regardless, and a write that needed to be durable has reported its own error.
+      if (systemCodeOf(error) === undefined) throw error;
+    }
+  }
+}

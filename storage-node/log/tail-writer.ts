@@ -1,0 +1,92 @@
+/**
+ * Synced writes at the end of the log, with direct I/O where the file system allows it (decision 86).
+ *
+ * A direct write covers whole blocks, so it repeats the acknowledged bytes of the last partial block, as the page cache does. Each sector of that block
+ * holds the same acknowledged bytes before and after, so no torn or lost write changes them.
+ */
+import { alignedPool, type DiskFile, directBlockBytes, giveBack } from '#common';
+import { DirectBackoff } from '../blobs/direct-backoff.ts';
+import { type GroupBuffer, wholeBlocks } from './group-buffer.ts';
+
+const synced = { isSynced: true } as const;
+const zeroesBytes = 32 * 1024;
+
+export class TailWriter {
+  private readonly backoff: DirectBackoff | undefined;
+  private readonly partial = Buffer.alloc(directBlockBytes);
+  /** Where the bytes in `partial` end. */
+  private partialEnd: { readonly file: DiskFile; readonly offset: number } | undefined;
+  /** Of the last group. Zeroes are written the same way. */
+  private isDirect = false;
+  /** Invariant: direct and buffered writes never overlap in time, since the kernel could write a stale page over a direct write. */
+  private filling: Promise<void> | undefined;
+  private fillingFrom = 0;
+
+  constructor(options: { readonly isDirect: boolean }) {
+    this.backoff = options.isDirect ? new DirectBackoff() : undefined;
+  }
+
+  /** Pending while zeroes are being written; it never rejects. */
+  get filled(): Promise<void> | undefined {
+    return this.filling;
+  }
+
+  /** The least size of the file after a write that ended at `end`. */
+  sizeAfter(end: number): number {
+    return this.isDirect ? wholeBlocks(end) : end;
+  }
+
+  async write(file: DiskFile, group: GroupBuffer, offset: number): Promise<void> {
+    // Zeroes on their way must not land on the group.
+    if (offset + group.length > this.fillingFrom) await this.filling;
+    if (this.backoff?.shouldTry() === true) {
+      if (!this.isDirect) await this.filling;
+      this.isDirect = true;
+      const lead = this.partial.subarray(0, offset % directBlockBytes);
+      if (this.partialEnd?.file !== file || this.partialEnd.offset !== offset)
+        await this.readPartial(file, offset);
+      const blocks = group.blocksAfter(lead);
+      if ((await file.writeDirect([blocks], offset - lead.length, synced)) === blocks.length) {
+        const end = lead.length + group.length;
+        blocks.copy(this.partial, 0, end - (end % directBlockBytes), end);
+        this.partialEnd = { file, offset: offset + group.length };
+        return;
+      }
+      this.backoff.noteRefusal();
+      await this.filling;
+    }
+    this.isDirect = false;
+    await file.writeSynced([group.records], offset);
+  }
+
+  private async readPartial(file: DiskFile, offset: number): Promise<void> {
+    const lead = this.partial.subarray(0, offset % directBlockBytes);
+    this.partialEnd = undefined;
+    lead.fill(0, await file.read(lead, offset - lead.length));
+    this.partialEnd = { file, offset };
+  }
+
+  /** Starts to write zeroes, which allocates their blocks so that no group has to. `until` ends a block. */
+  fill(file: DiskFile, range: { readonly from: number; readonly until: number }): void {
+    this.fillingFrom = range.from;
+    // A disk that has no space for zeroes has none for the next group either, which will say so.
+    this.filling = this.writeZeroes(file, range.from, range.until)
+      .catch(() => {})
+      .finally(() => {
+        this.filling = undefined;
+      });
+  }
+
+  private async writeZeroes(file: DiskFile, from: number, until: number): Promise<void> {
+    const zeroes = alignedPool.take(zeroesBytes).fill(0);
+    const chunks: Buffer[] = [];
+    for (let at = from; at < until; at += zeroesBytes) chunks.push(zeroes.subarray(0, until - at));
+    try {
+      // Blocks that a refused write leaves out are allocated by the groups.
+      if (this.isDirect) await file.writeDirect(chunks, from, synced);
+      else await file.writeSynced(chunks, from);
+    } finally {
+      giveBack(zeroes);
+    }
+  }
+}

@@ -1,0 +1,99 @@
+/** Reads a log file from front to back, past the page cache: recovery, compaction and the scrub read each byte once, and must see what the disk holds. */
+import { alignedPool, type DiskFile, directBlockBytes, giveBack } from '#common';
+import { wholeBlocks } from './group-buffer.ts';
+import { parseHead, type RecordHead, recordAlignment, recordLengthAt } from './record.ts';
+
+const scanChunkBytes = 1024 * 1024;
+const headBytesMax = 4096;
+
+/** What a walk over a file met: a record, or a stretch in which none can be read. */
+export type Found =
+  | {
+      readonly kind: 'record';
+      readonly offset: number;
+      readonly head: RecordHead;
+      /** The whole record; valid until the next step. Shorter than `head.length` at a torn end. */
+      readonly bytes: Buffer;
+    }
+  | { readonly kind: 'gap'; readonly offset: number; readonly length: number };
+
+export interface WalkRange {
+  readonly from: number;
+  readonly end: number;
+  /** Records that nobody wants are gone past. */
+  readonly isDead?: (offset: number) => boolean;
+  /** Read at a time. */
+  readonly pieceBytes?: number;
+}
+
+/** Reads records from `from` to `end`, resynchronising on the next valid head after a bad stretch. */
+export async function* walkLog(
+  file: DiskFile,
+  range: WalkRange,
+  seed: number,
+): AsyncGenerator<Found> {
+  const { from, end, isDead, pieceBytes = scanChunkBytes } = range;
+  let memory: Buffer = Buffer.alloc(0);
+  let window = memory;
+  let windowAt = from;
+  const load = async (at: number, bytes: number): Promise<void> => {
+    windowAt = at - (at % directBlockBytes);
+    const wanted = Math.min(Math.max(at - windowAt + bytes, pieceBytes), end - windowAt);
+    if (memory.length < wanted) {
+      giveBack(memory);
+      memory = alignedPool.take(wholeBlocks(Math.max(wanted, pieceBytes)));
+    }
+    const blocks = memory.subarray(0, wholeBlocks(wanted));
+    const got = await file.read(blocks, windowAt, { isDirect: true });
+    window = memory.subarray(0, Math.min(got, wanted));
+  };
+  try {
+    let gapAt: number | undefined;
+    for (let at = from; at < end; ) {
+      // Room for the largest head, so that a head is never missed at a window's edge.
+      if (at < windowAt || at + headBytesMax > windowAt + window.length) {
+        if (windowAt + window.length < end || at < windowAt) await load(at, headBytesMax);
+      }
+      const deadBytes = isDead?.(at) === true ? recordLengthAt(window, at - windowAt, seed) : 0;
+      const head = deadBytes > 0 ? undefined : parseHead(window, at - windowAt, seed);
+      if (head === undefined && deadBytes === 0) {
+        gapAt ??= at;
+        at = nextMagic(window, at + recordAlignment - windowAt) + windowAt;
+        continue;
+      }
+      if (gapAt !== undefined) {
+        yield { kind: 'gap', offset: gapAt, length: at - gapAt };
+        gapAt = undefined;
+      }
+      if (head === undefined) {
+        at += deadBytes;
+        continue;
+      }
+      if (at + head.length > windowAt + window.length && windowAt + window.length < end)
+        await load(at, head.length);
+      const start = at - windowAt;
+      yield {
+        kind: 'record',
+        offset: at,
+        head,
+        bytes: window.subarray(start, start + head.length),
+      };
+      at += head.length;
+    }
+    if (gapAt !== undefined) yield { kind: 'gap', offset: gapAt, length: end - gapAt };
+  } finally {
+    giveBack(memory);
+  }
+}
+
+/** The next aligned place that begins like a record, or the window's end. */
+function nextMagic(window: Buffer, from: number): number {
+  let at = from;
+  while (at + 4 <= window.length) {
+    const found = window.indexOf('PLRC', at, 'latin1');
+    if (found < 0) break;
+    if (found % recordAlignment === 0) return found;
+    at = found + 1;
+  }
+  return Math.max(from, window.length & ~(recordAlignment - 1));
+}
