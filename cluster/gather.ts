@@ -22,7 +22,9 @@ export interface Gathering<T> {
   /** Sorts one reply into the quorum. What it throws counts as the replica's failure. */
   readonly sort: (replica: Replica, reply: T) => void;
   /** Gives another device for one that failed, as long as there is one. */
-  readonly spare?: Spare;
+  readonly spare?: Spare | undefined;
+  /** Called once, when `send` will not be called again. That may be long after the verdict. */
+  readonly onLastSent?: (() => void) | undefined;
 }
 
 /** Whom to ask for a write, and whom to ask when one of those fails. */
@@ -57,13 +59,19 @@ export function awakeFirst(
 export function gather<T>(gathering: Gathering<T>): Promise<Verdict> {
   const { quorum, send, sort, spare } = gathering;
   const waiting: Replica[] = [];
+  let { onLastSent } = gathering;
   let grace: Deadline | undefined;
+  let isStarted = false;
   return new Promise((resolve) => {
     const leaveStragglers = () => {
       for (const replica of waiting.splice(0)) quorum.failed(replica.device, replica.leaveBehind());
       decide();
     };
     const decide = () => {
+      if (waiting.length === 0 && isStarted) {
+        onLastSent?.();
+        onLastSent = undefined;
+      }
       const verdict = quorum.verdict();
       if (verdict !== 'wait') {
         grace?.cancel();
@@ -94,6 +102,7 @@ export function gather<T>(gathering: Gathering<T>): Promise<Verdict> {
       );
     };
     decide();
+    isStarted = true;
     for (const replica of gathering.replicas) ask(replica);
   });
 }

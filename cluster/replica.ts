@@ -253,7 +253,7 @@ function started<T>(
 }
 
 /** Kinds with which a healthy device answers. */
-function isReply(error: unknown): boolean {
+export function isReply(error: unknown): boolean {
   return (
     isFailure(error) &&
     (error.kind === 'busy' ||

@@ -40,7 +40,7 @@ export interface RowValue {
   readonly meta: Buffer;
   /** What the row adds to its partition key's `bytes`. */
   readonly bytes: number;
-  /** The inline body; empty for none. */
+  /** The inline body; empty for none. If it is lent, the caller may give it back as soon as the write has settled. */
   readonly body: Buffer;
 }
 
@@ -51,7 +51,7 @@ export interface StoredRow {
   readonly meta: Buffer;
   readonly bytes: number;
   readonly bodyLength: number;
-  /** There when it was asked for and `bodyLength` > 0. */
+  /** There when it was asked for and `bodyLength` > 0. It may be lent. */
   readonly body?: Buffer;
 }
 

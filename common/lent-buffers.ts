@@ -140,6 +140,15 @@ export function shareLoan(view: Buffer, start = 0, end = view.length): Buffer {
   return shared;
 }
 
+export function isLent(view: Buffer): boolean {
+  return loans.has(view);
+}
+
+/** For a holder that cannot tell when it is done: a copy if the view is lent, otherwise the view itself. */
+export function unlent(view: Buffer): Buffer {
+  return loans.has(view) ? Buffer.from(view) : view;
+}
+
 export interface TakenOver {
   /** The bytes of the view; the memory behind them may go to another thread. */
   readonly bytes: Uint8Array<ArrayBuffer>;

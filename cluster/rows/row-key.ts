@@ -1,5 +1,5 @@
 /** From the callers' row references to the devices' keys, and from the devices' rows back to the callers'. */
-import { Failure } from '#common';
+import { Failure, unlent } from '#common';
 import {
   compareVersions,
   type Row,
@@ -46,8 +46,18 @@ export function newestOf(rows: Iterable<Row | undefined>): Row | undefined {
   return newest;
 }
 
-/** What is to be written: a value, or a tombstone for undefined. */
+/** What is to be written: a value, or a tombstone for undefined. A lent body is copied, since a straggler may read it at any later time. */
 export function writeOf(key: RowKey, version: Version, value: RowValue | undefined): RowWrite {
+  const write = uncopiedWriteOf(key, version, value);
+  return { ...write, body: unlent(write.body) };
+}
+
+/** For a sender that tracks the readers of the body (`BodyReaders`). */
+export function uncopiedWriteOf(
+  key: RowKey,
+  version: Version,
+  value: RowValue | undefined,
+): RowWrite {
   if (value === undefined)
     return { key, version, deleted: true, meta: noBytes, bytes: 0, body: noBytes };
   checkSize(value);
@@ -56,7 +66,7 @@ export function writeOf(key: RowKey, version: Version, value: RowValue | undefin
 
 /** The write that makes another replica hold the same row; it must have been read with its body. */
 export function copyOf(key: RowKey, row: Row, version: Version): RowWrite {
-  const body = row.body ?? noBytes;
+  const body = unlent(row.body ?? noBytes);
   if (body.length !== row.bodyLength) {
     const message = 'A row to be replicated has no body. Report this as a bug';
     throw new Failure('bug', 'row-without-body', message, {

@@ -13,7 +13,7 @@
  *
  * Replicas seen with an older or bad copy are repaired in the background.
  */
-import { isFailure } from '#common';
+import { giveBack, isFailure } from '#common';
 import { type Row, type RowKey, sameVersion } from '#wire';
 import type { Core } from '../core.ts';
 import { askHedged, gather, type ReplicaSet, readOrder, shortestLimitMs } from '../gather.ts';
@@ -71,6 +71,7 @@ export class RowReader {
       candidates: readOrder(primaries, spreadOf(key.sort), 'row'),
       needed: majority,
       send: (replica, whole) => readFrom(replica, key, body && whole),
+      late: body ? giveBackBody : undefined,
     });
     if (!first.enough) throw quorumFailure('read', first.failures);
     let seen = lookAt(first.answers, first.failures);
@@ -175,6 +176,10 @@ export class RowReader {
 
 function readFrom(replica: Replica, key: RowKey, body: boolean): Promise<Row | undefined> {
   return replica.call('row', 0, (device) => device.readRow(key, body ? withBody : withoutBody));
+}
+
+function giveBackBody(row: Row | undefined): void {
+  if (row?.body !== undefined) giveBack(row.body);
 }
 
 const withBody = { body: true } as const;

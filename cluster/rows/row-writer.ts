@@ -10,8 +10,8 @@
  * 5. A majority out of reach: in `available` mode handoffs have been asked already, each for a primary that failed.
  * 6. Fenced, but a minority took it or may have: the caller resumes it under the new fence, as in step 3.
  */
-import { Failure, isFailure } from '#common';
-import { type AcceptOutcome, epochOf, type RowKey, type RowWrite } from '#wire';
+import { Failure, isFailure, isLent } from '#common';
+import { type AcceptOutcome, type DeviceService, epochOf, type RowKey, type RowWrite } from '#wire';
 import type { Core } from '../core.ts';
 import { awakeFirst, gather } from '../gather.ts';
 import { deviceSuspended, handoffSpare } from '../handoff.ts';
@@ -27,8 +27,17 @@ import type {
   WriteOptions,
   WriteOutcome,
 } from '../tables.ts';
+import { BodyReaders } from './body-readers.ts';
 import { InterruptedWrite } from './row-fences.ts';
-import { freeing, liveRow, newestOf, payloadBytes, type WriteKey, writeOf } from './row-key.ts';
+import {
+  freeing,
+  liveRow,
+  newestOf,
+  payloadBytes,
+  uncopiedWriteOf,
+  type WriteKey,
+  writeOf,
+} from './row-key.ts';
 import { checkNotRefilling, type RowRegister, type Sent, sortAccept } from './row-register.ts';
 
 export class RowWriter {
@@ -64,7 +73,7 @@ export class RowWriter {
           frees,
         });
       }
-      const write = freeing(writeOf(key, version, value), frees);
+      const write = freeing(uncopiedWriteOf(key, version, value), frees);
       const { verdict, quorum } = await this.send(write, mode);
       const previous = replacedBy(quorum);
       if (verdict === 'enough')
@@ -107,15 +116,24 @@ export class RowWriter {
     const bytes = payloadBytes(write);
     const primaries = this.core.primariesOf(key.hash);
     const quorum = new Quorum<AcceptOutcome>(primaries.length, { patient: true });
+    const { replicas, spare } =
+      mode === 'strict'
+        ? awakeFirst(primaries, quorum)
+        : { replicas: primaries, spare: handoffSpare(this.core, key.hash, 'row') };
+    const readers = isLent(write.body) ? new BodyReaders(write.body) : undefined;
+    const accept = (device: DeviceService) => {
+      const call = device.acceptRow(write);
+      return readers === undefined ? call : readers.track(call);
+    };
     const verdict = await gather<AcceptOutcome>({
       quorum,
-      ...(mode === 'strict'
-        ? awakeFirst(primaries, quorum)
-        : { replicas: primaries, spare: handoffSpare(this.core, key.hash, 'row') }),
+      replicas,
+      spare,
+      onLastSent: readers?.end,
       send: (replica) =>
         mode === 'available' && replica.aside
           ? Promise.reject(deviceSuspended(replica.device))
-          : replica.call('row', bytes, (device) => device.acceptRow(write)),
+          : replica.call('row', bytes, accept),
       sort: (replica, reply) => {
         if (mode === 'strict') checkNotRefilling(reply);
         sortAccept(quorum, replica, reply);
