@@ -4,7 +4,7 @@ import { declareSettings, type SettingsOf } from '#common';
 export const objectSettings = declareSettings({
   inlineBytesMax: {
     type: 'integer',
-    default: 16_384,
+    default: 65_536,
     min: 0,
     max: 65_536,
     about: 'Bodies up to this size are stored inside the object row, in one quorum write.',

@@ -8,7 +8,7 @@ import { type S3World, startS3World } from './testing/s3-world.ts';
 import { send, texts } from './testing/signed-client.ts';
 
 const devices = [0, 1, 2].map(() => createMemoryDevice());
-const large = 'x'.repeat(50_000);
+const large = 'x'.repeat(70_000);
 let world: S3World;
 
 beforeAll(async () => {

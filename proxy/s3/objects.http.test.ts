@@ -46,7 +46,7 @@ describe('put and get', () => {
   });
 
   test('bodies of all sizes, in the row and in blobs', async () => {
-    for (const size of [0, 1, 16_384, 16_385, 300_000, 3_000_000]) {
+    for (const size of [0, 1, 16_384, 16_385, 65_536, 65_537, 300_000, 3_000_000]) {
       const body = Buffer.alloc(size, 'abcdefg');
       const stored = await put(`/bucket/size-${size}`, body);
       expect(stored.headers.etag).toBe(`"${md5(body)}"`);

@@ -17,7 +17,7 @@ interface Known {
 }
 
 const absent: Content = 'absent';
-const sizes = [0, 1, 100, 4096, 16_384, 16_385, 70_000, 1_048_576, 1_500_000];
+const sizes = [0, 1, 100, 4096, 16_384, 65_536, 70_000, 1_048_576, 1_500_000];
 
 export class ObjectLoad {
   private readonly names = new Map<string, Known>();

@@ -63,7 +63,7 @@ function sizeOf(random: Random): number {
   const kind = random.below(100);
   if (kind < 5) return 0;
   if (kind < 85) return random.below(4096);
-  if (kind < 97) return 16_384 - 2 + random.below(5);
+  if (kind < 97) return 65_536 - 2 + random.below(5);
   return random.below(300_000);
 }
 
