@@ -20,7 +20,7 @@ export * from './kept-memory.ts';
 export * from './lent-buffers.ts';
 export * from './log.ts';
 export { Md5 } from './md5/md5.ts';
-export { alignedPool, isAligned } from './memory/aligned-pool.ts';
+export { AlignedPool, alignedPool, isAligned } from './memory/aligned-pool.ts';
 export * from './memory/read-into.ts';
 export * from './memory-disk.ts';
 export * from './memory-kept.ts';

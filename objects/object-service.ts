@@ -96,10 +96,22 @@ export interface ObjectFields {
   readonly deleteAtS?: number;
 }
 
-/** Bytes as they come. The service decides which bodies it takes in one piece, where they can be had so: that spares a stream. */
+/** Removes a framing from a body, such as `aws-chunked`. Both methods throw when it is malformed. */
+export interface BodyFraming {
+  /** Data that `push` has yet to return. */
+  readonly leftBytes: number;
+  /** Returns the parts of the input that are data. */
+  push(input: Buffer): readonly Buffer[];
+  end(): void;
+}
+
+/** Bytes as they come. A reader uses either iteration or `nextChunk`. */
 export interface BodySource extends AsyncIterable<Buffer> {
-  /** All of it, when it is at most `maxBytes`; fails otherwise. */
-  whole?(maxBytes: number): Promise<Buffer>;
+  /**
+   * Lends the next chunk, or returns undefined at the end. Only the last chunk is shorter than `sizeOf` says, which is asked once bytes have arrived.
+   * Large chunks are in aligned memory, so that devices write them in place.
+   */
+  nextChunk?(sizeOf: () => number, framing?: BodyFraming): Promise<Buffer | undefined>;
   /** Hex, of all of it, once it has ended: where somebody computes it on the way here. */
   md5?(): string;
 }

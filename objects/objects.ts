@@ -4,6 +4,7 @@
  */
 
 import type { RowValue, WriteOptions } from '#cluster';
+import { giveBack, unlent } from '#common';
 import { borrowedField } from './blobs/blob-shares.ts';
 import { type StoredBody, storeBody } from './blobs/body-writer.ts';
 import { holdBlobs } from './blobs/hold-blobs.ts';
@@ -115,17 +116,8 @@ async function readObject(
   return { row, body: stored?.body };
 }
 
-/** A body that will be stored in its row is taken in one piece. */
-async function inOnePiece({ settings }: ObjectContext, { body, length }: PutObject) {
-  const { inlineBytesMax } = settings;
-  const isSmall = length !== undefined && length <= inlineBytesMax;
-  if (!isSmall || Buffer.isBuffer(body) || body.whole === undefined) return body;
-  return await body.whole(inlineBytesMax);
-}
-
-async function putObject(context: ObjectContext, given: PutObject): Promise<PutOutcome> {
-  checkName(given.name);
-  const request = { ...given, body: await inOnePiece(context, given) };
+async function putObject(context: ObjectContext, request: PutObject): Promise<PutOutcome> {
+  checkName(request.name);
   const discard = (blobs: StoredBody['blobs']) =>
     context.garbage.add(undefined, blobs, { own: true });
   const { name, conditions } = request;
@@ -144,10 +136,15 @@ async function putObject(context: ObjectContext, given: PutObject): Promise<PutO
     if (encryption?.sealsMetadata === true) info = context.encryption.seal(info, encryption.key);
   } catch (error) {
     discard(stored.blobs);
+    giveBack(stored.inline);
     throw error;
   }
   const row: ObjectRow = { info, blobs: stored.blobs };
-  return await writeRow(context, request, row, stored.inline);
+  try {
+    return await writeRow(context, request, row, stored.inline);
+  } finally {
+    giveBack(stored.inline);
+  }
 }
 
 function withKey(request: PutObject): ObjectFields {
@@ -207,7 +204,9 @@ export function writeRow(
   const { container, conditions } = request;
   if (conditions === undefined || regionsOf(container) === undefined)
     return writeRowHere(context, request, row, inline);
-  return context.regions.of(container).propose({ ...request, conditions, row, inline });
+  return context.regions
+    .of(container)
+    .propose({ ...request, conditions, row, inline: unlent(inline) });
 }
 
 /** The same, decided by this region. */

@@ -1,8 +1,9 @@
 /** One request and its answer, as the pipeline hands them to its stages and dialects. */
 import type { IncomingHttpHeaders } from 'node:http';
+import type { BodySource } from '#objects';
 
 /** The body of a request, taken off the wire as it is wanted. */
-export interface ExchangeBody extends AsyncIterable<Buffer> {
+export interface ExchangeBody extends BodySource {
   /** What `Content-Length` says; undefined for a chunked body. */
   readonly length: number | undefined;
   /** Whether all of it was taken. */
@@ -11,8 +12,6 @@ export interface ExchangeBody extends AsyncIterable<Buffer> {
   readonly takenBytes?: number;
   /** The whole body, when it is at most `maxBytes`; `body-too-large` otherwise. */
   whole(maxBytes: number): Promise<Buffer>;
-  /** Hex, once it has ended: where another thread takes the body off the wire, and computes it there. */
-  md5?(): string;
   /** Header lines after a chunked body, once it has ended: name, value, …; none when there were none. */
   readonly trailers?: readonly string[];
 }

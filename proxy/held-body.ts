@@ -1,8 +1,24 @@
-/** A body that comes in pieces: what has come is held until it is wanted. */
+/**
+ * A request body: what has arrived is held until it is wanted. It has two kinds of readers.
+ *
+ * - `nextChunk` is for bodies that are stored. While it waits, arriving bytes go straight into its chunk.
+ * - Iteration and `whole` return ordinary memory, which nobody has to give back.
+ *
+ * Invariant: a body uses `alignedPool` only after the first `nextChunk`, which follows authorization, and after `provenBytesMin` have arrived.
+ */
 import { Buffer } from 'node:buffer';
-import { lendForeign } from '#common';
+import { AlignedPool, alignedPool, giveBack, lendForeign, shareLoan, unlent } from '#common';
+import type { BodyFraming } from '#objects';
 import { objectFailure } from '#objects/failures';
+import { ChunkFiller } from './chunk-filler.ts';
 import type { ExchangeBody } from './exchange.ts';
+
+const provenBytesMin = 32_768;
+/** Up to this, ordinary memory is cheaper than a loan. */
+const unpooledBytesMax = 16_384;
+
+/** For bytes that arrive before their request is authorized. */
+const earlyPool = new AlignedPool(16 * 1024 * 1024);
 
 export abstract class HeldBody implements ExchangeBody {
   readonly length: number | undefined;
@@ -11,6 +27,9 @@ export abstract class HeldBody implements ExchangeBody {
   protected heldBytes = 0;
   protected ended: boolean;
   protected failure: unknown;
+  /** Invariant: nothing is held while it has room. */
+  protected filler: ChunkFiller | undefined;
+  private pool = earlyPool;
   private held: Buffer[] = [];
   private wake: (() => void) | undefined;
 
@@ -32,10 +51,7 @@ export abstract class HeldBody implements ExchangeBody {
     if ((this.length ?? 0) > maxBytes) throw tooLarge(maxBytes);
     const chunks: Buffer[] = [];
     let bytes = 0;
-    for (;;) {
-      const chunk = this.held.shift() ?? (await this.next());
-      if (chunk === undefined) break;
-      this.take(chunk);
+    for await (const chunk of this) {
       bytes += chunk.length;
       if (bytes > maxBytes) throw tooLarge(maxBytes);
       chunks.push(chunk);
@@ -46,23 +62,57 @@ export abstract class HeldBody implements ExchangeBody {
 
   /** Each chunk is lent: whoever is the last to look at it may give it back. */
   async *[Symbol.asyncIterator](): AsyncIterator<Buffer> {
-    for (;;) {
-      const chunk = this.held.shift() ?? (await this.next());
-      if (chunk === undefined) return;
-      this.take(chunk);
-      yield lendForeign(chunk);
+    if (this.length !== 0) this.begin();
+    while (this.held.length > 0 || !this.ended) {
+      const chunk = this.shift();
+      if (chunk === undefined) await this.arrival();
+      else yield lendForeign(ownCopy(chunk));
     }
+    if (this.failure !== undefined) throw this.failure;
   }
 
-  /** Makes it come; called whenever somebody waits for more. It may fail at once. */
-  protected abstract ask(): void;
+  async nextChunk(sizeOf: () => number, framing?: BodyFraming): Promise<Buffer | undefined> {
+    if (this.takenBytes === 0 && this.length !== 0) {
+      this.begin();
+      while (!this.ended && this.heldBytes < provenBytesMin) await this.arrival();
+      this.pool = alignedPool;
+    }
+    if (this.failure !== undefined) throw this.failure;
+    const leftBytes = framing?.leftBytes ?? this.leftBytes;
+    if (leftBytes === 0) return this.ended && !framing ? undefined : await this.readEnd(framing);
+    const bytes = Math.min(leftBytes, sizeOf());
+    if (framing === undefined && this.held[0]?.length === bytes) return this.shift();
+    return await this.fill(new ChunkFiller(bytes, framing), framing);
+  }
 
-  /** So many bytes are no longer held. */
-  protected abstract took(bytes: number): void;
+  /** Called before each read: makes the body come. It may fail at once. */
+  protected abstract begin(): void;
+
+  /** Somebody begins to wait for more. */
+  protected abstract watch(): void;
+
+  /** Fewer bytes are held than before. */
+  protected abstract took(): void;
+
+  /** `bytes` are valid only during the call. */
+  protected holdCopy(bytes: Buffer): void {
+    const used = this.pour(bytes);
+    if (used < bytes.length) {
+      const length = bytes.length - used;
+      const copy = length > unpooledBytesMax ? this.pool.take(length) : Buffer.allocUnsafe(length);
+      copy.set(used === 0 ? bytes : bytes.subarray(used));
+      this.held.push(copy);
+      this.heldBytes += length;
+    }
+    this.stir();
+  }
 
   protected hold(chunk: Buffer): void {
-    this.held.push(chunk);
-    this.heldBytes += chunk.length;
+    const used = this.pour(chunk);
+    if (used < chunk.length) {
+      this.held.push(used === 0 ? chunk : chunk.subarray(used));
+      this.heldBytes += chunk.length - used;
+    } else giveBack(lendForeign(chunk));
     this.stir();
   }
 
@@ -77,28 +127,89 @@ export abstract class HeldBody implements ExchangeBody {
   }
 
   protected drop(): void {
+    for (const chunk of this.held) giveBack(chunk);
     this.held = [];
     this.heldBytes = 0;
   }
 
-  private take(chunk: Buffer): void {
-    this.heldBytes -= chunk.length;
-    this.takenBytes += chunk.length;
-    this.took(chunk.length);
+  /** Moves what is held to ordinary memory, since it may never be read. */
+  protected leavePool(): void {
+    if (this.held.length > 0) this.held = this.held.map(ownCopy);
   }
 
-  private async next(): Promise<Buffer | undefined> {
-    for (;;) {
-      const chunk = this.held.shift();
-      if (chunk !== undefined) return chunk;
+  private get leftBytes(): number {
+    if (this.ended) return this.heldBytes;
+    return (this.length ?? Number.POSITIVE_INFINITY) - this.takenBytes;
+  }
+
+  private async fill(
+    filler: ChunkFiller,
+    framing: BodyFraming | undefined,
+  ): Promise<Buffer | undefined> {
+    this.filler = filler;
+    try {
+      this.pourHeld();
+      while (filler.roomBytes > 0 && !this.ended) await this.arrival();
       if (this.failure !== undefined) throw this.failure;
-      if (this.ended) return undefined;
-      const woken = new Promise<void>((resolve) => {
-        this.wake = resolve;
-      });
-      this.ask();
-      await woken;
+      if (filler.roomBytes > 0) framing?.end();
+    } catch (error) {
+      filler.drop();
+      throw error;
+    } finally {
+      this.filler = undefined;
     }
+    const chunk = filler.finish();
+    if (chunk.length > 0) return chunk;
+    giveBack(chunk);
+    return undefined;
+  }
+
+  /** The last chunk header and the trailers follow the data. */
+  private async readEnd(framing: BodyFraming | undefined): Promise<undefined> {
+    for await (const rest of this) framing?.push(rest);
+    framing?.end();
+  }
+
+  private pourHeld(): void {
+    for (let chunk = this.held[0]; chunk !== undefined; chunk = this.held[0]) {
+      const used = this.pour(chunk);
+      if (used === 0) break;
+      this.heldBytes -= used;
+      if (used < chunk.length) this.held[0] = shareLoan(chunk, used);
+      else this.held.shift();
+      giveBack(chunk);
+    }
+    this.took();
+  }
+
+  /** Returns how many bytes went into the chunk that is being filled. */
+  private pour(bytes: Buffer): number {
+    if (this.filler === undefined || this.failure !== undefined) return 0;
+    try {
+      const used = this.filler.add(bytes);
+      this.takenBytes += used;
+      return used;
+    } catch (error) {
+      this.fail(error);
+      return bytes.length;
+    }
+  }
+
+  private shift(): Buffer | undefined {
+    const chunk = this.held.shift();
+    if (chunk === undefined) return undefined;
+    this.heldBytes -= chunk.length;
+    this.takenBytes += chunk.length;
+    this.took();
+    return chunk;
+  }
+
+  private arrival(): Promise<void> {
+    if (this.failure !== undefined) throw this.failure;
+    return new Promise((resolve) => {
+      this.wake = resolve;
+      this.watch();
+    });
   }
 
   private stir(): void {
@@ -106,6 +217,12 @@ export abstract class HeldBody implements ExchangeBody {
     this.wake = undefined;
     wake?.();
   }
+}
+
+function ownCopy(chunk: Buffer): Buffer {
+  const own = unlent(chunk);
+  giveBack(chunk);
+  return own;
 }
 
 function tooLarge(maxBytes: number): Error {

@@ -3,7 +3,7 @@ import { Buffer } from 'node:buffer';
 import type { ServerResponse } from 'node:http';
 import type { Clock } from '#common';
 import type { Reply } from './exchange.ts';
-import { sendStream } from './send-stream.ts';
+import { sendStream, writeLent } from './send-stream.ts';
 import type { WireBody } from './wire-body.ts';
 
 export interface SendOptions {
@@ -44,7 +44,10 @@ export async function sendReply(options: SendOptions, reply: Reply): Promise<num
     response.writeHead(reply.status, plain ? headers : { ...headers, 'Content-Length': bytes });
     const sends = method !== 'HEAD' && bytes > 0;
     if (unread) await linger(options, sends ? content : '');
-    else if (sends) response.end(content);
+    else if (sends && typeof content !== 'string') {
+      writeLent(response, undefined, content);
+      response.end();
+    } else if (sends) response.end(content);
     else response.end();
     return sends ? bytes : 0;
   }

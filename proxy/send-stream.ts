@@ -26,7 +26,7 @@ export async function sendStream(
     for await (const chunk of content) {
       if (to.destroyed) throw clientGone();
       sent += chunk.length;
-      const hasRoom = write(to, unsent, chunk);
+      const hasRoom = writeLent(to, unsent, chunk);
       unsent = undefined;
       if (!hasRoom) await drained(options);
     }
@@ -39,7 +39,8 @@ export async function sendStream(
   return sent;
 }
 
-function write(to: Writable, head: string | undefined, chunk: Buffer): boolean {
+/** Returns whether the stream has room for more. */
+export function writeLent(to: Writable, head: string | undefined, chunk: Buffer): boolean {
   // Only when the system has taken all of it; after an error somebody may still be reading.
   const done = (error?: Error | null) => {
     if (error === undefined || error === null) giveBack(chunk);

@@ -27,18 +27,11 @@ export abstract class WireBody extends HeldBody {
   /** `heard` is called whenever something comes from now on, `over` when nothing will. */
   abstract listen(heard: () => void, over: () => void): void;
 
-  /** Called whenever somebody waits: makes it come. */
-  protected abstract begin(): void;
-
   /** The exchange is over. */
   close(): void {
     this.timer?.cancel();
     this.timer = undefined;
-  }
-
-  protected ask(): void {
-    this.begin();
-    if (this.isWaitedFor) this.watch();
+    this.leavePool();
   }
 
   protected override fail(failure: unknown): void {
@@ -59,7 +52,7 @@ export abstract class WireBody extends HeldBody {
   }
 
   // One timer per idle period, not per chunk: it looks whether anything came since it was set.
-  private watch(): void {
+  protected watch(): void {
     this.activeMs = this.clock.monotonicMs();
     if (this.timer === undefined) this.arm(this.idleMs);
   }

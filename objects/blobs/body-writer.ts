@@ -3,7 +3,7 @@
  * 1. a body within the inline limit is gathered and goes into the row;
  * 2. a larger one is cut into blobs; what has arrived is sent on in batches of `bodyBufferBytes`, and the body is not
  *    read further until a majority of replicas can take more. While there is memory to spare (`spareBodyBytes`), batches are four times as large, and a
- *    body of two such batches goes in one piece: each batch wakes threads or processes of all replicas;
+ *    body of two such batches goes in one piece: each batch wakes threads or processes of all replicas. A source with `nextChunk` delivers each batch as one chunk;
  * 3. while a full blob is being committed the next one is opened and filled; never more than two are unfinished;
  * 4. the MD5 is computed on the way, that of a large body together with those of others. Nothing is visible: that is the row's doing.
  *
@@ -11,8 +11,9 @@
  */
 import { Buffer } from 'node:buffer';
 import { createHash, hash } from 'node:crypto';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { BlobRef, Blobs, ClusterBlobWriter, Code, Release } from '#cluster';
-import { type Clock, giveBack, Md5, type Shares } from '#common';
+import { type Clock, directBlockBytes, giveBack, Md5, type Shares, shareLoan } from '#common';
 import { objectFailure } from '../failures.ts';
 import type { BodySource } from '../object-service.ts';
 import type { BodyBlob } from '../rows/object-row.ts';
@@ -25,6 +26,7 @@ export interface StoredBody {
   readonly md5: string;
   /** Empty when the body is in `inline`. */
   readonly blobs: readonly BodyBlob[];
+  /** May be lent: the caller gives it back once its row is written. */
   readonly inline: Buffer;
 }
 
@@ -52,8 +54,8 @@ export interface BodyParts {
 
 export const noBody = Buffer.alloc(0);
 
-/** From here on a body is large. No more than this is ever sent on before (`bodyBufferBytes`). */
-const summedBytesMin = 65_536;
+/** From here on a body's MD5 shares lanes with others. Invariant: it is below `bodyBufferBytes`, so nothing was sent on before. */
+const summedBytesMin = 32_768;
 
 const wideFactor = 4;
 
@@ -68,8 +70,7 @@ export async function storeBody(
   const writer = new BodyWriter({ blobs, spareBodyMemory }, settings, request);
   const tookMs = stopwatch(clock);
   try {
-    if (Buffer.isBuffer(request.body)) await writer.write(request.body);
-    else for await (const chunk of request.body) if (chunk.length > 0) await writer.write(chunk);
+    await writer.read(request.body);
     const stored = await writer.finish();
     checkBody(request, stored);
     // Invariant: no row comes to refer to blobs that reclaim may already hold for garbage.
@@ -147,22 +148,40 @@ class BodyWriter {
     this.settings = settings;
     this.spareMemory = spareBodyMemory;
     this.account = container.account;
-    this.batchBytes = settings.bodyBufferBytes;
+    this.batchBytes = wholeBlocks(settings.bodyBufferBytes);
     this.length = length;
     this.code = code;
     if (!Buffer.isBuffer(body)) this.knownMd5 = body.md5?.bind(body);
   }
 
-  async write(chunk: Buffer): Promise<void> {
+  async read(body: Buffer | BodySource): Promise<void> {
+    // A view, because a buffer that the caller passes stays the caller's.
+    if (Buffer.isBuffer(body)) await this.write(body.subarray());
+    else if (body.nextChunk === undefined) {
+      for await (const chunk of body) if (chunk.length > 0) await this.write(chunk);
+    } else {
+      const sizeOf = () => this.nextChunkBytes();
+      for (let chunk = await body.nextChunk(sizeOf); chunk; chunk = await body.nextChunk(sizeOf))
+        await this.write(chunk);
+    }
+  }
+
+  /** What completes the batch. */
+  private nextChunkBytes(): number {
+    if (this.spareBytes === 0 && (this.length ?? 0) > this.batchBytes) this.widen();
+    return Math.max(1, this.batchBytes - this.pendingBytes);
+  }
+
+  private async write(chunk: Buffer): Promise<void> {
     this.size += chunk.length;
+    this.pending.push(chunk);
+    this.pendingBytes += chunk.length;
     if (this.size > this.settings.objectBytesMax) throw tooLarge(this.settings);
     if (this.length !== undefined && this.size > this.length) {
       const facts = { expected: this.length };
       const message = 'The body exceeds its Content-Length. Correct the header';
       throw objectFailure('body-too-long', message, { facts });
     }
-    this.pending.push(chunk);
-    this.pendingBytes += chunk.length;
     this.sum(chunk);
     if (this.pendingBytes < this.batchBytes || this.pendingBytes === this.length) return;
     if (this.spareBytes === 0) this.widen();
@@ -181,7 +200,7 @@ class BodyWriter {
     const bytes = Math.min(length, 3 * wideBytes);
     if (!this.spareMemory.tryTake(this.account, bytes)) return;
     this.spareBytes = bytes;
-    this.batchBytes = isWhole ? length : Math.min(wideBytes, settings.blobBytesMax);
+    this.batchBytes = isWhole ? length : wholeBlocks(Math.min(wideBytes, settings.blobBytesMax));
   }
 
   async finish(): Promise<StoredBody> {
@@ -196,6 +215,7 @@ class BodyWriter {
   /** Takes everything back; returns the blobs that are stored already. */
   async abandon(): Promise<readonly BodyBlob[]> {
     this.md5?.drop();
+    this.release(this.pending);
     await this.open?.abort();
     this.open = undefined;
     if (this.committing !== undefined) {
@@ -208,23 +228,33 @@ class BodyWriter {
 
   private async finishWhole(): Promise<StoredBody> {
     const { pending, size } = this;
-    if (size === 0 || size <= this.settings.inlineBytesMax) {
-      const [single] = pending;
-      const inline = pending.length === 1 && single ? single : Buffer.concat(pending, size);
-      return { size, md5: this.wholeSum([inline]), blobs: [], inline };
-    }
+    const code = codeForLength(this.code, size);
+    const isInline = size <= this.settings.inlineBytesMax && code === undefined;
+    if (size === 0 || isInline) return await this.finishInline();
+    this.pending = [];
     // What is summed together with others has time until the body is stored.
     const early = this.md5 === undefined ? this.wholeSum(pending) : undefined;
     const onReleased = (how: Release) => {
       if (how === 'free') this.release(pending);
     };
-    const code = codeForLength(this.code, size);
     const storing = this.blobs.put(pending, { onReleased, code });
     // In the next turn the disks are at work.
     if (this.md5 !== undefined) setImmediate(() => this.md5?.settleIfAlone());
     const ref = await storing;
     this.done.push({ id: ref.id, length: ref.length });
     return { size, md5: early ?? this.wholeSum(pending), blobs: this.done, inline: noBody };
+  }
+
+  private async finishInline(): Promise<StoredBody> {
+    const { pending, size } = this;
+    // The bodies that arrive in the same turn are summed together.
+    if (this.md5 !== undefined) await nextTurn();
+    const md5 = this.wholeSum(pending);
+    const [single] = pending;
+    if (pending.length === 1 && single) return { size, md5, blobs: [], inline: single };
+    const inline = Buffer.concat(pending, size);
+    this.release(pending);
+    return { size, md5, blobs: [], inline };
   }
 
   /** Until a body turns out to be large, all of it is pending. */
@@ -240,7 +270,7 @@ class BodyWriter {
     return this.knownMd5?.() ?? this.md5?.digest() ?? hashChunks(small);
   }
 
-  /** What came from a socket is let go as soon as it is stored and summed; parts of it (`splitAt`) are left to the garbage collector. */
+  /** What came from a socket is given back as soon as it is stored and summed. */
   private release(chunks: readonly Buffer[]): void {
     const { md5 } = this;
     for (const chunk of chunks)
@@ -257,6 +287,7 @@ class BodyWriter {
     while (bytes > 0) {
       const room = this.settings.blobBytesMax - this.openBytes;
       const [now, later] = bytes <= room ? [chunks, []] : splitAt(chunks, room);
+      if (bytes > room) this.release(chunks);
       const taken = Math.min(bytes, room);
       const writer = await this.openWriter(bytes);
       this.openBytes += taken;
@@ -308,13 +339,18 @@ function hashChunks(chunks: readonly Buffer[]): string {
   return md5.digest('hex');
 }
 
+function wholeBlocks(bytes: number): number {
+  return bytes - (bytes % directBlockBytes);
+}
+
+/** The parts are loans of their own. */
 function splitAt(chunks: readonly Buffer[], bytes: number): [Buffer[], Buffer[]] {
   const before: Buffer[] = [];
   const after: Buffer[] = [];
   let left = bytes;
   for (const chunk of chunks) {
-    if (left > 0) before.push(chunk.subarray(0, left));
-    if (chunk.length > left) after.push(chunk.subarray(Math.max(0, left)));
+    if (left > 0) before.push(shareLoan(chunk, 0, left));
+    if (chunk.length > left) after.push(shareLoan(chunk, Math.max(0, left)));
     left -= chunk.length;
   }
   return [before, after];

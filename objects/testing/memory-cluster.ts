@@ -256,7 +256,9 @@ function createBlobs(stored: Map<string, Buffer>, random: Random, fault: Fault):
     put: async (chunks, options) => {
       const id = options?.id ?? randomHex(random, 16);
       fault('put-blob', id);
-      return take(id, Buffer.concat(chunks));
+      const bytes = Buffer.concat(chunks);
+      options?.onReleased?.('free');
+      return take(id, bytes);
     },
     open: async (options) => {
       const id = options?.id ?? randomHex(random, 16);
@@ -264,9 +266,10 @@ function createBlobs(stored: Map<string, Buffer>, random: Random, fault: Fault):
       const held: Buffer[] = [];
       return {
         id,
-        append: async (chunks) => {
+        append: async (chunks, onReleased) => {
           fault('append', id);
           for (const chunk of chunks) held.push(Buffer.from(chunk));
+          onReleased?.();
         },
         commit: async () => {
           fault('commit', id);

@@ -1,12 +1,14 @@
-/** The body of a request whose head was read here: so many bytes from the connection, which is paused while enough of them wait. */
+/** The body of a request whose head was read here. The connection is paused while enough of it waits. */
 import type { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
 import type { Clock } from '#common';
 import { heldBytesMax, WireBody } from '../wire-body.ts';
+import { ChunkedDecoder } from './chunked-decoder.ts';
+import type { PlainHead } from './read-head.ts';
 
 export interface PlainBodyParts {
   readonly socket: Socket;
-  readonly length: number;
+  readonly head: PlainHead;
   readonly clock: Clock;
   readonly idleMs: number;
 }
@@ -14,34 +16,56 @@ export interface PlainBodyParts {
 const none: readonly string[] = [];
 
 export class PlainBody extends WireBody {
-  readonly trailers = none;
-  readonly isAwaited = false;
+  isAwaited: boolean;
   private readonly socket: Socket;
-  private left: number;
+  private readonly chunked: ChunkedDecoder | undefined;
+  private unreadBytes: number;
   private isAbandoned = false;
   private heard: (() => void) | undefined;
   private over: (() => void) | undefined;
 
-  constructor({ socket, length, clock, idleMs }: PlainBodyParts) {
-    super(length, clock, idleMs);
+  constructor({ socket, head, clock, idleMs }: PlainBodyParts) {
+    super(head.length, clock, idleMs);
     this.socket = socket;
-    this.left = length;
+    this.isAwaited = head.expectsContinue;
+    this.chunked = head.length === undefined ? new ChunkedDecoder() : undefined;
+    this.unreadBytes = head.length ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Takes what belongs to it; returns how many bytes that were. */
+  get trailers(): readonly string[] {
+    return this.chunked?.trailers ?? none;
+  }
+
+  /** Its chunked framing is broken, so the connection has no next request. */
+  get isMalformed(): boolean {
+    return this.chunked?.isMalformed === true;
+  }
+
+  /** Enough is held that the connection should pause. */
+  get isFull(): boolean {
+    return !this.ended && this.heldBytes >= heldBytesMax;
+  }
+
+  /** Lends the memory that the next bytes belong in, while a chunk is being filled. */
+  lendTarget(): Buffer | undefined {
+    const { filler } = this;
+    if (filler === undefined || filler.roomBytes === 0 || this.ended) return undefined;
+    return this.isAbandoned ? undefined : filler.lendRoom(this.unreadBytes);
+  }
+
+  /** Takes what belongs to it; returns how many bytes that were. `bytes` are valid only during the call. */
   arrived(bytes: Buffer): number {
     if (this.ended) return 0;
-    const own = bytes.length > this.left ? bytes.subarray(0, this.left) : bytes;
-    this.left -= own.length;
-    this.ended = this.left === 0;
     this.heard?.();
-    if (!this.isAbandoned) this.hold(own);
-    if (this.ended) this.over?.();
-    else if (this.heldBytes >= heldBytesMax) this.socket.pause();
-    return own.length;
+    const used = this.chunked?.push(bytes, (data) => this.keep(data)) ?? this.keepOwn(bytes);
+    if (this.chunked?.isDone ?? this.unreadBytes === 0) {
+      this.end();
+      this.over?.();
+    }
+    return used;
   }
 
-  /** The connection is closed. */
+  /** Nothing more will arrive. */
   closed(): void {
     this.gone();
     this.over?.();
@@ -59,12 +83,29 @@ export class PlainBody extends WireBody {
     if (this.ended || this.socket.destroyed) over();
   }
 
+  override close(): void {
+    super.close();
+    this.isAbandoned = true;
+  }
+
   protected begin(): void {
-    // It comes by itself.
+    if (!this.isAwaited) return;
+    this.isAwaited = false;
+    if (this.socket.writable) this.socket.write('HTTP/1.1 100 Continue\r\n\r\n', 'latin1');
   }
 
   protected took(): void {
-    if (!this.ended && this.heldBytes < heldBytesMax && this.socket.isPaused())
-      this.socket.resume();
+    if (!this.ended && !this.isFull && this.socket.isPaused()) this.socket.resume();
+  }
+
+  private keepOwn(bytes: Buffer): number {
+    const own = bytes.length > this.unreadBytes ? bytes.subarray(0, this.unreadBytes) : bytes;
+    this.unreadBytes -= own.length;
+    this.keep(own);
+    return own.length;
+  }
+
+  private keep(data: Buffer): void {
+    if (!this.isAbandoned) this.holdCopy(data);
   }
 }

@@ -5,12 +5,13 @@
  * 1. What comes is a request's head, or belongs to the body of the one before.
  * 2. A head that is not ordinary (`read-head.ts`) ends this: Node's server takes the connection over, with those bytes, for good.
  * 3. One request is answered at a time. What comes behind it waits, and the connection is paused.
+ *    The socket reads into memory that all connections share, or straight into the chunk that a body is filling.
  * 4. An answer that is whole goes in one write, a stream of known length piece by piece; any other by Node's writer, as does one to a client that is still sending.
  */
 import { Buffer } from 'node:buffer';
 import { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { type Clock, lendForeign, lendParts } from '#common';
+import { type Clock, giveBack, readInto } from '#common';
 import type { Exchange, Reply } from '../exchange.ts';
 import { sendReply } from '../send-reply.ts';
 import { sendStream } from '../send-stream.ts';
@@ -18,7 +19,7 @@ import type { ProxySettings } from '../settings.ts';
 import type { WireBody } from '../wire-body.ts';
 import { PlainBody } from './plain-body.ts';
 import { type PlainHead, readPlainHead } from './read-head.ts';
-import { streamHead, wholeReply } from './whole-reply.ts';
+import { streamHead, wholeReply, writeWhole } from './whole-reply.ts';
 
 /** A request as it is read, whoever read it. */
 export interface Asked extends Omit<Exchange, 'transactionId' | 'startedMs'> {
@@ -51,6 +52,9 @@ export class PlainConnection implements Way {
   private readonly parts: PlainParts;
   private readonly socket: Socket;
   private readonly secure: boolean;
+  private readonly stopReading: () => void;
+  /** The part of a body's chunk that the socket reads into next. It stays lent until then, even if the request has ended. */
+  private target: Buffer | undefined;
   private head: PlainHead | undefined;
   private body: PlainBody | undefined;
   private isAnswering = false;
@@ -64,6 +68,17 @@ export class PlainConnection implements Way {
     this.socket = socket;
     this.secure = 'encrypted' in socket;
     for (const [event, hear] of this.listeners) socket.on(event, hear);
+    this.stopReading = readInto(socket, {
+      received: (bytes) => this.arrived(bytes),
+      target: () => {
+        this.target = this.body?.lendTarget();
+        return this.target;
+      },
+      filled: (bytes) => {
+        if (this.target !== undefined) this.arrived(this.target.subarray(0, bytes));
+        this.releaseTarget();
+      },
+    });
     socket.setTimeout(parts.settings.headersTimeoutMs);
   }
 
@@ -84,7 +99,7 @@ export class PlainConnection implements Way {
     const isTold = headers.connection !== undefined;
     const connection = connectionLines(isTold, isLast, settings.keepAliveMs);
     const frame = { method, connection, date: dateOf(clock) };
-    if (!body.isDone) return this.sendByNode(reply, head, body);
+    if (!body.isDone || body.isAwaited) return this.sendByNode(reply, head, body);
     const { body: content } = reply;
     if (typeof content === 'object' && !Buffer.isBuffer(content)) {
       const lines = streamHead(reply, frame);
@@ -93,7 +108,7 @@ export class PlainConnection implements Way {
     }
     const whole = wholeReply(reply, frame);
     if (whole === undefined) return this.sendByNode(reply, head, body);
-    socket.write(whole);
+    writeWhole(socket, whole);
     return undefined;
   }
 
@@ -101,16 +116,36 @@ export class PlainConnection implements Way {
     this.socket.destroy();
   }
 
-  private readonly arrived = (bytes: Buffer): void => {
-    const own = this.body?.arrived(bytes) ?? 0;
-    if (own === bytes.length) return;
-    const more = own === 0 ? bytes : bytes.subarray(own);
+  /** `bytes` are valid only during the call. */
+  private arrived(bytes: Buffer): void {
+    const { body, socket } = this;
+    if (body?.isMalformed === true) return;
+    const own = body?.arrived(bytes) ?? 0;
+    if (body?.isFull === true) socket.pause();
+    this.goPast(bytes, own);
+  }
+
+  /** Handles what follows the bytes of the present request. */
+  private goPast(bytes: Buffer, used: number): void {
+    const { body, socket } = this;
+    if (body?.isMalformed === true) {
+      this.parts.refuse(faultOf('HPE_INVALID_CHUNK_SIZE'), socket);
+      body.closed();
+      return;
+    }
+    if (used === bytes.length) return;
+    const more = used === 0 ? bytes : bytes.subarray(used);
     if (this.isAnswering) {
       // Back into the socket, which then reports a half-close only after these bytes.
       this.isBehind = true;
-      this.socket.pause().unshift(more);
+      socket.pause().unshift(Buffer.from(more));
     } else this.next(more);
-  };
+  }
+
+  private releaseTarget(): void {
+    if (this.target !== undefined) giveBack(this.target);
+    this.target = undefined;
+  }
 
   private next(rest: Buffer): void {
     const { socket, parts } = this;
@@ -120,13 +155,15 @@ export class PlainConnection implements Way {
       return;
     }
     const { clock, settings } = parts;
-    const { method, url, headers, rawHeaders, length } = head;
-    const body = new PlainBody({ socket, length, clock, idleMs: settings.bodyIdleMs });
+    const { method, url, headers, rawHeaders } = head;
+    const body = new PlainBody({ socket, head, clock, idleMs: settings.bodyIdleMs });
     this.head = head;
     this.body = body;
     this.isAnswering = true;
     this.isBehind = false;
-    if (rest.length > head.bytes) this.arrived(behindHead(rest, head));
+    // Without a pause: most bodies find their reader before the next read.
+    if (rest.length > head.bytes)
+      this.goPast(rest, head.bytes + body.arrived(rest.subarray(head.bytes)));
     const { secure } = this;
     const asked = { method, url, headers, rawHeaders, body, peer: socket, secure };
     void parts.answer(asked, this).then(this.answered);
@@ -136,7 +173,7 @@ export class PlainConnection implements Way {
     const { socket, body } = this;
     this.isAnswering = false;
     if (socket.destroyed) return;
-    if (this.isLast || socket.readableEnded) socket.destroySoon();
+    if (this.isLast || socket.readableEnded || body?.isMalformed === true) socket.destroySoon();
     else if (socket.writableNeedDrain) {
       socket.pause();
       socket.once('drain', this.goOn);
@@ -155,9 +192,10 @@ export class PlainConnection implements Way {
   private leave(bytes: Buffer): void {
     const { socket } = this;
     for (const [event, hear] of this.listeners) socket.off(event, hear);
+    this.stopReading();
     socket.setTimeout(0);
     socket.pause();
-    socket.unshift(bytes);
+    socket.unshift(Buffer.from(bytes));
     this.parts.handOver(socket, this.isBehind);
     socket.resume();
   }
@@ -207,22 +245,17 @@ export class PlainConnection implements Way {
     else this.socket.destroy();
   };
 
-  private readonly closed = (): void => this.body?.closed();
+  private readonly closed = (): void => {
+    this.releaseTarget();
+    this.body?.closed();
+  };
 
   private readonly listeners = [
-    ['data', this.arrived],
     ['end', this.ended],
     ['timeout', this.waited],
     ['error', () => this.socket.destroy()],
     ['close', this.closed],
   ] as const;
-}
-
-/** The beginning of a large body can be given back like the pieces after it, and takes the head's bytes along. */
-function behindHead(bytes: Buffer, head: PlainHead): Buffer {
-  const behind = bytes.subarray(head.bytes);
-  if (behind.length < head.length) lendParts(lendForeign(bytes), [behind]);
-  return behind;
 }
 
 /** As Node's parser and server name it. */

@@ -3,7 +3,8 @@
  * then sees the very same bytes: nothing is refused or repaired here.
  *
  * Ordinary is: all of the head is there; one of five methods and a path, in printable ASCII; HTTP/1.1; lines that end with CR LF, each with another
- * name; a host; no body, or one whose length is said in digits. So there is one way to read it, for whoever stands before this server as well.
+ * name; a host; no body, one whose length is said in digits, or an `aws-chunked` one in the chunked transfer coding without a length;
+ * no expectation but `100-continue`. So there is one way to read it, for whoever stands before this server as well.
  */
 import type { Buffer } from 'node:buffer';
 import type { IncomingHttpHeaders } from 'node:http';
@@ -15,8 +16,9 @@ export interface PlainHead {
   readonly headers: IncomingHttpHeaders;
   /** Name, value, name, value … */
   readonly rawHeaders: readonly string[];
-  /** Of the body. */
-  readonly length: number;
+  /** Of the body; undefined for a chunked one. */
+  readonly length: number | undefined;
+  readonly expectsContinue: boolean;
   /** How many bytes the head has. */
   readonly bytes: number;
 }
@@ -29,7 +31,7 @@ const carriageReturn = 0x0d;
 
 /** Header lines that say something of the connection or the framing. */
 const unusual = new Set([
-  ...['transfer-encoding', 'expect', 'upgrade', 'te', 'trailer'],
+  ...['upgrade', 'te', 'trailer'],
   ...['proxy-connection', 'http2-settings', 'set-cookie'],
 ]);
 
@@ -56,10 +58,22 @@ export function readPlainHead(bytes: Buffer, bytesMax: number): PlainHead | unde
     rawHeaders.push(name, value);
     at = next;
   }
-  const { host, connection, 'content-length': length = '0' } = headers;
-  if (host === undefined || !lengthForm.test(length)) return undefined;
-  if (connection !== undefined && connection.toLowerCase() !== 'keep-alive') return undefined;
-  return { method, url, headers, rawHeaders, length: Number(length), bytes: end + 4 };
+  if (!isOrdinary(headers)) return undefined;
+  const isChunked = headers['transfer-encoding'] !== undefined;
+  const length = isChunked ? undefined : Number(headers['content-length'] ?? 0);
+  const expectsContinue = headers.expect !== undefined;
+  return { method, url, headers, rawHeaders, length, expectsContinue, bytes: end + 4 };
+}
+
+function isOrdinary(headers: IncomingHttpHeaders): boolean {
+  const { host, connection, expect, 'content-length': length } = headers;
+  const coding = headers['transfer-encoding'];
+  if (host === undefined) return false;
+  if (connection !== undefined && connection.toLowerCase() !== 'keep-alive') return false;
+  if (expect !== undefined && expect.toLowerCase() !== '100-continue') return false;
+  if (coding === undefined) return length === undefined || lengthForm.test(length);
+  const isAwsChunked = headers['x-amz-decoded-content-length'] !== undefined;
+  return coding === 'chunked' && length === undefined && isAwsChunked;
 }
 
 function withoutBlanks(text: string, from: number, to: number): [start: number, end: number] {

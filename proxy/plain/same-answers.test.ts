@@ -22,7 +22,7 @@ async function listen(isNodeOnly: boolean): Promise<Listening> {
         const about = JSON.stringify([method, url, headers, rawHeaders, body.length, secure]);
         if (url.startsWith('/unread')) return { status: 403, headers: {}, body: 'no' };
         const text = (await body.whole(1_000_000).catch(String)).toString();
-        seen.push(`${about} ${text}`);
+        if (body.isDone) seen.push(`${about} ${text} ${body.trailers}`);
         const status = { '/none': 204, '/same': 304 }[url] ?? 200;
         if (url !== '/pieces') return { status, headers: { 'X-Seen': text.length }, body: about };
         const pieces = (async function* () {
@@ -57,6 +57,9 @@ const last = request('GET /last HTTP/1.1', ['Host: x', 'Connection: close']);
 const endOfAnswer = ',0,false]';
 const ordinary = get('X-Amz-Date: now', 'Connection: keep-alive');
 const inner = request('GET /smuggled HTTP/1.1');
+
+const awsChunked = (body: string, ...headers: readonly string[]) =>
+  put(body, 'Transfer-Encoding: chunked', 'X-Amz-Decoded-Content-Length: 1', ...headers);
 
 const cases: Readonly<Record<string, string>> = {
   'ordinary ones': ordinary + put('hello', 'Content-Length: 5') + get(),
@@ -127,6 +130,31 @@ const cases: Readonly<Record<string, string>> = {
   'the end of the connection': get('Connection: close'),
   'an unknown expectation': get('Expect: wonders'),
   'a continuation': put('hello', 'Content-Length: 5', 'Expect: 100-continue'),
+  'a continuation without a body': put('', 'Content-Length: 0', 'Expect: 100-Continue'),
+  'aws-chunked': awsChunked('2\r\nhe\r\n03;a=b;c="d e"\r\nllo\r\n0\r\nX-Sum:  1 \r\n\r\n') + get(),
+  'aws-chunked with a continuation': awsChunked('1\r\na\r\n0\r\n\r\n', 'Expect: 100-continue'),
+  'aws-chunked with a length': awsChunked(`0\r\n\r\n${inner}`, 'Content-Length: 5'),
+  'aws-chunked that reads like a request': awsChunked(
+    `${inner.length.toString(16)}\r\n${inner}\r\n0\r\n\r\n`,
+  ),
+  ...Object.fromEntries(
+    [
+      ...[
+        '1\na\r\n0\r\n\r\n',
+        '1\r\na\n0\r\n\r\n',
+        '1\r\nab\r\n0\r\n\r\n',
+        '1;a\nb\r\nc\r\n0\r\n\r\n',
+      ],
+      ...[
+        '1 \r\na\r\n0\r\n\r\n',
+        '0x1\r\na\r\n0\r\n\r\n',
+        '-1\r\n\r\n',
+        '\r\n',
+        `${'f'.repeat(17)}\r\n`,
+      ],
+      ...['0\r\n\n', '0\r\nX A: b\r\n\r\n', '0\r\nX-A: b\n\r\n', '0\r\nContent-Length: 5\r\n\r\n'],
+    ].map((body) => [`malformed chunks ${JSON.stringify(body)}`, awsChunked(body + inner)]),
+  ),
   'a large head': get(`X-A: ${'a'.repeat(9_000)}`),
   'many lines': get(...Array.from({ length: 300 }, (_, at) => `X-${at}: b`)),
 };

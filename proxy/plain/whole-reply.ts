@@ -1,7 +1,10 @@
 /** Ordinary answers as the bytes that go over the wire: all of one whose body is at hand, the head of one whose body comes in pieces. */
 import { Buffer } from 'node:buffer';
 import { STATUS_CODES } from 'node:http';
+import type { Socket } from 'node:net';
+import { giveBack } from '#common';
 import type { Reply } from '../exchange.ts';
+import { writeLent } from '../send-stream.ts';
 import { lowerName } from './header-names.ts';
 
 export interface ReplyFrame {
@@ -12,8 +15,15 @@ export interface ReplyFrame {
   readonly date: string;
 }
 
-/** Larger ones are not worth copying. */
+export interface WholeReply {
+  readonly head: string;
+  readonly body: string | Buffer;
+}
+
+/** Larger ones go through Node's writer. */
 const bodyBytesMax = 65_536;
+/** Up to this, one buffer for head and body costs less than a vectored write. */
+const copiedBytesMax = 2_048;
 /** What may stand in a value, as Node has it: no control characters, so nobody ends a line. */
 const value = /^[\t\x20-\x7e\x80-\xff]*$/;
 /** Node has something to say on these itself. */
@@ -22,21 +32,34 @@ const unusual = new Set([
 ]);
 
 /** Undefined when Node's own writer is to send it, or to refuse it. */
-export function wholeReply(reply: Reply, frame: ReplyFrame): Buffer | undefined {
+export function wholeReply(reply: Reply, frame: ReplyFrame): WholeReply | undefined {
   const { status, body = '' } = reply;
   if (!(typeof body === 'string' || Buffer.isBuffer(body))) return undefined;
   const bytes = typeof body === 'string' ? Buffer.byteLength(body) : body.length;
   const head = bytes > bodyBytesMax ? undefined : headOf(reply, frame, bytes);
   if (head === undefined) return undefined;
-  const sent = frame.method === 'HEAD' || isBodiless(status) ? 0 : bytes;
-  const whole = Buffer.allocUnsafe(head.length + sent);
-  whole.write(head, 'latin1');
-  if (sent > 0 && typeof body === 'string') whole.write(body, head.length);
-  else if (sent > 0 && typeof body !== 'string') body.copy(whole, head.length);
-  return whole;
+  return { head, body: frame.method === 'HEAD' || isBodiless(status) ? '' : body };
 }
 
-/** The same for the head of an answer whose body is a stream. */
+/** A lent body is given back when the system has taken it. */
+export function writeWhole(socket: Socket, { head, body }: WholeReply): void {
+  if (body.length === 0) {
+    socket.write(head, 'latin1');
+    return;
+  }
+  const bytes = typeof body === 'string' ? Buffer.from(body) : body;
+  if (bytes.length > copiedBytesMax) {
+    writeLent(socket, head, bytes);
+    return;
+  }
+  const whole = Buffer.allocUnsafe(head.length + bytes.length);
+  whole.write(head, 'latin1');
+  whole.set(bytes, head.length);
+  giveBack(bytes);
+  socket.write(whole);
+}
+
+/** The head of an answer whose body is a stream; undefined as for `wholeReply`. */
 export function streamHead(reply: Reply, frame: ReplyFrame): string | undefined {
   return frame.method === 'HEAD' || isBodiless(reply.status) ? undefined : headOf(reply, frame);
 }

@@ -14,6 +14,7 @@
  */
 
 import { lendParts } from '#common';
+import type { BodyFraming } from '#objects';
 import { trimBlanks } from '../../header-text.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { type ChunkVerifier, trailerSignature } from './chunk-signature.ts';
@@ -38,7 +39,7 @@ function malformed(message: string): S3Failure {
 }
 
 /** Fed with pieces of the wire, gives pieces of the data. Synchronous; `end` must be called last. */
-export class AwsChunkedDecoder {
+export class AwsChunkedDecoder implements BodyFraming {
   /** Lower-case names; complete after `end`. */
   readonly trailers = new Map<string, string>();
   private readonly options: ChunkedOptions;
@@ -52,6 +53,10 @@ export class AwsChunkedDecoder {
 
   constructor(options: ChunkedOptions) {
     this.options = options;
+  }
+
+  get leftBytes(): number {
+    return this.options.decodedLength - this.decoded + this.left;
   }
 
   push(input: Buffer): Buffer[] {

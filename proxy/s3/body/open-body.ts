@@ -5,7 +5,7 @@
  * 2. Hand the data on as it comes, hashing on the way.
  * 3. At its end compare; a mismatch throws inside the stream, so that nothing becomes visible.
  */
-import { createHash, hash } from 'node:crypto';
+import { createHash, type Hash, hash } from 'node:crypto';
 import type { BodySource } from '#objects';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { S3Request } from '../request/request.ts';
@@ -52,8 +52,7 @@ export async function openBody(
     });
   const md5 = contentMd5(head.headers.get('content-md5'));
   const declared = declaredChecksum(head, payload.kind === 'chunked' && payload.trailers);
-  const data: BodySource =
-    decoder === undefined ? request.wire : decodeAwsChunked(request.wire, decoder);
+  const data = decoder === undefined ? request.wire : decodedBody(request.wire, decoder);
   const summed = declared?.algorithm ?? fallback;
   if (payload.kind !== 'sha256' && summed === undefined)
     return { body: data, length, md5, algorithm: undefined, checksums: () => ({}) };
@@ -67,23 +66,37 @@ export async function openBody(
     found: {},
   };
   const algorithm = declared?.algorithm;
-  const body = checkedBody(data, checks);
+  const body = checkedBody(data, length, checks);
   return { body, length, md5, algorithm, checksums: () => checks.found };
 }
 
-/** Compared at its end, whether it is taken in pieces or in one. */
-function checkedBody(data: BodySource, checks: Checks): BodySource {
-  const { whole, md5 } = data;
-  const body: BodySource = { [Symbol.asyncIterator]: () => checked(data, checks) };
-  if (md5 !== undefined) body.md5 = () => md5.call(data);
-  if (whole !== undefined)
-    body.whole = async (maxBytes) => checkedWhole(await whole.call(data, maxBytes), checks);
+function decodedBody(wire: BodySource, decoder: AwsChunkedDecoder): BodySource {
+  const { nextChunk } = wire;
+  const body: BodySource = { [Symbol.asyncIterator]: () => decodeAwsChunked(wire, decoder) };
+  if (nextChunk !== undefined) body.nextChunk = (sizeOf) => nextChunk.call(wire, sizeOf, decoder);
   return body;
 }
 
-function checkedWhole(body: Buffer, checks: Checks): Buffer {
-  checks.running?.update(body);
-  compare(checks, checks.sha256 === undefined ? undefined : hash('sha256', body));
+/** Compared at its end, however it is read. */
+function checkedBody(data: BodySource, length: number | undefined, checks: Checks): BodySource {
+  const { nextChunk } = data;
+  const body: BodySource = { [Symbol.asyncIterator]: () => checked(data, checks) };
+  if (nextChunk === undefined) return body;
+  let digest: Hash | undefined;
+  let sha256: string | undefined;
+  body.nextChunk = async (sizeOf) => {
+    const chunk = await nextChunk.call(data, sizeOf);
+    if (chunk === undefined) {
+      if (checks.sha256 !== undefined) sha256 ??= (digest ?? createHash('sha256')).digest('hex');
+      compare(checks, sha256);
+      return undefined;
+    }
+    checks.running?.update(chunk);
+    if (checks.sha256 === undefined) return chunk;
+    if (chunk.length === length) sha256 = hash('sha256', chunk);
+    else digest = (digest ?? createHash('sha256')).update(chunk);
+    return chunk;
+  };
   return body;
 }
 

@@ -1,5 +1,6 @@
 /** GetObject: the object, a range of it, or one of its parts. */
 
+import { giveBack, shareLoan } from '#common';
 import type { Operation } from '../../context.ts';
 import { openObject, readWanted } from '../../find-object.ts';
 import { withReplicationStatus } from '../../replication/status.ts';
@@ -12,9 +13,16 @@ export const getObject: Operation = async (request, services) => {
   const { container, object } = await openObject(wanted, request, services);
   const { status, range, headers: own } = planServing(request, container, object.info);
   const headers = withReplicationStatus(own, services.objects, { container, info: object.info });
-  if (status === 304) return { status, headers };
+  if (status === 304) {
+    if (object.inline !== undefined) giveBack(object.inline);
+    return { status, headers };
+  }
   if (range.length === 0) return { status, headers, body: '' };
   const { offset, length } = range;
-  const body = object.inline?.subarray(offset, offset + length) ?? object.read(offset, length);
+  const { inline } = object;
+  if (inline === undefined) return { status, headers, body: object.read(offset, length) };
+  if (length === inline.length) return { status, headers, body: inline };
+  const body = shareLoan(inline, offset, offset + length);
+  giveBack(inline);
   return { status, headers, body };
 };
