@@ -1,7 +1,6 @@
 /** Runs a cloud's data plane in this process, under its supervisor, until a signal ends it. */
 import { dieWithParent, systemClock, systemRandom } from '#common';
 import { claimRunning, type DataFolder, releaseRunning } from '#membership/data-folder';
-import { dropAlignedMemory } from '#storage-node';
 import { openCloud } from './cloud.ts';
 import type { CloudInfo, CloudStatus } from './cloud-types.ts';
 import { watchIdleMemory } from './idle-memory.ts';
@@ -44,7 +43,6 @@ export async function runCloud(
     if (isFirst) await ready(await cloud.info(), await cloud.status());
     tellReady();
     const idleMemory = watchIdleMemory(systemClock, {
-      dropPools: dropAlignedMemory,
       shrinksCaches: isStorageOnly,
     });
     await stopped.promise;

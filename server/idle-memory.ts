@@ -84,14 +84,12 @@ export class IdleMemory {
 }
 
 export interface IdleMemoryOptions {
-  /** Runs before each collection. */
-  readonly dropPools?: () => void;
   /** Not where guests run: they boot from the volume cache. */
   readonly shrinksCaches?: boolean;
 }
 
 export function watchIdleMemory(clock: Clock, options: IdleMemoryOptions = {}): IdleMemory {
-  const { dropPools, shrinksCaches = false } = options;
+  const { shrinksCaches = false } = options;
   let gc: NodeJS.GCFunction | undefined;
   return new IdleMemory({
     clock,
@@ -101,7 +99,6 @@ export function watchIdleMemory(clock: Clock, options: IdleMemoryOptions = {}): 
     },
     shrink: () => (shrinksCaches ? shrinkCaches() : alignedPool.shrink()),
     collect: () => {
-      dropPools?.();
       // Otherwise Node.js keeps the compile cache in memory until the process ends.
       flushCompileCache();
       gc ??= findCollector();

@@ -1,5 +1,4 @@
 /** One machine's disks: table rows and blobs. */
-export { dropAlignedMemory } from './blobs/aligned-memory.ts';
 export { createMemoryDevice, type MemoryDevice } from './memory/memory-device.ts';
 export { type StorageNodeSettings, storageNodeSettings } from './settings.ts';
 export type { DeviceStore } from './store/device-store.ts';

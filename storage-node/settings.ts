@@ -118,7 +118,7 @@ export const storageNodeSettings = declareSettings({
     default: 8 * mebibyte,
     min: 0,
     max: 1024 * mebibyte,
-    about: 'Size of the buffer pool for blob reads.',
+    about: 'Size of the buffer pool that reads use while aligned memory is exhausted.',
   },
   freeSlotsMax: {
     type: 'integer',
@@ -148,7 +148,7 @@ export const storageNodeSettings = declareSettings({
     min: 1,
     max: 64,
     about:
-      'Maximum number of concurrent blob reads and writes per device, so that a hung disk cannot occupy all threads.',
+      'Maximum number of concurrent blob reads and writes per device, and separately of row reads, so that a hung disk cannot occupy all threads.',
   },
   scansMax: {
     type: 'integer',

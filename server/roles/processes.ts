@@ -19,7 +19,6 @@ import { Membership } from '#membership/membership';
 import { openNodeCertificate, readNodeCertificate } from '#membership/node-certificate';
 import { type ClusterPort, stayLinked } from '#membership/node-link';
 import { decodeRingFile } from '#ring';
-import { dropAlignedMemory } from '#storage-node';
 import { connectNode, type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
 import { prepareChecksums } from '../checksums/prepare-checksums.ts';
 import { firstSignal } from '../first-signal.ts';
@@ -94,7 +93,7 @@ async function live(
     await open(opened);
     say(`${config.name} is ready`);
     tellReady();
-    const idleMemory = watchIdleMemory(systemClock, { dropPools: dropAlignedMemory });
+    const idleMemory = watchIdleMemory(systemClock);
     opened.add(() => idleMemory.close());
     await stopped;
   } finally {

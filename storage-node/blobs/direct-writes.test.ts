@@ -1,14 +1,14 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
-import { type DiskFile, directBlockBytes, systemDisk } from '#common';
-import { pieceBytes, takePieces } from './aligned-memory.ts';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { alignedPool, type DiskFile, directBlockBytes, giveBack, systemDisk } from '#common';
 import { DirectWrites } from './direct-writes.ts';
 
 const scratch = fs.mkdtempSync(join(tmpdir(), 'pileus-direct-'));
 afterAll(() => fs.rmSync(scratch, { recursive: true }));
 
+const pieceBytes = 256 * 1024;
 const header = Buffer.alloc(8192, 'header');
 /** Lengths as a segment's, with its checksums between its lines. */
 const chunksOf = (word: string, bytes: number): Buffer[] => {
@@ -24,7 +24,7 @@ async function write(
   chunks: readonly Buffer[],
   name = 'one',
 ) {
-  const stretch = { chunks: [header, ...chunks], position: 0, blobBytes: pieceBytes, name };
+  const stretch = { header: () => header, chunks, position: 0, blobBytes: pieceBytes, name };
   const ready = writes.prepare(stretch);
   await ready.write(file, { isSynced: true }).finally(ready.release);
 }
@@ -101,6 +101,46 @@ test('replicas of one stretch write the same memory; another stretch does not', 
   await expectWhole(third, others);
 });
 
+test('aligned chunks are written in place, and their last block is padded with zeroes', async () => {
+  const writes = new DirectWrites(pieceBytes);
+  const chunks = [pieceBytes, 3 * 4096 + 100, 8192].map((bytes) =>
+    alignedPool.take(bytes).fill(`${bytes}`),
+  );
+  const file = await create();
+  const writeDirect = vi.spyOn(file, 'writeDirect');
+  await write(writes, file, chunks);
+  const pieces = writeDirect.mock.calls[0]?.[0] ?? [];
+  const sources = pieces.map(({ buffer, byteOffset }) =>
+    chunks.findIndex((chunk) => chunk.buffer === buffer && chunk.byteOffset === byteOffset),
+  );
+  // The header and what follows the odd end are copies.
+  expect(sources).toEqual([-1, 0, 1, -1]);
+  const padding = Buffer.alloc(4096 - 100);
+  await file.read(padding, header.length + Buffer.concat(chunks).length);
+  expect(padding.some((byte) => byte !== 0)).toBe(false);
+  await expectWhole(file, chunks);
+});
+
+test('a write does not use the memory of another caller who has the same bytes', async () => {
+  const writes = new DirectWrites(pieceBytes);
+  const prepare = (chunk: Buffer) =>
+    writes.prepare({
+      header: () => header,
+      chunks: [chunk],
+      position: 0,
+      blobBytes: pieceBytes,
+      name: 'same',
+    });
+  const early = alignedPool.take(pieceBytes).fill('same');
+  const late = alignedPool.take(pieceBytes).fill('same');
+  const [first, second] = [prepare(early), prepare(late)];
+  first.release();
+  giveBack(early.fill('reused'));
+  const file = await create();
+  await second.write(file, { isSynced: true }).finally(second.release);
+  await expectWhole(file, [late]);
+});
+
 test('the rest goes the ordinary way when a part is refused, and all of it for a while when everything is', async () => {
   const writes = new DirectWrites(pieceBytes);
   const chunks = chunksOf('short', pieceBytes);
@@ -121,11 +161,13 @@ test('without aligned memory it goes the ordinary way, and memory comes back fro
     ...limited(await create(), 0),
     writeDirect: () => Promise.reject(new Error('no')),
   };
+  await expect(write(writes, failing, chunks)).rejects.toThrow('no');
+  const { allocatedBytes } = alignedPool;
   for (let i = 0; i < 100; i++) await expect(write(writes, failing, chunks)).rejects.toThrow('no');
+  expect(alignedPool.allocatedBytes).toBe(allocatedBytes);
   await failing.close();
-  let taken = 0;
-  while (takePieces(pieceBytes) !== undefined) taken += 1;
-  expect(taken).toBeGreaterThan(8);
+  const exhausted = vi.spyOn(alignedPool, 'tryTake').mockReturnValue(undefined);
+  onTestFinished(() => exhausted.mockRestore());
   const asked: number[] = [];
   const file = limited(await create(), 0, asked);
   await write(writes, file, chunks);

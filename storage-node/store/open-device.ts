@@ -10,12 +10,12 @@ import {
   type Failure,
   Gate,
   joinPath,
-  LentBuffers,
   type Logger,
   type Metrics,
   type Random,
 } from '#common';
 import { DirectWrites } from '../blobs/direct-writes.ts';
+import { ReadMemory } from '../blobs/read-memory.ts';
 import type { Slots } from '../blobs/slots.ts';
 import { DeviceFeed } from '../index/change-feed.ts';
 import type { IndexPlace } from '../index/index-store.ts';
@@ -43,6 +43,7 @@ import { ReindexingDevice } from './reindexing-device.ts';
 import { Registers } from './rows/registers.ts';
 import { RowCache } from './rows/row-cache.ts';
 import { RowContents } from './rows/row-contents.ts';
+import { RowReader } from './rows/row-reader.ts';
 import { Rows } from './rows/rows.ts';
 import { Scrub } from './scrub.ts';
 import { Space } from './space.ts';
@@ -239,7 +240,13 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     ]),
   );
   const heads = new RecordHeads(log, seed);
+  const { diskCallsMax, scansMax, waitingMax } = settings;
+  const readMemory = new ReadMemory(settings.readBufferBytes);
+  // A gate of their own, so that they do not queue behind large blob writes.
+  const rowReads = new Gate({ name: 'row-reads', inFlightMax: diskCallsMax, waitingMax });
   const rows = new Rows({
+    reader: new RowReader(log, rowReads),
+    readMemory,
     registers,
     committer,
     log,
@@ -247,7 +254,6 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     fences,
     cachedBodyBytesMax: settings.cachedBodyBytesMax,
   });
-  const { diskCallsMax, scansMax, waitingMax } = settings;
   const gate = new Gate({ name: 'disk', inFlightMax: diskCallsMax, waitingMax });
   const scans = new Gate({ name: 'scans', inFlightMax: scansMax, waitingMax });
   const blobs = new Blobs({
@@ -259,7 +265,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     slots,
     gate,
     direct: new DirectWrites(settings.directBytesMin),
-    readBuffers: new LentBuffers(settings.readBufferBytes),
+    readMemory,
     ownFileBytesMin: settings.ownFileBytesMin,
     gatherBytes: settings.gatherBytes,
   });

@@ -9,7 +9,7 @@ import type { RowState } from './rows/row-state.ts';
 const decodedAtOnce = 256;
 
 /** Finds a row that its entry does not hold: a meta in the log, or an entry that is bad (undefined). */
-export type RowBehind = (sort: string, row: RowState | undefined) => Row;
+export type RowBehind = (sort: string, row: RowState | undefined) => Promise<Row>;
 
 export class ScannedPage {
   readonly rows: Row[] = [];
@@ -20,6 +20,7 @@ export class ScannedPage {
   private readonly prefixSum: number;
   private readonly rowBehind: RowBehind;
   private bytes = 0;
+  private readonly reads: Promise<void>[] = [];
 
   constructor(limit: number, prefix: string, rowBehind: RowBehind) {
     this.limit = limit;
@@ -43,9 +44,28 @@ export class ScannedPage {
   private add(values: RowEntries, index: number, name: string): void {
     const sort = name.slice(this.prefixLength);
     const keySum = sumOfKey(sort, this.prefixSum);
-    const row =
-      values.row(index, keySum, sort) ?? this.rowBehind(sort, values.state(index, keySum));
-    this.bytes += row.meta.length;
-    this.rows.push(row);
+    const row = values.row(index, keySum, sort);
+    if (row === undefined) this.addBehind(sort, values.state(index, keySum));
+    else {
+      this.bytes += row.meta.length;
+      this.rows.push(row);
+    }
+  }
+
+  private addBehind(sort: string, state: RowState | undefined): void {
+    const row = this.rowBehind(sort, state);
+    this.bytes += state?.metaLength ?? 0;
+    const at = this.rows.length++;
+    const read = row.then((found) => {
+      this.rows[at] = found;
+    });
+    // Its failure is met in `complete`, unless the scan has failed by then.
+    read.catch(() => {});
+    this.reads.push(read);
+  }
+
+  /** Until this resolves, `rows` lacks those whose meta is in the log. */
+  async complete(): Promise<void> {
+    await Promise.all(this.reads);
   }
 }

@@ -152,6 +152,15 @@ export class DeviceWorld {
     this.disk.faults.refusesDirect = random.below(4) === 0;
   }
 
+  /** For files that are opened from now on. */
+  forbidBlockingReads(): void {
+    const open = this.disk.open.bind(this.disk);
+    this.disk.open = async (path, mode) => ({
+      ...(await open(path, mode)),
+      readNow: () => expect.unreachable('a blocking read'),
+    });
+  }
+
   loseIndex(): Promise<void> {
     return this.index.wipe();
   }

@@ -3,7 +3,7 @@
  * else is.
  */
 import { expect } from 'vitest';
-import { defaultsOf, type Random, seededRandom } from '#common';
+import { alignedPool, defaultsOf, giveBack, type Random, seededRandom } from '#common';
 import type { BlobKey, RowKey, RowWrite, Version } from '#wire';
 import { createMemoryDevice } from '../memory/memory-device.ts';
 import { storageNodeSettings } from '../settings.ts';
@@ -91,7 +91,9 @@ async function accept(
     deleted,
     meta: random.bytes(deleted ? 0 : random.below(random.below(10) === 0 ? 9000 : 200)),
     bytes: deleted ? 0 : random.below(1000),
-    body: random.bytes(deleted ? 0 : random.below(3) * random.below(3000)),
+    body: random.bytes(
+      deleted ? 0 : random.below(3) * random.below(random.below(10) === 0 ? 32_768 : 3000),
+    ),
   };
   // No coordinator gives one version to two contents.
   if (model.issued.has(nameOf(key, version))) return;
@@ -122,14 +124,17 @@ async function put(
   const length = random.below(2) === 0 ? random.below(3000) : 20_000 + random.below(60_000);
   const name = `${random.below(1e9)}:${length}`;
   state.maybe = [name];
-  const content = contentOf(name);
+  const content = alignedPool.take(length);
+  contentOf(name).copy(content);
+  const step = random.below(2) === 0 ? 8192 : 9000;
   if (random.below(2) === 0) await device.putBlob(blob, [content], {});
   else {
     const writer = await device.openBlob(blob, {});
-    for (let at = 0; at < content.length; at += 9000)
-      await writer.append([content.subarray(at, at + 9000)]);
+    for (let at = 0; at < content.length; at += step)
+      await writer.append([content.subarray(at, at + step)]);
     await writer.commit();
   }
+  giveBack(content);
   Object.assign(state, { acked: name, maybe: [], busy: false });
 }
 
@@ -165,6 +170,7 @@ export async function check(device: DeviceStore, model: Model): Promise<void> {
     if (acked !== undefined) expect(isNewer(acked, row.version)).toBe(false);
     expect(row.meta.equals(write.meta) && row.body?.equals(write.body)).toBe(true);
     expect([row.deleted, row.bytes]).toEqual([write.deleted, write.bytes]);
+    if (row.body !== undefined) giveBack(row.body);
     model.accepted.set(key, row.version);
     await twin.acceptRow(write);
     await checkPromise(device, model, key);
@@ -206,6 +212,7 @@ async function checkBlobs(device: DeviceStore, model: Model): Promise<void> {
     const content = await device.readBlob(key, 0, 1024 * 1024);
     const match = candidates.find((name) => name !== undefined && contentOf(name).equals(content));
     expect(match, `blob ${key.id} holds something else`).toBeDefined();
+    giveBack(content);
     Object.assign(state, { acked: match, maybe: [], busy: false });
   }
   expect((await device.status()).blobs).toBe(there);

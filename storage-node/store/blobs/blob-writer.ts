@@ -3,7 +3,7 @@ import { type DiskFile, directBlockBytes } from '#common';
 import { type BlobKey, type BlobWriteOptions, type BlobWriter, blobBytesMax } from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
 import { BlockSums } from '../../blobs/block-sums.ts';
-import type { DirectWrites } from '../../blobs/direct-writes.ts';
+import type { DirectWrites, Stretch } from '../../blobs/direct-writes.ts';
 import type { FreeSlot } from '../../blobs/slots.ts';
 import { badRequest } from '../../failures.ts';
 import type { BlobContent } from './blobs.ts';
@@ -81,14 +81,20 @@ export class StreamedBlob implements BlobWriter {
     this.gatheredBytes = over.length;
     const blobBytes = Math.max(how.options.lengthHint ?? 0, sums.length);
     const name = `${this.key.id} ${position} ${sums.since(position - blobHeaderBytes)}`;
-    const ready = how.direct.prepare({ chunks, position, blobBytes, name });
+    await this.write({ chunks, position, blobBytes, name }, { isSynced: false });
+    for (const release of releases) release();
+  }
+
+  private async write(stretch: Stretch, how: { readonly isSynced: boolean }): Promise<number> {
+    const ready = this.how.direct.prepare(stretch);
     try {
-      this.slot ??= await this.sink.takeSlot(blobBytes);
-      await this.sink.writeSlot(this.slot.slot, (file) => ready.write(file, { isSynced: false }));
+      this.slot ??= await this.sink.takeSlot(stretch.blobBytes);
+      const { slot } = this.slot;
+      await this.sink.writeSlot(slot, (file) => ready.write(file, how));
+      return slot;
     } finally {
       ready.release();
     }
-    for (const release of releases) release();
   }
 
   async commit(): Promise<void> {
@@ -119,19 +125,22 @@ export class StreamedBlob implements BlobWriter {
   }
 
   private async finishSlot(length: number, table: Buffer): Promise<void> {
-    const header = encodeBlobHeader({ ...this.key, length, table });
+    const header = () => encodeBlobHeader({ ...this.key, length, table });
     const rest = this.gathered;
     // They go into the slot, not into the record.
     this.gathered = [];
-    this.slot ??= await this.sink.takeSlot(length);
-    await this.sink.writeSlot(this.slot.slot, async (file) => {
-      if (this.written === 0) await file.write([header, ...rest], 0);
-      else {
-        if (rest.length > 0) await file.write(rest, blobHeaderBytes + this.written);
-        await file.write([header], 0);
-      }
-      await file.sync();
-    });
+    const name = `${this.key.id} ${length} ${table.toString('base64')}`;
+    const start = { header, position: 0, blobBytes: length };
+    if (this.written === 0) {
+      await this.write({ ...start, chunks: rest, name }, { isSynced: true });
+      return;
+    }
+    const unsynced = { isSynced: false };
+    const position = blobHeaderBytes + this.written;
+    const end = { chunks: rest, position, blobBytes: length, name: `${name} from ${position}` };
+    if (rest.length > 0) await this.write(end, unsynced);
+    const slot = await this.write({ ...start, chunks: [], name: `${name} header` }, unsynced);
+    await this.sink.writeSlot(slot, (file) => file.sync());
   }
 
   async abort(): Promise<void> {

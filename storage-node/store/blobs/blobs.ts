@@ -1,10 +1,11 @@
 /** The blob half of a device. */
-import { type DiskFile, type Gate, isFailure, type LentBuffers } from '#common';
+import { type DiskFile, type Gate, giveBack, isFailure } from '#common';
 import type { BlobInfo, BlobKey, BlobListRequest, BlobWriteOptions, BlobWriter } from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
 import { BlockReader } from '../../blobs/block-reader.ts';
 import { blockBytes, sumOfWhole, sumsOf } from '../../blobs/block-sums.ts';
 import type { DirectWrites, Ready } from '../../blobs/direct-writes.ts';
+import { narrowLoan, type ReadMemory } from '../../blobs/read-memory.ts';
 import type { FreeSlot, Slots } from '../../blobs/slots.ts';
 import { totalLength } from '../../checks.ts';
 import { blobCorrupt, blobExists, blobMissing } from '../../failures.ts';
@@ -28,8 +29,7 @@ export interface BlobsOptions {
   readonly direct: DirectWrites;
   /** Bounds what is asked of the file system at once. */
   readonly gate: Gate;
-  /** What reads are read into. */
-  readonly readBuffers: LentBuffers;
+  readonly readMemory: ReadMemory;
   /** From this length a blob gets a file of its own. */
   readonly ownFileBytesMin: number;
   readonly gatherBytes: number;
@@ -93,10 +93,11 @@ export class Blobs implements BlobSink {
   ): Promise<void> {
     const { length, table, chunks } = content;
     if (await this.isThere(key, length, table)) return;
-    const header = encodeBlobHeader({ ...key, length, table });
+    const header = () => encodeBlobHeader({ ...key, length, table });
     const name = `${key.id} ${length} ${table.toString('base64')}`;
     const ready = this.options.direct.prepare({
-      chunks: [header, ...chunks],
+      header,
+      chunks,
       position: 0,
       blobBytes: length,
       name,
@@ -235,14 +236,14 @@ export class Blobs implements BlobSink {
     const first = Math.floor(offset / blockBytes);
     const from = first * blockBytes;
     const until = Math.min(Math.ceil(end / blockBytes) * blockBytes, state.length);
-    const { readBuffers } = this.options;
-    const memory = readBuffers.take(until - from);
-    const target = memory.subarray(0, until - from);
+    const start = state.slot === 0 ? state.offset + state.bodyAt : blobHeaderBytes;
+    const target = this.options.readMemory.take(until - from, start + from);
     if (!(await this.fetch(state, target, first))) {
+      giveBack(target);
       this.markLost(key, state);
       throw blobCorrupt(key, 'checksum');
     }
-    return readBuffers.lend(memory, offset - from, end - from);
+    return narrowLoan(target, offset - from, end - from);
   }
 
   /** Fills `target` from block `first` on; false when the bytes are not there, or not what they were. */

@@ -3,7 +3,7 @@ import type { Gate } from '#common';
 import type { Row } from '#wire';
 import type { Log } from '../../log/log.ts';
 import { matches } from '../../log/record.ts';
-import { type RowState, rowOf } from './row-state.ts';
+import { type RowState, rowWithBody } from './row-state.ts';
 
 export interface ListedRow {
   readonly sort: string;
@@ -41,7 +41,7 @@ export class RowContents {
       const { sort, state } = row;
       if (state.lost) continue;
       if (state.bodyLength > 0 || state.meta === undefined) inLog.push(row);
-      else found.set(sort, { ...rowOf(sort, state, state.meta), body: nothing });
+      else found.set(sort, rowWithBody(sort, state, { meta: state.meta, body: nothing }));
     }
     await Promise.all(stretchesOf(inLog).map((stretch) => this.readStretch(stretch, found)));
     return found;
@@ -62,7 +62,7 @@ export class RowContents {
         const body = bytes.subarray(bodyAt, end);
         const meta = state.meta ?? bytes.subarray(bodyAt - state.metaLength, bodyAt);
         const isGood = matches(body, state.bodyCrc) && matches(meta, state.metaCrc);
-        if (end <= got && isGood) found.set(sort, { ...rowOf(sort, state, meta), body });
+        if (end <= got && isGood) found.set(sort, rowWithBody(sort, state, { meta, body }));
       }
     } finally {
       await this.log.unpin(pinned);

@@ -36,3 +36,11 @@ export function rowOf(sort: string, state: RowState, meta: Buffer): Row {
     bodyLength: state.bodyLength,
   };
 }
+
+export function rowWithBody(
+  sort: string,
+  { version, deleted, bytes, bodyLength }: RowState,
+  { meta, body }: { readonly meta: Buffer; readonly body: Buffer },
+): Row {
+  return { sort, version, deleted, meta, bytes, bodyLength, body };
+}

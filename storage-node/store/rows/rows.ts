@@ -1,5 +1,5 @@
 /** The row half of a device: registers decided, written, read and scanned. */
-import { afterPrefix, isFailure } from '#common';
+import { afterPrefix, giveBack, isFailure } from '#common';
 import type {
   AcceptOutcome,
   Aggregate,
@@ -11,12 +11,13 @@ import type {
   ScanRequest,
   Version,
 } from '#wire';
+import type { ReadMemory } from '../../blobs/read-memory.ts';
 import { scanBytesMax } from '../../checks.ts';
 import { aggregateOf, emptySums } from '../../digest.ts';
 import { rowCorrupt } from '../../failures.ts';
 import type { IndexRange } from '../../index/index-store.ts';
 import { aggregateKey, partitionPrefix } from '../../index/keys.ts';
-import type { Log } from '../../log/log.ts';
+import type { Log, LogPosition } from '../../log/log.ts';
 import {
   type Encoded,
   flagDeleted,
@@ -46,13 +47,16 @@ import {
   type RegisterChange,
   type Registers,
 } from './registers.ts';
-import { type RowState, rowOf } from './row-state.ts';
+import type { RowReader } from './row-reader.ts';
+import { type RowState, rowOf, rowWithBody } from './row-state.ts';
 import { contentOf, named } from './same-call.ts';
 
 export interface RowsOptions {
   readonly registers: Registers;
   readonly committer: Committer;
   readonly log: Log;
+  readonly reader: RowReader;
+  readonly readMemory: ReadMemory;
   readonly heads: RecordHeads;
   readonly fences: Fences;
   /** Bodies up to this are kept with their cached rows. */
@@ -87,15 +91,13 @@ export class Rows {
       return { outcome: 'superseded', by: decision.by };
     }
     const previous = this.previousOf(at, before.row);
-    if (decision.decision === 'repeated' && before.row?.lost !== true) await pending?.done;
-    else
-      await this.write(
-        at,
-        write,
-        before,
-        decision.decision === 'repeated' ? before.promise : undefined,
-      );
-    return { outcome: 'ok', previous };
+    const isRepeated = decision.decision === 'repeated';
+    const done =
+      isRepeated && before.row?.lost !== true
+        ? pending?.done
+        : this.write(at, write, before, isRepeated ? before.promise : undefined);
+    await done;
+    return { outcome: 'ok', previous: previous instanceof Promise ? await previous : previous };
   }
 
   /** Of meta and body; undefined where there is no row, or a tombstone. */
@@ -108,16 +110,21 @@ export class Rows {
     return forgottenInTheWay(state, version, this.options.fences.forgottenUs);
   }
 
-  private previousOf(at: NamedKey, row: RowState | undefined): Row | undefined {
+  private previousOf(
+    at: NamedKey,
+    row: RowState | undefined,
+  ): Row | undefined | Promise<Row | undefined> {
     if (row === undefined) return undefined;
     if (row.meta !== undefined) return rowOf(at.key.sort, row, row.meta);
-    try {
-      return row.lost ? undefined : rowOf(at.key.sort, row, this.metaFromLog(at, row));
-    } catch (error) {
+    if (row.lost) return undefined;
+    const previous = this.withMetaFromLog(at, row).catch((error: unknown) => {
       // Of a copy that went bad there is nothing to tell, and it must not keep its own repair out.
       if (isFailure(error, 'corrupt')) return undefined;
       throw error;
-    }
+    });
+    // Its failure is met after the write, unless that has failed too.
+    previous.catch(() => {});
+    return previous;
   }
 
   private write(
@@ -161,9 +168,7 @@ export class Rows {
         file: 0,
         offset: 0,
       };
-      // Telling of the previous row may have found it bad, and noted that.
-      const current = this.registers.pending.get(at.name)?.after ?? before;
-      return this.registers.change(at, { row, promise }, 'row', current);
+      return this.registers.change(at, { row, promise }, 'row', before);
     });
   }
 
@@ -193,7 +198,7 @@ export class Rows {
     const done = this.writePromise(at, ballot, before.row);
     await done;
     if (before.row === undefined) return { outcome: 'promised', row: undefined };
-    return { outcome: 'promised', row: this.withBody(at, before.row) };
+    return { outcome: 'promised', row: await this.withBody(at, before.row) };
   }
 
   private writePromise(at: NamedKey, ballot: Version, row: RowState | undefined): Promise<void> {
@@ -208,47 +213,59 @@ export class Rows {
     );
   }
 
-  read(key: RowKey, body: boolean): Row | undefined {
+  read(key: RowKey, body: boolean): Promise<Row> | Row | undefined {
     this.options.fences.checkRow(key.fence);
     const at = named(key);
     const row = this.registers.committedRow(at);
     if (row === undefined) return undefined;
     if (row.lost) throw rowCorrupt(key, 'checksum');
     if (body) return this.withBody(at, row);
-    return rowOf(key.sort, row, row.meta ?? this.metaFromLog(at, row));
+    return row.meta === undefined ? this.withMetaFromLog(at, row) : rowOf(key.sort, row, row.meta);
   }
 
-  private withBody(at: NamedKey, row: RowState): Row {
-    const plain = rowOf(at.key.sort, row, row.meta ?? this.metaFromLog(at, row));
-    if (row.bodyLength === 0) return { ...plain, body: nothing };
-    return { ...plain, body: row.body ?? this.bodyFromLog(at, row) };
+  /** A body that is too large for the cache is lent. */
+  private withBody(at: NamedKey, row: RowState): Row | Promise<Row> {
+    const { meta } = row;
+    const { sort } = at.key;
+    if (meta === undefined)
+      return Promise.all([this.withMetaFromLog(at, row), this.bodyFromLog(at, row)]).then(
+        ([plain, body]) => ({ ...plain, body }),
+      );
+    const body = row.bodyLength === 0 ? nothing : row.body;
+    if (body !== undefined) return rowWithBody(sort, row, { meta, body });
+    return this.bodyFromLog(at, row).then((body) => rowWithBody(sort, row, { meta, body }));
   }
 
-  private bodyFromLog(at: NamedKey, row: RowState): Buffer {
-    const body = this.fromLog(at, row, 'body');
-    if (!matches(body, row.bodyCrc)) this.condemn(at, row);
-    if (body.length <= this.options.cachedBodyBytesMax) {
-      const { cache } = this.registers.parts;
-      if (cache.get(at.name) === row) cache.set(at.name, { ...row, body });
+  private async bodyFromLog(at: NamedKey, row: RowState): Promise<Buffer> {
+    const { reader, readMemory, cachedBodyBytesMax } = this.options;
+    const place = this.placeOf(at, row, 'body');
+    const isCached = row.bodyLength <= cachedBodyBytesMax;
+    const body = isCached
+      ? Buffer.allocUnsafe(row.bodyLength)
+      : readMemory.take(row.bodyLength, place.offset);
+    const filled = reader.fill(body, place);
+    // Without a wait, the bytes are checked while the processor still caches them.
+    if (!(filled === true || (await filled)) || !matches(body, row.bodyCrc)) {
+      giveBack(body);
+      this.condemn(at, row);
     }
+    const { cache } = this.registers.parts;
+    if (isCached && cache.get(at.name) === row) cache.set(at.name, { ...row, body });
     return body;
   }
 
-  private metaFromLog(at: NamedKey, row: RowState): Buffer {
-    const meta = this.fromLog(at, row, 'meta');
-    if (!matches(meta, row.metaCrc)) this.condemn(at, row);
-    return meta;
+  private async withMetaFromLog(at: NamedKey, row: RowState): Promise<Row> {
+    const meta = Buffer.allocUnsafe(row.metaLength);
+    const isFilled = await this.options.reader.fill(meta, this.placeOf(at, row, 'meta'));
+    if (!isFilled || !matches(meta, row.metaCrc)) this.condemn(at, row);
+    return rowOf(at.key.sort, row, meta);
   }
 
-  private fromLog(at: NamedKey, row: RowState, part: 'meta' | 'body'): Buffer {
+  private placeOf(at: NamedKey, row: RowState, part: 'meta' | 'body'): LogPosition {
     // Compaction may have moved the record since the row was looked up.
     const moved = this.options.log.find(row.file) === undefined;
-    const place = moved ? (this.registers.committedRow(at) ?? row) : row;
-    const file = this.options.log.find(place.file)?.file;
-    if (file === undefined) return nothing;
-    const target = Buffer.allocUnsafe(part === 'meta' ? row.metaLength : row.bodyLength);
-    const skip = part === 'meta' ? row.headBytes : row.headBytes + row.metaLength;
-    return target.subarray(0, file.readNow(target, place.offset + skip));
+    const { file, offset } = moved ? (this.registers.committedRow(at) ?? row) : row;
+    return { file, offset: offset + row.headBytes + (part === 'meta' ? 0 : row.metaLength) };
   }
 
   /** Marks the copy corrupt, in the index as well, and says so. */
@@ -313,18 +330,19 @@ export class Rows {
     );
     // After the scan, whose snapshot may be later than the request.
     this.options.fences.checkRow(request.fence);
+    await page.complete();
     const sums = found.beside === undefined ? emptySums() : decodeSums(found.beside);
     return { rows: page.rows, more: found.cut || page.full, aggregate: aggregateOf(sums) };
   }
 
   /** A scanned row whose meta is stored in the log, or whose entry is bad. */
-  private rowBehind(key: RowKey, row: RowState | undefined): Row {
+  private rowBehind(key: RowKey, row: RowState | undefined): Promise<Row> {
     if (row === undefined) {
       this.registers.parts.onIndexDamage();
       throw rowCorrupt(key, 'index-entry');
     }
     if (row.lost) throw rowCorrupt(key, 'checksum');
-    return rowOf(key.sort, row, this.metaFromLog(named(key), row));
+    return this.withMetaFromLog(named(key), row);
   }
 
   async aggregate(table: string, partition: string, hash: number): Promise<Aggregate> {
@@ -366,11 +384,13 @@ export class Rows {
     });
   }
 
-  /** The same for a row wherever it is. */
+  /** The same for a row wherever it is. It blocks for the read, because nothing may come between its caller's record and the copy. */
   copyAgain(at: NamedKey, row: RowState): Promise<void> | undefined {
     const read = (part: 'meta' | 'body', crc: number) => {
-      const bytes = this.fromLog(at, row, part);
-      return matches(bytes, crc) ? bytes : undefined;
+      const { file, offset } = this.placeOf(at, row, part);
+      const bytes = Buffer.allocUnsafe(part === 'meta' ? row.metaLength : row.bodyLength);
+      const got = this.options.log.find(file)?.file.readNow(bytes, offset) ?? 0;
+      return got === bytes.length && matches(bytes, crc) ? bytes : undefined;
     };
     const content = { meta: read('meta', row.metaCrc), body: read('body', row.bodyCrc) };
     return this.copy(at.key, { file: row.file, offset: row.offset }, content);

@@ -1,0 +1,31 @@
+/** Memory that reads of rows and blobs fill and lend to their caller. */
+import { alignedPool, directBlockBytes, giveBack, LentBuffers, shareLoan } from '#common';
+
+/** Up to this, a loan costs more than an allocation. */
+const unpooledBytesMax = 16 * 1024;
+
+export class ReadMemory {
+  private readonly spare: LentBuffers;
+
+  /** `spareBytesMax`: of the ordinary buffers that are reused while the aligned pool is exhausted. */
+  constructor(spareBytesMax: number) {
+    this.spare = new LentBuffers(spareBytesMax);
+  }
+
+  /** For `bytes` at `position` of a file. They get the same offset within a page, since the kernel's copy is much slower at some other offsets. */
+  take(bytes: number, position: number): Buffer {
+    if (bytes <= unpooledBytesMax) return Buffer.allocUnsafe(bytes);
+    const lead = position % directBlockBytes;
+    const memory = alignedPool.tryTake(lead + bytes);
+    if (memory === undefined) return this.spare.lend(this.spare.take(bytes), 0, bytes);
+    return narrowLoan(memory, lead, lead + bytes);
+  }
+}
+
+/** Exchanges a lent view for a part of it. */
+export function narrowLoan(view: Buffer, start: number, end: number): Buffer {
+  if (start === 0 && end === view.length) return view;
+  const part = shareLoan(view, start, end);
+  giveBack(view);
+  return part;
+}
