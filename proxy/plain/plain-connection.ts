@@ -16,9 +16,10 @@ import type { Exchange, Reply } from '../exchange.ts';
 import { sendReply } from '../send-reply.ts';
 import { sendStream } from '../send-stream.ts';
 import type { ProxySettings } from '../settings.ts';
-import type { WireBody } from '../wire-body.ts';
+import { heldBytesMax, type WireBody } from '../wire-body.ts';
 import { PlainBody } from './plain-body.ts';
 import { type PlainHead, readPlainHead } from './read-head.ts';
+import { startTogether } from './start-together.ts';
 import { streamHead, wholeReply, writeWhole } from './whole-reply.ts';
 
 /** A request as it is read, whoever read it. */
@@ -166,7 +167,10 @@ export class PlainConnection implements Way {
       this.goPast(rest, head.bytes + body.arrived(rest.subarray(head.bytes)));
     const { secure } = this;
     const asked = { method, url, headers, rawHeaders, body, peer: socket, secure };
-    void parts.answer(asked, this).then(this.answered);
+    const start = () => void parts.answer(asked, this).then(this.answered);
+    // A long body needs its reader before more of it is read.
+    if ((head.length ?? Number.POSITIVE_INFINITY) > heldBytesMax) start();
+    else startTogether(start);
   }
 
   private readonly answered = (): void => {

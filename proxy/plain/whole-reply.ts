@@ -23,7 +23,7 @@ export interface WholeReply {
 /** Larger ones go through Node's writer. */
 const bodyBytesMax = 65_536;
 /** Up to this, one buffer for head and body costs less than a vectored write. */
-const copiedBytesMax = 2_048;
+const copiedBytesMax = 8_192;
 /** What may stand in a value, as Node has it: no control characters, so nobody ends a line. */
 const value = /^[\t\x20-\x7e\x80-\xff]*$/;
 /** Node has something to say on these itself. */
