@@ -35,6 +35,7 @@ export * from './shares/current-tenant.ts';
 export * from './shares/fair-gate.ts';
 export * from './shares/pacer.ts';
 export * from './shares/shares.ts';
+export * from './shares/time-slices.ts';
 export * from './snappy.ts';
 export { returnFreeMemory } from './system/free-memory.ts';
 export { dieWithParent } from './system/parent-death.ts';

@@ -1,5 +1,6 @@
 /** Object listings: a page of a container's rows. */
 import type { ListEntry } from '#cluster';
+import { visitInSlices } from '#common';
 import { skipCollapsed } from './accounts/accounts.ts';
 import type { Container, ListObjects, ObjectListEntry } from './containers/container-service.ts';
 import type { ObjectContext } from './context.ts';
@@ -26,5 +27,9 @@ export async function listObjects(
       return true;
     },
   });
-  return { entries: page.entries.map(toEntry), more: page.more };
+  const entries: ObjectListEntry[] = [];
+  await visitInSlices(context.clock, page.entries, (some) => {
+    for (const entry of some) entries.push(toEntry(entry));
+  });
+  return { entries, more: page.more };
 }

@@ -215,6 +215,12 @@ export function mergePages(
   const unsettled: number[] = [];
   const stale: { sort: string; device: number }[] = [];
   for (;;) {
+    const agreed = takeAgreed(pages, at);
+    if (agreed !== undefined) {
+      if (pages.length < majority) unsettled.push(rows.length);
+      rows.push(agreed);
+      continue;
+    }
     const sort = nextSort(pages, at, compare);
     if (sort === undefined || (horizon !== undefined && compare(sort, horizon) > 0)) break;
     const copies = takeCopies(pages, at, sort);
@@ -231,6 +237,18 @@ export function mergePages(
     rows.push(newest);
   }
   return { rows, unsettled, stale };
+}
+
+/** The usual case, without allocations: all pages go on with the same version of the same row, which therefore is within the horizon. */
+function takeAgreed(pages: readonly Answer<ScanPage>[], at: number[]): Row | undefined {
+  const first = pages[0]?.value.rows[at[0] ?? 0];
+  if (first === undefined) return undefined;
+  for (let index = 1; index < pages.length; index++) {
+    const row = pages[index]?.value.rows[at[index] ?? 0];
+    if (row?.sort !== first.sort || !sameVersion(row.version, first.version)) return undefined;
+  }
+  for (let index = 0; index < at.length; index++) at[index] = (at[index] ?? 0) + 1;
+  return first;
 }
 
 function horizonOf(

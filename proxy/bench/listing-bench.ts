@@ -3,7 +3,9 @@
  *
  *     node proxy/bench/listing-bench.ts
  */
+
 import type { StoredRow } from '#cluster';
+import { systemClock } from '#common';
 import { decodeSummary, encodeObjectRow } from '../../objects/testing/rows.ts';
 import { type ListingFormat, renderObjects } from '../swift/containers/listing.ts';
 
@@ -27,18 +29,19 @@ const rows: StoredRow[] = Array.from({ length: 10_000 }, (_, n) => {
   return { sort: name, version: { timeUs: 1, coordinator: 1 }, meta, bytes: 4096, bodyLength: 0 };
 });
 
-const send = (format: ListingFormat) =>
-  renderObjects(format, { account: 'a', name: 'c' }, rows.map(decodeSummary)).length;
+const container = { account: 'a', name: 'c' };
+const send = async (format: ListingFormat) =>
+  (await renderObjects({ clock: systemClock, format }, container, rows.map(decodeSummary))).length;
 
 const rounds = 50;
-const take = (name: string, work: () => number) => {
-  for (let n = 0; n < 5; n++) work();
+const take = async (name: string, work: () => number | Promise<number>) => {
+  for (let n = 0; n < 5; n++) await work();
   const before = process.cpuUsage();
   let size = 0;
-  for (let n = 0; n < rounds; n++) size = work();
+  for (let n = 0; n < rounds; n++) size = await work();
   const { user, system } = process.cpuUsage(before);
   console.log(`${name.padEnd(8)} ${((user + system) / rounds / 1000).toFixed(2)} ms  ${size}`);
 };
-take('decode', () => rows.map(decodeSummary).length);
-take('json', () => send('application/json'));
-take('text', () => send('text/plain'));
+await take('decode', () => rows.map(decodeSummary).length);
+await take('json', () => send('application/json'));
+await take('text', () => send('text/plain'));

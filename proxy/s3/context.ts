@@ -1,6 +1,6 @@
 /** What operations are given besides the request. */
 
-import type { Random } from '#common';
+import type { Clock, Random } from '#common';
 import type { ObjectService } from '#objects';
 import type { Owner, OwnerQuery } from '../authenticator.ts';
 import type { Quotas } from './access/quota.ts';
@@ -14,6 +14,7 @@ import type { AuthenticateOptions } from './sigv4/authenticate.ts';
 export interface S3Services {
   readonly objects: ObjectService;
   readonly settings: S3Settings;
+  readonly clock: Clock;
   readonly random: Random;
   /** How forms prove who signed them. */
   readonly proving: AuthenticateOptions;

@@ -93,6 +93,7 @@ export function createS3Handler(options: S3Options): Handler {
   const services: S3Services = {
     objects,
     settings,
+    clock,
     random,
     proving,
     notifier: options.notifier ?? silentNotifier,

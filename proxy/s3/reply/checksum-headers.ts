@@ -26,15 +26,18 @@ export function checksumHeaders(checksums: Fields): Record<string, string> {
   return headers;
 }
 
+const listedAlgorithms = checksumAlgorithms.map((algorithm) => {
+  const named = element('ChecksumAlgorithm', algorithm.toUpperCase());
+  const typed = (type: ChecksumType) => [named, element('ChecksumType', type)].join('');
+  return { algorithm, FULL_OBJECT: typed('FULL_OBJECT'), COMPOSITE: typed('COMPOSITE') };
+});
+
 /** `ChecksumAlgorithm` and `ChecksumType`, as listings show them. */
 export function listedChecksum(checksums: Fields | undefined): string {
   if (checksums === undefined) return '';
-  const algorithm = storedAlgorithm(checksums);
-  if (algorithm === undefined) return '';
-  return (
-    element('ChecksumAlgorithm', algorithm.toUpperCase()) +
-    element('ChecksumType', checksumType(checksums))
-  );
+  for (const listed of listedAlgorithms)
+    if (checksums[listed.algorithm] !== undefined) return listed[checksumType(checksums)];
+  return '';
 }
 
 /** `ChecksumCRC32` and so on; with the type when `typed`. */

@@ -1,7 +1,11 @@
 /** Shapes of answers. */
 import type { Headers, S3Reply } from '../request/request.ts';
 
-export function xmlReply(status: number, document: string, headers: Headers = {}): S3Reply {
+export function xmlReply(
+  status: number,
+  document: string | Buffer,
+  headers: Headers = {},
+): S3Reply {
   return { status, headers: { 'content-type': 'application/xml', ...headers }, body: document };
 }
 

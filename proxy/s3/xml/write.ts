@@ -1,4 +1,5 @@
 /** XML by hand: elements of text, escaped. Nothing else is ever needed here. */
+import type { ListingFrame } from '../../render-listing.ts';
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must be escaped.
 const special = /[&<>"'\x00-\x08\x0b-\x1f\x7f\ufffe\uffff\ud800-\udfff]/u;
@@ -42,11 +43,15 @@ export function wrap(name: string, inner: string): string {
 
 const declaration = '<?xml version="1.0" encoding="UTF-8"?>\n';
 
-export function s3Document(
-  root: string,
-  inner: string,
-  namespace = 'http://s3.amazonaws.com/doc/2006-03-01/',
-): string {
+const s3Namespace = 'http://s3.amazonaws.com/doc/2006-03-01/';
+
+/** What surrounds the entries of a listing; `facts` is the XML that precedes them. */
+export function s3Frame(root: string, facts: string): ListingFrame {
+  const open = `${declaration}<${root} xmlns="${s3Namespace}">${facts}`;
+  return { open, separator: '', close: `</${root}>` };
+}
+
+export function s3Document(root: string, inner: string, namespace = s3Namespace): string {
   return `${declaration}<${root} xmlns="${namespace}">${inner}</${root}>`;
 }
 

@@ -86,7 +86,12 @@ export const getAccount: Operation<SwiftRequest> = async (request, services) => 
     range.limit === 0
       ? { entries: [] }
       : await services.objects.accounts.listContainers(path.account, { ...range, usage });
-  return listingReply(format, renderContainers(format, path.account, page.entries), headers);
+  const body = await renderContainers(
+    { clock: services.clock, format },
+    path.account,
+    page.entries,
+  );
+  return listingReply(format, body, headers);
 };
 
 export const postAccount: Operation<SwiftRequest> = async (request, services) => {

@@ -82,7 +82,8 @@ export const getContainer: Operation<ContainerRequest> = async (request, service
   if (query.has('versions'))
     return await versionsReply(request, services, { container, range, headers });
   const entries = range.limit === 0 ? [] : await listed(request, services, container, range);
-  return listingReply(format, renderObjects(format, container, entries), headers);
+  const body = await renderObjects({ clock: services.clock, format }, container, entries);
+  return listingReply(format, body, headers);
 };
 
 async function listed(

@@ -1,5 +1,6 @@
 /** Listings: parameters in, text, JSON or XML out. */
-import { Buffer } from 'node:buffer';
+import type { Buffer } from 'node:buffer';
+import type { Clock } from '#common';
 import {
   type Container,
   type ContainerListEntry,
@@ -11,6 +12,7 @@ import {
   type ObjectSummary,
 } from '#objects';
 import type { Exchange, Reply } from '../../exchange.ts';
+import { type ListingFrame, renderListing } from '../../render-listing.ts';
 import { locationOf } from '../objects/object-path.ts';
 import { htmlType, refusal } from '../refusal.ts';
 import type { Query } from '../swift-path.ts';
@@ -161,32 +163,8 @@ function objectXml(entry: ObjectListEntry): string {
   return `<object><name>${xmlText(entry.name)}</name><hash>${entry.etag}</hash><bytes>${entry.size}</bytes><content_type>${xmlText(entry.contentType)}</content_type><last_modified>${isoTime(entry.modifiedUs)}</last_modified></object>`;
 }
 
-interface Frame {
-  readonly open: string;
-  readonly separator: string;
-  readonly close: string;
-}
-
-const jsonFrame: Frame = { open: '[', separator: ', ', close: ']' };
-const textFrame: Frame = { open: '', separator: '', close: '' };
-const entriesAtOnce = 64;
-
-/** Rendered some entries at a time: making one string of 10,000 flat costs twice as much. */
-function renderBytes<T>(entries: readonly T[], render: (entry: T) => string, frame: Frame): Buffer {
-  const pieces: Buffer[] = [Buffer.from(frame.open)];
-  for (let at = 0; at < entries.length; at += entriesAtOnce) {
-    let piece = '';
-    const end = Math.min(entries.length, at + entriesAtOnce);
-    for (let n = at; n < end; n++) {
-      const entry = entries[n];
-      if (entry === undefined) continue;
-      piece += n === 0 ? render(entry) : frame.separator + render(entry);
-    }
-    pieces.push(Buffer.from(piece));
-  }
-  pieces.push(Buffer.from(frame.close));
-  return Buffer.concat(pieces);
-}
+const jsonFrame: ListingFrame = { open: '[', separator: ', ', close: ']' };
+const textFrame: ListingFrame = { open: '', separator: '', close: '' };
 
 function lineOf(entry: { readonly name?: string; readonly prefix?: string }): string {
   return `${entry.name ?? entry.prefix}\n`;
@@ -194,16 +172,21 @@ function lineOf(entry: { readonly name?: string; readonly prefix?: string }): st
 
 const xmlHead = '<?xml version="1.0" encoding="UTF-8"?>\n';
 
+export interface Rendering {
+  readonly clock: Clock;
+  readonly format: ListingFormat;
+}
+
 export function renderObjects(
-  format: ListingFormat,
+  { clock, format }: Rendering,
   container: Pick<Container, 'account' | 'name'>,
   entries: readonly ObjectListEntry[],
-): Buffer {
+): Promise<Buffer> {
   if (format === 'application/json')
-    return renderBytes(entries, (entry) => objectJson(entry, container), jsonFrame);
-  if (format === 'text/plain') return renderBytes(entries, lineOf, textFrame);
+    return renderListing(clock, entries, (entry) => objectJson(entry, container), jsonFrame);
+  if (format === 'text/plain') return renderListing(clock, entries, lineOf, textFrame);
   const open = `${xmlHead}<container name="${xmlText(container.name)}">`;
-  return renderBytes(entries, objectXml, { open, separator: '', close: '</container>' });
+  return renderListing(clock, entries, objectXml, { open, separator: '', close: '</container>' });
 }
 
 function containerJson(entry: ContainerListEntry): string {
@@ -217,14 +200,14 @@ function containerXml(entry: ContainerListEntry): string {
 }
 
 export function renderContainers(
-  format: ListingFormat,
+  { clock, format }: Rendering,
   account: string,
   entries: readonly ContainerListEntry[],
-): Buffer {
-  if (format === 'application/json') return renderBytes(entries, containerJson, jsonFrame);
-  if (format === 'text/plain') return renderBytes(entries, lineOf, textFrame);
+): Promise<Buffer> {
+  if (format === 'application/json') return renderListing(clock, entries, containerJson, jsonFrame);
+  if (format === 'text/plain') return renderListing(clock, entries, lineOf, textFrame);
   const open = `${xmlHead}<account name="${xmlText(account)}">\n`;
-  return renderBytes(entries, containerXml, { open, separator: '', close: '</account>' });
+  return renderListing(clock, entries, containerXml, { open, separator: '', close: '</account>' });
 }
 
 /** 204 for an empty text listing, 200 otherwise. */

@@ -1,7 +1,8 @@
 /** What both versions of ListObjects share: asking the service for a page and rendering its entries. */
 
-import { afterPrefix } from '#common';
+import { afterPrefix, type Clock } from '#common';
 import type { Container, ListObjects, ObjectListEntry, Page } from '#objects';
+import { renderListing } from '../../../render-listing.ts';
 import type { S3Services } from '../../context.ts';
 import { listedChecksum } from '../../reply/checksum-headers.ts';
 import { listedEtag } from '../../reply/manifest-etag.ts';
@@ -11,7 +12,7 @@ import type { ListPosition } from '../../request/continuation-token.ts';
 import { listingDate } from '../../request/http-date.ts';
 import { uriEncode } from '../../sigv4/uri-encode.ts';
 import { standardClass } from '../../storage-class.ts';
-import { element, wrap } from '../../xml/write.ts';
+import { element, escapeXml, s3Frame, wrap } from '../../xml/write.ts';
 
 export interface ListQuestion {
   readonly prefix: string;
@@ -88,24 +89,23 @@ export function refuseUnordered(query: ReadonlyMap<string, string>, delimiter: s
   throw invalidArgument('allow-unordered', 'true', why);
 }
 
-export interface RenderedEntries {
-  readonly contents: string;
-  readonly commonPrefixes: string;
+export interface ListingStyle {
+  readonly clock: Clock;
+  readonly encode: NameEncoder;
+  readonly owner: OwnerOf;
 }
 
-export function renderEntries(
+/** The document: `facts`, the objects, and then the common prefixes. */
+export function renderPage(
+  facts: string,
   entries: readonly ObjectListEntry[],
-  encode: NameEncoder,
-  owner: OwnerOf,
-): RenderedEntries {
-  let contents = '';
-  let commonPrefixes = '';
-  for (const entry of entries) {
-    if (entry.prefix !== undefined) {
-      commonPrefixes += wrap('CommonPrefixes', element('Prefix', encode(entry.prefix)));
-      continue;
-    }
-    contents += `<Contents>${element('Key', encode(entry.name))}<LastModified>${listingDate(entry.modifiedUs)}</LastModified><ETag>&quot;${listedEtag(entry)}&quot;</ETag>${listedChecksum(entry.checksums)}<Size>${entry.size}</Size>${owner(entry)}<StorageClass>${entry.storageClass ?? standardClass}</StorageClass></Contents>`;
-  }
-  return { contents, commonPrefixes };
+  { clock, encode, owner }: ListingStyle,
+): Promise<Buffer> {
+  const render = (entry: ObjectListEntry): string =>
+    entry.prefix === undefined
+      ? `<Contents><Key>${escapeXml(encode(entry.name))}</Key><LastModified>${listingDate(entry.modifiedUs)}</LastModified><ETag>&quot;${listedEtag(entry)}&quot;</ETag>${listedChecksum(entry.checksums)}<Size>${entry.size}</Size>${owner(entry)}<StorageClass>${entry.storageClass ?? standardClass}</StorageClass></Contents>`
+      : wrap('CommonPrefixes', element('Prefix', encode(entry.prefix)));
+  const objects = entries.filter(({ prefix }) => prefix === undefined);
+  const prefixes = entries.filter(({ prefix }) => prefix !== undefined);
+  return renderListing(clock, objects.concat(prefixes), render, s3Frame('ListBucketResult', facts));
 }

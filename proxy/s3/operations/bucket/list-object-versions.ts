@@ -1,6 +1,7 @@
 /** ListObjectVersions: every version and every delete marker, names in order, the newest of each first. */
 
 import type { ListVersions, Page, VersionListEntry, VersionSummary } from '#objects';
+import { renderListing } from '../../../render-listing.ts';
 import { openBucket } from '../../access/access.ts';
 import type { Operation } from '../../context.ts';
 import { listedChecksum } from '../../reply/checksum-headers.ts';
@@ -11,7 +12,7 @@ import { invalidArgument } from '../../reply/s3-failure.ts';
 import { listingDate } from '../../request/http-date.ts';
 import { pageLimit } from '../../request/numbers.ts';
 import { standardClass } from '../../storage-class.ts';
-import { element, s3Document, wrap } from '../../xml/write.ts';
+import { element, s3Frame, wrap } from '../../xml/write.ts';
 import { type NameEncoder, nameEncoder } from './list-entries.ts';
 
 export const listObjectVersions: Operation = async (request, services) => {
@@ -43,7 +44,7 @@ export const listObjectVersions: Operation = async (request, services) => {
       : await services.objects.containers.listVersions(container, wanted);
   const owner = await ownerElementsOf(page.entries, container.account, services);
   const last = page.more ? page.entries.at(-1) : undefined;
-  const inner =
+  const facts =
     element('Name', request.bucket) +
     element('Prefix', encode(prefix)) +
     element('KeyMarker', encode(keyMarker)) +
@@ -52,9 +53,10 @@ export const listObjectVersions: Operation = async (request, services) => {
     element('MaxKeys', limit) +
     (query.has('delimiter') ? element('Delimiter', encode(delimiter)) : '') +
     (query.has('encoding-type') ? element('EncodingType', 'url') : '') +
-    element('IsTruncated', page.more) +
-    page.entries.map((entry) => renderEntry(entry, encode, owner)).join('');
-  return xmlReply(200, s3Document('ListVersionsResult', inner));
+    element('IsTruncated', page.more);
+  const render = (entry: VersionListEntry) => renderEntry(entry, encode, owner);
+  const frame = s3Frame('ListVersionsResult', facts);
+  return xmlReply(200, await renderListing(services.clock, page.entries, render, frame));
 };
 
 function nextMarkers(last: VersionListEntry, encode: NameEncoder): string {

@@ -5,14 +5,14 @@ import { ownerElementsOf } from '../../reply/owner-element.ts';
 import { xmlReply } from '../../reply/reply.ts';
 import { decodeToken, encodeToken, type ListPosition } from '../../request/continuation-token.ts';
 import { pageLimit } from '../../request/numbers.ts';
-import { element, optionalElement, s3Document } from '../../xml/write.ts';
+import { element, optionalElement } from '../../xml/write.ts';
 import {
   askPage,
   nameEncoder,
   positionAfter,
   positionOf,
   refuseUnordered,
-  renderEntries,
+  renderPage,
 } from './list-entries.ts';
 
 export const listObjectsV2: Operation = async (request, services) => {
@@ -29,11 +29,10 @@ export const listObjectsV2: Operation = async (request, services) => {
     query.get('fetch-owner') === 'true'
       ? await ownerElementsOf(page.entries, container.account, services)
       : () => '';
-  const { contents, commonPrefixes } = renderEntries(page.entries, encode, owner);
   const last = page.entries.at(-1);
   const next = page.more && last !== undefined ? encodeToken(positionAfter(last)) : undefined;
   const startAfter = query.get('start-after');
-  const inner =
+  const facts =
     element('Name', request.bucket) +
     element('Prefix', encode(prefix)) +
     optionalElement('StartAfter', startAfter === undefined ? undefined : encode(startAfter)) +
@@ -43,10 +42,9 @@ export const listObjectsV2: Operation = async (request, services) => {
     element('MaxKeys', limit) +
     (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) +
     (query.has('encoding-type') ? element('EncodingType', 'url') : '') +
-    element('IsTruncated', page.more) +
-    contents +
-    commonPrefixes;
-  return xmlReply(200, s3Document('ListBucketResult', inner));
+    element('IsTruncated', page.more);
+  const { clock } = services;
+  return xmlReply(200, await renderPage(facts, page.entries, { clock, encode, owner }));
 };
 
 /** The token, where there is one, has been further than `start-after`. */

@@ -4,14 +4,14 @@ import type { Operation } from '../../context.ts';
 import { ownerElementsOf } from '../../reply/owner-element.ts';
 import { xmlReply } from '../../reply/reply.ts';
 import { pageLimit } from '../../request/numbers.ts';
-import { element, s3Document } from '../../xml/write.ts';
+import { element } from '../../xml/write.ts';
 import {
   askPage,
   nameEncoder,
   plainOrEncoded,
   positionOf,
   refuseUnordered,
-  renderEntries,
+  renderPage,
 } from './list-entries.ts';
 
 export const listObjects: Operation = async (request, services) => {
@@ -26,10 +26,9 @@ export const listObjects: Operation = async (request, services) => {
   const start = marker === '' ? undefined : positionOf(marker, prefix, delimiter);
   const page = await askPage(services, container, { prefix, delimiter, limit, start });
   const owner = await ownerElementsOf(page.entries, container.account, services);
-  const { contents, commonPrefixes } = renderEntries(page.entries, encode, owner);
   const last = page.entries.at(-1);
   const next = page.more && delimiter !== '' ? (last?.prefix ?? last?.name) : undefined;
-  const inner =
+  const facts =
     element('Name', request.bucket) +
     element('Prefix', plainOrEncoded(prefix, encode)) +
     element('Marker', encode(marker)) +
@@ -37,8 +36,7 @@ export const listObjects: Operation = async (request, services) => {
     element('MaxKeys', limit) +
     (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) +
     (query.has('encoding-type') ? element('EncodingType', 'url') : '') +
-    element('IsTruncated', page.more) +
-    contents +
-    commonPrefixes;
-  return xmlReply(200, s3Document('ListBucketResult', inner));
+    element('IsTruncated', page.more);
+  const { clock } = services;
+  return xmlReply(200, await renderPage(facts, page.entries, { clock, encode, owner }));
 };

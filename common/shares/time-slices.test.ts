@@ -1,0 +1,60 @@
+import { expect, test } from 'vitest';
+import { type Clock, systemClock } from '../clock.ts';
+import { runInSlices, visitInSlices } from './time-slices.ts';
+
+/** A clock that only work moves. */
+function workClock() {
+  let nowMs = 0;
+  const clock: Clock = { ...systemClock, monotonicMs: () => nowMs };
+  const work = (ms: number) => {
+    nowMs += ms;
+  };
+  return { clock, work };
+}
+
+/** The time that ten loops of 25 ms take in each turn, beside other work of `otherMs` a turn. */
+async function slicesBeside(otherMs: number): Promise<number[]> {
+  const { clock, work } = workClock();
+  let running = 10;
+  for (let loop = 0; loop < 10; loop++) {
+    let steps = 200;
+    const step = () => {
+      work(0.125);
+      return --steps > 0;
+    };
+    void runInSlices(clock, step).then(() => running--);
+  }
+  const slices: number[] = [];
+  while (running > 0) {
+    work(otherMs);
+    const beforeMs = clock.monotonicMs();
+    await new Promise(setImmediate);
+    slices.push(clock.monotonicMs() - beforeMs);
+  }
+  return slices;
+}
+
+test.each([
+  [0, 0.5],
+  [8, 2],
+  [100, 5],
+])('beside %d ms of other work, all loops together take %d ms a turn', async (otherMs, sliceMs) => {
+  expect(new Set((await slicesBeside(otherMs)).slice(1, -1))).toEqual(new Set([sliceMs]));
+});
+
+test('a loop that throws fails alone, and the others see all items in order', async () => {
+  const { clock, work } = workClock();
+  const items = Array.from({ length: 1_000 }, (_, at) => at);
+  const seen: number[] = [];
+  const failing = visitInSlices(clock, items, (some) => {
+    work(1);
+    if (some.includes(500)) throw new Error('bad item');
+  });
+  const whole = visitInSlices(clock, items, (some) => {
+    work(1);
+    seen.push(...some);
+  });
+  await expect(failing).rejects.toThrow('bad item');
+  await whole;
+  expect(seen).toEqual(items);
+});

@@ -1,0 +1,86 @@
+/**
+ * Long loops of requests, such as those of listings, run in one time slice for each turn of the event loop, however many there are. A write needs
+ * several turns, so its latency depends on their length.
+ *
+ * The slice grows with the time that other work took since the last one, so that the loops keep a share of a busy thread. They take turns within it.
+ */
+import type { Clock } from '../clock.ts';
+
+/** Items between two looks at the clock. */
+export const stepItems = 64;
+/** A loop that ends within this time never waits. */
+const freeMs = 0.1;
+const sliceMsMin = 0.4;
+const sliceMsMax = 5;
+const sliceShare = 0.25;
+
+/** Does one step, and returns whether more follow. */
+type Step = () => boolean;
+
+class TimeSlices {
+  private readonly clock: Clock;
+  private readonly waiting: Step[] = [];
+  private pausedMs = 0;
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
+
+  add(step: Step): void {
+    if (this.waiting.push(step) === 1) this.pause();
+  }
+
+  private pause(): void {
+    this.pausedMs = this.clock.monotonicMs();
+    setImmediate(() => this.run());
+  }
+
+  private run(): void {
+    const { clock, waiting } = this;
+    const startMs = clock.monotonicMs();
+    const earnedMs = sliceShare * (startMs - this.pausedMs);
+    const endMs = startMs + Math.min(sliceMsMax, Math.max(sliceMsMin, earnedMs));
+    while (waiting.length > 0 && clock.monotonicMs() < endMs) {
+      const hasMore = waiting[0]?.();
+      const step = waiting.shift();
+      if (hasMore === true && step !== undefined) waiting.push(step);
+    }
+    if (waiting.length > 0) this.pause();
+  }
+}
+
+const slicesByClock = new WeakMap<Clock, TimeSlices>();
+
+/** Calls `step` until it returns false. On a virtual clock it never waits. */
+export async function runInSlices(clock: Clock, step: Step): Promise<void> {
+  const endMs = clock.monotonicMs() + freeMs;
+  do if (!step()) return;
+  while (clock.monotonicMs() < endMs);
+  const slices = slicesByClock.get(clock) ?? new TimeSlices(clock);
+  slicesByClock.set(clock, slices);
+  await new Promise<void>((resolve, reject) => {
+    slices.add(() => {
+      try {
+        if (step()) return true;
+        resolve();
+      } catch (error) {
+        reject(error);
+      }
+      return false;
+    });
+  });
+}
+
+/** Passes the items to `visit` in order, `stepItems` at a time. */
+export function visitInSlices<T>(
+  clock: Clock,
+  items: readonly T[],
+  visit: (some: readonly T[]) => void,
+): Promise<void> {
+  let at = 0;
+  return runInSlices(clock, () => {
+    if (at < items.length) visit(items.slice(at, at + stepItems));
+    at += stepItems;
+    return at < items.length;
+  });
+}
