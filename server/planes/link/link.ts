@@ -13,8 +13,8 @@
  */
 import type { Duplex } from 'node:stream';
 import { Failure } from '#common/failure';
+import { type DescribedError, describeError, reviveError } from '#common/threads/described-error';
 import { callResult } from './call-result.ts';
-import { type DescribedError, describeError, reviveError } from './errors.ts';
 import { FrameReader, frameOf } from './frames.ts';
 import { type Packed, pack, unpack } from './references.ts';
 

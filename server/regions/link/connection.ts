@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import * as http2 from 'node:http2';
 import * as tls from 'node:tls';
 import { Failure, messageOf } from '#common';
+import { reviveError } from '#common/threads/described-error';
 import type { CertificateAndKey } from '#wire';
-import { reviveError } from '../../planes/link/errors.ts';
 import type { Bandwidth } from './bandwidth.ts';
 import {
   type Answer,

@@ -3,8 +3,8 @@ import * as http2 from 'node:http2';
 import type { Socket } from 'node:net';
 import * as tls from 'node:tls';
 import { type Address, isFailure, type Logger, systemClock, systemNet } from '#common';
+import { describeError } from '#common/threads/described-error';
 import type { CertificateAndKey } from '#wire';
-import { describeError } from '../../planes/link/errors.ts';
 import { Bandwidth } from './bandwidth.ts';
 import {
   encodeMessage,

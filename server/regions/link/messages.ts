@@ -3,7 +3,7 @@ import type { Http2Stream } from 'node:http2';
 import type { TLSSocket } from 'node:tls';
 import { deserialize, serialize } from 'node:v8';
 import { Failure } from '#common';
-import type { DescribedError } from '../../planes/link/errors.ts';
+import type { DescribedError } from '#common/threads/described-error';
 
 export type Answer = { readonly result: unknown } | { readonly error: DescribedError };
 

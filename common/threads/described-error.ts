@@ -1,5 +1,5 @@
 /** Errors as plain data, and back. A `Failure` keeps its kind, code and facts; any other error its name and system code. */
-import { type Facts, Failure, type FailureKind, isFailure } from '#common/failure';
+import { type Facts, Failure, type FailureKind, isFailure } from '../failure.ts';
 
 export interface DescribedError {
   readonly name: string;

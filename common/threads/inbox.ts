@@ -1,0 +1,77 @@
+/**
+ * One thread's queue of incoming messages, in shared memory. Any thread may write to it without a lock or a system call.
+ *
+ * 1. A writer reserves units by advancing the tail, copies its message there, and then stores the message's length.
+ * 2. The reader takes messages in the order of their reservations, and stops at one that has no length yet.
+ * 3. A reader that has found nothing sets `asleep`. The first writer to clear it wakes the reader.
+ *
+ * Lengths are kept apart from the messages, so that no payload can be taken for one. A message that starts near the end runs on into
+ * a spare area instead of wrapping around.
+ */
+import { Buffer } from 'node:buffer';
+
+export const inboxMessageBytesMax = 128 * 1024;
+
+const unitBytes = 64;
+const units = 2 ** 15;
+/** Indexes of 32-bit words, each on its own cache line. */
+const [tailAt, headAt, asleepAt, lengthsAt] = [0, 16, 32, 48];
+const dataAt = 4 * (lengthsAt + units);
+
+export function createInboxMemory(): SharedArrayBuffer {
+  return new SharedArrayBuffer(dataAt + units * unitBytes + inboxMessageBytesMax);
+}
+
+export class Inbox {
+  private readonly words: Int32Array;
+  private readonly data: Buffer;
+
+  constructor(memory: SharedArrayBuffer) {
+    this.words = new Int32Array(memory, 0, lengthsAt + units);
+    this.data = Buffer.from(memory, dataAt);
+  }
+
+  /** Writes the first `bytes` of `message`. False if they are too many, or the inbox is full. */
+  tryWrite(message: Buffer, bytes: number): boolean {
+    if (bytes > inboxMessageBytesMax) return false;
+    const { words } = this;
+    const needed = Math.ceil(bytes / unitBytes);
+    let tail: number;
+    do {
+      tail = Atomics.load(words, tailAt);
+      if (((tail - Atomics.load(words, headAt)) | 0) + needed > units) return false;
+    } while (Atomics.compareExchange(words, tailAt, tail, (tail + needed) | 0) !== tail);
+    const unit = tail & (units - 1);
+    message.copy(this.data, unit * unitBytes, 0, bytes);
+    Atomics.store(words, lengthsAt + unit, bytes);
+    return true;
+  }
+
+  /** For a writer, after one or more messages. */
+  wake(): void {
+    if (Atomics.exchange(this.words, asleepAt, 0) === 1) Atomics.notify(this.words, asleepAt);
+  }
+
+  /** Decodes and removes the next message. `decode` must copy what it keeps. */
+  read<T>(decode: (data: Buffer, at: number) => T): T | undefined {
+    const { words } = this;
+    const head = Atomics.load(words, headAt);
+    const unit = head & (units - 1);
+    const bytes = Atomics.load(words, lengthsAt + unit);
+    if (bytes === 0) return undefined;
+    const message = decode(this.data, unit * unitBytes);
+    Atomics.store(words, lengthsAt + unit, 0);
+    Atomics.store(words, headAt, (head + Math.ceil(bytes / unitBytes)) | 0);
+    return message;
+  }
+
+  /** Resolves at the next `wake`; undefined if there is a message already. It does not keep the thread alive. */
+  sleep(): Promise<unknown> | undefined {
+    const { words } = this;
+    Atomics.store(words, asleepAt, 1);
+    const unit = Atomics.load(words, headAt) & (units - 1);
+    if (Atomics.load(words, lengthsAt + unit) !== 0) Atomics.store(words, asleepAt, 0);
+    const waiting = Atomics.waitAsync(words, asleepAt, 1);
+    return waiting.async ? waiting.value : undefined;
+  }
+}

@@ -1,0 +1,102 @@
+import { Worker } from 'node:worker_threads';
+import fc from 'fast-check';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { Failure } from '../failure.ts';
+import { createInboxMemory, Inbox, inboxMessageBytesMax } from './inbox.ts';
+import { memoryThreads } from './memory-threads.ts';
+import { inlineBufferBytesMax, MessageDecoder, MessageEncoder } from './message-codec.ts';
+import { connectThreads, SharedTransport } from './shared-transport.ts';
+import { ThreadCalls } from './thread-calls.ts';
+import { ThreadLocks } from './thread-locks.ts';
+
+function copyOf(value: unknown): unknown {
+  const encoder = new MessageEncoder();
+  encoder.encode(value);
+  return new MessageDecoder().decode(encoder.bytes, 0, encoder.attached);
+}
+
+describe('the codec', () => {
+  test('returns any plain value unchanged', () => {
+    const anything = fc.anything({ stringUnit: 'binary', withNullPrototype: false });
+    fc.assert(fc.property(anything, (value) => void expect(copyOf(value)).toEqual(value)));
+  });
+
+  test('keeps lone surrogates, long texts, many keys and a key named __proto__', () => {
+    const many = Object.fromEntries(Array.from({ length: 600 }, (_, at) => [`k${at}`, at]));
+    const texts = ['\ud800', 'é'.repeat(70), 'x'.repeat(600_000), `${'x'.repeat(99)}\udc00`];
+    const value = [texts, many, many, JSON.parse('{"__proto__": {"a": 1}}')];
+    expect(JSON.stringify(copyOf(value))).toBe(JSON.stringify(value));
+  });
+
+  test('refuses what would lose its methods', () => {
+    expect(() => copyOf([new Map()])).toThrow(/plain data/);
+    expect(() => copyOf({ run: () => 1 })).toThrow(/plain data/);
+  });
+});
+
+test('an inbox refuses messages while it is full, and keeps those that wrap around', () => {
+  const inbox = new Inbox(createInboxMemory());
+  const bytes = inboxMessageBytesMax - 999;
+  const read = () => inbox.read((data, at) => Buffer.from(data.subarray(at, at + bytes)));
+  let written = 0;
+  for (let taken = 0; taken < 100; taken++) {
+    while (inbox.tryWrite(Buffer.alloc(bytes, written), bytes)) written += 1;
+    expect(read()?.equals(Buffer.alloc(bytes, taken))).toBe(true);
+  }
+  expect(written).toBe(115);
+});
+
+test('real threads answer calls of every size, from several callers at once', async () => {
+  const [own, ...ends] = connectThreads(4);
+  if (own === undefined) throw new Error('no main thread');
+  const program = `
+    import { workerData } from 'node:worker_threads';
+    import { SharedTransport } from '${new URL('./shared-transport.ts', import.meta.url)}';
+    import { ThreadCalls } from '${new URL('./thread-calls.ts', import.meta.url)}';
+    const calls = new ThreadCalls(new SharedTransport(workerData));
+    calls.offer('relay', (...values) => calls.call(0, 'echo', values));`;
+  const url = new URL(`data:text/javascript,${encodeURIComponent(program)}`);
+  const workers = ends.map((end) => {
+    const transferList = end.ports.filter((port) => port !== undefined);
+    return new Worker(url, { workerData: end, transferList, execArgv: [] });
+  });
+  const transport = new SharedTransport(own);
+  onTestFinished(async () => {
+    await Promise.all(workers.map((worker) => worker.terminate()));
+    transport.close();
+  });
+  const calls = new ThreadCalls(transport);
+  calls.offer('echo', (body: Buffer) => {
+    if (body.length === 1)
+      throw new Failure('missing', 'blob-missing', 'Gone', { facts: { a: 1 } });
+    return { body };
+  });
+  const sizes = [0, 100, 5_000, inlineBufferBytesMax, inlineBufferBytesMax + 1, 300_000];
+  const bodies = Array.from({ length: 900 }, (_, at) => Buffer.alloc(sizes[at % 6] ?? 0, at));
+  const replies = await Promise.all(
+    bodies.map((body, at) => calls.call<{ body: Buffer }>(1 + ((at % 7) % 3), 'relay', [body])),
+  );
+  expect(bodies.filter((body, at) => !replies[at]?.body.equals(body))).toHaveLength(0);
+  await expect(calls.call(1, 'relay', [Buffer.alloc(1)])).rejects.toMatchObject({
+    kind: 'missing',
+    code: 'blob-missing',
+    facts: { a: 1 },
+  });
+});
+
+test('a lock has one holder among all threads, also after a holder has failed', async () => {
+  const locks = memoryThreads(4).map((threads) => new ThreadLocks(threads, 'rows'));
+  const counts = { a: 0, b: 0, c: 0 };
+  const increment = (key: keyof typeof counts) => async () => {
+    const seen = counts[key];
+    await new Promise(setImmediate);
+    counts[key] = seen + 1;
+    if (seen % 5 === 0) throw new Error('failed while it held the lock');
+  };
+  const keys = ['a', 'b', 'c'] as const;
+  const all = [...locks, ...locks, ...locks].flatMap((lock) =>
+    keys.map((key) => lock.within(key, increment(key))),
+  );
+  await Promise.allSettled(all);
+  expect(counts).toEqual({ a: 12, b: 12, c: 12 });
+});
