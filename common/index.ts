@@ -42,7 +42,7 @@ export { dieWithParent } from './system/parent-death.ts';
 export * from './tallies.ts';
 export * from './text.ts';
 export { memoryThreads } from './threads/memory-threads.ts';
-export { ThreadCalls } from './threads/thread-calls.ts';
+export { soleThread, ThreadCalls } from './threads/thread-calls.ts';
 export { type Locks, ThreadLocks } from './threads/thread-locks.ts';
 export * from './time/iso-time.ts';
 export * from './time/steady-time.ts';

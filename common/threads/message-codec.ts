@@ -30,7 +30,7 @@ const newKey = 255;
 
 export class MessageEncoder {
   /** The last message is its first `length` bytes. */
-  bytes = Buffer.allocUnsafeSlow(keptBytes);
+  bytes = Buffer.alloc(0);
   length = 0;
   /** The buffers that the last message refers to, but does not contain. */
   readonly attached: Buffer[] = [];
@@ -39,7 +39,7 @@ export class MessageEncoder {
   private readonly keys: string[] = [];
 
   encode(value: unknown): void {
-    if (this.bytes.length > keptBytes) this.bytes = Buffer.allocUnsafeSlow(keptBytes);
+    if (this.bytes.length > keptBytes) this.bytes = Buffer.alloc(0);
     this.length = 0;
     for (const list of [this.attached, this.copied, this.keys])
       if (list.length > 0) list.length = 0;

@@ -2,7 +2,7 @@
  * Calls between the worker threads of one process. Arguments and results are plain data, and are copied. Calls may overtake each other.
  * A thread never ends alone, so a call has no deadline of its own.
  */
-import { Failure, messageOf } from '../failure.ts';
+import { assert, Failure, messageOf } from '../failure.ts';
 import { giveBack } from '../lent-buffers.ts';
 import { type DescribedError, describeError, reviveError } from './described-error.ts';
 import { MessageEncoder } from './message-codec.ts';
@@ -47,6 +47,7 @@ export class ThreadCalls {
   }
 
   call<Result>(thread: number, name: string, values: readonly unknown[]): Promise<Result> {
+    if (thread === this.self) return this.run(name, values as never[]) as Promise<Result>;
     const call = Promise.withResolvers<unknown>();
     this.lastId = (this.lastId + 1) & 0x3fff_ffff;
     try {
@@ -57,6 +58,22 @@ export class ThreadCalls {
       call.reject(error);
     }
     return call.promise as Promise<Result>;
+  }
+
+  /** Including this thread. */
+  callAll<Result>(name: string, values: readonly unknown[]): Promise<Result[]> {
+    const threads = Array.from({ length: this.count }, (_, thread) => thread);
+    return Promise.all(threads.map((thread) => this.call<Result>(thread, name, values)));
+  }
+
+  private async run(name: string, values: never[]): Promise<unknown> {
+    return await this.handlerOf(name)(...values);
+  }
+
+  private handlerOf(name: string): Handler {
+    const handler = this.handlers.get(name);
+    if (handler === undefined) throw stillStarting(this.self);
+    return handler;
   }
 
   private receive(message: Message): void {
@@ -74,9 +91,7 @@ export class ThreadCalls {
   private async answer(thread: number, id: number, name: string, values: never[]): Promise<void> {
     const { encoder } = this;
     try {
-      const handler = this.handlers.get(name);
-      if (handler === undefined) throw stillStarting(this.self);
-      encoder.encode([answered, id, await handler(...values)]);
+      encoder.encode([answered, id, await this.handlerOf(name)(...values)]);
     } catch (thrown) {
       const error = thrown instanceof Error ? thrown : new Error(messageOf(thrown));
       encoder.encode([failed, id, describeError(error)]);
@@ -89,4 +104,10 @@ export class ThreadCalls {
 function stillStarting(worker: number): Failure {
   const message = `Worker ${worker} is still starting. Retry in a few seconds`;
   return new Failure('busy', 'too-many-waiting', message);
+}
+
+/** For a process with one worker, whose calls all stay in its thread. */
+export function soleThread(): ThreadCalls {
+  const send = () => assert(false, 'a sole thread sends nothing');
+  return new ThreadCalls({ self: 0, count: 1, send, listen: () => {} });
 }

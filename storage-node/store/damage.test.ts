@@ -456,7 +456,7 @@ test('a folder of a newer version, or of another device, is refused', async () =
     }),
   ).rejects.toMatchObject({ kind: 'conflict', code: 'other-device' });
   const file = await world.disk.open('/device/device.json', 'write');
-  const newer = Buffer.from(JSON.stringify({ format: 3, device: 'x', cluster: '' }));
+  const newer = Buffer.from(JSON.stringify({ format: 4, device: 'x', cluster: '' }));
   await file.truncate(0);
   await file.write([newer], 0);
   await expect(open(world)).rejects.toMatchObject({ kind: 'invalid', code: 'newer-format' });

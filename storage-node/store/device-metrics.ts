@@ -21,7 +21,7 @@ const shown = {
   ],
 } as const;
 
-// Devices of one process share the gauges, each under a label of its own.
+// Devices of one process share the gauges, each under a label of its own. The stores of one device add up.
 const watched = new WeakMap<Metrics, Set<WatchedDevice>>();
 
 export function watchDevice(metrics: Metrics, device: WatchedDevice): void {
@@ -41,15 +41,20 @@ export function unwatchDevice(metrics: Metrics, device: WatchedDevice): void {
 function declare(metrics: Metrics, devices: ReadonlySet<WatchedDevice>): void {
   for (const field of Object.keys(shown) as (keyof typeof shown)[]) {
     const [name, help] = shown[field];
+    const isShared = field === 'totalBytes' || field === 'freeBytes';
     new Gauge({
       name,
       help,
       labelNames: ['device'],
       registers: [metrics],
+      aggregator: isShared ? 'min' : 'sum',
       collect() {
         this.reset();
         for (const device of devices)
-          this.set({ device: device.identity.device }, device.statusNow()[field]);
+          this[isShared ? 'set' : 'inc'](
+            { device: device.identity.device },
+            device.statusNow()[field],
+          );
       },
     });
   }

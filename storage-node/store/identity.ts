@@ -14,7 +14,9 @@ import { asDeviceFailure } from './space.ts';
 
 const firstFormat = 1;
 /** The log and the index may hold row versions with an epoch. */
-export const deviceFormat = 2;
+const epochsFormat = 2;
+/** Part of the data is in further stores, which `slices.json` lists. */
+export const deviceFormat = 3;
 
 export interface DeviceIdentity {
   /** When the device was opened. */
@@ -85,11 +87,9 @@ export class DeviceFormat {
   private upgrading: Promise<void> | undefined;
 
   constructor(disk: Disk, folder: string, identity: DeviceIdentity) {
-    this.hasEpochs = identity.format === deviceFormat;
+    this.hasEpochs = identity.format >= epochsFormat;
     this.write = async () => {
-      // An unmounted disk leaves an empty folder, which must not get this identity.
-      if (!(await hasIdentity(disk, folder, identity))) throw refusalOf('failed');
-      await writeIdentity(disk, folder, { ...identity, format: deviceFormat });
+      await raiseFormat(disk, folder, { ...identity, format: epochsFormat });
       this.hasEpochs = true;
     };
   }
@@ -108,16 +108,36 @@ export class DeviceFormat {
   }
 }
 
+/** Never lowers it. Calls for one folder must not overlap. */
+export async function raiseFormat(
+  disk: Disk,
+  folder: string,
+  raised: DeviceIdentity,
+): Promise<void> {
+  // An unmounted disk leaves an empty folder, which must not get this identity.
+  const found = await findOwn(disk, folder, raised);
+  if (found === undefined) throw refusalOf('failed');
+  if (found.format < raised.format) await writeIdentity(disk, folder, raised);
+}
+
 /** Whether the folder holds this device's disk now. */
 export async function hasIdentity(
   disk: Disk,
   folder: string,
   own: DeviceIdentity,
 ): Promise<boolean> {
+  return (await findOwn(disk, folder, own)) !== undefined;
+}
+
+async function findOwn(
+  disk: Disk,
+  folder: string,
+  own: DeviceIdentity,
+): Promise<DeviceIdentity | undefined> {
   const path = joinPath(folder, 'device.json');
-  if (!(await disk.exists(path))) return false;
+  if (!(await disk.exists(path))) return undefined;
   const found = parseIdentity(path, await readWhole(disk, path, 64 * 1024));
-  return found.device === own.device && found.mark === own.mark;
+  return found.device === own.device && found.mark === own.mark ? found : undefined;
 }
 
 function refuseOther(path: string, what: string, found: string, expected?: string): void {
@@ -158,7 +178,7 @@ function parseIdentity(path: string, bytes: Buffer): DeviceIdentity {
     });
   }
   if (
-    (format !== firstFormat && format !== deviceFormat) ||
+    ![firstFormat, epochsFormat, deviceFormat].includes(format) ||
     !/^[0-9a-f]{32}$/.test(device) ||
     typeof cluster !== 'string' ||
     typeof mark !== 'string'

@@ -1,0 +1,34 @@
+/** A random blob ID of an earlier release names a slice once in 2^27. Such a blob stays in store 0, so a store looks there for what it lacks. */
+import { isFailure } from '#common';
+import type { DeviceService } from '#wire';
+
+export function withOlderBlobs(store: DeviceService, first: DeviceService): DeviceService {
+  const overrides: Pick<DeviceService, 'readBlob' | 'statBlob' | 'deleteBlob'> = {
+    readBlob: (key, offset, length) =>
+      store.readBlob(key, offset, length).catch((error: unknown) => {
+        if (!isFailure(error, 'missing')) throw error;
+        return first.readBlob(key, offset, length);
+      }),
+    statBlob: async (key) => (await store.statBlob(key)) ?? (await first.statBlob(key)),
+    deleteBlob: async (key) => {
+      // A store that is being refilled cannot say what it lacks, but accepts deletions.
+      const [found] = await Promise.allSettled([store.statBlob(key)]);
+      await store.deleteBlob(key);
+      if (found.status === 'rejected' || found.value === undefined) await first.deleteBlob(key);
+    },
+  };
+  return {
+    ...overrides,
+    readRow: store.readRow.bind(store),
+    acceptRow: store.acceptRow.bind(store),
+    prepareRow: store.prepareRow.bind(store),
+    scanRows: store.scanRows.bind(store),
+    aggregate: store.aggregate.bind(store),
+    putBlob: store.putBlob.bind(store),
+    openBlob: store.openBlob.bind(store),
+    listBlobs: store.listBlobs.bind(store),
+    raiseFence: store.raiseFence.bind(store),
+    status: store.status.bind(store),
+    survey: store.survey.bind(store),
+  };
+}

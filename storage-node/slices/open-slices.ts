@@ -1,0 +1,164 @@
+/**
+ * Opens the further stores of a device, in the main thread and before the device gets a request. No stored data moves.
+ *
+ * 1. Open the stores that `slices.json` lists.
+ * 2. Create a store for each worker whose slice has never been written here, and give it the device's fences.
+ * 3. Record the new stores. Until then they hold nothing else, so after a crash step 2 is repeated.
+ * 4. Raise the device's format, so that earlier releases refuse it and a lost `slices.json` is noticed.
+ */
+import { assert, type Disk, isFailure, joinPath, KeyedLocks, type Logger } from '#common';
+import type { DeviceService } from '#wire';
+import { refusalOf } from '../failures.ts';
+import type { DeviceStore } from '../store/device-store.ts';
+import { type DeviceIdentity, deviceFormat, hasIdentity, raiseFormat } from '../store/identity.ts';
+import { asDeviceFailure } from '../store/space.ts';
+import {
+  findSliceMap,
+  firstSliceOnly,
+  type SliceMap,
+  sliceMapLost,
+  storeOfSlice,
+  storesIn,
+  writeSliceMap,
+} from './slice-map.ts';
+import type { WorkerStores } from './worker-stores.ts';
+
+export interface SlicesOptions {
+  /** The ring's number. */
+  readonly device: number;
+  readonly folder: string;
+  readonly stores: WorkerStores;
+  /** Other devices can refill a store whose folder is lost. */
+  readonly hasPeers: boolean;
+  readonly disk: Disk;
+  readonly log: Logger;
+}
+
+export type WholeDevice = DeviceService & Pick<DeviceStore, 'identity' | 'close'>;
+
+const fencesPage = 1_000;
+
+/** `first` is store 0. It is closed with the result, or when this fails. */
+export async function openSlices(first: DeviceStore, options: SlicesOptions): Promise<WholeDevice> {
+  const { device, folder, stores, disk } = options;
+  const { identity } = first;
+  const slices = new Slices(first, options);
+  try {
+    const map = await slices.open();
+    if (storesIn(map).length > 1)
+      await raiseFormat(disk, folder, { ...identity, format: deviceFormat });
+    await stores.share(device, map, (slice) => slices.record(slice));
+  } catch (error) {
+    await slices.close();
+    throw error;
+  }
+  const whole = stores.devices.get(device);
+  assert(whole !== undefined, 'the main thread has a view of a shared device');
+  return { ...whole, identity, close: () => slices.close() };
+}
+
+class Slices {
+  private readonly first: DeviceStore;
+  private readonly identity: DeviceIdentity;
+  private readonly options: SlicesOptions;
+  private readonly opened = new Set([0]);
+  private readonly writing = new KeyedLocks();
+  private map = firstSliceOnly;
+
+  constructor(first: DeviceStore, options: SlicesOptions) {
+    this.first = first;
+    this.identity = first.identity;
+    this.options = options;
+    options.stores.adopt(options.device, first);
+  }
+
+  async open(): Promise<SliceMap> {
+    const { disk, folder, hasPeers } = this.options;
+    const found = await findSliceMap(disk, folder);
+    if (found === undefined && this.identity.format === deviceFormat) throw sliceMapLost(folder);
+    this.map = found ?? firstSliceOnly;
+    const listed = storesIn(this.map).slice(1);
+    await allDone(listed.map((store) => this.openStore(store, hasPeers)));
+    const added = await this.createStores();
+    if (added.length > 0)
+      await this.write(this.map.map((store, slice) => (added.includes(slice) ? slice : store)));
+    return this.map;
+  }
+
+  record(slice: number): Promise<void> {
+    return this.writing.within('', async () => {
+      const { map } = this;
+      if (map[slice] === undefined)
+        await this.write(map.with(slice, storeOfSlice(map, slice, this.options.stores.workers)));
+    });
+  }
+
+  async close(): Promise<void> {
+    const { stores, device } = this.options;
+    await allDone([...this.opened].map((store) => stores.close({ device, store })));
+  }
+
+  /** A device that has no space for more stores keeps working with those that it has. */
+  private async createStores(): Promise<number[]> {
+    const { stores, log } = this.options;
+    const wanted = [...this.map.keys()].filter(
+      (slice) => slice < stores.workers && this.map[slice] === undefined,
+    );
+    if (wanted.length === 0) return [];
+    try {
+      const { state, refilling = false } = await this.first.status();
+      if (state !== 'ok') throw refusalOf(state);
+      const created = await allDone(wanted.map((store) => this.openStore(store, refilling)));
+      await copyFences(this.first, created);
+      return wanted;
+    } catch (error) {
+      if (!isFailure(error, 'busy')) throw error;
+      log.warn({ err: error }, 'cannot create a store for each worker; the next start tries again');
+      return [];
+    }
+  }
+
+  private async openStore(store: number, replaced: boolean): Promise<DeviceService> {
+    const { stores, device, folder } = this.options;
+    const mark = `${this.identity.mark}/${store}`;
+    const service = await stores.open({
+      device,
+      store,
+      folder: joinPath(folder, 'stores', `${store}`),
+      deviceId: this.identity.device,
+      clusterId: this.identity.cluster,
+      mark,
+      newMark: mark,
+      replaced,
+    });
+    this.opened.add(store);
+    return service;
+  }
+
+  private async write(map: SliceMap): Promise<void> {
+    const { disk, folder } = this.options;
+    try {
+      if (!(await hasIdentity(disk, folder, this.identity))) throw refusalOf('failed');
+      await writeSliceMap(disk, folder, map);
+    } catch (error) {
+      throw asDeviceFailure(error);
+    }
+    this.map = map;
+  }
+}
+
+async function copyFences(from: DeviceService, to: readonly DeviceService[]): Promise<void> {
+  let where = {};
+  for (;;) {
+    const { fences, next } = await from.survey({ what: 'fences', limit: fencesPage, ...where });
+    await allDone(to.flatMap((store) => fences.map((fence) => store.raiseFence(fence))));
+    if (next === undefined) return;
+    where = { after: next };
+  }
+}
+
+/** Fails only when all have ended, so that nothing opens after its device was closed. */
+async function allDone<T>(work: readonly Promise<T>[]): Promise<T[]> {
+  await Promise.allSettled(work);
+  return await Promise.all(work);
+}

@@ -1,0 +1,93 @@
+/** A store that another worker of this process has open, and that worker's side of the calls. */
+import { giveBack, type ThreadCalls } from '#common';
+import type { BlobKey, BlobWriteOptions, BlobWriter, DeviceService } from '#wire';
+import { badRequest } from '../failures.ts';
+
+/** Their arguments and results are plain data that the store does not keep. */
+type PlainCall = Exclude<
+  keyof DeviceService,
+  'putBlob' | 'openBlob' | 'contact' | 'uploadBytesPerMs' | 'connections'
+>;
+
+export function remoteStore(threads: ThreadCalls, worker: number, handle: number): DeviceService {
+  const plain =
+    <Result>(name: PlainCall) =>
+    (...values: unknown[]) =>
+      threads.call<Result>(worker, 'store', [handle, name, values]);
+  return {
+    readRow: plain('readRow'),
+    acceptRow: plain('acceptRow'),
+    prepareRow: plain('prepareRow'),
+    scanRows: plain('scanRows'),
+    aggregate: plain('aggregate'),
+    readBlob: plain('readBlob'),
+    statBlob: plain('statBlob'),
+    deleteBlob: plain('deleteBlob'),
+    listBlobs: plain('listBlobs'),
+    raiseFence: plain('raiseFence'),
+    status: plain('status'),
+    survey: plain('survey'),
+    putBlob: (...values) => threads.call(worker, 'put blob', [handle, ...values]),
+    openBlob: async (...values) =>
+      remoteWriter(threads, worker, await threads.call(worker, 'open blob', [handle, ...values])),
+  };
+}
+
+function remoteWriter(threads: ThreadCalls, worker: number, id: number): BlobWriter {
+  let last: Promise<void> = Promise.resolve();
+  // Calls between threads may overtake each other. After a failed one, nothing but `abort` is sent.
+  const inOrder = (send: () => Promise<void>) => {
+    last = last.then(send);
+    return last;
+  };
+  return {
+    append: (chunks, onReleased) =>
+      inOrder(() => threads.call(worker, 'append blob', [id, chunks]).then(() => onReleased?.())),
+    commit: () => inOrder(() => threads.call(worker, 'commit blob', [id])),
+    abort: async () => {
+      await Promise.allSettled([last]);
+      await threads.call(worker, 'abort blob', [id]);
+    },
+  };
+}
+
+export function serveStores(
+  threads: ThreadCalls,
+  storeAt: (handle: number) => DeviceService,
+): void {
+  const writers = new Map<number, BlobWriter>();
+  let lastId = 0;
+  const writerAt = (id: number) => {
+    const writer = writers.get(id);
+    if (writer === undefined) throw badRequest('The blob was already committed or aborted', {});
+    return writer;
+  };
+  threads.offer('store', (handle: number, name: PlainCall, values: unknown[]) => {
+    const store = storeAt(handle);
+    return Reflect.apply(store[name], store, values);
+  });
+  threads.offer(
+    'put blob',
+    async (handle: number, key: BlobKey, chunks: Buffer[], options: BlobWriteOptions) => {
+      await storeAt(handle).putBlob(key, chunks, options);
+      chunks.forEach(giveBack);
+    },
+  );
+  threads.offer('open blob', async (handle: number, key: BlobKey, options: BlobWriteOptions) => {
+    const writer = await storeAt(handle).openBlob(key, options);
+    writers.set(++lastId, writer);
+    return lastId;
+  });
+  threads.offer('append blob', (id: number, chunks: Buffer[]) =>
+    writerAt(id).append(chunks, () => chunks.forEach(giveBack)),
+  );
+  threads.offer('commit blob', (id: number) =>
+    writerAt(id)
+      .commit()
+      .finally(() => writers.delete(id)),
+  );
+  threads.offer('abort blob', async (id: number) => {
+    await writers.get(id)?.abort();
+    writers.delete(id);
+  });
+}

@@ -1,0 +1,82 @@
+/** A device as the sum of its stores: a call for one key goes to the store of that key's slice, and any other to all of them. */
+import {
+  type BlobInfo,
+  type BlobKey,
+  type DeviceService,
+  type DeviceState,
+  type DeviceStatus,
+  type PartitionName,
+  sliceOfBlob,
+  sliceOfPartition,
+} from '#wire';
+import { type SliceMap, storeOfSlice, storesIn } from './slice-map.ts';
+import { surveyStores } from './survey-stores.ts';
+
+export interface SlicedDeviceParts {
+  readonly map: SliceMap;
+  readonly workers: number;
+  store(number: number): DeviceService;
+  /** Durably records the slice in the store that `storeOfSlice` names. */
+  record(slice: number): Promise<void>;
+}
+
+export function slicedDevice({ map, workers, store, record }: SlicedDeviceParts): DeviceService {
+  const stores = new Map(storesIn(map).map((number) => [number, store(number)]));
+  const first = store(0);
+  const bySlice = map.map((_, slice) => stores.get(storeOfSlice(map, slice, workers)));
+  const isRecorded = map.map((number) => number !== undefined);
+  const rowSlice = ({ table, partition }: PartitionName) => sliceOfPartition(table, partition);
+  const ofRow = (name: PartitionName) => bySlice[rowSlice(name)] ?? first;
+  const ofBlob = ({ id }: BlobKey) => bySlice[sliceOfBlob(id)] ?? first;
+  const recorded = async (slice: number) => {
+    await record(slice);
+    isRecorded[slice] = true;
+    return bySlice[slice] ?? first;
+  };
+  const write = <T>(slice: number, run: (store: DeviceService) => Promise<T>) =>
+    isRecorded[slice] ? run(bySlice[slice] ?? first) : recorded(slice).then(run);
+  const all = <T>(run: (store: DeviceService) => Promise<T>) =>
+    Promise.all([...stores.values()].map(run));
+  return {
+    readRow: (key, want) => ofRow(key).readRow(key, want),
+    acceptRow: (row) => write(rowSlice(row.key), (to) => to.acceptRow(row)),
+    prepareRow: (key, ballot) => write(rowSlice(key), (to) => to.prepareRow(key, ballot)),
+    scanRows: (request) => ofRow(request).scanRows(request),
+    aggregate: (table, partition, hash, fence) =>
+      ofRow({ table, partition, hash }).aggregate(table, partition, hash, fence),
+    putBlob: (key, chunks, options) =>
+      write(sliceOfBlob(key.id), (to) => to.putBlob(key, chunks, options)),
+    openBlob: (key, options) => write(sliceOfBlob(key.id), (to) => to.openBlob(key, options)),
+    readBlob: (key, offset, length) => ofBlob(key).readBlob(key, offset, length),
+    statBlob: (key) => ofBlob(key).statBlob(key),
+    deleteBlob: (key) => ofBlob(key).deleteBlob(key),
+    listBlobs: async (request) =>
+      (await all((one) => one.listBlobs(request))).flat().sort(byKey).slice(0, request.limit),
+    raiseFence: async (fence) => Math.max(...(await all((one) => one.raiseFence(fence)))),
+    status: async () => (await all((one) => one.status())).reduce(addStatus),
+    survey: (request) =>
+      stores.size === 1 ? first.survey(request) : surveyStores({ stores, ofRow }, request),
+  };
+}
+
+const byKey = (a: BlobInfo, b: BlobInfo): number => a.hash - b.hash || (a.id < b.id ? -1 : 1);
+
+const statesFromBest: readonly DeviceState[] = ['ok', 'full', 'read-only', 'failed', 'closed'];
+
+/** The stores share one file system. */
+function addStatus(a: DeviceStatus, b: DeviceStatus): DeviceStatus {
+  const healed = (a.healed ?? 0) + (b.healed ?? 0);
+  return {
+    ...b,
+    ...a,
+    state: statesFromBest.indexOf(b.state) > statesFromBest.indexOf(a.state) ? b.state : a.state,
+    freeBytes: Math.min(a.freeBytes, b.freeBytes),
+    usedBytes: a.usedBytes + b.usedBytes,
+    deadBytes: a.deadBytes + b.deadBytes,
+    rows: a.rows + b.rows,
+    blobs: a.blobs + b.blobs,
+    quarantined: a.quarantined + b.quarantined,
+    ...(healed > 0 && { healed }),
+    ...((a.refilling === true || b.refilling === true) && { refilling: true }),
+  };
+}

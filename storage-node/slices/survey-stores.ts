@@ -1,0 +1,161 @@
+/** Answers a survey over all stores of a device as one store would. Cursors into store 0 are those of a device without other stores. */
+import { compareUtf8 } from '#common';
+import {
+  type DeviceService,
+  digestBytes,
+  emptySurvey,
+  type Fence,
+  type PartitionName,
+  type Quarantined,
+  type SurveyReply,
+  type SurveyRequest,
+} from '#wire';
+import { addLanes } from '../digest.ts';
+import { partitionPrefix } from '../index/keys.ts';
+import { checkSurvey } from '../survey.ts';
+
+type Asked<What extends SurveyRequest['what']> = Extract<SurveyRequest, { what: What }>;
+
+/** By ascending number. */
+type Stores = ReadonlyMap<number, DeviceService>;
+
+interface Device {
+  readonly stores: Stores;
+  ofRow(name: PartitionName): DeviceService;
+}
+
+export async function surveyStores(
+  { stores, ofRow }: Device,
+  request: SurveyRequest,
+): Promise<SurveyReply> {
+  checkSurvey(request);
+  const all = () => Promise.all([...stores.values()].map((store) => store.survey(request)));
+  switch (request.what) {
+    case 'digests':
+      if (request.within !== undefined) return await ofRow(request.within).survey(request);
+      return (await all()).reduce(addDigests);
+    case 'versions':
+      return await ofRow(request.of).survey(request);
+    case 'partitions':
+      return mergePartitions(await all(), request.limit);
+    case 'fences':
+      return mergeFences(await all(), request.limit);
+    case 'quarantined':
+      return await listQuarantined(stores, request);
+    case 'scrub':
+      return await scrub(stores, request);
+    case 'feed':
+      return await readFeeds(stores, request);
+    case 'forget': {
+      const groups = Map.groupBy(request.rows, ({ key }) => ofRow(key));
+      const replies = await Promise.all(
+        [...groups].map(([store, rows]) => store.survey({ what: 'forget', rows })),
+      );
+      return { ...emptySurvey, records: replies.reduce((sum, { records }) => sum + records, 0) };
+    }
+    case 'refilled':
+    case 'feed-stop':
+      await all();
+      return emptySurvey;
+  }
+}
+
+function addDigests(sum: SurveyReply, { digests }: SurveyReply): SurveyReply {
+  for (let at = 0; at < digests.length; at += digestBytes) {
+    const lanes = { low: digests.readUInt32LE(at), high: digests.readUInt32LE(at + 4) };
+    addLanes(sum.digests, at, lanes);
+  }
+  return sum;
+}
+
+function mergePartitions(replies: readonly SurveyReply[], limit: number): SurveyReply {
+  const page = replies
+    .flatMap(({ partitions }) => partitions)
+    .map((one) => ({ one, name: partitionPrefix(one.table, one.partition, one.hash) }))
+    .sort((a, b) => compareUtf8(a.name, b.name))
+    .slice(0, limit);
+  const next = page.length === limit ? page.at(-1)?.name : undefined;
+  return { ...emptySurvey, partitions: page.map(({ one }) => one), next };
+}
+
+/** Each store raises `rows-forgotten` by itself, so a scope's epochs can differ. */
+function mergeFences(replies: readonly SurveyReply[], limit: number): SurveyReply {
+  const highest = new Map<string, Fence>();
+  for (const fence of replies.flatMap(({ fences }) => fences))
+    if (fence.epoch > (highest.get(fence.scope)?.epoch ?? -1)) highest.set(fence.scope, fence);
+  const fences = [...highest.values()]
+    .sort((a, b) => compareUtf8(a.scope, b.scope))
+    .slice(0, limit);
+  return {
+    ...emptySurvey,
+    fences,
+    next: fences.length === limit ? fences.at(-1)?.scope : undefined,
+  };
+}
+
+const cursorIn = (store: number, after = ''): string =>
+  store === 0 ? after : `@${store}:${after}`;
+
+function parseCursor(cursor = ''): { readonly store: number; readonly after: string } {
+  const [prefix = '', store = '0'] = /^@(\d+):/.exec(cursor) ?? [];
+  return { store: Number(store), after: cursor.slice(prefix.length) };
+}
+
+/** The stores that a walk has not finished, each with the place where it continues. */
+function remaining(stores: Stores, cursor: string | undefined) {
+  const { store: current, after } = parseCursor(cursor);
+  return [...stores]
+    .filter(([number]) => number >= current)
+    .map(([number, store]) => ({
+      number,
+      store,
+      from: number === current && after !== '' ? { after } : {},
+    }));
+}
+
+async function listQuarantined(
+  stores: Stores,
+  { what, after, limit }: Asked<'quarantined'>,
+): Promise<SurveyReply> {
+  const quarantined: Quarantined[] = [];
+  for (const { number, store, from } of remaining(stores, after)) {
+    const page = await store.survey({ what, limit: limit - quarantined.length, ...from });
+    quarantined.push(...page.quarantined);
+    if (page.next !== undefined)
+      return { ...emptySurvey, quarantined, next: cursorIn(number, page.next) };
+  }
+  return { ...emptySurvey, quarantined };
+}
+
+async function scrub(
+  stores: Stores,
+  { what, after, bytesMax }: Asked<'scrub'>,
+): Promise<SurveyReply> {
+  const [current, following] = remaining(stores, after);
+  if (current === undefined) return emptySurvey;
+  const step = await current.store.survey({ what, bytesMax, ...current.from });
+  if (step.next !== undefined) return { ...step, next: cursorIn(current.number, step.next) };
+  return { ...step, next: following && cursorIn(following.number) };
+}
+
+/** A row's changes are all in one store's feed, so they stay in order. */
+async function readFeeds(stores: Stores, request: Asked<'feed'>): Promise<SurveyReply> {
+  const partsOf = (cursor: string) =>
+    new Map(cursor.split('|').map((part) => [parseCursor(part).store, parseCursor(part).after]));
+  const [afters, trims] = [partsOf(request.after), partsOf(request.trim)];
+  const limit = Math.ceil(request.limit / stores.size);
+  const pages = await Promise.all(
+    [...stores].map(async ([number, store]) => {
+      const cursors = { after: afters.get(number) ?? '', trim: trims.get(number) ?? '' };
+      const { feed } = await store.survey({ ...request, ...cursors, limit });
+      return { feed, cursor: cursorIn(number, feed?.cursor) };
+    }),
+  );
+  const feed = {
+    changes: pages.flatMap((page) => page.feed?.changes ?? []),
+    cursor: pages.map(({ cursor }) => cursor).join('|'),
+    more: pages.some((page) => page.feed?.more === true),
+    hasGap: pages.some((page) => page.feed?.hasGap !== false),
+  };
+  return { ...emptySurvey, feed };
+}
