@@ -1,0 +1,143 @@
+/**
+ * `Tables` for one of several workers. The worker that owns a row's slice runs its reads and plain writes, so a request crosses threads once, not
+ * once for each replica, and one clock orders the row's writes. A compare-and-set runs where its change function is, under a lock of the
+ * whole process. Workers therefore conflict no more than the requests of one thread do.
+ */
+import { type ThreadCalls, ThreadLocks } from '#common';
+import { epochOf, inEpoch, sliceOfPartition, type Version } from '#wire';
+import { InterruptedWrite } from '../rows/row-fences.ts';
+import type {
+  RowRef,
+  RowValue,
+  Tables,
+  WriteAttempts,
+  WriteOptions,
+  WriteOutcome,
+} from '../tables.ts';
+import {
+  type PackedRef,
+  type PackedRow,
+  type PackedVersion,
+  packRef,
+  packRow,
+  packVersion,
+  unpackRef,
+  unpackRow,
+  unpackVersion,
+} from './packed-rows.ts';
+
+type PackedValue = readonly [meta: Buffer, bytes: number, body: Buffer];
+
+type Written =
+  | readonly ['done', PackedVersion, previous: PackedRow | undefined, isFenceUnchecked: boolean]
+  | readonly ['interrupted', WriteAttempts]
+  /** Nothing was written: the row is in a later epoch, which only the caller's `allow` can judge. */
+  | readonly ['later-epoch'];
+
+class LaterEpoch extends Error {}
+
+export function ownedTables(
+  local: Tables,
+  threads: ThreadCalls,
+  updatesWaitingMax: number,
+): Tables {
+  const locks = new ThreadLocks(threads, 'rows', updatesWaitingMax);
+  const locked = <T>({ table, partition, sort }: RowRef, work: () => Promise<T>) =>
+    locks.within(`${table}\0${partition}\0${sort}`, work);
+  // A moving row has two slices.
+  const ownerOf = ({ table, partition, passage }: RowRef) =>
+    passage === undefined ? sliceOfPartition(table, partition) % threads.count : threads.self;
+  const writeHere = (ref: RowRef, value: RowValue | undefined, options?: WriteOptions) =>
+    value === undefined ? local.delete(ref, options) : local.put(ref, value, options);
+  const write = (ref: RowRef, value: RowValue | undefined, options?: WriteOptions) => {
+    const owner = ownerOf(ref);
+    const isPlain = ref.passage === undefined && options?.resume === undefined;
+    if (isPlain && owner === threads.self) return writeHere(ref, value, options);
+    const underLock = () => locked(ref, () => writeHere(ref, value, options));
+    return isPlain ? writeAt({ threads, owner, underLock }, ref, value, options) : underLock();
+  };
+  serveRows(threads, local, writeHere);
+  return {
+    get: (ref, want) => {
+      const owner = ownerOf(ref);
+      if (owner === threads.self) return local.get(ref, want);
+      return threads
+        .call<PackedRow | undefined>(owner, 'get', [packRef(ref), want?.body === true])
+        .then((row) => unpackRow(ref, row));
+    },
+    lookUp: (ref, want) => {
+      const owner = ownerOf(ref);
+      if (owner === threads.self) return local.lookUp(ref, want);
+      return threads.call(owner, 'look up', [packRef(ref), want?.body === true]);
+    },
+    put: write,
+    delete: (ref, options) => write(ref, undefined, options),
+    update: (ref, change, options) => locked(ref, () => local.update(ref, change, options)),
+    putAt: local.putAt.bind(local),
+    list: local.list.bind(local),
+    totals: local.totals.bind(local),
+    raiseFence: local.raiseFence.bind(local),
+    carry: local.carry.bind(local),
+  };
+}
+
+interface Owner {
+  readonly threads: ThreadCalls;
+  readonly owner: number;
+  underLock(): Promise<WriteOutcome>;
+}
+
+/** `allow` is asked once, before the row is sent. To the devices, the time until the owner takes a version is network delay. */
+async function writeAt(
+  { threads, owner, underLock }: Owner,
+  ref: RowRef,
+  value: RowValue | undefined,
+  { allow, mode, frees }: WriteOptions = {},
+): Promise<WriteOutcome> {
+  allow?.(inEpoch({ timeUs: 0, coordinator: 0 }, ref.epoch ?? 0));
+  const packed = value && [value.meta, value.bytes, value.body];
+  const written = await threads.call<Written>(owner, 'put', [packRef(ref), packed, mode, frees]);
+  if (written[0] === 'later-epoch') return await underLock();
+  if (written[0] === 'interrupted') throw new InterruptedWrite(written[1]);
+  const outcome = { version: unpackVersion(written[1]), previous: unpackRow(ref, written[2]) };
+  return written[3] ? { ...outcome, isFenceUnchecked: true } : outcome;
+}
+
+function serveRows(
+  threads: ThreadCalls,
+  local: Tables,
+  write: (ref: RowRef, value: RowValue | undefined, how: WriteOptions) => Promise<WriteOutcome>,
+): void {
+  threads.offer('get', (ref: PackedRef, body: boolean) =>
+    local.get(unpackRef(ref), { body }).then(packRow),
+  );
+  threads.offer('look up', (ref: PackedRef, body: boolean) =>
+    local.lookUp(unpackRef(ref), { body }),
+  );
+  threads.offer(
+    'put',
+    (
+      packed: PackedRef,
+      value?: PackedValue,
+      mode: WriteOptions['mode'] = 'strict',
+      frees = false,
+    ) => {
+      const ref = unpackRef(packed);
+      const allow = (version?: Version) => {
+        if (epochOf(version) > (ref.epoch ?? 0)) throw new LaterEpoch();
+      };
+      const row = value && { meta: value[0], bytes: value[1], body: value[2] };
+      return write(ref, row, { allow, mode, frees }).then(packOutcome, packFailure);
+    },
+  );
+}
+
+function packOutcome({ version, previous, isFenceUnchecked }: WriteOutcome): Written {
+  return ['done', packVersion(version), packRow(previous), isFenceUnchecked === true];
+}
+
+function packFailure(error: unknown): Written {
+  if (error instanceof LaterEpoch) return ['later-epoch'];
+  if (error instanceof InterruptedWrite) return ['interrupted', error.attempts];
+  throw error;
+}
