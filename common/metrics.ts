@@ -1,5 +1,6 @@
 /** Metrics in the Prometheus text format; each module declares its own on the registry it is handed. */
 import {
+  AggregatorRegistry,
   Counter,
   collectDefaultMetrics,
   Gauge,
@@ -44,3 +45,16 @@ export const durationBuckets = [
   0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
   30,
 ];
+
+/** For `mergeMetrics` in another thread. */
+export async function metricsAsText(metrics: Metrics): Promise<string> {
+  return JSON.stringify(await metrics.getMetricsAsJSON());
+}
+
+/** Adds up the lines that have the same name and labels, unless their metric names another aggregator. */
+export async function mergeMetrics(own: Metrics, others: readonly string[]): Promise<Metrics> {
+  const all = [await own.getMetricsAsJSON(), ...others.map((text): object[] => JSON.parse(text))];
+  return AggregatorRegistry.aggregate(
+    all.map((metrics) => metrics.map((metric) => ({ aggregator: 'sum', ...metric }))),
+  );
+}

@@ -3,8 +3,10 @@ import * as fs from 'node:fs';
 import * as nodeNet from 'node:net';
 import { Failure, systemCodeOf } from './failure.ts';
 
-/** A TCP host and port, or the path of a unix socket. */
-export type Address = { readonly host: string; readonly port: number } | { readonly path: string };
+/** A TCP host and port, or the path of a unix socket. `isShared`: the other workers of this process listen there too. */
+export type Address =
+  | { readonly host: string; readonly port: number; readonly isShared?: boolean }
+  | { readonly path: string };
 
 export function renderAddress(address: Address): string {
   if ('path' in address) return `unix:${address.path}`;
@@ -27,18 +29,21 @@ export const systemNet: Net = {
     new Promise((resolve, reject) => {
       const refuse = (error: Error) => reject(listenFailure(error, address));
       server.once('error', refuse);
-      server.listen(
-        'path' in address ? { path: address.path } : { host: address.host, port: address.port },
-        () => {
-          server.off('error', refuse);
-          noteListener(server, address);
-          resolve();
-        },
-      );
+      server.listen(listenOptionsOf(address), () => {
+        server.off('error', refuse);
+        noteListener(server, address);
+        resolve();
+      });
     }),
 };
 
-/** This process's listeners, by address. */
+export function listenOptionsOf(address: Address): nodeNet.ListenOptions {
+  if ('path' in address) return { path: address.path };
+  const { host, port, isShared } = address;
+  return { host, port, ...(isShared === true && { reusePort: true }) };
+}
+
+/** This thread's listeners, by address. */
 const listeners = new Map<string, nodeNet.Server>();
 
 /** For `acceptAlsoAt`, of a server that does not listen through `systemNet`. */

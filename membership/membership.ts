@@ -20,7 +20,11 @@ export interface Told {
 
 /** Goes by the ring it is told, over these devices; resolves when nothing goes by the one before any more. */
 export interface Follower {
-  follow(ring: RingView, devices: ReadonlyMap<number, DeviceService>): Promise<void>;
+  follow(
+    ring: RingView,
+    devices: ReadonlyMap<number, DeviceService>,
+    map: ClusterMap,
+  ): Promise<void>;
 }
 
 export interface MembershipParts {
@@ -182,7 +186,7 @@ export class Membership {
     this.parts.keep(map);
     const view = viewOf(map);
     this.takeWays(map, view);
-    await Promise.all(this.followers.map((one) => one.follow(view, this.devices)));
+    await Promise.all(this.followers.map((one) => one.follow(view, this.devices, map)));
     await Promise.all([...this.ways.values()].map(({ client }) => client.announce(map.epoch)));
     // Not before: a node that comes in the midst of it is told of the map in force, and would send away all that still goes by the one before.
     this.now = map;

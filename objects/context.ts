@@ -1,7 +1,7 @@
 /** Shared dependencies of the object service. */
 
 import type { Blobs, Tables } from '#cluster';
-import type { Clock, KeyedLocks, Logger, Random, Shares } from '#common';
+import type { Clock, Locks, Logger, Random, Shares } from '#common';
 import type { BlobGarbage } from './blobs/blob-garbage.ts';
 import type { CodingPolicies } from './blobs/coding-policies.ts';
 import type { ContainerCache } from './containers/container-cache.ts';
@@ -29,7 +29,7 @@ export interface ObjectContext {
   readonly unfinished: UnfinishedChanges;
   /** API nodes that cannot read what a change of versions writes. */
   readonly withoutVersionHeads: () => readonly string[];
-  readonly locks: KeyedLocks;
+  readonly locks: Locks;
   readonly regions: RegionHooks;
   /** Counts the bytes of `spareBodyBytes`. */
   readonly spareBodyMemory: Shares;

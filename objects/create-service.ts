@@ -1,9 +1,19 @@
 /** Puts the object service together. */
 
 import type { Blobs, Tables } from '#cluster';
-import { type Clock, KeyedLocks, type Logger, type Random, randomHex, Shares } from '#common';
+import {
+  type Clock,
+  KeyedLocks,
+  type Logger,
+  type Random,
+  randomHex,
+  Shares,
+  type ThreadCalls,
+  ThreadLocks,
+} from '#common';
 import { createAccounts } from './accounts/accounts.ts';
 import { BlobGarbage } from './blobs/blob-garbage.ts';
+import { sharedHolds } from './blobs/blob-holds.ts';
 import { CodingPolicies } from './blobs/coding-policies.ts';
 import { ContainerCache } from './containers/container-cache.ts';
 import { createContainers } from './containers/containers.ts';
@@ -59,25 +69,34 @@ export interface ObjectServiceOptions {
   readonly withoutShards?: () => readonly string[] | undefined;
   /** API nodes over the same tables whose program cannot read object row version 4. While there are any, versions are not changed. */
   readonly withoutVersionHeads?: () => readonly string[];
-  /** Over how many device slices busy containers are spread. Must be 1 until all nodes have the ability `device-slices`. */
-  readonly slices?: () => number;
+  /** Where each worker of this process has a service. All of them must be created before any is used. */
+  readonly workers?: ObjectWorkers | undefined;
   /** For tests: all services over the same tables must agree on it. */
   readonly mapLifeMs?: number;
   /** Storage and API nodes without the ability `container-epochs`; undefined where this process cannot know. While there are any, changes wait instead of fencing. */
   readonly withoutEpochs?: () => readonly string[] | undefined;
 }
 
+export interface ObjectWorkers {
+  readonly threads: ThreadCalls;
+  /** Shared by the workers, and zero at first. */
+  readonly blobHolds: Int32Array;
+}
+
 export function createObjectService(given: ObjectServiceOptions): ObjectService {
   const { settings, clock, random, log } = given;
   const lifeMs = given.mapLifeMs ?? mapLifeMs;
-  const sole = new SoleCoordinator(given.soleCoordinator === true);
+  const { threads, blobHolds } = given.workers ?? {};
+  const soleProcess = new SoleCoordinator(given.soleCoordinator === true);
+  const sole = threads === undefined ? soleProcess : new SoleCoordinator(false);
+  threads?.offer('end sole coordination', () => soleProcess.end());
   const fences = new ContainerFences(given.tables);
   const epochs = new EpochSupport({
     tables: given.tables,
     sole,
     withoutEpochs: given.withoutEpochs ?? (() => []),
   });
-  const invalidations = new CacheInvalidations(clock, settings.containerCacheMs);
+  const invalidations = new CacheInvalidations(clock, settings.containerCacheMs, threads);
   const shardMaps = new ShardMaps({ ...given, fences, lifeMs, max: settings.containerCacheMax });
   const shards = createContainerShards({
     tables: given.tables,
@@ -91,7 +110,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     mapLifeMs: lifeMs,
     rowsMax: settings.shardRowsMax,
     requestsMax: settings.shardRequestsPerSecondMax,
-    slices: given.slices ?? (() => 1),
+    workers: threads?.count ?? 1,
     withoutShards: given.withoutShards ?? (() => []),
   });
   const options = {
@@ -103,7 +122,11 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
       sole,
     }),
   };
-  const garbage = new BlobGarbage(options);
+  const garbage = new BlobGarbage({
+    ...options,
+    soleProcess,
+    holds: blobHolds && sharedHolds(blobHolds),
+  });
   const cache = new ContainerCache(options.clock, fences, {
     lifeMs: settings.containerCacheMs,
     max: settings.containerCacheMax,
@@ -124,7 +147,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     ),
     unfinished,
     withoutVersionHeads: given.withoutVersionHeads ?? (() => []),
-    locks: new KeyedLocks(),
+    locks: threads === undefined ? new KeyedLocks() : new ThreadLocks(threads, 'objects'),
     regions: new RegionHooks(),
     spareBodyMemory: new Shares(settings.spareBodyBytes),
     encryption,
@@ -148,7 +171,9 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     shards,
     invalidations,
     usesEpochs: () => epochs.wasEnabled,
-    endSoleCoordination: () => sole.end(),
+    endSoleCoordination: async () => {
+      await (threads?.callAll('end sole coordination', []) ?? sole.end());
+    },
     replication,
     regions: context.regions,
     joinRegions: async (joining) => {
@@ -161,5 +186,8 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
       await Promise.all([garbage.close(), unfinished.close()]);
     },
   };
-  return withImports(context, local, given.importHost);
+  return withImports(context, local, {
+    loadHost: given.importHost,
+    resumes: (threads?.self ?? 0) === 0,
+  });
 }

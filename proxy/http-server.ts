@@ -3,7 +3,7 @@
  * because object names may hold what a router would tidy away (`//`, `..`, `%2F`).
  */
 import * as http from 'node:http';
-import { type ListenOptions, Socket } from 'node:net';
+import { Socket } from 'node:net';
 import fastify, { type FastifyServerFactory } from 'fastify';
 import {
   type Address,
@@ -11,6 +11,7 @@ import {
   checkRequests,
   forwardedClients,
   listenFailure,
+  listenOptionsOf,
   messageOf,
   noteListener,
   prepareConnections,
@@ -19,6 +20,7 @@ import {
   type ServerTls,
   type TrustedProxies,
 } from '#common';
+import type { ConnectionBalance } from './connection-balance.ts';
 import type { Exchange, Handler, Reply } from './exchange.ts';
 import { type Asked, PlainConnection, type Way } from './plain/plain-connection.ts';
 import { brokenLine, isReencoded, type ParserFailure, reencode } from './raw-targets.ts';
@@ -41,8 +43,8 @@ export interface HttpServerOptions {
   readonly proxies?: TrustedProxies | undefined;
   /** How the dialect says no to what is no HTTP; without it, a status and nothing else. */
   readonly refuse?: (status: number, reason: string) => Promise<Reply>;
-  /** Others listen at this address too: connections end with their next answer, so that clients come to those. */
-  readonly isLeft?: () => boolean;
+  /** Where other workers listen at this address too. */
+  readonly balance?: ConnectionBalance | undefined;
   /** All requests are read by Node's parser, ordinary ones too. */
   readonly isNodeOnly?: boolean;
 }
@@ -58,10 +60,9 @@ export interface ListeningServer {
   close(): Promise<void>;
 }
 
-/** `isShared`: other threads may listen there as well. */
 export async function listenHttp(
   options: HttpServerOptions,
-  address: Address & { readonly isShared?: boolean },
+  address: Address,
 ): Promise<ListeningServer> {
   const { settings } = options;
   const closing = new AbortController();
@@ -127,7 +128,7 @@ export async function listenHttp(
   await app.ready();
   await new Promise<void>((resolve, reject) => {
     server?.once('error', (error) => reject(listenFailure(error, address)));
-    server?.listen(placeOf(address), () => resolve());
+    server?.listen(listenOptionsOf(address), () => resolve());
   });
   if (server !== undefined) noteListener(server, address);
   const bound = server?.address();
@@ -155,12 +156,6 @@ export async function listenHttp(
       await app.close();
     },
   };
-}
-
-function placeOf(address: Address & { readonly isShared?: boolean }): ListenOptions {
-  if ('path' in address) return { path: address.path };
-  const { host, port, isShared } = address;
-  return { host, port, ...(isShared === true ? { reusePort: true } : {}) };
 }
 
 /** Requests whose sender waits for `100 Continue`. */
@@ -250,6 +245,7 @@ function createServe({ clock, settings }: HttpServerOptions, answer: Answer) {
         return sendReply(options, reply);
       },
       cut: () => response.destroy(),
+      socket,
     });
   };
 }
@@ -269,17 +265,21 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
       peer,
       secure,
     };
+    // A request with a prefix came to another listener.
+    const balance = prefix === undefined ? options.balance : undefined;
+    balance?.begin(way.socket);
     let reply: Reply | undefined;
     try {
       const given = await handler(exchange);
       reply = prefix === undefined ? given : sandboxed(given);
-      const isLast = closing.aborted || (prefix === undefined && options.isLeft?.() === true);
+      const isLast = closing.aborted || balance?.sheds(way.socket) === true;
       await way.send(reply, isLast);
     } catch (error) {
       const facts = { transaction: exchange.transactionId, reason: messageOf(error) };
       log.info(facts, 'response aborted');
       way.cut();
     } finally {
+      balance?.end(way.socket);
       body.close();
       reply?.release?.();
     }

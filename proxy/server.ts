@@ -1,9 +1,19 @@
 /** The Swift and S3 listeners. */
 
-import type { Address, Clock, Logger, Metrics, Random, ServerTls, TrustedProxies } from '#common';
+import type {
+  Address,
+  Clock,
+  Logger,
+  Metrics,
+  Random,
+  ServerTls,
+  ThreadCalls,
+  TrustedProxies,
+} from '#common';
 import type { ObjectService } from '#objects';
 import { cacheAuthenticator } from './auth-cache.ts';
 import type { Authenticator } from './authenticator.ts';
+import { type BalanceParts, ConnectionBalance } from './connection-balance.ts';
 import type { Handler, Reply } from './exchange.ts';
 import { type ListeningServer, listenHttp } from './http-server.ts';
 import { createPipeline } from './pipeline.ts';
@@ -38,9 +48,20 @@ export interface ObjectListenerOptions {
   /** Plain HTTP without it. */
   readonly tls?: ServerTls;
   readonly proxies?: TrustedProxies | undefined;
+  readonly workers?: ListenerWorkers | undefined;
   /** See `HttpServerOptions`. */
   readonly isNodeOnly?: boolean;
 }
+
+/** Where several workers of a process listen at one address. Only the main thread does background work. The arrays are shared by all. */
+export interface ListenerWorkers extends Pick<BalanceParts, 'counts' | 'wasBusy'> {
+  readonly threads: ThreadCalls;
+  /** One counter of the changes to IAM users. */
+  readonly iamChanges: Int32Array;
+}
+
+const isMainThread = ({ workers }: ObjectListenerOptions): boolean =>
+  (workers?.threads.self ?? 0) === 0;
 
 export interface S3ListenerOptions extends ObjectListenerOptions {
   readonly s3: S3Settings;
@@ -64,13 +85,14 @@ export async function createSwiftServer(options: SwiftListenerOptions): Promise<
   const listener = await openListener(options, {
     name: 'swift',
     refuse,
-    create: (authenticator) => createSwiftHandler({ ...options, authenticator }),
+    create: (authenticator) =>
+      createSwiftHandler({ ...options, authenticator, threads: options.workers?.threads }),
   });
-  const workers = startSwiftWorkers(options, options.random);
+  const work = isMainThread(options) ? startSwiftWorkers(options, options.random) : undefined;
   return {
     ...listener,
     close: async () => {
-      await workers.close();
+      await work?.close();
       await listener.close();
     },
   };
@@ -93,18 +115,23 @@ export async function createS3Server(given: S3ListenerOptions): Promise<S3Server
     name: 's3',
     refuse: createS3Refusal(random),
     create: (authenticator) => {
-      const { secret, objects } = options;
-      accounts =
-        secret && new Accounts({ authenticator, records: objects.records, secret, clock, random });
+      const {
+        secret,
+        objects: { records },
+      } = options;
+      const changes = options.workers?.iamChanges;
+      accounts = secret && new Accounts({ authenticator, records, secret, clock, random, changes });
       return createS3Handler({ ...s3, authenticator, ...(accounts && { accounts }) });
     },
   });
-  const stopWork = startS3Work({ ...options, settings, notifier });
+  const stopWork = isMainThread(options)
+    ? startS3Work({ ...options, settings, notifier })
+    : undefined;
   return {
     ...server,
     flushLogs: () => accessLog.flush(),
     close: async () => {
-      await stopWork();
+      await stopWork?.();
       await server.close();
       accounts?.close();
       await accessLog.flush();
@@ -156,11 +183,25 @@ async function openListener(
     handler: traffic === undefined ? told : counted(traffic, told),
     refuse: dialect.refuse,
   };
-  const listener = { clock, random, log, settings, proxies, isNodeOnly, ...served, ...tls };
+  const { workers } = options;
+  const balance =
+    workers && new ConnectionBalance({ ...workers, self: workers.threads.self, clock });
+  const listener = {
+    balance,
+    clock,
+    random,
+    log,
+    settings,
+    proxies,
+    isNodeOnly,
+    ...served,
+    ...tls,
+  };
   const server = await listenHttp(listener, options.address);
   return {
     ...server,
     close: async () => {
+      balance?.close();
       await server.close();
       authenticator.close();
     },

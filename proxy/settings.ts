@@ -33,7 +33,7 @@ export const proxySettings = declareSettings({
     min: -1,
     max: 64,
     about:
-      'Maximum number of HTTP worker threads, which accept Swift and S3 connections while the main thread is busy. 0 disables them; −1 allows one for each CPU beyond the second, up to three.',
+      'While `cloud.workers` is 0, the maximum number of workers besides the main thread; −1 for no limit. Prefer `cloud.workers`.',
   },
   httpWorkersMin: {
     formerly: 'frontThreadsKept',
@@ -41,7 +41,7 @@ export const proxySettings = declareSettings({
     default: 0,
     min: 0,
     max: 64,
-    about: 'Number of HTTP workers that run even when the node is idle.',
+    about: 'While `cloud.workers` is 0, the minimum number of workers besides the main thread.',
   },
   headerBytesMax: {
     type: 'integer',

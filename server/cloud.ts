@@ -25,9 +25,10 @@ import { Planes } from './planes/planes.ts';
 import type { Supervisor } from './planes/supervisor.ts';
 import { firstProcessName, type RoleContext } from './roles/context.ts';
 import { closeDevices, ensureMap, openDevices, ownDevices } from './roles/devices.ts';
-import { nodeConnections } from './roles/node-connections.ts';
+import { connectNodes, openControllerCertificate } from './roles/node-connections.ts';
 import { readSettings } from './settings.ts';
 import { onlyOf, type Place, placeOf, type StartChoice } from './start-check.ts';
+import { startWorkers } from './workers/worker-threads.ts';
 
 export interface RunningCloud {
   info(): Promise<CloudInfo>;
@@ -68,7 +69,7 @@ export async function openCloud(
     const self = isMember
       ? (await import('./members/member-core.ts')).prepareMember(folder, log)
       : undefined;
-    const context: RoleContext = {
+    const main: RoleContext = {
       clusterId: cluster.clusterId,
       name: self?.processName ?? firstProcessName,
       settings,
@@ -77,7 +78,7 @@ export async function openCloud(
       metrics: createMetrics({ process: true }),
       work: new WorkHealth(log, systemClock),
     };
-    const planes = new Planes({ folder, supervisor, only, isMember }, context, opened);
+    const planes = new Planes({ folder, supervisor, only, isMember }, main, opened);
     const salt = Buffer.from(
       ensureSecret(folder, 'salt', () => randomSecret(components.random)),
       'hex',
@@ -89,9 +90,12 @@ export async function openCloud(
     const cloud = { ...settings.cloud, devices: paths.length || settings.cloud.devices };
     const map = await ensureMap(folder, cluster.clusterId, { ...settings, cloud }, choice);
     const own = self?.devices.map(({ id }) => id) ?? ownDevices(map);
+    const machine = { folder, devices: own.length, shrinksCaches: only === 'storage' };
+    const context = await startWorkers(main, machine, opened);
     onStep(`opening ${own.length} storage devices`);
     const devices = await openDevices(folder, own, context);
     opened.add(() => closeDevices(devices));
+    const nodeTls = await openControllerCertificate(folder, context, opened);
     const membership = new Membership({
       map,
       log,
@@ -102,7 +106,7 @@ export async function openCloud(
         saveMap(folder, next);
         void copyMap(folder, next, log);
       },
-      connect: await nodeConnections(folder, context, opened),
+      connect: connectNodes({ tls: nodeTls, salt }, context),
     });
     opened.add(() => membership.close());
     const openDevice = async (id: number) => {
@@ -113,12 +117,16 @@ export async function openCloud(
     };
     onStep('opening the services');
     const parts = { folder, place, only, membership, openDevice, salt, soleCoordinator: !isMember };
-    const front = await planes.open({
-      ...parts,
-      supervisor,
-      pid: supervisor.pid,
-      preparesMachine: true,
-    });
+    const front = await planes.open(
+      {
+        ...parts,
+        nodeTls,
+        supervisor,
+        pid: supervisor.pid,
+        preparesMachine: true,
+      },
+      context,
+    );
     const keeping = startKeeping(folder, systemClock, log);
     opened.add(() => keeping.stop());
     remember(folder, { ...cluster, firstBuckets: [] }, place, only);

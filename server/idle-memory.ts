@@ -90,7 +90,6 @@ export interface IdleMemoryOptions {
 
 export function watchIdleMemory(clock: Clock, options: IdleMemoryOptions = {}): IdleMemory {
   const { shrinksCaches = false } = options;
-  let gc: NodeJS.GCFunction | undefined;
   return new IdleMemory({
     clock,
     cpuMs: () => {
@@ -101,18 +100,24 @@ export function watchIdleMemory(clock: Clock, options: IdleMemoryOptions = {}): 
     collect: () => {
       // Otherwise Node.js keeps the compile cache in memory until the process ends.
       flushCompileCache();
-      gc ??= findCollector();
       // Only this kind also gives back the pages of the young generation, which are most of it.
-      gc({ type: 'major', execution: 'sync', flavor: 'last-resort' });
+      prepareCollector()({ type: 'major', execution: 'sync', flavor: 'last-resort' });
     },
     returnFree: returnFreeMemory,
   });
 }
 
-/** V8 gives it to contexts that are made while the flag is set. The flag is set back, since compiled code is cached by the flags. */
-function findCollector(): NodeJS.GCFunction {
+let gc: NodeJS.GCFunction | undefined;
+
+/**
+ * V8 gives it to contexts that are made while the flag is set. The flag is set back, since compiled code is cached by the flags.
+ * Two threads must not do this at once.
+ */
+export function prepareCollector(): NodeJS.GCFunction {
+  if (gc !== undefined) return gc;
   setFlagsFromString('--expose-gc');
-  const gc: NodeJS.GCFunction = runInNewContext('gc');
+  const found: NodeJS.GCFunction = runInNewContext('gc');
+  gc = found;
   setFlagsFromString('--no-expose-gc');
-  return gc;
+  return found;
 }

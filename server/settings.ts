@@ -79,6 +79,14 @@ const cloudSettings = declareSettings({
     about:
       'Whether `pileus up` runs the data plane and the control plane as two processes. `auto` is one with `--only storage`, otherwise two.',
   },
+  workers: {
+    type: 'integer',
+    default: 0,
+    min: 0,
+    max: 32,
+    about:
+      'Number of threads that serve S3 and Swift and store data. 0 chooses it from the cores, devices and memory; two cores get one.',
+  },
   controlPlaneStallMs: {
     type: 'integer',
     default: 120_000,

@@ -10,6 +10,7 @@ import { type BodyBlob, blobsOf } from '../rows/object-row.ts';
 import { claimLifeUs, objectTable, uploadOf, versionTable } from '../rows/tables.ts';
 import { writeAgain } from '../rows/write-again.ts';
 import type { ObjectSettings } from '../settings.ts';
+import { type BlobHolds, localHolds } from './blob-holds.ts';
 import { BlobShares } from './blob-shares.ts';
 import { DelayQueue } from './delay-queue.ts';
 
@@ -44,8 +45,10 @@ export interface BlobGarbageOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly settings: Pick<ObjectSettings, 'blobDeleteDelayMs' | 'blobDeletesMax'>;
-  /** No other process writes or reads these rows: then `hold` knows of everybody who uses a blob. */
   readonly sole: Pick<SoleCoordinator, 'isActive'>;
+  /** No other process writes or reads these rows: then `holds` knows of everybody who uses a blob. By default `sole`. */
+  readonly soleProcess?: Pick<SoleCoordinator, 'isActive'>;
+  readonly holds?: BlobHolds | undefined;
 }
 
 /** For a request of this very process that has read the row and not yet begun to read its blobs. */
@@ -59,12 +62,13 @@ export class BlobGarbage {
   /** Of uploads whose rows have gone, while another process may still be completing them. */
   private readonly ended: DelayQueue<Waiting>;
   private closed = false;
-  private readonly held = new Map<string, number>();
+  private readonly held: BlobHolds;
   /** Entries that did not fit and were left to reclaim. */
   overflowed = 0;
 
   constructor(options: BlobGarbageOptions) {
     this.options = options;
+    this.held = options.holds ?? localHolds();
     this.shares = new BlobShares(options.tables);
     const { clock, settings } = options;
     const soonMs = Math.min(settings.blobDeleteDelayMs, soonMsMax);
@@ -90,7 +94,8 @@ export class BlobGarbage {
     options: Origin = {},
   ): void {
     if (blobs.length === 0) return;
-    const isSoon = options.own === true && this.options.sole.isActive;
+    const { sole, soleProcess = sole } = this.options;
+    const isSoon = options.own === true && soleProcess.isActive;
     const rows = refs === undefined ? [] : 'table' in refs ? [refs] : refs;
     const isShared = options.own !== true;
     const { borrower, uploadId } = options;
@@ -107,12 +112,8 @@ export class BlobGarbage {
   hold(blobs: readonly BodyBlob[]): () => void {
     const id = blobs[0]?.id;
     if (id === undefined) return nothing;
-    this.held.set(id, (this.held.get(id) ?? 0) + 1);
-    return () => {
-      const left = (this.held.get(id) ?? 1) - 1;
-      if (left === 0) this.held.delete(id);
-      else this.held.set(id, left);
-    };
+    this.held.add(id, 1);
+    return () => this.held.add(id, -1);
   }
 
   async close(): Promise<void> {

@@ -1,5 +1,5 @@
-/** Tells the other API nodes to drop a changed account or container from their caches, before the change is acknowledged. */
-import type { Clock } from '#common';
+/** Tells the other workers and API nodes to drop a changed account or container from their caches, before the change is acknowledged. */
+import type { Clock, ThreadCalls } from '#common';
 
 export interface Invalidation {
   readonly account: string;
@@ -14,11 +14,15 @@ export class CacheInvalidations {
   private readonly clock: Clock;
   private readonly cacheMs: number;
   private readonly listeners: ((invalidation: Invalidation) => void)[] = [];
+  private readonly threads: ThreadCalls | undefined;
   private send: SendInvalidation | undefined;
 
-  constructor(clock: Clock, cacheMs: number) {
+  constructor(clock: Clock, cacheMs: number, threads?: ThreadCalls) {
     this.clock = clock;
     this.cacheMs = cacheMs;
+    this.threads = threads;
+    threads?.offer('invalidate', (one: Invalidation) => this.apply(one));
+    threads?.offer('announce', (one: Invalidation) => this.tellNodes(one));
   }
 
   /** Without a transport, other API nodes see a change when their cache entry expires. */
@@ -30,12 +34,25 @@ export class CacheInvalidations {
     this.listeners.push(listener);
   }
 
-  receive(invalidation: Invalidation): void {
-    for (const listener of this.listeners) listener(invalidation);
+  /** From another API node. Resolves when every worker has it. */
+  async receive(invalidation: Invalidation): Promise<void> {
+    if (this.threads === undefined) this.apply(invalidation);
+    else await this.threads.callAll('invalidate', [invalidation]);
   }
 
   /** True if all have it. A silent node is waited for only until its cache entry has expired anyway. */
   async announce(invalidation: Invalidation): Promise<boolean> {
+    if (this.threads === undefined) return await this.tellNodes(invalidation);
+    // Only the main thread is linked to the other nodes.
+    const told = this.threads.call<boolean>(0, 'announce', [invalidation]);
+    return (await Promise.all([told, this.receive(invalidation)]))[0];
+  }
+
+  private apply(invalidation: Invalidation): void {
+    for (const listener of this.listeners) listener(invalidation);
+  }
+
+  private async tellNodes(invalidation: Invalidation): Promise<boolean> {
     if (this.send === undefined) return false;
     const expired = Promise.withResolvers<boolean>();
     const timer = this.clock.after(this.cacheMs, () => expired.resolve(false));

@@ -8,12 +8,18 @@ import { type ImportHost, importDuty, isImporting, sourceFailure } from './impor
 import type { ImportingService } from './importing-service.ts';
 import type { Imports } from './imports.ts';
 
+interface ImportOptions {
+  readonly loadHost: (() => Promise<ImportHost>) | undefined;
+  /** One worker of a process looks for imports that nobody runs. */
+  readonly resumes: boolean;
+}
+
 const pollMs = 3_000;
 
 export function withImports(
   context: ObjectContext,
   local: Omit<ObjectService, 'imports'>,
-  loadHost: (() => Promise<ImportHost>) | undefined,
+  { loadHost, resumes }: ImportOptions,
 ): ObjectService {
   let loaded: Promise<Imports> | undefined;
   const imports = async (): Promise<Imports> => {
@@ -49,8 +55,12 @@ export function withImports(
     return 'idle' as const;
   };
   const worker: RunningWorker | undefined =
-    loadHost &&
-    startWorker({ name: 'container import', step }, { ...context, restRatio: 0, idleMs: pollMs });
+    loadHost !== undefined && resumes
+      ? startWorker(
+          { name: 'container import', step },
+          { ...context, restRatio: 0, idleMs: pollMs },
+        )
+      : undefined;
 
   return {
     ...local,

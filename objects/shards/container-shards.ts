@@ -35,20 +35,28 @@ export interface ContainerShards {
   readonly watch: BackgroundWork;
 }
 
-export interface ContainerShardsParts extends Omit<MoverParts, 'mark'>, Omit<KeeperParts, 'mover'> {
+export interface ContainerShardsParts
+  extends Omit<MoverParts, 'mark'>,
+    Omit<KeeperParts, 'mover' | 'slices'> {
   readonly maps: ShardMaps;
+  readonly workers: number;
 }
 
 export function createContainerShards(
   parts: ContainerShardsParts,
 ): ContainerShards & Pick<ShardKeeper, 'noteWrite' | 'noteRequest'> {
-  const { tables, maps } = parts;
+  const { tables, maps, epochs, workers } = parts;
+  // The releases without slices are those without epochs, and cannot join once epochs were enabled.
+  const slices = () => (epochs.wasEnabled ? workers : 1);
+  const learnOfEpochs = async () => {
+    if (workers > 1 && !epochs.wasEnabled && (await epochs.isEnabled())) epochs.wasEnabled = true;
+  };
   const mover = new ShardMover({ ...parts, mark: (row) => markSpread(tables, row) });
-  const keeper = new ShardKeeper({ ...parts, mover });
+  const keeper = new ShardKeeper({ ...parts, mover, slices });
   return {
     show: async (container) => stateOf(await keeper.find(container)),
     spread: async (container, shards) =>
-      stateOf(await keeper.want(container, layoutOf(shards, shards > 1 ? parts.slices() : 1))),
+      stateOf(await keeper.want(container, layoutOf(shards, shards > 1 ? slices() : 1))),
     moving: async () => {
       const states: ShardState[] = [];
       for await (const row of keeper.all()) {
@@ -61,7 +69,8 @@ export function createContainerShards(
     work: {
       name: 'container-shards',
       step: async (signal) => {
-        await parts.epochs.publish();
+        await epochs.publish();
+        await learnOfEpochs();
         return await keeper.step(signal, (id) => maps.placeOf(id));
       },
       get lastError() {
@@ -71,6 +80,7 @@ export function createContainerShards(
     watch: {
       name: 'container-load',
       step: async () => {
+        await learnOfEpochs();
         await keeper.watch((id) => maps.placeOf(id));
         return 'idle';
       },

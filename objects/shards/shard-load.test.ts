@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, memoryThreads, seededRandom, silentLogger, VirtualClock } from '#common';
 import { sliceOfPartition } from '#wire';
-import { createObjectService } from '../create-service.ts';
+import { createObjectService, type ObjectWorkers } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
 import { planSpread } from './shard-load.ts';
@@ -13,8 +13,8 @@ const roundSeconds = 4;
 async function machine(slices: number, settings = {}) {
   const cluster = createMemoryCluster(seededRandom(1));
   const clock = new VirtualClock(1_700_000_000_000_000);
-  const state = { slices, used: new Set<number>() };
-  const open = (seed: number) =>
+  const state = { used: new Set<number>() };
+  const open = (seed: number, workers?: ObjectWorkers) =>
     createObjectService({
       ...cluster,
       tables: {
@@ -27,10 +27,20 @@ async function machine(slices: number, settings = {}) {
       clock,
       log: silentLogger,
       random: seededRandom(seed),
-      slices: () => state.slices,
+      workers,
       settings: { ...defaultsOf(objectSettings), ...settings },
     });
-  const [main, worker] = [open(1), open(2)];
+  const start = (count: number) => {
+    const blobHolds = new Int32Array(16);
+    const [main = open(1), worker = open(2)] = (count === 1 ? [] : memoryThreads(count)).map(
+      (threads) => open(10 * count + threads.self, { threads, blobHolds }),
+    );
+    return { main, worker };
+  };
+  let { main, worker } = start(slices);
+  const restart = (count: number) => {
+    ({ main, worker } = start(count));
+  };
   await main.containers.create({ account: 'AUTH_k', name: 'photos' });
   const photos = () => worker.containers.open('AUTH_k', 'photos');
   let written = 0;
@@ -48,20 +58,20 @@ async function machine(slices: number, settings = {}) {
     expect((await worker.containers.usage(container)).objects).toBe(written);
     return (await main.shards.show(container)).shards;
   };
-  return { state, clock, run };
+  return { state, clock, run, restart };
 }
 
 test('a busy container gets a shard for each worker, keeps them when idle, and follows more workers', async () => {
-  const { state, clock, run } = await machine(3);
+  const { state, clock, run, restart } = await machine(3);
   expect(await run(4, 40)).toBe(1);
   expect(await run(3, 80)).toBe(3);
   expect([...state.used].sort()).toEqual([0, 1, 2]);
-  state.slices = 8;
-  expect(await run(3, 80)).toBe(8);
+  restart(8);
+  expect(await run(4, 80)).toBe(8);
   expect(state.used.size).toBe(8);
-  state.slices = 2;
+  restart(2);
   await clock.advance(700_000);
-  expect(await run(3, 80)).toBe(8);
+  expect(await run(4, 80)).toBe(8);
 });
 
 test.each([

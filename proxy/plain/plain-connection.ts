@@ -29,6 +29,7 @@ export interface Asked extends Omit<Exchange, 'transactionId' | 'startedMs'> {
 
 /** Where its answer goes. */
 export interface Way {
+  readonly socket: Socket;
   /** `isLast`: the connection ends with it. */
   send(reply: Reply, isLast: boolean): Promise<unknown> | undefined;
   /** There is no answer, or no end to it. */
@@ -51,7 +52,7 @@ const keepAliveSpareMs = 1_000;
 
 export class PlainConnection implements Way {
   private readonly parts: PlainParts;
-  private readonly socket: Socket;
+  readonly socket: Socket;
   private readonly secure: boolean;
   private readonly stopReading: () => void;
   /** The part of a body's chunk that the socket reads into next. It stays lent until then, even if the request has ended. */

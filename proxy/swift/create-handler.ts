@@ -67,7 +67,7 @@ export const swiftOperations: Readonly<Record<string, readonly string[]>> = {
 
 export type SwiftHandlerOptions = Pick<
   SwiftServices,
-  'objects' | 'authenticator' | 'clock' | 'log' | 'settings' | 'swift'
+  'objects' | 'authenticator' | 'clock' | 'log' | 'settings' | 'swift' | 'threads'
 > & { readonly log: Logger };
 
 function servicesOf(options: SwiftHandlerOptions): SwiftServices {

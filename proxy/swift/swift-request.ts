@@ -1,5 +1,5 @@
 /** What the operations of the dialect are given. */
-import type { Clock, Logger } from '#common';
+import type { Clock, Logger, ThreadCalls } from '#common';
 import type { Container, ObjectService } from '#objects';
 import type { AccessRules, Caller } from '../access/caller.ts';
 import type { Authenticator } from '../authenticator.ts';
@@ -10,6 +10,8 @@ import type { SwiftSettings } from './settings.ts';
 import type { Query, SwiftPath } from './swift-path.ts';
 
 export interface SwiftServices {
+  /** Where the process has several workers. */
+  readonly threads?: ThreadCalls | undefined;
   readonly objects: ObjectService;
   readonly authenticator: Authenticator;
   readonly clock: Clock;

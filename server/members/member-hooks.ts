@@ -28,7 +28,8 @@ export interface DataPlaneInternals {
 
 /** The lease under which a member may answer from its copy of identity. */
 export interface IdentityLease {
-  isCurrent(): boolean;
+  /** `forMs`: and will be for so long without another heartbeat. */
+  isCurrent(forMs?: number): boolean;
   confirm(): Promise<void>;
 }
 

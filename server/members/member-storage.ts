@@ -3,16 +3,16 @@
  * it adopts it when the record has it, and refuses clients of older maps once the controller has seen all members adopt it.
  */
 import * as fs from 'node:fs';
-import { systemClock, type Undo } from '#common';
+import type { Undo } from '#common';
 import { decodeMap, encodeMap } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/data-folder';
 import { deviceName } from '#membership/device-ids';
 import type { Told } from '#membership/membership';
 import type { MemberDevice } from '#membership/record/cluster-record';
 import { notTheController } from '#membership/record/replicated-record';
-import { serveDevices } from '#wire';
 import { unlessLate } from '../planes/unless-late.ts';
 import { addressOf } from '../ports.ts';
+import { serveFromWorkers } from '../workers/device-workers.ts';
 import type { MemberCore } from './member-core.ts';
 
 interface MapCalls {
@@ -30,24 +30,21 @@ export async function openMemberStorage(
   opened: Undo,
 ): Promise<void> {
   const { membership, mesh, record } = core;
-  const { clusterId, settings, random, log } = core.context;
+  const { log } = core.context;
   const epochs = { current: membership.map.epoch, least: membership.map.epoch };
-  const server = await serveDevices({
+  const address = addressOf(mesh.self, 'storage');
+  const served = {
     devices: membership.local,
-    address: addressOf(mesh.self, 'storage'),
+    address,
     tls: core.certificate.tls,
-    cluster: clusterId,
     ringEpochs: epochs,
-    settings: settings.wire,
-    clock: systemClock,
-    random,
-    log,
-  });
-  opened.add(() => server.close());
+  };
+  const endStale = await serveFromWorkers(served, core.context, opened);
   const adopt = async () => {
     const { map } = record.value;
     if (map.epoch > membership.map.epoch) await membership.adopt(decodeMap(map, 'ring/record'));
     epochs.current = membership.map.epoch;
+    await endStale();
     return epochs.current;
   };
   const fence = async (epoch: number) => {
@@ -55,7 +52,7 @@ export async function openMemberStorage(
     const least = Math.min(epoch, membership.map.epoch);
     epochs.least = Math.max(epochs.least, least);
     epochs.current = membership.map.epoch;
-    server.endStale();
+    await endStale();
     return epochs.least;
   };
   mesh.offer<MapCalls>('map', { adopt, fence });

@@ -1,5 +1,5 @@
 /** The data plane's part of the operator's overview: the history, and the calls that forecast a failure or a join. */
-import { Counter, startWorker, systemClock, systemDisk, type Undo } from '#common';
+import { Counter, type Metrics, startWorker, systemClock, systemDisk, type Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import type { Membership } from '#membership/membership';
 import type { CodingPolicy, ObjectService } from '#objects';
@@ -24,6 +24,8 @@ export interface OverviewParts {
   readonly policies: readonly CodingPolicy[];
   readonly traffic: TrafficCounts;
   status(): Promise<CloudStatus>;
+  /** Of all workers. */
+  allMetrics(): Promise<Metrics>;
 }
 
 export interface Overview {
@@ -56,7 +58,7 @@ export async function openOverview(
     disk: systemDisk,
     clock,
     log,
-    reading: async () => ({ run, counts: await readCounters(metrics) }),
+    reading: async () => ({ run, counts: await readCounters(await parts.allMetrics()) }),
     usedBytes: async () => capacityOf(membership.map.ring, await deviceLines(parts), []).usedBytes,
   });
   await recorder.load();

@@ -91,8 +91,9 @@ export class Planes {
     meterControlPlane(this.process, () => this.member, context);
   }
 
-  async open(given: PlanesParts): Promise<ApiNode> {
-    const { context, opened, process } = this;
+  /** `context` has the workers, which start while the child loads. */
+  async open(given: PlanesParts, context: RoleContext): Promise<ApiNode> {
+    const { opened, process } = this;
     const { folder, supervisor, isMember } = this.options;
     const { place, only, salt, pid, preparesMachine } = given;
     const sockets = socketsOf(folder);

@@ -10,7 +10,7 @@ import {
 import { systemClock, systemDisk, type Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import type { Authenticator, Identity } from '#proxy';
-import type { MemberSlot } from '../members/member-hooks.ts';
+import type { IdentityLease } from '../members/member-hooks.ts';
 import type { RoleContext } from './context.ts';
 
 /** Administrators of the whole cloud: the `admin` role on the system or on the project `admin`, or on this region's former one if a join renamed it. */
@@ -24,7 +24,7 @@ export const identityFiles = (folder: DataFolder) => ({
 
 /** The data plane's authenticator, which answers from its copy of identity. */
 export function followIdentity(
-  { folder, members }: { readonly folder: DataFolder; readonly members?: MemberSlot },
+  { folder, lease }: { readonly folder: DataFolder; lease(): IdentityLease | undefined },
   source: () => IdentitySource,
   { settings, random, log }: RoleContext,
   opened: Undo,
@@ -32,6 +32,7 @@ export function followIdentity(
   readonly authenticator: Authenticator;
   readonly identity: ObjectIdentity;
   changed(): Promise<void>;
+  forget(): void;
 } {
   const follower = new IdentityFollower({
     ...identityFiles(folder),
@@ -41,7 +42,7 @@ export function followIdentity(
     disk: systemDisk,
     clock: systemClock,
     verifiedMax: settings.identity.verifiedTokensMax,
-    lease: () => members?.hooks()?.lease,
+    lease,
     isShared: settings.state.url !== '',
   });
   opened.add(() => follower.close());
@@ -49,6 +50,7 @@ export function followIdentity(
     authenticator: { ...adaptIdentity(follower), isCurrent: () => follower.isCurrent() },
     identity: follower,
     changed: () => follower.changed(),
+    forget: () => follower.forget(),
   };
 }
 

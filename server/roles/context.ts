@@ -1,6 +1,7 @@
 /** What every role is handed. */
 import type { Logger, Metrics, Random, WorkHealth } from '#common';
 import type { Settings } from '../settings.ts';
+import type { WorkerThreads } from '../workers/worker-threads.ts';
 
 /** Of a cloud's first machine, and of every control plane under `pileus up`. */
 export const firstProcessName = 'pileus';
@@ -15,4 +16,6 @@ export interface RoleContext {
   readonly metrics: Metrics;
   /** Background work of this process that keeps failing. */
   readonly work: WorkHealth;
+  /** In the main thread of a process that has several workers. */
+  readonly workers?: WorkerThreads | undefined;
 }

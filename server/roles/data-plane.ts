@@ -5,11 +5,10 @@
 
 import assert from 'node:assert/strict';
 import { trustedProxiesOf } from '#cloud/api/settings';
-import { type Cluster, createCluster } from '#cluster';
+import type { Cluster } from '#cluster';
 import { isFailure, systemClock, type Undo } from '#common';
 import { ensureClusterCa, keepRenewed, nbdCertificates } from '#membership/certificates';
 import { changeIn } from '#membership/change-file';
-import { weightedDevices } from '#membership/code-width';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/data-folder';
 import { DeviceIds } from '#membership/device-ids';
 import { restoredFiles } from '#membership/kept-files';
@@ -17,9 +16,9 @@ import { Links } from '#membership/links';
 import type { Membership } from '#membership/membership';
 import { renewalOf } from '#membership/node-certificate';
 import { RingChange } from '#membership/ring-change';
-import { createObjectService, type ObjectService, parseCodingPolicies } from '#objects';
-import { createS3Server, createSwiftServer, doubtfulS3Documents, TrafficCounts } from '#proxy';
-import type { DeviceService } from '#wire';
+import { type ObjectService, parseCodingPolicies } from '#objects';
+import { doubtfulS3Documents, TrafficCounts } from '#proxy';
+import type { DeviceService, TlsIdentity } from '#wire';
 import type { Only } from '../cloud-types.ts';
 import { dispatch } from '../control/dispatch.ts';
 import { serveControl } from '../control/server.ts';
@@ -38,6 +37,9 @@ import { lazyRegions } from '../regions/lazy-regions.ts';
 import type { Place } from '../start-check.ts';
 import { watchStatus } from '../status.ts';
 import { meterWork } from '../work-metrics.ts';
+import { type ApiParts, createObjects, openCluster } from '../workers/object-api.ts';
+import { ObjectWorkers } from '../workers/object-workers.ts';
+import { processFailingWork, processMetrics } from '../workers/worker-threads.ts';
 import { listenAdmin } from './admin-listener.ts';
 import { followIdentity } from './authenticator.ts';
 import { containerCalls, startContainerWork } from './calls/container-calls.ts';
@@ -53,7 +55,6 @@ import { openPublicTls, type PublicTls } from './public-tls.ts';
 import { openReplicator } from './replicator.ts';
 import { blobHolds } from './volumes/blob-holds.ts';
 import { clusterTraits } from './volumes/cluster-traits.ts';
-import { replicationTargets } from './volumes/replication-targets.ts';
 import type { KeySources } from './volumes/volume-keys.ts';
 
 export interface DataPlaneParts {
@@ -69,6 +70,8 @@ export interface DataPlaneParts {
   readonly soleCoordinator: boolean;
   /** Of an API node that follows a controller: that one runs a release without this ability. */
   readonly controllerLacks?: (ability: string) => boolean;
+  /** For connections to other nodes; renewed in place. */
+  readonly nodeTls: TlsIdentity;
   /** This process's certificate, where somebody has prepared one. */
   readonly tls?: PublicTls;
   readonly supervisor?: Supervisor;
@@ -98,24 +101,19 @@ export async function openDataPlane(
 ): Promise<OpenedDataPlane> {
   const { folder, place, membership, salt } = parts;
   const { settings, random, log, metrics } = context;
-  const common = { clock: systemClock, random, log, metrics };
-  const cluster = createCluster({
-    ring: membership.view,
-    devices: membership.devices,
-    salt,
-    coordinator: random.bytes(4).readUInt32BE(),
-    settings: settings.cluster,
-    ...common,
-  });
-  opened.add(() => cluster.close());
+  const api = { ...parts, workers: context.workers };
+  const cluster = openCluster(api, context, opened);
   const member = () => parts.members?.hooks();
+  const lease = () => member()?.lease;
+  const workers = new ObjectWorkers({ ...parts, control, lease }, context);
+  await workers.open(opened);
   const isPaused = () => !(member()?.runsClusterWork() ?? !membership.isMember);
   const replicator = await openReplicator(
     { folder, membership, cluster, isPaused },
     context,
     opened,
   );
-  membership.followedBy([cluster, replicator]);
+  membership.followedBy([cluster, workers, replicator]);
   const change = new RingChange({
     kept: changeIn(folder),
     membership,
@@ -133,17 +131,19 @@ export async function openDataPlane(
   const endpoints = endpointsAt(place, settings.api);
   const warnings = await addressWarnings(place.host, settings.api);
   const links = new Links(membership, log);
-  const objects = openObjects({ ...parts, cluster, links }, context, opened);
+  const objects = openObjects({ ...api, cluster, links }, context);
+  opened.add(() => workers.closeObjects(objects));
+  startContainerWork(objects, { clock: systemClock, log, metrics }, opened);
   const keySources = keySourcesOf({ tables: cluster.tables, secret: salt, random }, control);
   const holds = blobHolds(objects, () => control().serviceProject());
   const traits = clusterTraits(parts, links);
   const gatewayParts = { folder, cluster, keySources, holds, traits };
   const gateway = await openGateway(gatewayParts, context, opened);
-  membership.followedBy([cluster, replicator, gateway]);
+  membership.followedBy([cluster, workers, replicator, gateway]);
   gateway.askWhere((host, disk) => control().isDiskAt(host, disk));
   const policies = parseCodingPolicies(settings.proxy.erasurePolicies);
   const failingWork = async () => [
-    ...context.work.failing().map((work) => ({ ...work, node: context.name })),
+    ...(await processFailingWork(context)).map((work) => ({ ...work, node: context.name })),
     ...links.work.failing(),
     ...(await control().failingWork()),
   ];
@@ -204,7 +204,20 @@ export async function openDataPlane(
     shareFiles: async () => member()?.shareFiles(),
   };
   const traffic = new TrafficCounts();
-  const overviewParts = { folder, membership, replicator, objects, policies, traffic, status };
+  const allMetrics = async () => {
+    await workers.collectTraffic(traffic);
+    return await processMetrics(context);
+  };
+  const overviewParts = {
+    folder,
+    membership,
+    replicator,
+    objects,
+    policies,
+    traffic,
+    status,
+    allMetrics,
+  };
   const overview = await openOverview(overviewParts, context, opened);
   const calls = {
     status: () => status(),
@@ -245,7 +258,12 @@ export async function openDataPlane(
       admit: (socket) => admit(socket, nodeParts),
     },
   });
-  const { authenticator, identity, changed } = followIdentity(parts, control, context, opened);
+  const { authenticator, identity, changed } = followIdentity(
+    { folder, lease },
+    control,
+    context,
+    opened,
+  );
   let listeners: Pick<DataPlane, 'swift' | 's3'> | undefined;
   const listening = () => {
     assert(listeners !== undefined, 'S3 and Swift listen before the API port does');
@@ -277,14 +295,18 @@ export async function openDataPlane(
       s3: (...call) => listening().s3(...call),
       hosts: { listen: () => hosts.listen(), dismiss: async (name) => hosts.dismiss(name) },
       doubtfulS3Documents: (...call) => doubtfulS3Documents(objects, ...call),
-      identityChanged: changed,
-      takeTraffic: async () => traffic.take(),
+      identityChanged: async () => {
+        await Promise.all([workers.identityChanged(), changed()]);
+      },
+      takeTraffic: async () => {
+        await workers.collectTraffic(traffic);
+        return traffic.take();
+      },
     },
     listenForObjects: async () => {
       const stored = (account: string) => control().stored(account);
-      const foreignStores = replicationTargets(folder.path('replication-targets.yaml'));
-      const served = { objects, foreignStores, authenticator, stored, traffic, isPaused };
-      listeners = await listenForObjects({ place, salt, tls, served }, context, opened);
+      const served = { objects, authenticator, stored, traffic, isPaused };
+      listeners = await workers.listen({ folder, place, salt, tls: tls?.tls, served }, opened);
     },
     listenForVolumes: async () => {
       keep(await gateway.listen(place, certificates));
@@ -299,7 +321,7 @@ export async function openDataPlane(
       const both = {
         contentType: metrics.contentType,
         metrics: async () =>
-          (await Promise.all([metrics.metrics(), control().metrics()])).join('\n'),
+          (await Promise.all([(await allMetrics()).metrics(), control().metrics()])).join('\n'),
       };
       keep(
         await listenAdmin(addressOf(place, 'admin'), {
@@ -341,24 +363,12 @@ function keySourcesOf(store: StoredKeysParts, control: () => ControlPlane): KeyS
 }
 
 function openObjects(
-  parts: DataPlaneParts & { readonly cluster: Cluster; readonly links: Links },
-  { settings, random, log, metrics }: RoleContext,
-  opened: Undo,
+  parts: DataPlaneParts & ApiParts & { readonly cluster: Cluster; readonly links: Links },
+  context: RoleContext,
 ): ObjectService {
-  const { cluster, links, membership } = parts;
-  const common = { clock: systemClock, random, log, metrics };
-  const objects: ObjectService = createObjectService({
-    tables: cluster.tables,
-    blobs: cluster.blobs,
-    feed: { open: cluster.openFeed },
-    importHost: async () => {
-      const { importHost } = await import('../import/import-host.ts');
-      const path = parts.folder.path('import-sources.yaml');
-      return importHost({ path, objects, swift: settings.swift, clock: systemClock });
-    },
-    settings: settings.proxy,
-    soleCoordinator: parts.soleCoordinator,
-    secret: parts.salt,
+  const { links, membership, soleCoordinator } = parts;
+  const peers = {
+    soleCoordinator,
     withoutShards: () =>
       // The controller alone knows what the others can do.
       membership.isFollower && !membership.isMember
@@ -371,49 +381,8 @@ function openObjects(
         : links.apiNodesWithout('version-heads'),
     withoutEpochs: () =>
       membership.isFollower ? undefined : links.nodesWithout('container-epochs'),
-    deviceCount: () => weightedDevices(membership.view),
-    ...common,
-  });
-  links.needsEpochs = objects.usesEpochs;
-  opened.add(() => objects.close());
-  startContainerWork(objects, common, opened);
-  return objects;
-}
-
-interface ObjectListenerParts extends Pick<DataPlaneParts, 'place' | 'salt'> {
-  readonly tls: DataPlane['tls'];
-  readonly served: Pick<
-    Parameters<typeof createS3Server>[0],
-    'objects' | 'foreignStores' | 'authenticator' | 'stored' | 'traffic' | 'isPaused'
-  >;
-}
-
-async function listenForObjects(
-  { place, salt, tls, served }: ObjectListenerParts,
-  { settings, random, log, metrics }: RoleContext,
-  opened: Undo,
-): Promise<Pick<DataPlane, 'swift' | 's3'>> {
-  const common = {
-    clock: systemClock,
-    random,
-    log,
-    metrics,
-    proxies: trustedProxiesOf(settings.api),
-    ...(tls && { tls: tls.tls }),
   };
-  const shared = { ...served, ...common, settings: settings.proxy };
-  const s3 = await createS3Server({
-    ...shared,
-    address: addressOf(place, 's3'),
-    s3: settings.s3,
-    secret: salt,
-  });
-  opened.add(() => s3.close());
-  const swift = await createSwiftServer({
-    ...shared,
-    address: addressOf(place, 'swift'),
-    swift: settings.swift,
-  });
-  opened.add(() => swift.close());
-  return { swift: swift.serve, s3: s3.serve };
+  const objects = createObjects(parts, peers, context);
+  links.needsEpochs = objects.usesEpochs;
+  return objects;
 }

@@ -11,7 +11,7 @@ import {
   type Metrics,
   type Random,
   randomHex,
-  systemClock,
+  soleThread,
   systemDisk,
 } from '#common';
 import { type ClusterMap, loadMap, saveMap, viewOf } from '#membership/cluster-map';
@@ -20,10 +20,11 @@ import { deviceName } from '#membership/device-ids';
 import { writeDevicesInUse } from '#membership/devices-in-use';
 import { copyMap, disksInUse } from '#membership/map-copies';
 import { buildRing, decodeRingFile, parseRingSpec, type RingSpec } from '#ring';
-import { type DeviceStore, openDevice } from '#storage-node';
+import { type DeviceStore, openSlices, type WholeDevice, type WorkerStores } from '#storage-node';
 import type { DeviceService } from '#wire';
 import type { Settings } from '../settings.ts';
 import type { StartChoice } from '../start-check.ts';
+import { createStores, isReplicated, openStore } from '../workers/create-stores.ts';
 
 /** A cluster on one machine: each device a zone of its own, so that replicas never share one. */
 function embeddedSpec(
@@ -76,6 +77,7 @@ export interface DeviceContext {
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
+  readonly workers?: { readonly stores: WorkerStores } | undefined;
 }
 
 /** A device of this process, which is closed with it. */
@@ -137,31 +139,32 @@ async function openOne(
   id: number,
   context: DeviceContext,
   mark: string | undefined,
-): Promise<DeviceStore> {
+): Promise<WholeDevice> {
   const path = folder.path('devices', deviceName(id));
   await systemDisk.makeDirectory(path);
-  const hasPeers = () => isReplicated(loadMap(folder));
-  return openDevice({
+  const hasPeers = isReplicated(loadMap(folder));
+  const place = {
+    device: id,
+    store: 0,
     folder: path,
     deviceId: identityOf(context.clusterId, id),
     clusterId: context.clusterId,
     // With one copy of everything there is nobody to refill it from.
-    replaced: mark !== undefined && hasPeers(),
-    hasPeers,
+    replaced: mark !== undefined && hasPeers,
     newMark: randomHex(context.random, 16),
     ...(mark === undefined || mark === '' ? {} : { mark }),
-    settings: context.settings.storage,
+  };
+  const stores = context.workers?.stores ?? createStores(soleThread(), folder, context);
+  const log = context.log.child({ room: 'storage', device: deviceName(id) });
+  const first = await openStore(folder, place, context);
+  return await openSlices(first, {
+    device: id,
+    folder: path,
+    stores,
+    hasPeers,
+    log,
     disk: systemDisk,
-    clock: systemClock,
-    random: context.random,
-    log: context.log.child({ room: 'storage', device: deviceName(id) }),
-    metrics: context.metrics,
   });
-}
-
-/** By the ring, since `cloud.replicas` only shapes the first one. A node that has no map yet assumes replicas. */
-function isReplicated(map: ClusterMap | undefined): boolean {
-  return map === undefined || Math.max(map.ring.replicaCount, map.next?.replicaCount ?? 0) > 1;
 }
 
 /** A disk mounted in another's place, or another cluster's, is noticed by this. */

@@ -1,27 +1,35 @@
-/** How the controller reaches storage nodes on other machines: by the node protocol, with a certificate of its own. */
+/** How an API node reaches storage nodes: by the node protocol, over TLS or a unix socket of this machine. */
 import { systemClock, type Undo } from '#common';
 import { ensureCertificate, keepRenewed } from '#membership/certificates';
 import type { ClusterNode } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/data-folder';
-import { connectNode, type NodeClient } from '#wire';
+import { connectNode, type NodeClient, type TlsIdentity } from '#wire';
 import type { RoleContext } from './context.ts';
+import { fitsSocket, nearbyAt } from './node-socket.ts';
 
-export async function nodeConnections(
+/** For a cloud of `pileus up`. It is renewed in place. */
+export async function openControllerCertificate(
   folder: DataFolder,
   context: RoleContext,
   opened: Undo,
-): Promise<(node: ClusterNode, ringEpoch: number) => NodeClient> {
-  const { settings, random, log, clusterId } = context;
+): Promise<TlsIdentity> {
   const renew = () =>
     ensureCertificate(folder, { file: 'controller', name: 'controller' }, context);
-  const tls = keepRenewed(await renew(), { renew, log }, opened);
-  return ({ host, port }, ringEpoch) =>
+  return keepRenewed(await renew(), { renew, log: context.log }, opened);
+}
+
+export function connectNodes(
+  { tls, salt }: { readonly tls: TlsIdentity; readonly salt: Buffer },
+  { settings, random, log, clusterId, name }: RoleContext,
+): (node: ClusterNode, ringEpoch: number) => NodeClient {
+  return ({ socket, host, port }, ringEpoch) =>
     connectNode({
+      ...(socket !== undefined && fitsSocket(socket) ? { nearby: nearbyAt(socket, salt) } : {}),
       address: { host, port },
       tls,
       ringEpoch,
       cluster: clusterId,
-      client: context.name,
+      client: name,
       settings: settings.wire,
       clock: systemClock,
       random,

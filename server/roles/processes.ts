@@ -19,16 +19,19 @@ import { Membership } from '#membership/membership';
 import { openNodeCertificate, readNodeCertificate } from '#membership/node-certificate';
 import { type ClusterPort, stayLinked } from '#membership/node-link';
 import { decodeRingFile } from '#ring';
-import { connectNode, type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
+import { type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
 import { prepareChecksums } from '../checksums/prepare-checksums.ts';
 import { firstSignal } from '../first-signal.ts';
 import { watchIdleMemory } from '../idle-memory.ts';
 import { addressOf, portOf } from '../ports.ts';
 import { tellReady } from '../start-steps.ts';
+import { serveFromWorkers } from '../workers/device-workers.ts';
+import { startWorkers } from '../workers/worker-threads.ts';
 import type { RoleContext } from './context.ts';
 import { closeDevices } from './devices.ts';
 import { openNode } from './node.ts';
 import type { NodeConfig } from './node-config.ts';
+import { connectNodes } from './node-connections.ts';
 import { fitsSocket, nearbyAt, nodeSocketName } from './node-socket.ts';
 
 type Say = (line: string) => void;
@@ -105,13 +108,14 @@ async function live(
 
 export function runStorage(config: NodeConfig, say: Say): Promise<void> {
   return live(config, say, async (opened) => {
-    const context = contextOf(config);
     const folder = dataFolder(config.data);
+    const machine = { folder, devices: Math.max(1, config.devices.length) };
+    const context = await startWorkers(contextOf(config), machine, opened);
     const node = await openNode(folder, config, context);
     opened.add(() => closeDevices(node.devices));
     const { devices, epochs } = node;
     const { settings, log } = context;
-    const servers: DeviceServer[] = [];
+    let nearby: DeviceServer | undefined;
     const shared = {
       devices,
       ringEpochs: epochs,
@@ -124,21 +128,20 @@ export function runStorage(config: NodeConfig, say: Say): Promise<void> {
     const path = join(config.data, 'run', nodeSocketName);
     // First, so that who finds the port finds the socket as well and does not pay for TLS.
     if (settings.wire.transport !== 'grpc' && fitsSocket(path) && hasSalt(config)) {
-      const nearby = await serveDevices({ ...shared, ...nearbyAt(path, saltOf(config)) });
-      servers.push(nearby);
-      opened.add(() => nearby.close());
+      nearby = await serveDevices({ ...shared, ...nearbyAt(path, saltOf(config)) });
+      opened.add(() => nearby?.close());
     }
     const address = { host: config.host, port: config.port };
     const { controller, name, secrets } = config;
     const controllers = () => [...(controller ? [controller] : []), ...(node.map()?.members ?? [])];
     const tls = openNodeCertificate({ ...context, secrets, controllers }, opened);
-    const server = await serveDevices({ ...shared, address, tls });
-    servers.push(server);
-    opened.add(() => server.close());
+    const served = { devices, address, tls, ringEpochs: epochs };
+    const endStale = await serveFromWorkers(served, context, opened);
     if (controller === undefined) return;
     const takeUp = async (map: ClusterMap) => {
       await node.takeUp(map);
-      for (const one of servers) one.endStale();
+      nearby?.endStale();
+      await endStale();
       return epochs.current;
     };
     stayLinked(
@@ -152,7 +155,8 @@ export function runApiNode(config: NodeConfig, say: Say): Promise<void> {
   return live(config, say, async (opened) => {
     // With it come all services, which a storage process should neither load nor keep in memory.
     const { openApiNode } = await import('./api-node.ts');
-    const context = contextOf(config);
+    const folder = dataFolder(config.data);
+    const context = await startWorkers(contextOf(config), { folder, devices: 0 }, opened);
     const salt = saltOf(config);
     const place = { host: config.host, portBase: config.port };
     const controller = controllerOf(config);
@@ -180,7 +184,8 @@ export function runApiNode(config: NodeConfig, say: Say): Promise<void> {
     }
     await openApiNode(
       {
-        folder: dataFolder(config.data),
+        folder,
+        nodeTls: tls,
         place,
         membership,
         salt,
@@ -223,18 +228,6 @@ function membershipOf(
     log: context.log,
     isFollower,
     keep: (next) => saveMap(folder, next),
-    connect: ({ socket, host, port }, ringEpoch) =>
-      connectNode({
-        ...(socket !== undefined && fitsSocket(socket) ? { nearby: nearbyAt(socket, salt) } : {}),
-        address: { host, port },
-        tls,
-        ringEpoch,
-        cluster: clusterId,
-        client: config.name,
-        settings: context.settings.wire,
-        clock: systemClock,
-        random: context.random,
-        log: context.log,
-      }),
+    connect: connectNodes({ tls, salt }, context),
   });
 }

@@ -186,21 +186,22 @@ export function scratchFolder(name: string): string {
   return fs.mkdtempSync(join(tmpdir(), `pileus-${name}-`));
 }
 
+export const testWorkers = Number(process.env.PILEUS_TEST_WORKERS ?? 1);
+
 /** Building and registering the guest image is work that tests of other things should not wait beside. */
 const withoutGuest = 'image:\n  guest: false\n';
 
 /**
  * Passwords are hashed at the least cost, unless a test says otherwise: clients log in again and again, at 0.1 s of processor time each.
- * With `PILEUS_TEST_HTTP_WORKER=1` an HTTP worker takes the connections of Swift and S3.
+ * A cloud has one worker on any machine, or `PILEUS_TEST_WORKERS`.
  */
 function forTests(settings: string, portBase: number): string {
-  const { identity, network, proxy, ...others } = parse(settings) ?? {};
-  const workers = process.env.PILEUS_TEST_HTTP_WORKER === '1' ? { httpWorkersMin: 1 } : {};
+  const { cloud, identity, network, ...others } = parse(settings) ?? {};
   return stringify({
     ...others,
     identity: { passwordCostLog2: 10, ...identity },
     network: { externalRange: publicRangeOf(portBase), ...network },
-    proxy: { ...workers, ...proxy },
+    cloud: { workers: testWorkers, ...cloud },
   });
 }
 

@@ -27,6 +27,7 @@ const entries = [
   'common/work/task-thread.ts',
   'server/failover/managed/copier-main.ts',
   'server/planes/control-plane-main.ts',
+  'server/workers/worker-main.ts',
 ];
 
 const thread = /new URL\('(\.[^']+)\.ts', import\.meta\.url\)/g;

@@ -60,10 +60,15 @@ export class IdentityFollower implements ObjectIdentity {
 
   /** The control plane has changed something. Resolves when that is in force here. */
   async changed(): Promise<void> {
+    this.forget();
+    await this.copy();
+  }
+
+  /** The same without waiting: the next question reads the change. */
+  forget(): void {
     // Lent tokens depend on more than the file.
     this.tellListeners();
     this.lookAgain();
-    await this.copy();
   }
 
   authenticatePassword(projectUser: string, password: string) {

@@ -45,6 +45,8 @@ export interface AccountsOptions {
   readonly secret: Buffer;
   readonly clock: Clock;
   readonly random: Random;
+  /** One counter, where the workers of a process share it. */
+  readonly changes?: Int32Array | undefined;
 }
 
 const idLetters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
@@ -58,17 +60,18 @@ export class Accounts implements AccountKeys {
   private readonly secrets: SecretCipher;
   private readonly known = new Map<
     string,
-    { readonly key: AccessKey | undefined; readonly untilMs: number }
+    { readonly key: AccessKey | undefined; readonly untilMs: number; readonly change: number }
   >();
   /** Accounts whose numbers are noted. */
   private readonly numbered = new Set<string>();
-  /** What was loaded before somebody changed something must not be remembered after it. */
-  private generation = 0;
+  /** What was loaded before somebody changed something must not be used after it. */
+  private readonly changes: Int32Array;
   /** Stops following what identity revokes. */
   readonly close: () => void;
 
   constructor(options: AccountsOptions) {
     this.options = options;
+    this.changes = options.changes ?? new Int32Array(1);
     this.store = new IamStore(options.records);
     this.tokens = new SecretCipher(options.secret, 'session tokens', options.random);
     this.secrets = new SecretCipher(options.secret, 'access keys', options.random);
@@ -93,7 +96,7 @@ export class Accounts implements AccountKeys {
 
   /** A changed user counts at once in this process, in others within seconds. */
   forget(): void {
-    this.generation += 1;
+    Atomics.add(this.changes, 0, 1);
     this.known.clear();
   }
 
@@ -101,12 +104,11 @@ export class Accounts implements AccountKeys {
     if (!/^AKIA[A-Z2-7]{16}$/.test(accessKey)) return undefined;
     const nowMs = this.options.clock.monotonicMs();
     const known = this.known.get(accessKey);
-    if (known !== undefined && known.untilMs > nowMs) return known.key;
-    const { generation } = this;
+    const change = Atomics.load(this.changes, 0);
+    if (known?.change === change && known.untilMs > nowMs) return known.key;
     const key = await this.loadUserKey(accessKey);
     if (this.known.size >= cacheMax) this.known.clear();
-    if (generation === this.generation)
-      this.known.set(accessKey, { key, untilMs: nowMs + cacheMs });
+    this.known.set(accessKey, { key, untilMs: nowMs + cacheMs, change });
     return key;
   }
 

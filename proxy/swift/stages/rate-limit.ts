@@ -48,6 +48,10 @@ export function createRateLimit(services: SwiftServices): SwiftStage | undefined
   const { accountRateMax } = swift;
   if (accountRateMax === 0 && written.length + listed.length + blocked.size === 0) return undefined;
   const book = new RateBook(clock, swift);
+  const { threads } = services;
+  threads?.offer('swift rate', (key: string, rate: number) => book.take(key, rate));
+  const take = (key: string, rate: number) =>
+    threads?.call<number | undefined>(0, 'swift rate', [key, rate]) ?? book.take(key, rate);
 
   const rateOf = async (rates: Rates, request: SwiftRequest): Promise<number | undefined> => {
     const { account, container = '' } = request.path;
@@ -81,7 +85,7 @@ export function createRateLimit(services: SwiftServices): SwiftStage | undefined
     }
     const [key, rate] = await limitOf(request);
     if (!rate) return await next(request);
-    const waitMs = book.take(key, rate);
+    const waitMs = await take(key, rate);
     if (waitMs === undefined) return textReply(498, 'Slow down');
     if (waitMs > 0) await clock.sleep(waitMs);
     return await next(request);

@@ -71,8 +71,8 @@ export class IdentityReplica {
     this.startedMs = parts.clock.monotonicMs();
   }
 
-  isCurrent(): boolean {
-    return this.isConfirmedSince(this.parts.clock.monotonicMs() - leaseMs);
+  isCurrent(forMs = 0): boolean {
+    return this.isConfirmedSince(this.parts.clock.monotonicMs() + forMs - leaseMs);
   }
 
   /** Waits for the lease, so that a short pause fails no request. */

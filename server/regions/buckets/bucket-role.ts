@@ -1,25 +1,32 @@
 /** Runs asynchronous buckets over the link between regions. */
-import type { BucketCalls } from '#objects';
+import type { BucketCalls, RegionLink } from '#objects';
+import { shareRegions } from '../../workers/region-workers.ts';
 import type { RegionRole } from '../region-interfaces.ts';
 
 const service = 'buckets';
 
-export const bucketRole: RegionRole = async ({ regions, objects, control }, opened) => {
+export const bucketRole: RegionRole = async ({ regions, objects, control, context }, opened) => {
+  const link: RegionLink = {
+    self: () => regions.self,
+    peers: () => regions.list(),
+    removed: () => regions.removed(),
+    isReachable: (region) => regions.isReachable(region),
+    call: (region, urgent) => regions.of<BucketCalls>(region, service, { urgent }),
+  };
   const buckets = await objects.joinRegions({
+    link,
     stored: (account) => control().stored(account),
-    link: {
-      self: () => regions.self,
-      peers: () => regions.list(),
-      removed: () => regions.removed(),
-      isReachable: (region) => regions.isReachable(region),
-      call: (region, urgent) => regions.of<BucketCalls>(region, service, { urgent }),
-    },
   });
-  const unfollow = regions.follow(() => void buckets.update(regions.isSender()));
-  opened.add(() => {
+  const share = shareRegions(link, context);
+  const unfollow = regions.follow(() => {
+    void buckets.update(regions.isSender());
+    void share(true);
+  });
+  opened.add(async () => {
     unfollow();
-    return buckets.close();
+    await Promise.all([buckets.close(), share(false)]);
   });
+  await share(true);
   regions.offer(service, (from) => buckets.calls(from));
   regions.addLag(async () => (await buckets.lags()).map((lag) => ({ ...lag, kind: 'bucket' })));
   await buckets.update(regions.isSender());

@@ -88,8 +88,7 @@ describe.each([
         { publicCaFile: machine.file('ca.pem', authority.certificate) },
         ...printed,
       ),
-      cloud: { processes },
-      proxy: { httpWorkersMin: 1 },
+      cloud: { processes, workers: 2 },
       identity: { passwordCostLog2: 10 },
       image: { guest: false },
       compute: { hypervisor: 'fake' },
@@ -181,7 +180,7 @@ describe.each([
     await sh(
       `${aws} s3api put-bucket-policy --bucket bucket --policy '${JSON.stringify({ Version: '2012-10-17', Statement: [allow] })}'`,
     );
-    // Many times, to reach both the main thread and the HTTP worker.
+    // Many times, to reach both workers.
     const statuses = (more: string) =>
       sh(
         `for n in {1..12}; do for at in ${s3} ${api}/s3; do curl -s -o /dev/null -w '%{http_code}\\n' ${more} $at/bucket; done; done | sort -u`,

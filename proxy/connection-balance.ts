@@ -1,0 +1,74 @@
+/**
+ * Evens out the connections of the workers that share a port. The kernel assigns them by a hash, which leaves one of eight workers
+ * with a fifth of 32 connections. A busy worker with more than its share of the active ones ends some after their next response, and
+ * their clients connect again.
+ */
+import type { Clock } from '#common';
+
+export interface BalanceParts {
+  /** Shared, by worker: 0 while it does not listen, otherwise one more than its active connections. */
+  readonly counts: Int32Array;
+  readonly self: number;
+  readonly clock: Clock;
+  /** Since it was last asked. A worker with time to spare keeps its connections. */
+  wasBusy(): boolean;
+}
+
+const lookMs = 100;
+
+export class ConnectionBalance {
+  private readonly parts: BalanceParts;
+  /** Those with a request since the last look: true while it is in progress. */
+  private readonly active = new Map<object, boolean>();
+  private isLooking = false;
+  private isListening = true;
+  private excess = 0;
+
+  constructor(parts: BalanceParts) {
+    this.parts = parts;
+    this.publish();
+  }
+
+  begin(connection: object): void {
+    this.active.set(connection, true);
+    if (this.isLooking) return;
+    this.isLooking = true;
+    this.parts.clock.after(lookMs, () => this.look());
+  }
+
+  /** Whether the connection is to end with the response that is about to be sent. */
+  sheds(connection: object): boolean {
+    if (this.excess === 0) return false;
+    this.excess -= 1;
+    this.active.delete(connection);
+    return true;
+  }
+
+  end(connection: object): void {
+    if (this.active.has(connection)) this.active.set(connection, false);
+  }
+
+  close(): void {
+    this.isListening = false;
+    this.publish();
+  }
+
+  private publish(): void {
+    const { counts, self } = this.parts;
+    Atomics.store(counts, self, this.isListening ? this.active.size + 1 : 0);
+  }
+
+  private look(): void {
+    const { counts, clock, wasBusy } = this.parts;
+    this.publish();
+    const listening = [...counts].filter((count) => count > 0);
+    const total = listening.reduce((sum, count) => sum + count - 1, 0);
+    // A tenth more is tolerated, or many connections would never come to rest.
+    const share = Math.floor(1.1 * Math.ceil(total / Math.max(1, listening.length)));
+    this.excess = wasBusy() ? Math.max(0, Math.ceil((this.active.size - share) / 2)) : 0;
+    this.isLooking = this.active.size > 0;
+    for (const [connection, isInProgress] of this.active)
+      if (!isInProgress) this.active.delete(connection);
+    if (this.isLooking) clock.after(lookMs, () => this.look());
+  }
+}

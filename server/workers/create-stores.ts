@@ -1,0 +1,53 @@
+/** How a worker opens its stores. */
+import { systemClock, systemDisk, type ThreadCalls } from '#common';
+import { type ClusterMap, loadMap } from '#membership/cluster-map';
+import type { DataFolder } from '#membership/data-folder';
+import { deviceName } from '#membership/device-ids';
+import { type DeviceStore, openDevice, type StorePlace, WorkerStores } from '#storage-node';
+import type { RoleContext } from '../roles/context.ts';
+
+export type StoreContext = Pick<RoleContext, 'settings' | 'random' | 'log' | 'metrics'>;
+
+const openBlobFilesMin = 32;
+
+export function createStores(
+  threads: ThreadCalls,
+  folder: DataFolder,
+  context: StoreContext,
+): WorkerStores {
+  const { storage } = context.settings;
+  // Limits on what the device takes from the disk and the system are shared by its stores. Caches are not.
+  const share = (limit: number) => Math.ceil(limit / threads.count);
+  const { freeSlotBytesMax, openBlobFilesMax } = storage;
+  const shares = {
+    freeSlotBytesMax: share(freeSlotBytesMax),
+    openBlobFilesMax: Math.min(
+      openBlobFilesMax,
+      Math.max(openBlobFilesMin, share(openBlobFilesMax)),
+    ),
+  };
+  const settings = { ...context.settings, storage: { ...storage, ...shares } };
+  return new WorkerStores(threads, (place) => openStore(folder, place, { ...context, settings }));
+}
+
+export function openStore(
+  folder: DataFolder,
+  { device, store, ...place }: StorePlace,
+  { settings, random, log, metrics }: StoreContext,
+): Promise<DeviceStore> {
+  return openDevice({
+    ...place,
+    hasPeers: () => isReplicated(loadMap(folder)),
+    settings: settings.storage,
+    disk: systemDisk,
+    clock: systemClock,
+    random,
+    log: log.child({ room: 'storage', device: deviceName(device), ...(store > 0 && { store }) }),
+    metrics,
+  });
+}
+
+/** By the ring, since `cloud.replicas` only shapes the first one. A node that has no map yet assumes replicas. */
+export function isReplicated(map: ClusterMap | undefined): boolean {
+  return map === undefined || Math.max(map.ring.replicaCount, map.next?.replicaCount ?? 0) > 1;
+}

@@ -1,0 +1,80 @@
+/** Serves this process's devices to other nodes, from every worker at one port. */
+import { ensureFree, systemClock, systemNet, type ThreadCalls, Undo } from '#common';
+import { keepRenewed } from '#membership/certificates';
+import { type DeviceService, type RingEpochs, serveDevices, type TlsIdentity } from '#wire';
+import type { RoleContext } from '../roles/context.ts';
+import {
+  callsOf,
+  type DeviceWorkerCalls,
+  type MainDeviceCalls,
+  offerCalls,
+} from './worker-calls.ts';
+
+export interface ServedDevices {
+  readonly devices: ReadonlyMap<number, DeviceService>;
+  readonly address: { readonly host: string; readonly port: number };
+  /** Both change in place. */
+  readonly tls: TlsIdentity;
+  readonly ringEpochs: RingEpochs;
+}
+
+/** Returns what to call when `ringEpochs` has changed; it resolves when every worker refuses clients of an older ring. */
+export async function serveFromWorkers(
+  served: ServedDevices,
+  context: RoleContext,
+  opened: Undo,
+): Promise<() => Promise<void>> {
+  const { workers } = context;
+  const { address, tls, ringEpochs } = served;
+  // Another cloud that shares its port too would be let in beside this one.
+  if (workers !== undefined) await ensureFree(systemNet, address);
+  const server = await listen(served, workers !== undefined, context);
+  const each = (call: (worker: DeviceWorkerCalls) => Promise<void>) => workers?.each(call);
+  opened.add(async () => {
+    await Promise.all([server.close(), each((worker) => worker.closeDeviceServer())]);
+  });
+  if (workers !== undefined)
+    offerCalls<MainDeviceCalls>(workers.threads, { serverCertificate: async () => ({ ...tls }) });
+  await each((worker) => worker.serveDevices(address, ringEpochs));
+  return async () => {
+    server.endStale();
+    await each((worker) => worker.followEpochs(ringEpochs));
+  };
+}
+
+export function deviceWorkerCalls(
+  threads: ThreadCalls,
+  devices: ServedDevices['devices'],
+  context: RoleContext,
+): DeviceWorkerCalls {
+  const opened = new Undo();
+  const ringEpochs = { current: 0, least: 0 };
+  // Calls may overtake each other, and epochs only rise.
+  const follow = ({ current, least }: RingEpochs) => {
+    ringEpochs.current = Math.max(ringEpochs.current, current);
+    ringEpochs.least = Math.max(ringEpochs.least, least);
+  };
+  let endStale: (() => void) | undefined;
+  return {
+    serveDevices: async (address, epochs) => {
+      follow(epochs);
+      const renew = callsOf<MainDeviceCalls>(threads, 0).serverCertificate;
+      const tls = keepRenewed(await renew(), { renew, log: context.log }, opened);
+      const server = await listen({ devices, address, tls, ringEpochs }, true, context);
+      opened.add(() => server.close());
+      endStale = server.endStale;
+    },
+    followEpochs: async (epochs) => {
+      follow(epochs);
+      endStale?.();
+    },
+    closeDeviceServer: () => opened.run(),
+  };
+}
+
+function listen(served: ServedDevices, isShared: boolean, context: RoleContext) {
+  const { clusterId: cluster, settings, random, log } = context;
+  const address = { ...served.address, isShared };
+  const parts = { cluster, random, log, settings: settings.wire, clock: systemClock };
+  return serveDevices({ ...served, ...parts, address });
+}

@@ -1,0 +1,136 @@
+/** What every worker of an API node opens: a cluster client, the object service, and the S3 and Swift listeners. */
+import { performance } from 'node:perf_hooks';
+import { trustedProxiesOf } from '#cloud/api/settings';
+import { type Cluster, createCluster, ownedTables } from '#cluster';
+import { type ServerTls, systemClock, type ThreadCalls, type Undo } from '#common';
+import { weightedDevices } from '#membership/code-width';
+import type { DataFolder } from '#membership/data-folder';
+import type { Membership } from '#membership/membership';
+import { createObjectService, type ObjectService, type ObjectServiceOptions } from '#objects';
+import { createS3Server, createSwiftServer } from '#proxy';
+import { addressOf } from '../ports.ts';
+import type { RoleContext } from '../roles/context.ts';
+import type { DataPlane } from '../roles/plane-interfaces.ts';
+import { replicationTargets } from '../roles/volumes/replication-targets.ts';
+import type { Place } from '../start-check.ts';
+import type { SharedCounters } from './worker-calls.ts';
+
+export interface ApiParts {
+  readonly folder: DataFolder;
+  readonly membership: Membership;
+  /** The secret that placement hashes are salted with. */
+  readonly salt: Buffer;
+  /** Where the process has several. */
+  readonly workers:
+    | { readonly threads: ThreadCalls; readonly counters: SharedCounters }
+    | undefined;
+}
+
+export function openCluster(
+  { membership, salt, workers }: ApiParts,
+  { settings, random, log, metrics }: RoleContext,
+  opened: Undo,
+): Cluster {
+  const cluster = createCluster({
+    ring: membership.view,
+    devices: membership.devices,
+    salt,
+    coordinator: random.bytes(4).readUInt32BE(),
+    blobSlice: () => workers?.threads.self ?? 0,
+    settings: settings.cluster,
+    clock: systemClock,
+    random,
+    log,
+    metrics,
+  });
+  opened.add(() => cluster.close());
+  return cluster;
+}
+
+type Peers = Pick<
+  ObjectServiceOptions,
+  'soleCoordinator' | 'withoutShards' | 'withoutVersionHeads' | 'withoutEpochs'
+>;
+
+export function createObjects(
+  { folder, membership, salt, workers, cluster }: ApiParts & { readonly cluster: Cluster },
+  peers: Peers,
+  { settings, random, log }: RoleContext,
+): ObjectService {
+  const { tables, blobs } = cluster;
+  const objects: ObjectService = createObjectService({
+    ...peers,
+    tables: workers
+      ? ownedTables(tables, workers.threads, settings.cluster.updatesWaitingMax)
+      : tables,
+    blobs,
+    workers: workers && { threads: workers.threads, blobHolds: workers.counters.blobHolds },
+    feed: { open: cluster.openFeed },
+    importHost: async () => {
+      const { importHost } = await import('../import/import-host.ts');
+      const path = folder.path('import-sources.yaml');
+      return importHost({ path, objects, swift: settings.swift, clock: systemClock });
+    },
+    settings: settings.proxy,
+    secret: salt,
+    deviceCount: () => weightedDevices(membership.view),
+    clock: systemClock,
+    random,
+    log,
+  });
+  return objects;
+}
+
+export interface ObjectListenerParts extends Omit<ApiParts, 'membership'> {
+  readonly place: Place;
+  readonly tls: ServerTls | undefined;
+  readonly served: Pick<
+    Parameters<typeof createS3Server>[0],
+    'objects' | 'authenticator' | 'stored' | 'traffic' | 'isPaused'
+  >;
+}
+
+export async function listenForObjects(
+  { folder, place, salt, tls, served, workers }: ObjectListenerParts,
+  { settings, random, log, metrics }: RoleContext,
+  opened: Undo,
+): Promise<Pick<DataPlane, 'swift' | 's3'>> {
+  const listenerOf = (service: 's3' | 'swift') => ({
+    ...served,
+    ...(tls && { tls }),
+    address: { ...addressOf(place, service), isShared: workers !== undefined },
+    workers: workers && {
+      threads: workers.threads,
+      iamChanges: workers.counters.iamChanges,
+      counts: workers.counters[`${service}Connections`],
+      wasBusy: watchEventLoop(),
+    },
+    proxies: trustedProxiesOf(settings.api),
+    settings: settings.proxy,
+    clock: systemClock,
+    random,
+    log,
+    metrics,
+  });
+  const s3 = await createS3Server({
+    ...listenerOf('s3'),
+    foreignStores: replicationTargets(folder.path('replication-targets.yaml')),
+    s3: settings.s3,
+    secret: salt,
+  });
+  opened.add(() => s3.close());
+  const swift = await createSwiftServer({ ...listenerOf('swift'), swift: settings.swift });
+  opened.add(() => swift.close());
+  return { swift: swift.serve, s3: s3.serve };
+}
+
+const busyShare = 0.2;
+
+function watchEventLoop(): () => boolean {
+  let before = performance.eventLoopUtilization();
+  return () => {
+    const { utilization } = performance.eventLoopUtilization(before);
+    before = performance.eventLoopUtilization();
+    return utilization > busyShare;
+  };
+}

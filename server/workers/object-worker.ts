@@ -1,0 +1,115 @@
+/** The object API in a worker other than the main thread. It is one more API node to the cluster, without background work. */
+import { ServerTls, startWorker, systemClock, type ThreadCalls, Undo } from '#common';
+import { keepRenewed } from '#membership/certificates';
+import { decodeMap } from '#membership/cluster-map';
+import type { DataFolder } from '#membership/data-folder';
+import { Membership } from '#membership/membership';
+import { TrafficCounts } from '#proxy';
+import type { DeviceService } from '#wire';
+import type { IdentityLease } from '../members/member-hooks.ts';
+import { batched } from '../planes/remote-control-plane.ts';
+import { followIdentity } from '../roles/authenticator.ts';
+import type { RoleContext } from '../roles/context.ts';
+import { connectNodes } from '../roles/node-connections.ts';
+import { createObjects, listenForObjects, openCluster } from './object-api.ts';
+import { followRegions } from './region-workers.ts';
+import {
+  callsOf,
+  type MainCalls,
+  type ObjectsStart,
+  type ObjectWorkerCalls,
+  type SharedCounters,
+} from './worker-calls.ts';
+
+export interface ObjectWorkerParts extends ObjectsStart {
+  readonly threads: ThreadCalls;
+  readonly counters: SharedCounters;
+  readonly folder: DataFolder;
+  readonly devices: Map<number, DeviceService>;
+}
+
+const watchLoadMs = 1_000;
+
+export async function openObjectWorker(
+  parts: ObjectWorkerParts,
+  context: RoleContext,
+): Promise<Omit<ObjectWorkerCalls, 'openObjects'>> {
+  const { threads, folder, salt, soleCoordinator } = parts;
+  const main = callsOf<MainCalls>(threads, 0);
+  // Workers use each other's object services and cluster clients, so all of them close one layer before the next.
+  const [listeners, services, clients] = [new Undo(), new Undo(), new Undo()];
+  const membership = await openMembership(parts, context, clients);
+  const api = { folder, salt, membership, workers: parts };
+  const cluster = openCluster(api, context, clients);
+  membership.followedBy([cluster]);
+  // It listens only once every node has all abilities, which is what the defaults assume.
+  const objects = createObjects({ ...api, cluster }, { soleCoordinator }, context);
+  services.add(() => objects.close());
+  const pace = { clock: systemClock, log: context.log, restRatio: 1, idleMs: watchLoadMs };
+  const lease = borrowLease(main);
+  const identity = followIdentity({ folder, lease: () => lease }, () => main, context, services);
+  const stored = batched((accounts) => void main.stored(accounts));
+  const traffic = new TrafficCounts();
+  const regions = followRegions(objects, { threads, stored });
+  services.add(() => regions(undefined));
+  let tls: ServerTls | undefined;
+  return {
+    follow: (map, member) => {
+      membership.member = member;
+      return membership.adopt(decodeMap(map, 'the main thread'));
+    },
+    listen: async (place, pair) => {
+      // After a start that failed in this worker or another.
+      await listeners.run();
+      tls = pair && new ServerTls(pair);
+      const served = { objects, stored, traffic, authenticator: identity.authenticator };
+      await listenForObjects({ ...api, place, tls, served }, context, listeners);
+      const watching = startWorker(objects.shards.watch, pace);
+      listeners.add(() => watching.stop());
+    },
+    replaceCertificate: async (pair) => tls?.replace(pair),
+    identityChanged: async () => identity.forget(),
+    takeTraffic: async () => [...traffic.take()].map(([account, lines]) => [account, [...lines]]),
+    followRegions: regions,
+    closeListeners: () => listeners.run(),
+    closeObjects: () => services.run(),
+    closeCluster: () => clients.run(),
+  };
+}
+
+async function openMembership(
+  { threads, map, member, salt, devices }: ObjectWorkerParts,
+  context: RoleContext,
+  opened: Undo,
+): Promise<Membership> {
+  const { log } = context;
+  const renew = callsOf<MainCalls>(threads, 0).clientCertificate;
+  const tls = keepRenewed(await renew(), { renew, log }, opened);
+  const membership = new Membership({
+    map: decodeMap(map, 'the main thread'),
+    member,
+    local: devices,
+    isFollower: true,
+    // The main thread has stored it.
+    keep: () => {},
+    connect: connectNodes({ tls, salt }, context),
+    clock: systemClock,
+    log: log.child({}, { level: 'warn' }),
+  });
+  opened.add(() => membership.close());
+  return membership;
+}
+
+/** The main thread has the member's lease. A worker may rely on it for as long as it was sure to last when the worker asked. */
+function borrowLease(main: MainCalls): IdentityLease {
+  let untilMs = Number.NEGATIVE_INFINITY;
+  const isCurrent = () => systemClock.monotonicMs() < untilMs;
+  return {
+    isCurrent,
+    confirm: async () => {
+      if (isCurrent()) return;
+      const askedMs = systemClock.monotonicMs();
+      untilMs = Math.max(untilMs, askedMs + (await main.confirmLease()));
+    },
+  };
+}

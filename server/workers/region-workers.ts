@@ -1,0 +1,63 @@
+/** Asynchronous buckets in the other workers. Only the main thread is linked to other regions, so they call those through it. */
+import { KeyedLocks, type ThreadCalls } from '#common';
+import type { ObjectService, RegionLink } from '#objects';
+import type { RoleContext } from '../roles/context.ts';
+import {
+  callsOf,
+  callsThrough,
+  type MainRegionCalls,
+  type ObjectWorkerCalls,
+  offerCalls,
+  type RegionsState,
+} from './worker-calls.ts';
+
+/** In the main thread. Returns what to call when the link's state has changed, and with false to end it. */
+export function shareRegions(
+  link: RegionLink,
+  { workers }: RoleContext,
+): (isLinked: boolean) => Promise<void> {
+  if (workers === undefined) return async () => {};
+  offerCalls<MainRegionCalls>(workers.threads, {
+    callRegion: (region, urgent, name, values) =>
+      Reflect.get(link.call(region, urgent), name)(...values),
+  });
+  const stateNow = (): RegionsState => ({
+    self: link.self(),
+    peers: link.peers(),
+    removed: link.removed(),
+    reachable: link.peers().flatMap(({ name }) => (link.isReachable(name) ? name : [])),
+  });
+  const inOrder = new KeyedLocks();
+  return (isLinked) =>
+    inOrder.within('', async () => {
+      const state = isLinked ? stateNow() : undefined;
+      await workers.each((worker: ObjectWorkerCalls) => worker.followRegions(state));
+    });
+}
+
+/** In another worker, which never sends in the background. */
+export function followRegions(
+  objects: ObjectService,
+  { threads, stored }: { readonly threads: ThreadCalls; stored(account: string): void },
+): ObjectWorkerCalls['followRegions'] {
+  const { callRegion } = callsOf<MainRegionCalls>(threads, 0);
+  let joined: { readonly state: RegionsState; close(): Promise<void> } | undefined;
+  return async (next) => {
+    if (next === undefined) {
+      await joined?.close();
+      joined = undefined;
+    } else if (joined !== undefined) Object.assign(joined.state, next);
+    else {
+      const link: RegionLink = {
+        self: () => next.self,
+        peers: () => next.peers,
+        removed: () => next.removed,
+        isReachable: (region) => next.reachable.includes(region),
+        call: (region, urgent) =>
+          callsThrough((name, values) => callRegion(region, urgent, name, values)),
+      };
+      const buckets = await objects.joinRegions({ link, stored });
+      joined = { state: next, close: () => buckets.close() };
+    }
+  };
+}

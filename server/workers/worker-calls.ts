@@ -1,0 +1,112 @@
+/** What the main thread and the other workers ask of each other, apart from requests for data. */
+import type { FailingWork, KeyAndCertificate, ThreadCalls } from '#common';
+import type { ThreadEnd } from '#common/threads/shared-transport';
+import type { MapFile } from '#membership/cluster-map';
+import type { RegionLink } from '#objects';
+import type { Traffic } from '#proxy/traffic';
+import type { RingEpochs, TlsIdentity } from '#wire';
+import type { ControlPlane } from '../roles/plane-interfaces.ts';
+import type { Settings } from '../settings.ts';
+import type { Place } from '../start-check.ts';
+
+/** Counters that all workers see. */
+export interface SharedCounters {
+  readonly blobHolds: Int32Array;
+  readonly iamChanges: Int32Array;
+  readonly s3Connections: Int32Array;
+  readonly swiftConnections: Int32Array;
+}
+
+export interface WorkerStart {
+  readonly end: ThreadEnd;
+  readonly counters: SharedCounters;
+  readonly folder: string;
+  readonly clusterId: string;
+  readonly name: string;
+  readonly settings: Settings;
+}
+
+export interface ObjectsStart {
+  readonly map: MapFile;
+  readonly member: string | undefined;
+  readonly salt: Buffer;
+  readonly soleCoordinator: boolean;
+}
+
+export type TrafficLines = readonly (readonly [string, readonly (readonly [string, Traffic])[]])[];
+
+export interface RegionsState {
+  readonly self: ReturnType<RegionLink['self']>;
+  readonly peers: ReturnType<RegionLink['peers']>;
+  readonly removed: ReturnType<RegionLink['removed']>;
+  readonly reachable: readonly string[];
+}
+
+export interface WorkerCalls {
+  /** Resolves when the worker has loaded. */
+  prepareCollector(): Promise<void>;
+  watchIdleMemory(shrinksCaches: boolean): Promise<void>;
+  /** As JSON. */
+  metrics(): Promise<string>;
+  failingWork(): Promise<FailingWork[]>;
+  flushLog(): Promise<void>;
+}
+
+/** Of a worker in an API node. */
+export interface ObjectWorkerCalls {
+  openObjects(start: ObjectsStart): Promise<void>;
+  follow(map: MapFile, member: string | undefined): Promise<void>;
+  listen(place: Place, pair: KeyAndCertificate | undefined): Promise<void>;
+  replaceCertificate(pair: KeyAndCertificate): Promise<void>;
+  identityChanged(): Promise<void>;
+  takeTraffic(): Promise<TrafficLines>;
+  /** Undefined ends the link. */
+  followRegions(state: RegionsState | undefined): Promise<void>;
+  closeListeners(): Promise<void>;
+  closeObjects(): Promise<void>;
+  closeCluster(): Promise<void>;
+}
+
+/** Of a worker whose devices other nodes use. */
+export interface DeviceWorkerCalls {
+  serveDevices(address: { host: string; port: number }, epochs: RingEpochs): Promise<void>;
+  /** Resolves when no client of an older ring is connected. */
+  followEpochs(epochs: RingEpochs): Promise<void>;
+  closeDeviceServer(): Promise<void>;
+}
+
+/** Of the main thread, in an API node. */
+export interface MainCalls
+  extends Pick<ControlPlane, 'logIn' | 'validateLentToken' | 'publishIdentity'> {
+  /** Waits for the member's lease on its copy of identity, and returns for how long that will hold. */
+  confirmLease(): Promise<number>;
+  stored(accounts: readonly string[]): Promise<void>;
+  clientCertificate(): Promise<TlsIdentity>;
+}
+
+export interface MainRegionCalls {
+  callRegion(region: string, urgent: boolean, name: string, values: unknown[]): Promise<unknown>;
+}
+
+export interface MainDeviceCalls {
+  serverCertificate(): Promise<TlsIdentity>;
+}
+
+export function offerCalls<Calls extends object>(threads: ThreadCalls, calls: Calls): void {
+  for (const [name, call] of Object.entries(calls)) threads.offer(name, call);
+}
+
+/** An object whose every method is `call` with that method's name. */
+export function callsThrough<Calls extends object>(
+  call: (name: string, values: unknown[]) => Promise<unknown>,
+): Calls {
+  const method =
+    (name: string) =>
+    (...values: unknown[]) =>
+      call(name, values);
+  return new Proxy({} as Calls, { get: (_, name) => method(String(name)) });
+}
+
+export function callsOf<Calls extends object>(threads: ThreadCalls, thread: number): Calls {
+  return callsThrough((name, values) => threads.call(thread, name, values));
+}

@@ -1,0 +1,35 @@
+/** How many workers a process runs, the main thread included. */
+import { availableParallelism, totalmem } from 'node:os';
+import { slicesMax } from '#wire';
+import type { Settings } from '../settings.ts';
+
+export interface Machine {
+  readonly cores: number;
+  readonly memoryBytes: number;
+  /** Of this process; 0 for an API node. */
+  readonly devices: number;
+}
+
+/** Each worker writes a log of its own to every device. */
+const workersPerDevice = 8;
+const memoryBytesPerWorker = 2 * 1024 ** 3;
+
+export function thisMachine(devices: number): Machine {
+  const limitBytes = process.constrainedMemory() || Number.POSITIVE_INFINITY;
+  return { cores: availableParallelism(), memoryBytes: Math.min(totalmem(), limitBytes), devices };
+}
+
+export function workerCount(
+  { cloud, proxy }: Pick<Settings, 'cloud' | 'proxy'>,
+  { cores, memoryBytes, devices }: Machine,
+): number {
+  if (cloud.workers > 0) return cloud.workers;
+  const limits = [
+    // One core in eight is left to disk calls, the garbage collector and the control plane.
+    cores - Math.ceil(cores / 8),
+    Math.floor(memoryBytes / memoryBytesPerWorker),
+    devices === 0 ? slicesMax : devices * workersPerDevice,
+    proxy.httpWorkers < 0 ? slicesMax : proxy.httpWorkers + 1,
+  ];
+  return Math.min(slicesMax, Math.max(Math.min(...limits), proxy.httpWorkersMin + 1));
+}

@@ -1,0 +1,103 @@
+/** Starts and stops the worker threads of a process. One that fails ends the process, as a failure of the main thread does. */
+import { Worker } from 'node:worker_threads';
+import { type FailingWork, type Metrics, mergeMetrics, ThreadCalls, type Undo } from '#common';
+import { connectThreads, SharedTransport } from '#common/threads/shared-transport';
+import type { DataFolder } from '#membership/data-folder';
+import type { WorkerStores } from '#storage-node';
+import type { RoleContext } from '../roles/context.ts';
+import { createStores } from './create-stores.ts';
+import {
+  callsOf,
+  type SharedCounters,
+  type WorkerCalls,
+  type WorkerStart,
+} from './worker-calls.ts';
+import { thisMachine, workerCount } from './worker-count.ts';
+
+export interface WorkerThreads {
+  readonly threads: ThreadCalls;
+  readonly counters: SharedCounters;
+  readonly stores: WorkerStores;
+  /** Calls every worker but the main thread. */
+  each<Calls extends object, Result>(call: (worker: Calls) => Promise<Result>): Promise<Result[]>;
+}
+
+export interface WorkersOptions {
+  readonly folder: DataFolder;
+  /** How many this process has. */
+  readonly devices: number;
+  readonly shrinksCaches?: boolean;
+}
+
+const blobHoldCounters = 2 ** 16;
+
+/** Returns the context for the roles of this process. With one worker that is the given one. */
+export async function startWorkers(
+  context: RoleContext,
+  { folder, devices, shrinksCaches = false }: WorkersOptions,
+  opened: Undo,
+): Promise<RoleContext> {
+  const { clusterId, name, settings, log } = context;
+  const count = workerCount(settings, thisMachine(devices));
+  const [own, ...ends] = count === 1 ? [] : connectThreads(count);
+  if (own === undefined) return context;
+  const transport = new SharedTransport(own);
+  opened.add(() => transport.close());
+  const threads = new ThreadCalls(transport);
+  const counters = createCounters(count);
+  const common = { counters, clusterId, name, settings, folder: folder.root };
+  await Promise.all(ends.map((end) => startThread({ ...common, end }, context, opened)));
+  const workers: WorkerThreads = {
+    threads,
+    counters,
+    stores: createStores(threads, folder, context),
+    each: (call) => Promise.all(ends.map(({ self }) => call(callsOf(threads, self)))),
+  };
+  opened.add(async () => void (await workers.each((worker: WorkerCalls) => worker.flushLog())));
+  // In turn, since it sets a flag of V8 for a moment.
+  for (const { self } of ends) await callsOf<WorkerCalls>(threads, self).prepareCollector();
+  await workers.each((worker: WorkerCalls) => worker.watchIdleMemory(shrinksCaches));
+  log.info({ workers: count }, 'started the workers');
+  return { ...context, workers };
+}
+
+function createCounters(workers: number): SharedCounters {
+  const counters = (length: number) => new Int32Array(new SharedArrayBuffer(4 * length));
+  return {
+    blobHolds: counters(blobHoldCounters),
+    iamChanges: counters(1),
+    s3Connections: counters(workers),
+    swiftConnections: counters(workers),
+  };
+}
+
+function startThread(start: WorkerStart, { log }: RoleContext, opened: Undo): Promise<void> {
+  const { self, ports } = start.end;
+  const worker = new Worker(new URL('./worker-main.ts', import.meta.url), {
+    name: `worker ${self}`,
+    workerData: start,
+    transferList: ports.filter((port) => port !== undefined),
+  });
+  opened.add(async () => void (await worker.terminate()));
+  return new Promise((resolve, reject) => {
+    worker.once('error', reject);
+    worker.once('message', () => {
+      worker.off('error', reject).once('error', (error) => {
+        log.fatal({ err: error, worker: self }, 'a worker failed; ending the process');
+        throw error;
+      });
+      resolve();
+    });
+  });
+}
+
+/** The sum over all workers. */
+export async function processMetrics({ metrics, workers }: RoleContext): Promise<Metrics> {
+  if (workers === undefined) return metrics;
+  return await mergeMetrics(metrics, await workers.each((worker: WorkerCalls) => worker.metrics()));
+}
+
+export async function processFailingWork({ work, workers }: RoleContext): Promise<FailingWork[]> {
+  const others = (await workers?.each((worker: WorkerCalls) => worker.failingWork())) ?? [];
+  return [...work.failing(), ...others.flat()];
+}
