@@ -36,7 +36,7 @@ test.each([true, false])(
     const node: Partial<NodeClient> = {
       device: () => ({}) as ReturnType<NodeClient['device']>,
       announce: async () => undefined,
-      rowTransport: 'framed',
+      controlTransport: 'framed',
       close: async () => undefined,
     };
     const membership = new Membership({

@@ -1,7 +1,6 @@
 import * as grpc from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import { defaultsOf, type Logger, silentLogger, systemClock, systemRandom } from '#common';
-import { createAuthority, issueCertificate } from './certificates.ts';
 import { Encoder } from './codec/encoder.ts';
 import { exchangePath, frameKind, writeEmpty, writeFrame } from './codec/frames.ts';
 import { writeHello } from './codec/replies.ts';
@@ -9,8 +8,7 @@ import type { RowKey } from './device-service.ts';
 import { widenWindow } from './grpc/http2-window.ts';
 import { serveDevices } from './server/serve-devices.ts';
 import { wireSettings } from './settings.ts';
-import { common, deviceNumber, type NodePair, nodePair } from './testing/node-pair.ts';
-import type { TlsIdentity } from './tls.ts';
+import { common, deviceNumber, identities, type NodePair, nodePair } from './testing/node-pair.ts';
 
 const key: RowKey = { table: 't', partition: 'p', sort: 's', hash: 1 };
 const transports = ['framed', 'grpc'] as const;
@@ -40,16 +38,6 @@ async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await systemClock.sleep(5);
 }
 
-async function identities(cluster: string): Promise<{ node: TlsIdentity; other: TlsIdentity }> {
-  const parts = { clock: systemClock, random: systemRandom };
-  const authority = await createAuthority({ ...parts, cluster });
-  const issue = async (name: string): Promise<TlsIdentity> => {
-    const issued = await issueCertificate({ ...parts, authority, name, hosts: ['127.0.0.1'] });
-    return { authority: authority.certificate, ...issued };
-  };
-  return { node: await issue('node-1'), other: await issue('node-2') };
-}
-
 describe('choosing a transport', () => {
   it.each([
     ['auto', 'auto', 'grpc'],
@@ -57,20 +45,23 @@ describe('choosing a transport', () => {
     ['auto', 'grpc', 'grpc'],
     ['framed', 'auto', 'framed'],
     ['grpc', 'auto', 'grpc'],
-  ] as const)('a client on %s sends rows to a node on %s over %s', async (ours, theirs, used) => {
-    const { node, other } = await identities('one');
-    const settings = { settings: { transport: theirs }, clientSettings: { transport: ours } };
-    const options = { address: loopback, serverTls: node, clientTls: other, ...settings };
-    await within(nodePair(options), async ({ device, client }) => {
-      await until(() => client.connected && client.rowTransport === used);
-      const blob = { id: '3'.repeat(32), hash: 3 };
-      await device.putBlob(blob, [Buffer.from('bytes')], {});
-      expect(await device.statBlob(blob)).toMatchObject({ length: 5 });
-      expect(await device.readRow(key, { body: false })).toBeUndefined();
-      await until(() => device.contact?.roundTripMs !== undefined);
-      expect(client.rowTransport).toBe(used);
-    });
-  });
+  ] as const)(
+    'a client on %s sends control calls to a node on %s over %s',
+    async (ours, theirs, used) => {
+      const { node, other } = await identities('one');
+      const settings = { settings: { transport: theirs }, clientSettings: { transport: ours } };
+      const options = { address: loopback, serverTls: node, clientTls: other, ...settings };
+      await within(nodePair(options), async ({ device, client }) => {
+        await until(() => client.connected && client.controlTransport === used);
+        const blob = { id: '3'.repeat(32), hash: 3 };
+        await device.putBlob(blob, [Buffer.from('bytes')], {});
+        expect(await device.statBlob(blob)).toMatchObject({ length: 5 });
+        expect(await device.readRow(key, { body: false })).toBeUndefined();
+        await until(() => device.contact?.roundTripMs !== undefined);
+        expect(client.controlTransport).toBe(used);
+      });
+    },
+  );
 });
 
 describe.each([...transports, 'auto'] as const)('mutual TLS over %s', (transport) => {

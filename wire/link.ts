@@ -2,8 +2,8 @@
 import type { Failure, LentBuffers } from '#common';
 
 export interface LinkEvents {
-  /** A message of one frame or more; it belongs to the receiver. */
-  message(message: Buffer): void;
+  /** A message of one frame or more; it belongs to the receiver. `payload` is its end, lent from the aligned pool (`codec/payload.ts`). */
+  message(message: Buffer, payload?: Buffer): void;
   /** Called once, when nothing more will come; `why` is absent when the other end left in good order. */
   ended(why?: unknown): void;
 }

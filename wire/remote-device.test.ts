@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { deviceServiceContract } from './device-service.contract.ts';
-import { nodePair } from './testing/node-pair.ts';
+import { nodePair, tlsPair } from './testing/node-pair.ts';
 
 deviceServiceContract('a device over a framed socket', () => nodePair());
+deviceServiceContract('a device over TLS', () => tlsPair());
 deviceServiceContract('a device over gRPC', () => nodePair({ settings: { transport: 'grpc' } }));
 
 test('more whole blobs than the connection has space for wait their turn, and each keeps its bytes', async () => {

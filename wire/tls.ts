@@ -27,6 +27,9 @@ export const nodeServerName = 'node.pileus.internal';
 export const alpnFramed = 'pileus-wire/1';
 export const alpnGrpc = 'h2';
 
+/** The suites of TLS 1.3, cheapest first. The certificates and the key exchange have 128 bits of security too. */
+const ciphers = 'TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256';
+
 const knownToAll = Buffer.from('pileus');
 
 /** The secret to prove; where TLS or nothing protects a connection, one that everybody knows. */
@@ -39,12 +42,13 @@ export interface TlsMaterial {
   readonly cert: string;
   readonly key: string;
   readonly minVersion: 'TLSv1.3';
+  readonly ciphers: string;
 }
 
 /** For Node's own TLS; undefined where there is to be none. */
 export function tlsMaterial(tls: Tls): TlsMaterial | undefined {
   if (tls === 'plaintext' || 'secret' in tls) return undefined;
-  return { ca: tls.authority, cert: tls.certificate, key: tls.key, minVersion: 'TLSv1.3' };
+  return { ca: tls.authority, cert: tls.certificate, key: tls.key, minVersion: 'TLSv1.3', ciphers };
 }
 
 export function clientCredentials(tls: Tls): Grpc.ChannelCredentials {

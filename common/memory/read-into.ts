@@ -14,9 +14,9 @@ export interface SocketReader {
    * Asked after a read: memory for the next one, not empty. The choice cannot be revoked, so the memory belongs to the socket
    * until `filled` is called or the socket is destroyed.
    */
-  target(): Buffer | undefined;
+  target?(): Buffer | undefined;
   /** The last target now starts with this many bytes. May be called while the socket is paused. */
-  filled(bytes: number): void;
+  filled?(bytes: number): void;
 }
 
 const scratchBytes = 128 * 1024;
@@ -41,9 +41,9 @@ export function readInto(socket: Duplex, reader: SocketReader): () => void {
   const isDirect = (): boolean => !isStopped && socket.readableLength === 0;
   setOnRead({
     first: scratch,
-    next: () => (takesTargets && isDirect() ? reader.target() : undefined) ?? scratch,
+    next: () => (takesTargets && isDirect() ? reader.target?.() : undefined) ?? scratch,
     callback: (bytes, memory) => {
-      if (memory !== scratch) reader.filled(bytes);
+      if (memory !== scratch) reader.filled?.(bytes);
       else if (isDirect() && !socket.isPaused()) reader.received(scratch.subarray(0, bytes));
       else return socket.push(Buffer.from(scratch.subarray(0, bytes)));
       return !socket.isPaused();

@@ -19,6 +19,15 @@ export interface ReplyMemory {
   readonly buffers: LentBuffers | undefined;
 }
 
+export interface Sending {
+  /** In a message of its own. */
+  readonly alone: boolean;
+  /** The request or its reply is large enough to delay what follows it. */
+  readonly isBulk: boolean;
+}
+
+export const batched: Sending = { alone: false, isBulk: false };
+
 export interface ExchangeParts {
   readonly link: Link;
   readonly cluster: string;
@@ -36,6 +45,7 @@ interface Pending {
   readonly take: TakeReply;
   readonly fail: (error: unknown) => void;
   readonly dueMs: number;
+  readonly isBulk: boolean;
 }
 
 const shared: ReplyMemory = { buffers: undefined };
@@ -49,6 +59,7 @@ export class Exchange {
   private readonly outbox: Outbox;
   // In the order of sending, and all with the same timeout: the first is always the next that is due.
   private readonly pending = new Map<number, Pending>();
+  private bulkCount = 0;
   private nextId = 1;
   private lost: Failure | undefined;
   private welcomed = false;
@@ -91,6 +102,10 @@ export class Exchange {
     return this.welcomed && this.usable;
   }
 
+  get carriesBulk(): boolean {
+    return this.bulkCount > 0;
+  }
+
   get unsentBytes(): number {
     return this.outbox.pendingBytes;
   }
@@ -111,26 +126,31 @@ export class Exchange {
     });
   }
 
-  /** Sends a request, on demand in a message of its own; returns its id. Throws when it cannot be sent, and then nothing was. */
+  /** Sends a request; returns its id. Throws when it cannot be sent, and then nothing was. */
   request(
     device: number,
     write: (to: Encoder) => void,
     take: TakeReply,
     fail: (error: unknown) => void,
-    alone = false,
+    { alone, isBulk } = batched,
   ): number {
     this.checkRoom();
     const id = this.takeId();
     if (alone) this.outbox.sendAlone(id, device, write);
     else this.outbox.send(id, device, write);
-    this.expect(id, take, fail);
+    this.expect(id, take, fail, isBulk);
     return id;
   }
 
-  private expect(id: number, take: TakeReply, fail: Pending['fail']): void {
+  private expect(id: number, take: TakeReply, fail: Pending['fail'], isBulk = false): void {
     const dueMs = this.parts.clock.monotonicMs() + this.parts.settings.callTimeoutMs;
-    this.pending.set(id, { take, fail, dueMs });
+    this.pending.set(id, { take, fail, dueMs, isBulk });
+    if (isBulk) this.bulkCount += 1;
     this.sweeper ??= this.sweepLater();
+  }
+
+  private forget(id: number, { isBulk }: Pending): void {
+    if (this.pending.delete(id) && isBulk) this.bulkCount -= 1;
   }
 
   close(): void {
@@ -188,9 +208,10 @@ export class Exchange {
     // Answered too late: its caller was told so.
     if (pending === undefined) return;
     if (kind === frameKind.failed) {
-      this.pending.delete(id);
+      this.forget(id, pending);
       pending.fail(readFailed(content));
-    } else if (pending.take(kind, content, alone ? this.lendable : shared)) this.pending.delete(id);
+    } else if (pending.take(kind, content, alone ? this.lendable : shared))
+      this.forget(id, pending);
   }
 
   private takeWelcome(kind: number, content: Decoder): void {
@@ -224,7 +245,7 @@ export class Exchange {
     const nowMs = this.parts.clock.monotonicMs();
     for (const [id, pending] of this.pending) {
       if (pending.dueMs > nowMs) return;
-      this.pending.delete(id);
+      this.forget(id, pending);
       this.outbox.send(id, 0, (to) => writeEmpty(to, frameKind.cancel));
       pending.fail(
         new Failure(

@@ -2,7 +2,8 @@
  * The client of one node, which reconnects with exponential backoff. With `wire.transport: auto`:
  *
  * 1. The main connection is framed, on the node's unix socket or else over TLS. It is gRPC if the node refuses that protocol.
- * 2. If the node's welcome offers gRPC, a gRPC stream is opened to the same port. While it is up, it carries everything but blobs.
+ * 2. If the node's welcome offers gRPC, a gRPC stream is opened to the same port. While it is up, it carries listings and control calls.
+ * 3. Rows take the main connection, which costs less, unless they could queue behind blobs there: while a blob is in transit, and always to a distant node.
  */
 import {
   type Address,
@@ -52,8 +53,8 @@ export interface NodeClient {
   /** The devices the node said it serves; empty until it was reached. */
   readonly devices: readonly number[];
   readonly connected: boolean;
-  /** What rows travel over now. */
-  readonly rowTransport: 'framed' | 'grpc';
+  /** What control calls travel over now. */
+  readonly controlTransport: 'framed' | 'grpc';
   /** Requests from here on go by this ring; nothing that began by an earlier one is under way. Resolves when the node knows that, or is silent. */
   announce(ringEpoch: number): Promise<void>;
   close(): Promise<void>;
@@ -66,6 +67,9 @@ export function connectNode(parts: NodeClientParts): NodeClient {
 
 type Route = 'nearby' | 'framed' | 'grpc';
 
+/** Of the round trip. On such a link, blobs that are requested after a row could delay its reply for long. */
+const distantMsMin = 10;
+
 const alpnRefused = 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL';
 
 class Connection implements NodeClient {
@@ -77,7 +81,7 @@ class Connection implements NodeClient {
   private readonly heartbeat: Heartbeat;
   private main: Exchange | undefined;
   private route: Route = 'framed';
-  private rows: Exchange | undefined;
+  private control: Exchange | undefined;
   private lastFailure: Failure | undefined;
   private speaksEpochs = false;
   private attempts = 0;
@@ -91,12 +95,12 @@ class Connection implements NodeClient {
     this.wholeBlobs = new Gate({ name: 'blobs', inFlightMax: pendingBytesMax / 4, waitingMax });
     this.uploads = new UploadWindow(parts.clock, parts.settings);
     this.connect();
-    const probe = async () => this.connected && (await this.current('rows').probe());
+    const probe = async () => this.connected && (await this.current('control').probe());
     this.heartbeat = new Heartbeat({ clock: parts.clock, heartbeatMs, probe });
   }
 
-  get rowTransport(): NodeClient['rowTransport'] {
-    return this.route === 'grpc' || this.rows?.isEstablished === true ? 'grpc' : 'framed';
+  get controlTransport(): NodeClient['controlTransport'] {
+    return this.route === 'grpc' || this.control?.isEstablished === true ? 'grpc' : 'framed';
   }
 
   device(device: number): DeviceService {
@@ -114,7 +118,7 @@ class Connection implements NodeClient {
     this.ringEpoch = ringEpoch;
     // A node of before rings had epochs would end the connection over a second greeting.
     if (!this.connected || !this.speaksEpochs) return;
-    const exchanges = [this.main, this.rows].filter((exchange) => exchange !== undefined);
+    const exchanges = [this.main, this.control].filter((exchange) => exchange !== undefined);
     for (const exchange of exchanges) exchange.announce(ringEpoch);
     const read = Promise.all(exchanges.map((exchange) => exchange.probe()));
     const { clock, settings } = this.parts;
@@ -129,7 +133,7 @@ class Connection implements NodeClient {
   }
 
   private current(channel: Channel): Exchange {
-    if (channel === 'rows' && this.rows?.isEstablished === true) return this.rows;
+    if (this.control?.isEstablished === true && this.avoidsMain(channel)) return this.control;
     // Each attempt to reach a silent node would hold requests until its handshake times out.
     const isHopeless = !this.connected && this.lastFailure !== undefined && this.heartbeat.isSilent;
     if (this.main?.usable === true && !isHopeless) return this.main;
@@ -144,6 +148,11 @@ class Connection implements NodeClient {
       facts: { said: messageOf(this.lastFailure) },
       cause: this.lastFailure,
     });
+  }
+
+  private avoidsMain(channel: Channel): boolean {
+    if (channel !== 'rows') return channel === 'control';
+    return this.main?.carriesBulk === true || (this.heartbeat.roundTripMs ?? 0) >= distantMsMin;
   }
 
   private firstRoute(): Route {
@@ -171,23 +180,23 @@ class Connection implements NodeClient {
         if (greetedEpoch !== this.ringEpoch) void this.announce(this.ringEpoch);
         this.heartbeat.connected();
         log.debug({ devices }, 'connected to a node');
-        if (offersGrpc === true && settings.transport === 'auto') this.connectRows(0);
+        if (offersGrpc === true && settings.transport === 'auto') this.connectControl(0);
       },
       onLost: (failure) => this.lost(failure),
     });
   }
 
-  private connectRows(failures: number): void {
+  private connectControl(failures: number): void {
     const { main } = this;
     const { clock, log } = this.parts;
     let attempts = failures;
     const again = (failure: Failure) => {
       if (main?.usable !== true) return;
       if (attempts === 1)
-        log.warn({ err: failure }, 'gRPC to a node fails; rows use the framed connection');
-      this.connectRows(attempts + 1);
+        log.warn({ err: failure }, 'gRPC to a node fails; all calls use the framed connection');
+      this.connectControl(attempts + 1);
     };
-    this.rows = this.open('grpc', {
+    this.control = this.open('grpc', {
       onWelcome: () => {
         attempts = 0;
       },
@@ -220,8 +229,8 @@ class Connection implements NodeClient {
   private lost(failure: Failure): void {
     const next = this.connected ? undefined : this.nextRoute(failure);
     this.connected = false;
-    this.rows?.close();
-    this.rows = undefined;
+    this.control?.close();
+    this.control = undefined;
     if (this.closed) return;
     if (next !== undefined) {
       this.connect(next);

@@ -3,8 +3,8 @@ import { badMessage, type Decoder } from '../codec/decoder.ts';
 import type { Encoder } from '../codec/encoder.ts';
 import { frameKind } from '../codec/frames.ts';
 import { type BlobOpening, writeOpening } from '../codec/messages.ts';
+import { payloadBytesMin } from '../codec/payload.ts';
 import type { BlobWriter } from '../device-service.ts';
-import { lentBytesMin } from '../lent-view.ts';
 import type { WireSettings } from '../settings.ts';
 import type { Exchange } from './exchange.ts';
 import type { UploadWindow } from './upload-window.ts';
@@ -99,7 +99,7 @@ export class RemoteBlobWriter implements BlobWriter {
       settled();
       taken();
     };
-    this.step(write, undefined, length >= lentBytesMin).then(answered, (error: unknown) => {
+    this.step(write, undefined, length >= payloadBytesMin).then(answered, (error: unknown) => {
       this.failure ??= { error };
       this.uploads.leave(length, 'failed');
       settled();
@@ -143,7 +143,7 @@ export class RemoteBlobWriter implements BlobWriter {
         resolve();
         return true;
       };
-      const id = this.exchange.request(this.device, write, take, reject, alone);
+      const id = this.exchange.request(this.device, write, take, reject, { alone, isBulk: alone });
       sent?.(id);
     });
   }

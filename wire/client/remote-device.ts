@@ -17,6 +17,7 @@ import {
   writeScan,
   writeVersionField,
 } from '../codec/messages.ts';
+import { payloadBytesMin } from '../codec/payload.ts';
 import { acceptOutcome, prepareOutcome, readRowReply } from '../codec/replies.ts';
 import { readSurveyReply, writeSurvey } from '../codec/survey-messages.ts';
 import type {
@@ -39,17 +40,23 @@ import type {
   ScanRequest,
 } from '../device-service.ts';
 import { scanRowsMax } from '../device-service.ts';
-import { lentBytesMin } from '../lent-view.ts';
+import { lentBytesMin, lentView } from '../lent-view.ts';
 import type { WireSettings } from '../settings.ts';
 import type { SurveyReply, SurveyRequest } from '../survey.ts';
 import type { Version } from '../versions.ts';
-import type { Exchange, TakeReply } from './exchange.ts';
+import {
+  batched,
+  type Exchange,
+  type ReplyMemory,
+  type Sending,
+  type TakeReply,
+} from './exchange.ts';
 import { PartReader } from './part-reader.ts';
 import { RemoteBlobWriter } from './remote-blob-writer.ts';
 import type { UploadWindow } from './upload-window.ts';
 
-/** `blobs`: calls that carry or delete a blob. `rows`: all others. */
-export type Channel = 'rows' | 'blobs';
+/** `blobs`: calls that carry or delete a blob. `rows`: calls for one row. `control`: all others. */
+export type Channel = 'control' | 'rows' | 'blobs';
 
 /** The connection to its node. */
 export interface DeviceWay {
@@ -62,13 +69,16 @@ export interface DeviceWay {
   readonly uploads: UploadWindow;
 }
 
-interface Sending {
+interface Route extends Sending {
   readonly channel: Channel;
-  /** In a message of its own. */
-  readonly alone: boolean;
 }
 
-const asRow: Sending = { channel: 'rows', alone: false };
+const asControl: Route = { ...batched, channel: 'control' };
+const asRow: Route = { ...batched, channel: 'rows' };
+const asLargeRow: Route = { ...asRow, alone: true };
+const asSmallBlob: Route = { ...batched, channel: 'blobs' };
+const asLargeBlob: Route = { channel: 'blobs', alone: true, isBulk: true };
+const asBlobRead: Route = { ...asLargeBlob, alone: false };
 
 /** Up to this length a blob goes in one message: each message wakes both processes. */
 const wholeBytesMax = 2 * 1024 * 1024;
@@ -99,13 +109,14 @@ export class RemoteDevice implements DeviceService {
   readRow(key: RowKey, want: { readonly body: boolean }): Promise<Row | undefined> {
     return this.ask(
       frameKind.row,
-      (content) => readRowReply(content).row,
+      (content, memory) => withLentBody(readRowReply(content).row, memory),
       (to) => {
         const start = to.begin(frameKind.readRow);
         writeKey(to, 1, key);
         to.bool(2, want.body);
         to.end(start);
       },
+      asRow,
     );
   }
 
@@ -114,6 +125,7 @@ export class RemoteDevice implements DeviceService {
       frameKind.accepted,
       (content) => acceptOutcome(readRowReply(content)),
       (to) => writeRowWrite(to, frameKind.acceptRow, write),
+      write.body.length < payloadBytesMin ? asRow : asLargeRow,
     );
   }
 
@@ -127,6 +139,7 @@ export class RemoteDevice implements DeviceService {
         writeVersionField(to, 2, ballot);
         to.end(start);
       },
+      asRow,
     );
   }
 
@@ -156,8 +169,8 @@ export class RemoteDevice implements DeviceService {
       to.chunks(2, chunks, length);
       to.end(start);
     };
-    if (length < lentBytesMin) return await this.changeBlob(write);
-    return this.way.wholeBlobs.within(() => this.changeBlob(write, true), length);
+    if (length < payloadBytesMin) return await this.changeBlob(write);
+    return this.way.wholeBlobs.within(() => this.changeBlob(write, asLargeBlob), length);
   }
 
   async openBlob(key: BlobKey, options: BlobWriteOptions): Promise<BlobWriter> {
@@ -263,23 +276,23 @@ export class RemoteDevice implements DeviceService {
     );
   }
 
-  private changeBlob(write: (to: Encoder) => void, alone = false): Promise<void> {
-    return this.ask(frameKind.done, nothing, write, { channel: 'blobs', alone });
+  private changeBlob(write: (to: Encoder) => void, route = asSmallBlob): Promise<void> {
+    return this.ask(frameKind.done, nothing, write, route);
   }
 
   private ask<T>(
     expected: number,
-    read: (content: Decoder) => T,
+    read: (content: Decoder, memory: ReplyMemory) => T,
     write: (to: Encoder) => void,
-    { channel, alone }: Sending = asRow,
+    route = asControl,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
-      const take = (kind: number, content: Decoder) => {
+      const take: TakeReply = (kind, content, memory) => {
         if (kind !== expected) throw badMessage('an unexpected reply');
-        resolve(read(content));
+        resolve(read(content, memory));
         return true;
       };
-      this.way.exchange(channel).request(this.number, write, take, reject, alone);
+      this.way.exchange(route.channel).request(this.number, write, take, reject, route);
     });
   }
 
@@ -290,9 +303,15 @@ export class RemoteDevice implements DeviceService {
         resolve(result());
         return true;
       };
-      this.way.exchange('blobs').request(this.number, write, takePart, reject);
+      this.way.exchange('blobs').request(this.number, write, takePart, reject, asBlobRead);
     });
   }
+}
+
+/** The metadata is copied, because it outlives the loan of the message's memory. */
+function withLentBody(row: Row | undefined, { buffers }: ReplyMemory): Row | undefined {
+  if (row?.body === undefined || row.body.length < lentBytesMin) return row;
+  return { ...row, meta: Buffer.from(row.meta), body: lentView(row.body, buffers) };
 }
 
 /** A reply that says nothing but that it was done. */

@@ -17,12 +17,15 @@ export function badMessage(why: string): Failure {
 
 export class Decoder {
   private readonly buffer: Buffer;
+  private readonly payload: Buffer | undefined;
   private readonly start: number;
   private readonly end: number;
   private at: number;
   private type = varintType;
 
-  constructor(buffer: Buffer, start = 0, end = buffer.length) {
+  /** `payload`: the value of the last field, which continues `buffer` and counts towards `end` (`payload.ts`). */
+  constructor(buffer: Buffer, start = 0, end = buffer.length, payload?: Buffer) {
+    this.payload = payload;
     this.buffer = buffer;
     this.start = start;
     this.at = start;
@@ -99,7 +102,9 @@ export class Decoder {
     this.expect(lengthType);
     const length = this.varint();
     const at = this.take(length);
-    return this.buffer.subarray(at, at + length);
+    if (at + length <= this.buffer.length) return this.buffer.subarray(at, at + length);
+    if (at !== this.buffer.length || length !== this.payload?.length) throw badMessage('truncated');
+    return this.payload;
   }
 
   string(): string {
@@ -113,7 +118,7 @@ export class Decoder {
     this.expect(lengthType);
     const length = this.varint();
     const at = this.take(length);
-    return new Decoder(this.buffer, at, at + length);
+    return new Decoder(this.buffer, at, at + length, this.payload);
   }
 
   private expect(type: number): void {

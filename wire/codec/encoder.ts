@@ -12,7 +12,7 @@ const lengthBytes = 4;
 const spareBytes = 256;
 const lengthMax = 2 ** 28 - 1;
 /** Copying less than this is cheaper than one piece more to write. */
-const outsideBytesMin = 16 * 1024;
+export const outsideBytesMin = 16 * 1024;
 
 /** A payload that is outside the buffer: where in the buffer it belongs, and what was written before it. */
 interface Outside {

@@ -80,9 +80,9 @@ export function writeEmpty(to: Encoder, kind: number): void {
   to.end(to.begin(kind));
 }
 
-/** Calls `take` for each frame of a message. */
-export function readFrames(message: Buffer, take: (frame: Frame) => void): void {
-  const batch = new Decoder(message);
+/** Calls `take` for each frame of a message. `payload` is its end, if that was received separately. */
+export function readFrames(message: Buffer, take: (frame: Frame) => void, payload?: Buffer): void {
+  const batch = new Decoder(message, 0, message.length + (payload?.length ?? 0), payload);
   let count = 0;
   for (let field = batch.field(); field !== 0; field = batch.field()) {
     count += 1;

@@ -51,9 +51,16 @@ export class OpenWriters {
     }
   }
 
-  append(id: number, data: Buffer): Promise<void> {
-    const onReleased = () => giveBack(data);
-    return this.step(this.find(id), (writer) => writer.append([data], onReleased));
+  async append(id: number, data: Buffer): Promise<void> {
+    let isHandedOver = false;
+    try {
+      await this.step(this.find(id), (writer) => {
+        isHandedOver = true;
+        return writer.append([data], () => giveBack(data));
+      });
+    } finally {
+      if (!isHandedOver) giveBack(data);
+    }
   }
 
   async commit(id: number): Promise<void> {

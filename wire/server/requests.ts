@@ -1,5 +1,5 @@
 /** From a request's frame to the device's method and the reply's frame. */
-import { Failure, giveBack, type LentBuffers } from '#common';
+import { Failure, giveBack, isFailure } from '#common';
 import { badMessage, type Decoder } from '../codec/decoder.ts';
 import type { Encoder } from '../codec/encoder.ts';
 import { type Frame, frameKind, writeEmpty } from '../codec/frames.ts';
@@ -22,34 +22,36 @@ import type {
   BlobKey,
   BlobListRequest,
   DeviceService,
+  Row,
   ScanPage,
 } from '../device-service.ts';
-import { lentView } from '../lent-view.ts';
 import type { OpenWriters } from './open-writers.ts';
 
-/** Writes the reply's frame, or is a blob's data, which goes out in parts. */
-export type Reply = ((to: Encoder) => void) | { readonly data: Buffer };
+type Write = (to: Encoder) => void;
+
+/** Writes the reply's frame, possibly with a row's body that is lent, or is a blob's data, which goes out in parts. */
+export type Reply =
+  | Write
+  | { readonly write: Write; readonly body: Buffer }
+  | { readonly data: Buffer };
 
 export interface Asked {
   readonly frame: Frame;
   readonly device: DeviceService | undefined;
   readonly writers: OpenWriters;
-  /** What the frame's memory came from, when nothing else is stored in it. */
-  readonly buffers: LentBuffers | undefined;
 }
 
 /** Reads the request at once (throws when it is garbled), and answers when the device has. */
-export function answer({ frame, device, writers, buffers }: Asked): Promise<Reply> {
+export function answer({ frame, device, writers }: Asked): Promise<Reply> {
   const handle = handlers[frame.kind];
   if (handle === undefined) throw badMessage('an unknown request');
   if (device === undefined) return Promise.reject(noDevice(frame.device));
-  return handle({ device, writers, buffers, id: frame.id, content: frame.content });
+  return handle({ device, writers, id: frame.id, content: frame.content });
 }
 
 interface Request {
   readonly device: DeviceService;
   readonly writers: OpenWriters;
-  readonly buffers: LentBuffers | undefined;
   readonly id: number;
   readonly content: Decoder;
 }
@@ -62,20 +64,20 @@ const done: Reply = (to) => writeEmpty(to, frameKind.done);
 const handlers: Readonly<Record<number, Handler>> = {
   [frameKind.readRow]: ({ device, content }) => {
     const { key, body } = readReadRow(content);
-    return device
-      .readRow(key, { body })
-      .then((row) => (to) => writeRowReply(to, frameKind.row, row));
+    return device.readRow(key, { body }).then((row) => rowReply(frameKind.row, row));
   },
-  [frameKind.acceptRow]: ({ device, content }) =>
-    device.acceptRow(readRowWrite(content)).then((reply) => (to) => {
+  [frameKind.acceptRow]: ({ device, content }) => {
+    const write = readRowWrite(content);
+    return stored(write.body, device.acceptRow(write), (reply) => (to) => {
       if (reply.outcome === 'ok') writeRowReply(to, frameKind.accepted, reply.previous, reply);
       else writeRowReply(to, frameKind.accepted, undefined, { supersededBy: reply.by });
-    }),
+    });
+  },
   [frameKind.prepareRow]: ({ device, content }) => {
     const { key, ballot } = readPrepare(content);
-    return device.prepareRow(key, ballot).then((reply) => (to) => {
-      if (reply.outcome === 'promised') writeRowReply(to, frameKind.prepared, reply.row);
-      else writeRowReply(to, frameKind.prepared, undefined, { supersededBy: reply.by });
+    return device.prepareRow(key, ballot).then((reply): Reply => {
+      if (reply.outcome === 'promised') return rowReply(frameKind.prepared, reply.row);
+      return (to) => writeRowReply(to, frameKind.prepared, undefined, { supersededBy: reply.by });
     });
   },
   [frameKind.scanRows]: ({ device, content }) =>
@@ -88,19 +90,15 @@ const handlers: Readonly<Record<number, Handler>> = {
       .aggregate(table, partition, hash, fence)
       .then((aggregate) => (to) => writeAggregate(to, frameKind.aggregated, aggregate));
   },
-  [frameKind.putBlob]: ({ device, content, buffers }) => {
+  [frameKind.putBlob]: ({ device, content }) => {
     const { opening, data } = readPut(content);
-    const lent = lentView(data, buffers);
-    return device.putBlob(opening.key, [lent], opening.options).then(() => {
-      giveBack(lent);
-      return done;
-    });
+    return stored(data, device.putBlob(opening.key, [data], opening.options), () => done);
   },
   [frameKind.openBlob]: ({ device, content, id, writers }) =>
     writers.open(id, device, readOpening(content)).then(() => done),
-  [frameKind.appendBlob]: ({ content, writers, buffers }) => {
+  [frameKind.appendBlob]: ({ content, writers }) => {
     const { writer, data } = readAppend(content);
-    return chained(() => writers.append(writer, lentView(data, buffers)));
+    return chained(() => writers.append(writer, data));
   },
   [frameKind.commitBlob]: ({ content, writers }) => {
     const { writer } = readAppend(content);
@@ -137,6 +135,29 @@ const handlers: Readonly<Record<number, Handler>> = {
       .survey(readSurvey(content))
       .then((reply) => (to) => writeSurveyReply(to, frameKind.surveyed, reply)),
 };
+
+function rowReply(kind: number, row: Row | undefined): Reply {
+  const write: Write = (to) => writeRowReply(to, kind, row);
+  return row?.body === undefined ? write : { write, body: row.body };
+}
+
+/** Returns a lent payload to its pool when the device has answered. A device that could not be reached may still be reading it. */
+function stored<T>(
+  payload: Buffer,
+  storing: Promise<T>,
+  replyTo: (outcome: T) => Reply,
+): Promise<Reply> {
+  return storing.then(
+    (outcome) => {
+      giveBack(payload);
+      return replyTo(outcome);
+    },
+    (error: unknown) => {
+      if (isFailure(error) && error.kind !== 'unreachable') giveBack(payload);
+      throw error;
+    },
+  );
+}
 
 /** A failure of finding the writer is the request's, not the stream's. */
 async function chained(run: () => Promise<void>): Promise<Reply> {

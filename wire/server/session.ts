@@ -12,14 +12,15 @@ import {
   isFailure,
   type Logger,
   messageOf,
+  shareLoan,
   type Timer,
 } from '#common';
 import { badMessage } from '../codec/decoder.ts';
 import type { Encoder } from '../codec/encoder.ts';
 import { type Frame, frameKind, protocolVersion, readFrames } from '../codec/frames.ts';
+import { payloadBytesMin } from '../codec/payload.ts';
 import { type Greeting, readGreeting, writeFailed, writeWelcome } from '../codec/replies.ts';
 import type { DeviceService } from '../device-service.ts';
-import { lentBytesMin } from '../lent-view.ts';
 import type { Link } from '../link.ts';
 import { Outbox } from '../outbox.ts';
 import type { WireSettings } from '../settings.ts';
@@ -80,7 +81,7 @@ export class Session {
       ),
     );
     link.start({
-      message: (message) => this.receive(message),
+      message: (message, payload) => this.receive(message, payload),
       ended: (why) => {
         if (!this.greeted)
           parts.log.warn({ err: why, peer: link.peer }, 'a connection closed before its handshake');
@@ -125,10 +126,10 @@ export class Session {
     this.parts.link.end();
   }
 
-  private receive(message: Buffer): void {
+  private receive(message: Buffer, payload: Buffer | undefined): void {
     if (this.ended) return;
     try {
-      readFrames(message, (frame) => this.takeFrame(frame));
+      readFrames(message, (frame) => this.takeFrame(frame), payload);
     } catch (error) {
       this.refuse(isFailure(error) ? error : badMessage(messageOf(error)));
     }
@@ -194,8 +195,7 @@ export class Session {
   }
 
   private answer(frame: Frame): Promise<Reply> {
-    const buffers = frame.alone ? this.parts.link.buffers : undefined;
-    return answer({ frame, device: this.deviceOf(frame), writers: this.writers, buffers });
+    return answer({ frame, device: this.deviceOf(frame), writers: this.writers });
   }
 
   private start(frame: Frame, work: Promise<Reply>): void {
@@ -214,13 +214,15 @@ export class Session {
     this.ids.delete(id);
     const unwanted = this.cancelled.delete(id);
     if (!this.ended && !unwanted) this.sendReply(id, reply);
+    if (typeof reply !== 'function') giveBack('data' in reply ? reply.data : reply.body);
     this.pace();
   }
 
   private sendReply(id: number, reply: Reply): void {
     try {
       if (typeof reply === 'function') this.outbox.send(id, 0, reply);
-      else this.sendParts(id, reply.data);
+      else if ('data' in reply) this.sendParts(id, reply.data);
+      else this.sendWith(id, reply.write, shareLoan(reply.body));
     } catch (error) {
       this.parts.log.error({ err: error }, 'a reply could not be written');
       this.outbox.send(id, 0, (to) => writeFailed(to, error));
@@ -231,8 +233,7 @@ export class Session {
     const partBytes = this.parts.link.partBytesMax;
     let at = 0;
     do {
-      const whole = data.length <= partBytes;
-      const part = whole ? data : data.subarray(at, at + partBytes);
+      const part = shareLoan(data, at, at + partBytes);
       at += part.length;
       const more = at < data.length;
       const write = (to: Encoder) => {
@@ -241,10 +242,18 @@ export class Session {
         to.bool(2, more);
         to.end(start);
       };
-      // Alone in its message, so that the receiver can use the message's memory again.
-      if (part.length < lentBytesMin) this.outbox.send(id, 0, write);
-      else this.outbox.sendAlone(id, 0, write, () => giveBack(part));
+      this.sendWith(id, write, part);
     } while (at < data.length);
+  }
+
+  /** Ends the loan of `payload` once it is copied or sent. A large one has a message to itself, whose memory the receiver can reuse. */
+  private sendWith(id: number, write: (to: Encoder) => void, payload: Buffer): void {
+    if (payload.length >= payloadBytesMin) {
+      this.outbox.sendAlone(id, 0, write, () => giveBack(payload));
+      return;
+    }
+    this.outbox.send(id, 0, write);
+    giveBack(payload);
   }
 
   /** Reads on, or stops reading, as the amount in flight allows. */

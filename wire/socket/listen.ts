@@ -7,6 +7,7 @@ import {
   type Logger,
   listenPrivately,
   type Random,
+  readInto,
   receiveInto,
   renderAddress,
   systemNet,
@@ -95,7 +96,8 @@ function createServer(
     if (transport === 'grpc' || socket.alpnProtocol === alpnGrpc) return acceptGrpc(socket);
     const link = linkOf(parts, links, socket);
     link.attach(socket);
-    socket.on('data', (bytes: Buffer) => link.receive(bytes));
+    // Otherwise Node allocates a buffer for every TLS record, and V8 marks the whole heap after every 64 MiB of them.
+    readInto(socket, { received: (bytes) => link.receive(bytes) });
   });
   let { cert } = material;
   // Its owner renews `tls` in place.

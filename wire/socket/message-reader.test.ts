@@ -1,6 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { LentBuffers } from '#common';
+import { giveBack, isAligned, LentBuffers, seededRandom } from '#common';
+import { Encoder } from '../codec/encoder.ts';
+import { frameKind, writeFrame } from '../codec/frames.ts';
 import { MessageReader } from './message-reader.ts';
 
 const bytesMax = 200_000;
@@ -93,5 +95,83 @@ describe('messages from a socket', () => {
         }
       }),
     );
+  });
+});
+
+describe('payloads', () => {
+  const random = seededRandom(3);
+
+  interface Shape {
+    readonly kind: number;
+    readonly leadBytes: number;
+    readonly payloadBytes: number;
+    readonly after: 'nothing' | 'a field' | 'a frame';
+  }
+
+  function messageOf({ kind, leadBytes, payloadBytes, after }: Shape): Buffer {
+    const encoder = new Encoder();
+    writeFrame(encoder, 7, 3, (to) => {
+      const start = to.begin(kind);
+      to.bytes(1, random.bytes(leadBytes));
+      to.bytes(2, random.bytes(payloadBytes));
+      to.bool(3, after === 'a field');
+      to.end(start);
+    });
+    if (after === 'a frame') writeFrame(encoder, 8, 3, (to) => to.end(to.begin(kind)));
+    return encoder.finish();
+  }
+
+  const shape: fc.Arbitrary<Shape> = fc.record({
+    kind: fc.constantFrom(frameKind.putBlob, frameKind.putBlob, frameKind.blobPart),
+    leadBytes: fc.oneof(fc.nat(50), fc.integer({ min: 2015, max: 2035 })),
+    payloadBytes: fc.oneof(fc.integer({ min: 16_380, max: 16_390 }), fc.nat(80_000)),
+    after: fc.constantFrom('nothing', 'nothing', 'a field', 'a frame'),
+  });
+  /** Tags, lengths, the id and the device. */
+  const framingBytes = 25;
+
+  it('that end a request are received aligned, and no byte changes', () => {
+    fc.assert(
+      fc.property(fc.array(shape, { minLength: 1, maxLength: 4 }), steps, (shapes, cuts) => {
+        const sent = shapes.map(messageOf);
+        const seen: Buffer[] = [];
+        const apart: number[] = [];
+        const take = (message: Buffer, payload: Buffer = Buffer.alloc(0)) => {
+          seen.push(Buffer.concat([message, payload]));
+          apart.push(isAligned(payload) ? payload.length : 0);
+          giveBack(payload);
+        };
+        const reader = new MessageReader({ bytesMax, buffers: new LentBuffers(0), take });
+        feed(reader, Buffer.concat(sent.map(framed)), [...cuts, 3000]);
+        expect(seen.map((message, at) => sent[at]?.equals(message))).toEqual(sent.map(() => true));
+        const isApart = ({ kind, leadBytes, payloadBytes, after }: Shape) =>
+          kind === frameKind.putBlob &&
+          after === 'nothing' &&
+          payloadBytes >= 16_384 &&
+          leadBytes + framingBytes <= 2048;
+        expect(apart).toEqual(shapes.map((one) => (isApart(one) ? one.payloadBytes : 0)));
+      }),
+      { numRuns: 100 },
+    );
+  });
+
+  it('behind a damaged head lose no byte either', () => {
+    const whole = messageOf({
+      kind: frameKind.putBlob,
+      leadBytes: 4,
+      payloadBytes: 20_000,
+      after: 'nothing',
+    });
+    for (let at = 0; at < framingBytes + 4; at++)
+      for (const value of [0, 0x7f, 0x80, 0xff]) {
+        const damaged = Buffer.from(whole).fill(value, at, at + 1);
+        const seen: Buffer[] = [];
+        const take = (message: Buffer, payload: Buffer = Buffer.alloc(0)) => {
+          seen.push(Buffer.concat([message, payload]));
+          giveBack(payload);
+        };
+        new MessageReader({ bytesMax, buffers: new LentBuffers(0), take }).push(framed(damaged));
+        expect(seen.map((message) => message.equals(damaged))).toEqual([true]);
+      }
   });
 });

@@ -2,9 +2,13 @@
  * Cuts what comes from a socket into messages: 4 bytes of length, big-endian, then so many bytes. A length of 0 says only
  * that the other end is alive. Bytes of a large message are received where they will stay; small ones are copied
  * out of a buffer that is used again and again.
+ *
+ * The payload of a request goes into aligned memory of its own, from which a device can write it without a copy. To find it, the
+ * first bytes of a large message are collected before its memory is chosen.
  */
-import type { LentBuffers } from '#common';
+import { alignedPool, giveBack, type LentBuffers } from '#common';
 import { badMessage } from '../codec/decoder.ts';
+import { findPayload, payloadBytesMin } from '../codec/payload.ts';
 
 export const lengthBytes = 4;
 const receiveBytes = 64 * 1024;
@@ -12,12 +16,14 @@ const receiveBytes = 64 * 1024;
 const ownMemoryMin = 4096;
 /** Less than this is not worth a read of its own. */
 const directBytesMin = 16 * 1024;
+/** Holds a key and the metadata of nearly every row. */
+const prefixBytes = 2048;
 
 export interface MessageReaderParts {
   readonly bytesMax: number;
   /** Memory of large messages. */
   readonly buffers: LentBuffers;
-  readonly take: (message: Buffer) => void;
+  readonly take: (message: Buffer, payload?: Buffer) => void;
 }
 
 export class MessageReader {
@@ -25,7 +31,11 @@ export class MessageReader {
   private readonly received = Buffer.allocUnsafeSlow(receiveBytes);
   private readonly head = Buffer.alloc(lengthBytes);
   private headFilled = 0;
+  private readonly prefix = Buffer.alloc(prefixBytes);
+  private messageBytes = 0;
+  /** What is being filled: the prefix, a whole message, or a payload. */
   private message: Buffer | undefined;
+  private beforePayload: Buffer | undefined;
   private filled = 0;
   private stopped = false;
 
@@ -36,7 +46,8 @@ export class MessageReader {
   /** Where the next bytes should be put. */
   room(): Buffer {
     const { message, filled } = this;
-    if (message === undefined || message.length - filled < directBytesMin) return this.received;
+    if (message === undefined || this.stopped || message.length - filled < directBytesMin)
+      return this.received;
     return message.subarray(filled);
   }
 
@@ -62,6 +73,12 @@ export class MessageReader {
   /** Takes no more, not even what was pushed already. */
   stop(): void {
     this.stopped = true;
+  }
+
+  /** For when the socket is closed, and so cannot write into `room` any more. */
+  close(): void {
+    this.stop();
+    if (this.message !== undefined) giveBack(this.message);
     this.message = undefined;
   }
 
@@ -79,18 +96,38 @@ export class MessageReader {
     if (length === 0) return;
     if (length > this.parts.bytesMax) throw badMessage('exceeds the size limit');
     this.filled = 0;
-    this.message =
-      length < ownMemoryMin
-        ? Buffer.allocUnsafe(length)
-        : this.parts.buffers.take(length).subarray(0, length);
+    this.messageBytes = length;
+    this.message = length > payloadBytesMin ? this.prefix : this.memoryFor(length);
+  }
+
+  private memoryFor(length: number): Buffer {
+    if (length < ownMemoryMin) return Buffer.allocUnsafe(length);
+    return this.parts.buffers.take(length).subarray(0, length);
   }
 
   private grow(count: number): void {
-    const { message } = this;
-    if (message === undefined) return;
+    const { message, beforePayload } = this;
+    if (message === undefined || this.stopped) return;
     this.filled += count;
     if (this.filled < message.length) return;
+    if (message === this.prefix) {
+      this.leavePrefix();
+      return;
+    }
     this.message = undefined;
-    this.parts.take(message);
+    this.beforePayload = undefined;
+    if (beforePayload === undefined) this.parts.take(message);
+    else this.parts.take(beforePayload, message);
+  }
+
+  private leavePrefix(): void {
+    const { prefix, messageBytes } = this;
+    const start = findPayload(prefix, messageBytes);
+    if (start === undefined) this.message = this.memoryFor(messageBytes);
+    else {
+      this.beforePayload = Buffer.from(prefix.subarray(0, start));
+      this.message = alignedPool.take(messageBytes - start);
+    }
+    this.filled = prefix.copy(this.message, 0, start);
   }
 }

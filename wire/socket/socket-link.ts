@@ -66,7 +66,7 @@ export class SocketLink implements Link {
     this.reader = new MessageReader({
       bytesMax: messageBytesMax,
       buffers: this.buffers,
-      take: (message) => this.events?.message(message),
+      take: (message, payload) => this.events?.message(message, payload),
     });
     const nonce = parts.random.bytes(nonceBytes);
     const send = (bytes: Buffer) => this.socket?.write(bytes);
@@ -96,7 +96,7 @@ export class SocketLink implements Link {
     this.beatLater();
   }
 
-  /** For a socket that brings buffers of its own. */
+  /** For a socket that reads elsewhere; the bytes are copied during the call. */
   receive(bytes: Buffer): void {
     this.guarded(() => this.takeBytes(bytes));
   }
@@ -234,7 +234,7 @@ export class SocketLink implements Link {
 
   private finish(): void {
     this.heartbeat?.cancel();
-    this.reader.stop();
+    this.reader.close();
     const unsent = this.waiting;
     this.waiting = [];
     for (const { sent } of unsent) sent(neverSent);

@@ -11,11 +11,12 @@ import {
   systemRandom,
 } from '#common';
 import { createMemoryDevice, type MemoryDevice } from '#storage-node';
+import { createAuthority, issueCertificate } from '../certificates.ts';
 import { connectNode, type NodeClient } from '../client/node-client.ts';
 import type { DeviceService } from '../device-service.ts';
 import { type DeviceServer, serveDevices } from '../server/serve-devices.ts';
 import { type WireSettings, wireSettings } from '../settings.ts';
-import type { Tls } from '../tls.ts';
+import type { Tls, TlsIdentity } from '../tls.ts';
 
 export const common = {
   clock: systemClock,
@@ -78,4 +79,23 @@ export async function nodePair(options: NodePairOptions = {}): Promise<NodePair>
       rmSync(folder, { recursive: true });
     },
   };
+}
+
+export async function identities(
+  cluster: string,
+): Promise<{ node: TlsIdentity; other: TlsIdentity }> {
+  const parts = { clock: systemClock, random: systemRandom };
+  const authority = await createAuthority({ ...parts, cluster });
+  const issue = async (name: string): Promise<TlsIdentity> => {
+    const issued = await issueCertificate({ ...parts, authority, name, hosts: ['127.0.0.1'] });
+    return { authority: authority.certificate, ...issued };
+  };
+  return { node: await issue('node-1'), other: await issue('node-2') };
+}
+
+/** Over TCP with mutual TLS, as between machines. */
+export async function tlsPair(options: NodePairOptions = {}): Promise<NodePair> {
+  const { node, other } = await identities('one');
+  const address = { host: '127.0.0.1', port: 0 };
+  return nodePair({ address, serverTls: node, clientTls: other, ...options });
 }

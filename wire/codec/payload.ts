@@ -1,0 +1,61 @@
+/**
+ * Finds the bytes to be stored in a request that has a message to itself, so that they can be received into memory of their own.
+ * It only looks: whatever it does not recognise is received whole, and the decoder judges it.
+ */
+import { outsideBytesMin } from './encoder.ts';
+import { frameKind } from './frames.ts';
+
+/** Smaller payloads are copied into a message with other frames. */
+export const payloadBytesMin = outsideBytesMin;
+
+/** By the kind of request. */
+const payloadFields: Readonly<Record<number, number>> = {
+  [frameKind.acceptRow]: 6,
+  [frameKind.putBlob]: 2,
+  [frameKind.appendBlob]: 2,
+};
+
+const varintType = 0;
+const lengthType = 2;
+
+interface Field {
+  readonly number: number;
+  /** Of its value, in the message. */
+  readonly start: number;
+}
+
+/** Where the payload begins, if that is within `prefix` and it runs to the end of the message. */
+export function findPayload(prefix: Buffer, messageBytes: number): number | undefined {
+  const frame = lastField(prefix, 0, messageBytes, 1);
+  if (frame?.number !== 1) return undefined;
+  const content = lastField(prefix, frame.start, messageBytes);
+  if (content === undefined) return undefined;
+  const payload = lastField(prefix, content.start, messageBytes);
+  if (payload === undefined || payload.number !== payloadFields[content.number]) return undefined;
+  return messageBytes - payload.start >= payloadBytesMin ? payload.start : undefined;
+}
+
+function lastField(prefix: Buffer, from: number, end: number, countMax = 16): Field | undefined {
+  let at = from;
+  /** NaN beyond the prefix, which ends the search. */
+  const varint = (): number => {
+    let value = 0;
+    for (let scale = 1; scale < 2 ** 56; scale *= 128) {
+      const byte = prefix[at++];
+      if (byte === undefined) break;
+      value += (byte & 0x7f) * scale;
+      if (byte < 0x80) return value;
+    }
+    return Number.NaN;
+  };
+  for (let count = 0; count < countMax; count++) {
+    const tag = varint();
+    const value = varint();
+    if (Number.isNaN(tag + value)) return undefined;
+    if (tag % 8 === varintType) continue;
+    if (tag % 8 !== lengthType) return undefined;
+    if (at + value === end) return { number: Math.floor(tag / 8), start: at };
+    at += value;
+  }
+  return undefined;
+}
