@@ -157,6 +157,14 @@ export const storageNodeSettings = declareSettings({
     max: 64,
     about: 'Maximum number of concurrent scans and listings per device.',
   },
+  scanPauseMsMax: {
+    type: 'integer',
+    default: 30,
+    min: 0,
+    max: 1000,
+    about:
+      'Longest pause between two large listings of a device while it has writes in flight. 0 gives writes no priority.',
+  },
   waitingMax: {
     type: 'integer',
     default: 4096,

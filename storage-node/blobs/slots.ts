@@ -68,14 +68,27 @@ export class Slots {
       this.checkOpen();
       const found = this.pick(bytes);
       if (found !== undefined) {
+        if (found.bytes === 0) this.makeAhead();
         if (await this.isThere(found.slot)) return found;
         continue;
       }
-      this.making ??= this.make().finally(() => {
-        this.making = undefined;
-      });
-      await this.making;
+      await this.startMaking();
     }
+  }
+
+  /** While the device grows, no write should wait for files to be created. */
+  private makeAhead(): void {
+    if (this.making !== undefined) return;
+    const unused = this.free.filter(({ bytes }) => bytes === 0).length;
+    // The write that finds no slot tries again, and is told of the failure.
+    if (unused < this.options.batch / 2) this.startMaking().catch(() => {});
+  }
+
+  private startMaking(): Promise<void> {
+    this.making ??= this.make().finally(() => {
+      this.making = undefined;
+    });
+    return this.making;
   }
 
   /** Somebody may have removed the file of a free slot. It is written to next, and so opened already. */
@@ -97,7 +110,8 @@ export class Slots {
     for (const [at, slot] of this.free.entries()) {
       // Used before and about as large, or never used. A little that is missing is allocated far sooner than a whole file.
       if (slot.bytes > 0 && (slot.bytes < bytes * 0.9 || slot.bytes > bytes * 1.25)) continue;
-      if (best < 0 || slot.bytes > (this.free[best]?.bytes ?? 0)) best = at;
+      // Of equal ones the last, which is the most likely to be open still.
+      if (best < 0 || (slot.bytes > 0 && slot.bytes >= (this.free[best]?.bytes ?? 0))) best = at;
     }
     const [slot] = best < 0 ? [] : this.free.splice(best, 1);
     if (slot !== undefined) this.freeBytes -= slot.bytes;
@@ -197,7 +211,7 @@ export class Slots {
     const { onIdle } = open;
     open.onIdle = undefined;
     if (onIdle !== undefined) await onIdle();
-    await this.trim();
+    if (this.opened.size > this.options.openMax) await this.trim();
   }
 
   private async trim(): Promise<void> {

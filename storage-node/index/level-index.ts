@@ -23,7 +23,8 @@ export interface LevelOptions {
 
 type Database = ClassicLevel<string, string>;
 
-const pageRows = 1000;
+/** A listing of 1,000 rows asks for a few more, which should not take a second call. */
+const pageRows = 1024;
 
 /**
  * Text goes as it is only when each character is one byte. `getSync` writes text into a buffer of its own, which grows when it was filled to the last

@@ -2,9 +2,7 @@
 
 import {
   type Clock,
-  type Gate,
   isFailure,
-  type Logger,
   type Metrics,
   type RunningWorker,
   type StepOutcome,
@@ -32,7 +30,6 @@ import type {
   Version,
 } from '#wire';
 import { blobBytesMax } from '#wire';
-import type { Slots } from '../blobs/slots.ts';
 import {
   checkBlobKey,
   checkBlobLength,
@@ -48,28 +45,17 @@ import {
   totalLength,
 } from '../checks.ts';
 import { refusalOf } from '../failures.ts';
-import type { DeviceFeed } from '../index/change-feed.ts';
-import type { GatheredIndex } from '../index/gathered-index.ts';
 import { cleanKey } from '../index/keys.ts';
-import type { Log } from '../log/log.ts';
 import { classOfBlob, classOfRow, type WriteClass } from '../reserve.ts';
 import type { StorageNodeSettings } from '../settings.ts';
 import { checkSurvey } from '../survey.ts';
-import type { Blobs } from './blobs/blobs.ts';
-import type { Committer } from './committer.ts';
-import type { Compaction } from './compaction.ts';
 import { unwatchDevice, watchDevice } from './device-metrics.ts';
-import type { Fences } from './fences.ts';
-import type { DeviceFormat, DeviceIdentity } from './identity.ts';
+import type { DeviceParts, DeviceSurroundings } from './device-parts.ts';
+import type { DeviceIdentity } from './identity.ts';
 import { IndexCheck } from './index-check.ts';
-import type { Ledger } from './ledger.ts';
-import type { FileGuard } from './lost-files/file-guard.ts';
 import { checkpoint } from './open-index.ts';
 import { writeClean } from './open-slots.ts';
-import type { RefillMark } from './refill-mark.ts';
-import type { Rows } from './rows/rows.ts';
-import { asDeviceFailure, type Space } from './space.ts';
-import type { Surveys } from './survey.ts';
+import { asDeviceFailure } from './space.ts';
 import { type Turns, turnsOf } from './turns.ts';
 
 /** A device that was opened, and must be closed. */
@@ -80,35 +66,6 @@ export interface DeviceStore extends DeviceService {
   /** Rewrites log files until none is worth it; the background worker does the same at its own pace. */
   compactNow(): Promise<void>;
   close(): Promise<void>;
-}
-
-export interface DeviceParts {
-  readonly index: GatheredIndex;
-  readonly log: Log;
-  readonly ledger: Ledger;
-  readonly committer: Committer;
-  readonly slots: Slots;
-  readonly space: Space;
-  readonly scans: Gate;
-  readonly rows: Rows;
-  readonly blobs: Blobs;
-  readonly fences: Fences;
-  readonly format: DeviceFormat;
-  readonly compaction: Compaction;
-  readonly surveys: Surveys;
-  readonly feed: DeviceFeed;
-  readonly refill: RefillMark;
-  readonly guard: FileGuard;
-  readonly identity: DeviceIdentity;
-}
-
-export interface DeviceSurroundings {
-  readonly folder: string;
-  readonly settings: StorageNodeSettings;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly metrics: Metrics;
-  readonly onIndexDamage: (reason: string) => void;
 }
 
 /** So long a write waits on a full device that has something to compact. */
@@ -234,7 +191,7 @@ export class DiskDevice implements DeviceStore {
 
   async acceptRow(write: RowWrite): Promise<AcceptOutcome> {
     checkRowWrite(write);
-    const { space, committer, rows, refill } = this.parts;
+    const { space, committer, rows, refill, pacer } = this.parts;
     refill.checkWrite(write, this.clock);
     const bytes = write.body.length + write.meta.length;
     if (!space.isOpen(bytes)) await this.admit(bytes, classOfRow(write, rows.sizeOf(write.key)));
@@ -242,12 +199,15 @@ export class DiskDevice implements DeviceStore {
     committer.checkSpace();
     this.turns.served();
     space.charge(bytes);
+    pacer.beginWrite();
     try {
       const hasForgotten = refill.active;
       const outcome = await rows.accept(write);
       return hasForgotten && outcome.outcome === 'ok' ? { ...outcome, refilling: true } : outcome;
     } catch (error) {
       throw asDeviceFailure(error);
+    } finally {
+      pacer.endWrite();
     }
   }
 
@@ -271,7 +231,8 @@ export class DiskDevice implements DeviceStore {
     checkScan(request);
     this.checkReadable();
     this.parts.refill.check();
-    return this.parts.scans.within(() => this.parts.rows.scan(request));
+    const { pacer, scans, rows } = this.parts;
+    return pacer.pace(request.limit, () => scans.within(() => rows.scan(request)));
   }
 
   async aggregate(
@@ -305,15 +266,17 @@ export class DiskDevice implements DeviceStore {
     options: BlobWriteOptions,
     write: () => Promise<void>,
   ): Promise<void> {
-    const { space } = this.parts;
+    const { space, pacer } = this.parts;
     if (space.isOpen(bytes)) space.hold(bytes);
     else await this.admit(bytes, classOfBlob(options), bytes);
+    pacer.beginWrite();
     try {
       await write();
     } catch (error) {
       throw this.noted(error);
     } finally {
       space.release(bytes);
+      pacer.endWrite();
     }
   }
 

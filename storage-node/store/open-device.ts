@@ -27,7 +27,8 @@ import type { StorageNodeSettings } from '../settings.ts';
 import { Blobs } from './blobs/blobs.ts';
 import { Committer } from './committer.ts';
 import { Compaction } from './compaction.ts';
-import { type DeviceParts, type DeviceStore, DiskDevice } from './device-store.ts';
+import type { DeviceParts } from './device-parts.ts';
+import { type DeviceStore, DiskDevice } from './device-store.ts';
 import { Fences } from './fences.ts';
 import { Forgetting } from './forgetting.ts';
 import { Holdings } from './holdings.ts';
@@ -45,6 +46,7 @@ import { RowCache } from './rows/row-cache.ts';
 import { RowContents } from './rows/row-contents.ts';
 import { RowReader } from './rows/row-reader.ts';
 import { Rows } from './rows/rows.ts';
+import { ScanPacer } from './rows/scan-pacer.ts';
 import { Scrub } from './scrub.ts';
 import { Space } from './space.ts';
 import { Surveys } from './survey.ts';
@@ -319,6 +321,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const stores = { index, log, ledger, committer, slots, space, scans };
   const parts: DeviceParts = {
     ...stores,
+    pacer: new ScanPacer({ clock, pauseMsMax: settings.scanPauseMsMax, scansMax, waitingMax }),
     rows,
     blobs,
     fences,

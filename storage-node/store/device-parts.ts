@@ -1,0 +1,49 @@
+/** What an open device consists of, and what it is given. */
+import type { Clock, Gate, Logger, Metrics } from '#common';
+import type { Slots } from '../blobs/slots.ts';
+import type { DeviceFeed } from '../index/change-feed.ts';
+import type { GatheredIndex } from '../index/gathered-index.ts';
+import type { Log } from '../log/log.ts';
+import type { StorageNodeSettings } from '../settings.ts';
+import type { Blobs } from './blobs/blobs.ts';
+import type { Committer } from './committer.ts';
+import type { Compaction } from './compaction.ts';
+import type { Fences } from './fences.ts';
+import type { DeviceFormat, DeviceIdentity } from './identity.ts';
+import type { Ledger } from './ledger.ts';
+import type { FileGuard } from './lost-files/file-guard.ts';
+import type { RefillMark } from './refill-mark.ts';
+import type { Rows } from './rows/rows.ts';
+import type { ScanPacer } from './rows/scan-pacer.ts';
+import type { Space } from './space.ts';
+import type { Surveys } from './survey.ts';
+
+export interface DeviceParts {
+  readonly index: GatheredIndex;
+  readonly log: Log;
+  readonly ledger: Ledger;
+  readonly committer: Committer;
+  readonly slots: Slots;
+  readonly space: Space;
+  readonly scans: Gate;
+  readonly pacer: ScanPacer;
+  readonly rows: Rows;
+  readonly blobs: Blobs;
+  readonly fences: Fences;
+  readonly format: DeviceFormat;
+  readonly compaction: Compaction;
+  readonly surveys: Surveys;
+  readonly feed: DeviceFeed;
+  readonly refill: RefillMark;
+  readonly guard: FileGuard;
+  readonly identity: DeviceIdentity;
+}
+
+export interface DeviceSurroundings {
+  readonly folder: string;
+  readonly settings: StorageNodeSettings;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly onIndexDamage: (reason: string) => void;
+}
