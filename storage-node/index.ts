@@ -1,4 +1,5 @@
 /** One machine's disks: table rows and blobs. */
+export { ReadCache } from './blobs/read-cache.ts';
 export { createMemoryDevice, type MemoryDevice } from './memory/memory-device.ts';
 export { type StorageNodeSettings, storageNodeSettings } from './settings.ts';
 export { openSlices, type WholeDevice } from './slices/open-slices.ts';

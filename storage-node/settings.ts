@@ -120,6 +120,14 @@ export const storageNodeSettings = declareSettings({
     max: 1024 * mebibyte,
     about: 'Size of the buffer pool that reads use while aligned memory is exhausted.',
   },
+  readCacheFraction: {
+    type: 'number',
+    default: 0.03,
+    min: 0,
+    max: 0.5,
+    about:
+      "Fraction of the machine's memory in which a process may keep large blobs that are read repeatedly. Unused entries are freed within a minute. 0 turns the cache off.",
+  },
   freeSlotsMax: {
     type: 'integer',
     default: 256,

@@ -222,7 +222,7 @@ export interface DeviceService {
   /** Stores a blob whole. Storing the same id again with the same content is fine. */
   putBlob(key: BlobKey, chunks: readonly Buffer[], options: BlobWriteOptions): Promise<void>;
   openBlob(key: BlobKey, options: BlobWriteOptions): Promise<BlobWriter>;
-  /** Verified bytes from `offset`; `length` at most `blobReadBytesMax`; fewer only at the blob's end. */
+  /** Verified bytes from `offset`; `length` at most `blobReadBytesMax`; fewer only at the blob's end. Other readers may share them, so they must not be changed. */
   readBlob(key: BlobKey, offset: number, length: number): Promise<Buffer>;
   statBlob(key: BlobKey): Promise<BlobInfo | undefined>;
   /** A missing blob is fine. */

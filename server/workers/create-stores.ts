@@ -1,14 +1,24 @@
 /** How a worker opens its stores. */
-import { systemClock, systemDisk, type ThreadCalls } from '#common';
+import { type Metrics, systemClock, systemDisk, type ThreadCalls } from '#common';
 import { type ClusterMap, loadMap } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/data-folder';
 import { deviceName } from '#membership/device-ids';
-import { type DeviceStore, openDevice, type StorePlace, WorkerStores } from '#storage-node';
+import {
+  type DeviceStore,
+  openDevice,
+  ReadCache,
+  type StorePlace,
+  WorkerStores,
+} from '#storage-node';
 import type { RoleContext } from '../roles/context.ts';
+import { thisMachine } from './worker-count.ts';
 
 export type StoreContext = Pick<RoleContext, 'settings' | 'random' | 'log' | 'metrics'>;
 
 const openBlobFilesMin = 32;
+
+/** One for each worker, which has its own metrics. */
+const readCaches = new WeakMap<Metrics, ReadCache>();
 
 export function createStores(
   threads: ThreadCalls,
@@ -16,7 +26,7 @@ export function createStores(
   context: StoreContext,
 ): WorkerStores {
   const { storage } = context.settings;
-  // Limits on what the device takes from the disk and the system are shared by its stores. Caches are not.
+  // Limits on what the device takes from the disk and the system are shared by its stores. Row and index caches are not.
   const share = (limit: number) => Math.ceil(limit / threads.count);
   const { freeSlotBytesMax, openBlobFilesMax } = storage;
   const shares = {
@@ -26,6 +36,9 @@ export function createStores(
       Math.max(openBlobFilesMin, share(openBlobFilesMax)),
     ),
   };
+  const bytesMax = share(storage.readCacheFraction * thisMachine(0).memoryBytes);
+  if (!readCaches.has(context.metrics))
+    readCaches.set(context.metrics, new ReadCache({ bytesMax, clock: systemClock }));
   const settings = { ...context.settings, storage: { ...storage, ...shares } };
   return new WorkerStores(threads, (place) => openStore(folder, place, { ...context, settings }));
 }
@@ -44,6 +57,7 @@ export function openStore(
     random,
     log: log.child({ room: 'storage', device: deviceName(device), ...(store > 0 && { store }) }),
     metrics,
+    readCache: readCaches.get(metrics),
   });
 }
 

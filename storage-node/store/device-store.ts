@@ -323,7 +323,7 @@ export class DiskDevice implements DeviceStore {
     const { blobs, refill } = this.parts;
     this.turns.served();
     if (refill.active && blobs.stat(key) === undefined) refill.check();
-    return blobs.read(key, offset, length);
+    return blobs.read(key, { offset, length });
   }
 
   async statBlob(key: BlobKey): Promise<BlobInfo | undefined> {

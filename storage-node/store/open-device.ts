@@ -15,6 +15,7 @@ import {
   type Random,
 } from '#common';
 import { DirectWrites } from '../blobs/direct-writes.ts';
+import type { ReadCache } from '../blobs/read-cache.ts';
 import { ReadMemory } from '../blobs/read-memory.ts';
 import type { Slots } from '../blobs/slots.ts';
 import { DeviceFeed } from '../index/change-feed.ts';
@@ -72,6 +73,8 @@ export interface OpenDeviceOptions {
   readonly hasPeers?: boolean | (() => boolean);
   /** Where the index is kept; LevelDB in the folder unless told otherwise. */
   readonly index?: IndexPlace;
+  /** Shared by the stores of a thread. */
+  readonly readCache?: ReadCache | undefined;
 }
 
 export async function openDevice(options: OpenDeviceOptions): Promise<DeviceStore> {
@@ -268,6 +271,8 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     gate,
     direct: new DirectWrites(settings.directBytesMin),
     readMemory,
+    readCache: options.readCache,
+    folder,
     ownFileBytesMin: settings.ownFileBytesMin,
     gatherBytes: settings.gatherBytes,
   });

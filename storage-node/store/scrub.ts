@@ -181,7 +181,9 @@ export class Scrub {
     const key = blobKeyOf(name);
     try {
       for (let offset = 0; offset < blob.length; offset += blobReadBytesMax)
-        giveBack(await this.parts.blobs.read(key, offset, blobReadBytesMax));
+        giveBack(
+          await this.parts.blobs.read(key, { offset, length: blobReadBytesMax, isDirect: true }),
+        );
       return await this.parts.blobs.verifyHeads(key, blob);
     } catch (error) {
       // Deleted meanwhile is as good as checked.

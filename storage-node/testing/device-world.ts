@@ -8,6 +8,7 @@ import {
   silentLogger,
   VirtualClock,
 } from '#common';
+import { ReadCache } from '../blobs/read-cache.ts';
 import type { IndexBatch, IndexEntry } from '../index/index-store.ts';
 import { formatKey, miscountedFormat } from '../index/keys.ts';
 import { MemoryIndex } from '../index/memory-index.ts';
@@ -57,6 +58,7 @@ export class DeviceWorld {
       log: silentLogger,
       metrics: createMetrics(),
       index: this.index,
+      readCache: new ReadCache({ bytesMax: 2 ** 26, clock: this.clock, readBytesMin: 10_000 }),
       // So that one that believes to have forgotten something answers no reader.
       hasPeers: true,
     });
@@ -159,6 +161,10 @@ export class DeviceWorld {
       ...(await open(path, mode)),
       readNow: () => expect.unreachable('a blocking read'),
     });
+  }
+
+  async overwrite(path: string, position: number): Promise<void> {
+    await (await this.disk.open(path, 'write')).write([Buffer.from('damage')], position);
   }
 
   loseIndex(): Promise<void> {

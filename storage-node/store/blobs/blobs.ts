@@ -3,8 +3,9 @@ import { type DiskFile, type Gate, giveBack, isFailure } from '#common';
 import type { BlobInfo, BlobKey, BlobListRequest, BlobWriteOptions, BlobWriter } from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
 import { BlockReader } from '../../blobs/block-reader.ts';
-import { blockBytes, sumOfWhole, sumsOf } from '../../blobs/block-sums.ts';
+import { blockBytes, blocksMatch, sumOfWhole, sumsOf } from '../../blobs/block-sums.ts';
 import type { DirectWrites, Ready } from '../../blobs/direct-writes.ts';
+import type { ReadCache } from '../../blobs/read-cache.ts';
 import { narrowLoan, type ReadMemory } from '../../blobs/read-memory.ts';
 import type { FreeSlot, Slots } from '../../blobs/slots.ts';
 import { totalLength } from '../../checks.ts';
@@ -30,6 +31,9 @@ export interface BlobsOptions {
   /** Bounds what is asked of the file system at once. */
   readonly gate: Gate;
   readonly readMemory: ReadMemory;
+  readonly readCache: ReadCache | undefined;
+  /** Tells this store's entries in that cache from those of others. */
+  readonly folder: string;
   /** From this length a blob gets a file of its own. */
   readonly ownFileBytesMin: number;
   readonly gatherBytes: number;
@@ -224,7 +228,12 @@ export class Blobs implements BlobSink {
     }
   }
 
-  async read(key: BlobKey, offset: number, length: number): Promise<Buffer> {
+  /** With `isDirect` it reads past all caches. */
+  async read(
+    key: BlobKey,
+    range: { readonly offset: number; readonly length: number; readonly isDirect?: boolean },
+  ): Promise<Buffer> {
+    const { offset, length, isDirect = false } = range;
     const state = this.options.holdings.committed(key);
     if (state === undefined) throw blobMissing(key);
     if (state.lost) throw blobCorrupt(key, 'checksum');
@@ -236,22 +245,46 @@ export class Blobs implements BlobSink {
     const first = Math.floor(offset / blockBytes);
     const from = first * blockBytes;
     const until = Math.min(Math.ceil(end / blockBytes) * blockBytes, state.length);
+    const bytes = until - from;
+    const { readMemory, readCache, folder } = this.options;
+    const cache = isDirect || bytes < (readCache?.readBytesMin ?? 0) ? undefined : readCache;
+    const name = cache === undefined ? '' : `${key.id} ${first} ${bytes} ${folder}`;
+    const cached = cache?.borrow(name);
+    if (cached !== undefined) {
+      // Before the check, so that the bytes are sent while the processor still caches them.
+      await this.reader.pace(bytes);
+      if (blocksMatch(state.table, first, cached))
+        return narrowLoan(cached, offset - from, end - from);
+      giveBack(cached);
+      cache?.drop(name);
+      return this.read(key, range);
+    }
     const start = state.slot === 0 ? state.offset + state.bodyAt : blobHeaderBytes;
-    const target = this.options.readMemory.take(until - from, start + from);
-    if (!(await this.fetch(state, target, first))) {
+    const admitted = cache?.admit(name, bytes);
+    const target = admitted ?? readMemory.take(bytes, start + from);
+    if (!(await this.fetch(state, target, { first, isDirect }))) {
       giveBack(target);
       this.markLost(key, state);
       throw blobCorrupt(key, 'checksum');
     }
+    if (admitted !== undefined) cache?.keep(name, admitted);
     return narrowLoan(target, offset - from, end - from);
   }
 
   /** Fills `target` from block `first` on; false when the bytes are not there, or not what they were. */
-  private async fetch(state: BlobState, target: Buffer, first: number): Promise<boolean> {
+  private async fetch(
+    state: BlobState,
+    target: Buffer,
+    { first, isDirect }: { readonly first: number; readonly isDirect: boolean },
+  ): Promise<boolean> {
     const { log } = this.options;
     const from = first * blockBytes;
     const read = (file: DiskFile, start: number) =>
-      this.reader.read(file, { table: state.table, first, position: start + from }, target);
+      this.reader.read(
+        file,
+        { table: state.table, first, position: start + from, isDirect },
+        target,
+      );
     // Taking hold of the file before any wait keeps it from being given to another blob meanwhile.
     if (state.slot !== 0)
       return (await this.useIfThere(state.slot, (file) => read(file, blobHeaderBytes))) === true;
@@ -269,7 +302,8 @@ export class Blobs implements BlobSink {
     const { heads } = this.options;
     const inLog = await heads.isGood(state, state.bodyAt);
     if (!inLog) {
-      const body = state.slot === 0 ? await this.read(key, 0, state.length) : undefined;
+      const body =
+        state.slot === 0 ? await this.read(key, { offset: 0, length: state.length }) : undefined;
       await this.copy(key, state, body);
     }
     return (state.slot === 0 || (await this.verifyHeader(key, state))) && inLog;

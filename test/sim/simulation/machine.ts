@@ -8,7 +8,7 @@ import {
   silentLogger,
   type VirtualClock,
 } from '#common';
-import { type DeviceStore, openDevice, storageNodeSettings } from '#storage-node';
+import { type DeviceStore, openDevice, ReadCache, storageNodeSettings } from '#storage-node';
 import type { DeviceService } from '#wire';
 import { MemoryIndex } from '../../../storage-node/index/memory-index.ts';
 import { HostClock } from './host-clock.ts';
@@ -86,6 +86,8 @@ export class Machine implements Callee {
         replaced: this.isReplaced,
         hasPeers: true,
         index: this.index,
+        // Never full, because the garbage collector would then decide what is cached.
+        readCache: new ReadCache({ bytesMax: 2 ** 30, clock, readBytesMin: 8 * 1024 }),
       });
       if (clock.isAlive) this.store = store;
     } catch (error) {

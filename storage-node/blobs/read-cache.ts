@@ -1,0 +1,103 @@
+/**
+ * Large blob reads that repeat, kept in memory so that they are sent without a copy from the page cache (decision 86). One cache serves all stores of a thread.
+ *
+ * 1. The first read of a range leaves only its name, so data that is read once displaces nothing.
+ * 2. The second read fills memory of the cache.
+ * 3. Later reads borrow that memory, and verify it like bytes from disk.
+ *
+ * Invariant: the cache and each borrower hold a share of one loan, so memory is reused only after all of them have returned it.
+ */
+import { AlignedPool, type Clock, giveBack, shareLoan, type Timer } from '#common';
+
+export interface ReadCacheOptions {
+  readonly bytesMax: number;
+  readonly clock: Clock;
+  /** Shorter reads are not cached. */
+  readonly readBytesMin?: number;
+}
+
+interface Entry {
+  readonly view: Buffer;
+  isUsed: boolean;
+}
+
+/** Below this, the copy is a small part of a request. */
+const defaultReadBytesMin = 256 * 1024;
+const usualReadBytes = 1024 * 1024;
+/** An entry that is unused for between one and two of these is dropped. */
+const sweepMs = 20_000;
+/** An eviction may not help at once: the memory may be lent, or of another size. */
+const evictionsMax = 8;
+
+export class ReadCache {
+  readonly readBytesMin: number;
+  private readonly clock: Clock;
+  private readonly pool: AlignedPool;
+  private readonly namesMax: number;
+  /** The least recently used first. */
+  private readonly entries = new Map<string, Entry>();
+  private readonly readOnce = new Set<string>();
+  private timer: Timer | undefined;
+
+  constructor({ bytesMax, clock, readBytesMin = defaultReadBytesMin }: ReadCacheOptions) {
+    this.readBytesMin = readBytesMin;
+    this.clock = clock;
+    this.pool = new AlignedPool(bytesMax);
+    this.namesMax = Math.floor(bytesMax / usualReadBytes);
+  }
+
+  get allocatedBytes(): number {
+    return this.pool.allocatedBytes;
+  }
+
+  borrow(name: string): Buffer | undefined {
+    const entry = this.entries.get(name);
+    if (entry === undefined) return undefined;
+    entry.isUsed = true;
+    this.entries.delete(name);
+    this.entries.set(name, entry);
+    return shareLoan(entry.view);
+  }
+
+  /** Lends memory to fill and `keep`. Undefined when the range is not worth caching yet, or there is no room. */
+  admit(name: string, bytes: number): Buffer | undefined {
+    if (this.readOnce.delete(name)) return this.takeMemory(bytes);
+    this.readOnce.add(name);
+    const [oldest = name] = this.readOnce;
+    if (this.readOnce.size > this.namesMax) this.readOnce.delete(oldest);
+    return undefined;
+  }
+
+  /** The caller's loan continues. */
+  keep(name: string, admitted: Buffer): void {
+    this.drop(name);
+    this.entries.set(name, { view: shareLoan(admitted), isUsed: true });
+    this.timer ??= this.clock.after(sweepMs, () => this.sweep());
+  }
+
+  drop(name: string): void {
+    const entry = this.entries.get(name);
+    if (entry !== undefined) giveBack(entry.view);
+    this.entries.delete(name);
+  }
+
+  private takeMemory(bytes: number): Buffer | undefined {
+    for (let evictions = 0; ; evictions++) {
+      const memory = this.pool.tryTake(bytes);
+      const [oldest] = this.entries.keys();
+      if (memory !== undefined || oldest === undefined || evictions === evictionsMax) return memory;
+      this.drop(oldest);
+    }
+  }
+
+  private sweep(): void {
+    const { size } = this.entries;
+    for (const [name, entry] of this.entries) {
+      if (!entry.isUsed) this.drop(name);
+      entry.isUsed = false;
+    }
+    if (this.entries.size < size || size === 0) this.pool.shrink();
+    this.timer =
+      this.entries.size === 0 ? undefined : this.clock.after(sweepMs, () => this.sweep());
+  }
+}
