@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest';
 import { messageOf, type Random, seededRandom } from '#common';
 import { TestPostgres } from '../../cloud/state/testing/postgres.ts';
-import { launcher, runOk, scratchFolder } from '../support/cloud.ts';
+import { launcher, runOk, scratchFolder, testWorkers } from '../support/cloud.ts';
 import { keepLogs } from '../support/kept-logs.ts';
 import { DatabaseFiles, DatabaseGuest } from './database/database-guest.ts';
 import { faultsOfDatabase } from './database/whole-database.ts';
@@ -33,6 +33,7 @@ const restMs = numberOf('PILEUS_STORM_REST_MS', 300);
 const diskMib = 2048 + Math.round((10_240 * stormMs) / 3_600_000);
 
 const settings = (stateUrl: string) => `
+cloud: { workers: ${testWorkers} }
 image: { guest: false }
 state: { url: ${JSON.stringify(stateUrl)} }
 operations: { leaseMs: 2000, pollMs: 200 }

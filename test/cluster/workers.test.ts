@@ -1,0 +1,196 @@
+/** A cloud with four workers behaves as one with a single thread does. 48 connections at once reach all of them. */
+import { createHash, randomBytes } from 'node:crypto';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { parse, stringify } from 'yaml';
+import { TestCloud } from '../support/cloud.ts';
+import { Keystone } from '../support/keystone.ts';
+import { type S3Call, S3Client } from '../support/s3-client.ts';
+import { until } from '../support/until.ts';
+
+const lanes = 48;
+const sizes = [10, 4_096, 65_536, 300_000];
+const stored = new Map<string, string>();
+let cloud: TestCloud;
+let s3: S3Client;
+
+const md5 = (bytes: Buffer) => createHash('md5').update(bytes).digest('hex');
+const onAll = <T>(run: (lane: number) => Promise<T>) =>
+  Promise.all(Array.from({ length: lanes }, (_, lane) => run(lane)));
+const statusOf = async (call: S3Call, client = s3) => (await client.send(call)).status;
+const statuses = async (call: S3Call, client = s3) =>
+  new Set(await onAll(() => statusOf(call, client)));
+const textOf = async (path: string) => (await s3.send({ method: 'GET', path })).body.toString();
+
+async function write(prefix: string): Promise<void> {
+  await onAll(async (lane) => {
+    const [path, body] = [`/busy/${prefix}-${lane}`, randomBytes(sizes[lane % 4] ?? 0)];
+    expect(await statusOf({ method: 'PUT', path, body })).toBe(200);
+    stored.set(path, md5(body));
+  });
+}
+
+async function expectStored(): Promise<void> {
+  const paths = [...stored.keys()];
+  const found = await Promise.all(paths.map((path) => s3.send({ method: 'GET', path })));
+  expect(found.map(({ body }) => md5(body))).toEqual([...stored.values()]);
+  const listed = [...(await textOf('/busy?list-type=2')).matchAll(/<Key>(.*?)<\/Key>/g)];
+  expect(listed.map(([, key]) => `/busy/${key}`)).toEqual(paths.sort());
+}
+
+async function restartWith(workers: number): Promise<void> {
+  const file = join(cloud.data, 'settings.yaml');
+  const settings = parse(fs.readFileSync(file, 'utf8'));
+  fs.writeFileSync(file, stringify({ ...settings, cloud: { workers } }));
+  s3.close();
+  await cloud.restart();
+  s3 = new S3Client(cloud.info.endpoints.s3, cloud.info.s3);
+}
+
+async function metric(pattern: RegExp): Promise<number> {
+  const token = fs.readFileSync(join(cloud.data, 'secrets', 'metrics-token'), 'utf8').trim();
+  const headers = { authorization: `Bearer ${token}` };
+  const lines = (await (await fetch(cloud.info.endpoints.metrics, { headers })).text()).split('\n');
+  const values = lines.filter((line) => pattern.test(line)).map((line) => line.split(' ').at(-1));
+  return values.reduce((sum, value) => sum + Number(value), 0);
+}
+
+/** Listening sockets at the S3 port. */
+function listeners(): number {
+  const port = Number(new URL(cloud.info.endpoints.s3).port).toString(16).toUpperCase();
+  const line = new RegExp(`:${port.padStart(4, '0')} 00000000:0000 0A`, 'g');
+  return fs.readFileSync('/proc/net/tcp', 'utf8').match(line)?.length ?? 0;
+}
+
+beforeAll(async () => {
+  const settings = 'cloud: { workers: 1 }\nproxy: { shardRequestsPerSecondMax: 2 }\n';
+  cloud = await TestCloud.start('workers', settings, ['--only', 'storage']);
+  s3 = new S3Client(cloud.info.endpoints.s3, cloud.info.s3);
+  for (const path of ['/busy', '/versions', '/public'])
+    expect(await statusOf({ method: 'PUT', path })).toBe(200);
+  await write('before');
+  await cloud.down();
+  await restartWith(4);
+  await until(
+    async () => listeners(),
+    (count) => count === 4,
+  );
+});
+
+afterAll(async () => {
+  s3?.close();
+  await cloud?.remove();
+});
+
+test('a busy bucket from before is spread over the workers while it serves', async () => {
+  const account = (await cloud.session()).url.split('/').at(-1) ?? '';
+  const show = ['container', 'show', account, 'busy', '--json'];
+  const isSpread = async () => {
+    await write('during');
+    await expectStored();
+    return JSON.parse(await cloud.pileus(show));
+  };
+  await until(isSpread, ({ shards, moving }) => shards === 4 && moving === undefined);
+  await write('after');
+  await expectStored();
+});
+
+test('concurrent writes of one key all succeed, and each makes a version', async () => {
+  const body = '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>';
+  expect(await statusOf({ method: 'PUT', path: '/versions?versioning', body })).toBe(200);
+  for (let round = 0; round < 4; round++)
+    for (const path of ['/public/hot', '/versions/hot'])
+      expect(await statuses({ method: 'PUT', path, body: 'x' })).toEqual(new Set([200]));
+  expect((await textOf('/versions?versions')).match(/<Version>/g)).toHaveLength(4 * lanes);
+});
+
+test('If-None-Match has one winner', async () => {
+  const call = {
+    method: 'PUT',
+    path: '/public/once',
+    headers: { 'if-none-match': '*' },
+    body: 'x',
+  };
+  const all = await onAll(() => statusOf(call));
+  expect(all.sort()).toEqual([200, ...Array(lanes - 1).fill(412)]);
+});
+
+test('a change of a bucket is in force in every worker when it is acknowledged', async () => {
+  const anonymous = () =>
+    onAll(async () => {
+      const response = await fetch(`${cloud.info.endpoints.s3}/public/hot`);
+      await response.arrayBuffer();
+      return response.status;
+    });
+  const Statement = [
+    { Effect: 'Allow', Principal: '*', Action: 's3:GetObject', Resource: 'arn:aws:s3:::public/*' },
+  ];
+  const body = JSON.stringify({ Version: '2012-10-17', Statement });
+  expect(new Set(await anonymous())).toEqual(new Set([403]));
+  expect(await statusOf({ method: 'PUT', path: '/public?policy', body })).toBeLessThan(300);
+  expect(new Set(await anonymous())).toEqual(new Set([200]));
+  expect(await statusOf({ method: 'DELETE', path: '/public?policy' })).toBe(204);
+  expect(new Set(await anonymous())).toEqual(new Set([403]));
+});
+
+test('a deleted IAM key is refused by every worker at once', async () => {
+  const headers = { 'content-type': 'application/x-www-form-urlencoded' };
+  const iam = async (form: string) => {
+    const answer = await s3.send({
+      method: 'POST',
+      path: '/',
+      headers,
+      body: `${form}&UserName=u`,
+    });
+    expect(answer.status).toBe(200);
+    return (name: string) => new RegExp(`<${name}>(.*?)<`).exec(`${answer.body}`)?.[1] ?? '';
+  };
+  await iam('Action=CreateUser');
+  const field = await iam('Action=CreateAccessKey');
+  const keys = { access_key: field('AccessKeyId'), secret_key: field('SecretAccessKey') };
+  const user = new S3Client(cloud.info.endpoints.s3, keys);
+  const codes = async () => {
+    const answers = await onAll(() => user.send({ method: 'GET', path: '/public/hot' }));
+    return new Set(answers.map(({ body }) => /<Code>(.*?)</.exec(`${body}`)?.[1]));
+  };
+  expect(await codes()).toEqual(new Set(['AccessDenied']));
+  await iam(`Action=DeleteAccessKey&AccessKeyId=${keys.access_key}`);
+  expect(await codes()).toEqual(new Set(['InvalidAccessKeyId']));
+  user.close();
+});
+
+test('every worker logs Swift users in, and refuses a revoked token at once', async () => {
+  const [session] = await onAll(() => cloud.session());
+  const { url = '', token = '' } = session ?? {};
+  const head = async () => {
+    const ask = () => fetch(url, { method: 'HEAD', headers: { 'x-auth-token': token } });
+    return new Set((await onAll(ask)).map(({ status }) => status));
+  };
+  expect(await head()).toEqual(new Set([204]));
+  const admin = await Keystone.open(cloud.info);
+  const headers = { 'x-auth-token': admin.token, 'x-subject-token': token };
+  const tokens = `${cloud.info.endpoints.identity}/auth/tokens`;
+  expect((await fetch(tokens, { method: 'DELETE', headers })).status).toBe(204);
+  expect(await head()).toEqual(new Set([401]));
+});
+
+test('metrics add up over the workers, with one line for each device', async () => {
+  const heads = /^pileus_s3_requests_total\{operation="HeadBucket"/;
+  expect(await statuses({ method: 'HEAD', path: '/public' })).toEqual(new Set([200]));
+  expect(await metric(heads)).toBe(lanes);
+  const { blocks, bsize } = fs.statfsSync(cloud.data);
+  expect(await metric(/^pileus_device_total_bytes/)).toBe(4 * blocks * bsize);
+  expect(await metric(/^pileus_device_rows/)).toBeGreaterThan(3 * stored.size);
+});
+
+test('acknowledged data survives kill -9, and opens with fewer workers', async () => {
+  await write('last');
+  cloud.killNine();
+  await restartWith(3);
+  await expectStored();
+  await cloud.down();
+  await restartWith(1);
+  await write('alone');
+  await expectStored();
+});
