@@ -55,7 +55,7 @@ export function noteListener(server: nodeNet.Server, address: Address): void {
 
 /** Gives the listener at `address` the connections to the same port of `host` too. Returns how to end that, and those connections. */
 export async function acceptAlsoAt(
-  address: { readonly host: string; readonly port: number },
+  address: Exclude<Address, { readonly path: string }>,
   host: string,
 ): Promise<() => void> {
   const sockets = new Set<nodeNet.Socket>();
@@ -68,7 +68,7 @@ export async function acceptAlsoAt(
     server.emit('connection', socket);
     if (Reflect.get(server, 'pauseOnConnect') !== true) socket.resume();
   });
-  await systemNet.listen(extra, { host, port: address.port });
+  await systemNet.listen(extra, { ...address, host });
   return () => {
     extra.close();
     for (const socket of sockets) socket.destroy();

@@ -2,6 +2,8 @@
 import { acceptAlsoAt, Gate, Undo } from '#common';
 import { addressOf, type Service } from '../ports.ts';
 import { isWildcard, type Place } from '../start-check.ts';
+import type { ObjectWorkerCalls } from '../workers/worker-calls.ts';
+import { workerServices } from '../workers/worker-listeners.ts';
 import { type ControllerClient, controllerWaitMs } from './controller/controller-client.ts';
 import type { MemberCore } from './member-core.ts';
 import type { Leadership, SharedAddress, SharedState } from './member-interfaces.ts';
@@ -52,11 +54,19 @@ export class MemberAddress implements SharedAddress {
   }
 
   async listen(host: string): Promise<{ close(): void }> {
-    const { place } = this.parts;
+    const { place, core } = this.parts;
+    const { workers } = core.context;
     const opened = new Undo();
+    if (isWildcard(place.host)) return { close: () => {} };
     try {
-      for (const service of isWildcard(place.host) ? [] : publicServices)
-        opened.add(await acceptAlsoAt(addressOf(place, service), host));
+      for (const service of publicServices) {
+        const isShared = workers !== undefined && workerServices.some((one) => one === service);
+        opened.add(await acceptAlsoAt({ ...addressOf(place, service), isShared }, host));
+      }
+      opened.add(async () => {
+        await workers?.each((worker: ObjectWorkerCalls) => worker.removeAddress(host));
+      });
+      await workers?.each((worker: ObjectWorkerCalls) => worker.addAddress(host));
     } catch (error) {
       await opened.run();
       throw error;

@@ -20,6 +20,7 @@ import {
   type ObjectWorkerCalls,
   type SharedCounters,
 } from './worker-calls.ts';
+import { WorkerListeners } from './worker-listeners.ts';
 
 export interface ObjectWorkerParts extends ObjectsStart {
   readonly threads: ThreadCalls;
@@ -37,7 +38,7 @@ export async function openObjectWorker(
   const { threads, folder, salt, soleCoordinator } = parts;
   const main = callsOf<MainCalls>(threads, 0);
   // Workers use each other's object services and cluster clients, so all of them close one layer before the next.
-  const [listeners, services, clients] = [new Undo(), new Undo(), new Undo()];
+  const [listeners, services, clients] = [new WorkerListeners(), new Undo(), new Undo()];
   const membership = await openMembership(parts, context, clients);
   const api = { folder, salt, membership, workers: parts };
   const cluster = openCluster(api, context, clients);
@@ -58,20 +59,21 @@ export async function openObjectWorker(
       membership.member = member;
       return membership.adopt(decodeMap(map, 'the main thread'));
     },
-    listen: async (place, pair) => {
-      // After a start that failed in this worker or another.
-      await listeners.run();
-      tls = pair && new ServerTls(pair);
-      const served = { objects, stored, traffic, authenticator: identity.authenticator };
-      await listenForObjects({ ...api, place, tls, served }, context, listeners);
-      const watching = startWorker(objects.shards.watch, pace);
-      listeners.add(() => watching.stop());
-    },
+    listen: (place, pair) =>
+      listeners.open(place, async (opened) => {
+        tls = pair && new ServerTls(pair);
+        const served = { objects, stored, traffic, authenticator: identity.authenticator };
+        await listenForObjects({ ...api, place, tls, served }, context, opened);
+        const watching = startWorker(objects.shards.watch, pace);
+        opened.add(() => watching.stop());
+      }),
+    addAddress: (host) => listeners.addAddress(host),
+    removeAddress: (host) => listeners.removeAddress(host),
     replaceCertificate: async (pair) => tls?.replace(pair),
     identityChanged: async () => identity.forget(),
     takeTraffic: async () => [...traffic.take()].map(([account, lines]) => [account, [...lines]]),
     followRegions: regions,
-    closeListeners: () => listeners.run(),
+    closeListeners: () => listeners.close(),
     closeObjects: () => services.run(),
     closeCluster: () => clients.run(),
   };

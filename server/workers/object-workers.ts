@@ -16,6 +16,7 @@ import type { RoleContext } from '../roles/context.ts';
 import type { ControlPlane, DataPlane } from '../roles/plane-interfaces.ts';
 import { listenForObjects, type ObjectListenerParts } from './object-api.ts';
 import { type MainCalls, type ObjectWorkerCalls, offerCalls } from './worker-calls.ts';
+import { workerServices } from './worker-listeners.ts';
 
 export interface ObjectWorkersParts {
   readonly membership: Membership;
@@ -89,8 +90,7 @@ export class ObjectWorkers implements Follower {
       return await listenForObjects({ ...parts, workers }, this.context, opened);
     const { place, tls, served } = parts;
     // Another cloud that shares its ports too would be let in beside this one.
-    for (const service of ['s3', 'swift'] as const)
-      await ensureFree(systemNet, addressOf(place, service));
+    for (const service of workerServices) await ensureFree(systemNet, addressOf(place, service));
     const own = new Undo();
     opened.add(async () => {
       await Promise.all([own.run(), this.each((worker) => worker.closeListeners())]);

@@ -57,6 +57,9 @@ export interface ObjectWorkerCalls {
   openObjects(start: ObjectsStart): Promise<void>;
   follow(map: MapFile, member: string | undefined): Promise<void>;
   listen(place: Place, pair: KeyAndCertificate | undefined): Promise<void>;
+  /** A cluster's shared address. */
+  addAddress(host: string): Promise<void>;
+  removeAddress(host: string): Promise<void>;
   replaceCertificate(pair: KeyAndCertificate): Promise<void>;
   identityChanged(): Promise<void>;
   takeTraffic(): Promise<TrafficLines>;

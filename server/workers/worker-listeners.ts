@@ -1,0 +1,56 @@
+/** The S3 and Swift listeners of a worker other than the main thread, at the machine's own address and at a cluster's shared ones. */
+import { acceptAlsoAt, KeyedLocks, Undo } from '#common';
+import { addressOf } from '../ports.ts';
+import type { Place } from '../start-check.ts';
+
+export const workerServices = ['s3', 'swift'] as const;
+
+export class WorkerListeners {
+  private readonly own = new Undo();
+  private readonly shared = new Map<string, Undo>();
+  private readonly inOrder = new KeyedLocks();
+  private place: Place | undefined;
+
+  /** Does nothing if it listens already. */
+  open(place: Place, listen: (opened: Undo) => Promise<unknown>): Promise<void> {
+    return this.inOrder.within('', async () => {
+      if (this.place !== undefined) return;
+      // What a failed attempt has left.
+      await this.closeAll();
+      await listen(this.own);
+      for (const [host, opened] of this.shared) await acceptAt(place, host, opened);
+      this.place = place;
+    });
+  }
+
+  /** If the worker does not listen yet, it takes effect then. */
+  addAddress(host: string): Promise<void> {
+    return this.inOrder.within('', async () => {
+      await this.shared.get(host)?.run();
+      const opened = new Undo();
+      this.shared.set(host, opened);
+      if (this.place !== undefined) await acceptAt(this.place, host, opened);
+    });
+  }
+
+  removeAddress(host: string): Promise<void> {
+    return this.inOrder.within('', async () => {
+      await this.shared.get(host)?.run();
+      this.shared.delete(host);
+    });
+  }
+
+  close(): Promise<void> {
+    return this.inOrder.within('', () => this.closeAll());
+  }
+
+  private async closeAll(): Promise<void> {
+    this.place = undefined;
+    for (const opened of [...this.shared.values(), this.own]) await opened.run();
+  }
+}
+
+async function acceptAt(place: Place, host: string, opened: Undo): Promise<void> {
+  for (const service of workerServices)
+    opened.add(await acceptAlsoAt({ ...addressOf(place, service), isShared: true }, host));
+}
