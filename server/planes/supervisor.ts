@@ -1,4 +1,5 @@
 /** The command that runs a cloud under `supervisor.sh`, and what the data plane knows of its supervisor. */
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import type { Only } from '../cloud-types.ts';
 
@@ -21,6 +22,8 @@ export const dataPlaneFlags = ['--min-semi-space-size=16', '--max-semi-space-siz
 if (isKnownV8) dataPlaneFlags.push('--external-memory-accounted-in-global-limit');
 /** Writes outlive a scavenge, after which V8 would allocate every request in the old generation (decision 39). */
 if (isKnownV8) dataPlaneFlags.push('--no-allocation-site-pretenuring');
+/** V8's four helper threads would collect and compile for all workers. 0 sizes their pool by the cores. */
+if (availableParallelism() > 8) dataPlaneFlags.push('--v8-pool-size=0');
 
 /** By default V8 lets a heap grow to four times its live size between collections: past 1 GiB after some large templates. */
 export const controlPlaneFlags = isKnownV8 ? ['--heap-growing-percent=50'] : [];

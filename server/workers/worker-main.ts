@@ -20,12 +20,14 @@ import {
   type WorkerCalls,
   type WorkerStart,
 } from './worker-calls.ts';
+import { meterWorker } from './worker-metrics.ts';
 
 const { end, counters, clusterId, name, settings, ...start }: WorkerStart = workerData;
 const folder = dataFolder(start.folder);
 const file = folder.path('log', 'pileus.log');
 const log = createLogger({ level: settings.cloud.logLevel, file }).child({ worker: end.self });
 const metrics = createMetrics();
+meterWorker(end.self, metrics);
 const work = new WorkHealth(log, systemClock);
 const context = { clusterId, name, settings, log, metrics, work, random: systemRandom };
 const threads = new ThreadCalls(new SharedTransport(end));

@@ -13,6 +13,7 @@ import {
   type WorkerStart,
 } from './worker-calls.ts';
 import { thisMachine, workerCount } from './worker-count.ts';
+import { meterWorker } from './worker-metrics.ts';
 
 export interface WorkerThreads {
   readonly threads: ThreadCalls;
@@ -38,6 +39,7 @@ export async function startWorkers(
   opened: Undo,
 ): Promise<RoleContext> {
   const { clusterId, name, settings, log } = context;
+  meterWorker(0, context.metrics);
   const count = workerCount(settings, thisMachine(devices));
   const [own, ...ends] = count === 1 ? [] : connectThreads(count);
   if (own === undefined) return context;

@@ -179,6 +179,7 @@ test('metrics add up over the workers, with one line for each device', async () 
   const heads = /^pileus_s3_requests_total\{operation="HeadBucket"/;
   expect(await statuses({ method: 'HEAD', path: '/public' })).toEqual(new Set([200]));
   expect(await metric(heads)).toBe(lanes);
+  expect(await metric(/^pileus_worker_cpu_seconds_total\{worker="3"/)).toBeGreaterThan(0);
   const { blocks, bsize } = fs.statfsSync(cloud.data);
   expect(await metric(/^pileus_device_total_bytes/)).toBe(4 * blocks * bsize);
   expect(await metric(/^pileus_device_rows/)).toBeGreaterThan(3 * stored.size);
