@@ -3,7 +3,7 @@
  * once for each replica, and one clock orders the row's writes. A compare-and-set runs where its change function is, under a lock of the
  * whole process. Workers therefore conflict no more than the requests of one thread do.
  */
-import { type ThreadCalls, ThreadLocks } from '#common';
+import { type Clock, type ThreadCalls, ThreadLocks } from '#common';
 import { epochOf, inEpoch, sliceOfPartition, type Version } from '#wire';
 import { InterruptedWrite } from '../rows/row-fences.ts';
 import type {
@@ -31,15 +31,18 @@ type PackedValue = readonly [meta: Buffer, bytes: number, body: Buffer];
 type Written =
   | readonly ['done', PackedVersion, previous: PackedRow | undefined, isFenceUnchecked: boolean]
   | readonly ['interrupted', WriteAttempts]
-  /** Nothing was written: the row is in a later epoch, which only the caller's `allow` can judge. */
-  | readonly ['later-epoch'];
+  /** Nothing was written: the row is in a later epoch or time has passed, which only the caller's `allow` can judge. */
+  | readonly ['ask-again'];
 
-class LaterEpoch extends Error {}
+class AskAgain extends Error {}
+
+/** So long the owner relies on the caller's `allow`, which may check a lease. Those who wait for a lease add twice as much. */
+const allowedForUs = 50_000;
 
 export function ownedTables(
   local: Tables,
   threads: ThreadCalls,
-  updatesWaitingMax: number,
+  { updatesWaitingMax, clock }: { readonly updatesWaitingMax: number; readonly clock: Clock },
 ): Tables {
   const locks = new ThreadLocks(threads, 'rows', updatesWaitingMax);
   const locked = <T>({ table, partition, sort }: RowRef, work: () => Promise<T>) =>
@@ -54,9 +57,11 @@ export function ownedTables(
     const isPlain = ref.passage === undefined && options?.resume === undefined;
     if (isPlain && owner === threads.self) return writeHere(ref, value, options);
     const underLock = () => locked(ref, () => writeHere(ref, value, options));
-    return isPlain ? writeAt({ threads, owner, underLock }, ref, value, options) : underLock();
+    return isPlain
+      ? writeAt({ threads, owner, underLock, clock }, ref, value, options)
+      : underLock();
   };
-  serveRows(threads, local, writeHere);
+  serveRows({ threads, clock }, local, writeHere);
   return {
     get: (ref, want) => {
       const owner = ownerOf(ref);
@@ -83,28 +88,31 @@ export function ownedTables(
 
 interface Owner {
   readonly threads: ThreadCalls;
+  readonly clock: Clock;
   readonly owner: number;
   underLock(): Promise<WriteOutcome>;
 }
 
-/** `allow` is asked once, before the row is sent. To the devices, the time until the owner takes a version is network delay. */
+/** `allow` is asked once, before the row is sent. Its time is the wall clock's, which all threads share. */
 async function writeAt(
-  { threads, owner, underLock }: Owner,
+  { threads, clock, owner, underLock }: Owner,
   ref: RowRef,
   value: RowValue | undefined,
   { allow, mode, frees }: WriteOptions = {},
 ): Promise<WriteOutcome> {
+  const allowedUs = allow && clock.nowUs();
   allow?.(inEpoch({ timeUs: 0, coordinator: 0 }, ref.epoch ?? 0));
   const packed = value && [value.meta, value.bytes, value.body];
-  const written = await threads.call<Written>(owner, 'put', [packRef(ref), packed, mode, frees]);
-  if (written[0] === 'later-epoch') return await underLock();
+  const values = [packRef(ref), packed, mode, frees, allowedUs];
+  const written = await threads.call<Written>(owner, 'put', values);
+  if (written[0] === 'ask-again') return await underLock();
   if (written[0] === 'interrupted') throw new InterruptedWrite(written[1]);
   const outcome = { version: unpackVersion(written[1]), previous: unpackRow(ref, written[2]) };
   return written[3] ? { ...outcome, isFenceUnchecked: true } : outcome;
 }
 
 function serveRows(
-  threads: ThreadCalls,
+  { threads, clock }: Pick<Owner, 'threads' | 'clock'>,
   local: Tables,
   write: (ref: RowRef, value: RowValue | undefined, how: WriteOptions) => Promise<WriteOutcome>,
 ): void {
@@ -121,10 +129,13 @@ function serveRows(
       value?: PackedValue,
       mode: WriteOptions['mode'] = 'strict',
       frees = false,
+      allowedUs?: number,
     ) => {
       const ref = unpackRef(packed);
       const allow = (version?: Version) => {
-        if (epochOf(version) > (ref.epoch ?? 0)) throw new LaterEpoch();
+        const isLate =
+          allowedUs !== undefined && Math.abs(clock.nowUs() - allowedUs) > allowedForUs;
+        if (isLate || epochOf(version) > (ref.epoch ?? 0)) throw new AskAgain();
       };
       const row = value && { meta: value[0], bytes: value[1], body: value[2] };
       return write(ref, row, { allow, mode, frees }).then(packOutcome, packFailure);
@@ -137,7 +148,7 @@ function packOutcome({ version, previous, isFenceUnchecked }: WriteOutcome): Wri
 }
 
 function packFailure(error: unknown): Written {
-  if (error instanceof LaterEpoch) return ['later-epoch'];
+  if (error instanceof AskAgain) return ['ask-again'];
   if (error instanceof InterruptedWrite) return ['interrupted', error.attempts];
   throw error;
 }

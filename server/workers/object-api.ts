@@ -61,7 +61,7 @@ export function createObjects(
   const objects: ObjectService = createObjectService({
     ...peers,
     tables: workers
-      ? ownedTables(tables, workers.threads, settings.cluster.updatesWaitingMax)
+      ? ownedTables(tables, workers.threads, { ...settings.cluster, clock: systemClock })
       : tables,
     blobs,
     workers: workers && { threads: workers.threads, blobHolds: workers.counters.blobHolds },

@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest';
+import { memoryThreads } from '#common';
+import { World } from '../testing/world.ts';
+import { ownedTables } from './owned-tables.ts';
+
+const ref = { table: 'object', partition: 'c@1', sort: 'a' };
+const value = { meta: Buffer.from('one'), bytes: 3, body: Buffer.alloc(0) };
+
+/** Worker 0 writes a row of worker 1 under a lease of a second. Messages between them take `delayMs`. */
+function writeUnderLease(delayMs: number) {
+  const world = new World();
+  const { clock } = world;
+  const [tables] = memoryThreads(2, (deliver) => clock.after(delayMs, deliver)).map((threads) =>
+    ownedTables(world.cluster().tables, threads, { updatesWaitingMax: 9, clock }),
+  );
+  if (tables === undefined) throw new Error('there is no worker');
+  const askedMs: number[] = [];
+  const allow = () => {
+    askedMs.push(clock.monotonicMs());
+    if (clock.monotonicMs() > 1000) throw new Error('the lease has ended');
+  };
+  const written = world.run(tables.put(ref, value, { allow }));
+  return { written, askedMs, read: () => world.run(tables.get(ref)) };
+}
+
+test.each([
+  [1, 1],
+  [100, 2],
+])('a write that takes %i ms to reach its owner is allowed %i times', async (delayMs, times) => {
+  const { written, askedMs, read } = writeUnderLease(delayMs);
+  const { version } = await written;
+  expect(await read()).toMatchObject({ version, meta: value.meta });
+  expect(askedMs).toHaveLength(times);
+});
+
+test('an owner takes no version after the lease of the writer has ended', async () => {
+  const { written, read } = writeUnderLease(2000);
+  await expect(written).rejects.toThrow('the lease has ended');
+  expect(await read()).toBeUndefined();
+});
