@@ -5,12 +5,15 @@
  * 2. Create a store for each worker whose slice has never been written here, and give it the device's fences.
  * 3. Record the new stores. Until then they hold nothing else, so after a crash step 2 is repeated.
  * 4. Raise the device's format, so that earlier releases refuse it and a lost `slices.json` is noticed.
+ *
+ * Steps 3 and 4 also precede the first write to any other slice.
  */
-import { assert, type Disk, isFailure, joinPath, KeyedLocks, type Logger } from '#common';
+import { assert, type Disk, Failure, isFailure, joinPath, KeyedLocks, type Logger } from '#common';
 import type { DeviceService } from '#wire';
 import { refusalOf } from '../failures.ts';
 import type { DeviceStore } from '../store/device-store.ts';
 import { type DeviceIdentity, deviceFormat, hasIdentity, raiseFormat } from '../store/identity.ts';
+import { RefillMark } from '../store/refill-mark.ts';
 import { asDeviceFailure } from '../store/space.ts';
 import {
   findSliceMap,
@@ -40,13 +43,11 @@ const fencesPage = 1_000;
 
 /** `first` is store 0. It is closed with the result, or when this fails. */
 export async function openSlices(first: DeviceStore, options: SlicesOptions): Promise<WholeDevice> {
-  const { device, folder, stores, disk } = options;
+  const { device, stores } = options;
   const { identity } = first;
   const slices = new Slices(first, options);
   try {
     const map = await slices.open();
-    if (storesIn(map).length > 1)
-      await raiseFormat(disk, folder, { ...identity, format: deviceFormat });
     await stores.share(device, map, (slice) => slices.record(slice));
   } catch (error) {
     await slices.close();
@@ -64,6 +65,7 @@ class Slices {
   private readonly opened = new Set([0]);
   private readonly writing = new KeyedLocks();
   private map = firstSliceOnly;
+  private isClosed = false;
 
   constructor(first: DeviceStore, options: SlicesOptions) {
     this.first = first;
@@ -73,12 +75,17 @@ class Slices {
   }
 
   async open(): Promise<SliceMap> {
-    const { disk, folder, hasPeers } = this.options;
+    const { disk, folder } = this.options;
     const found = await findSliceMap(disk, folder);
     if (found === undefined && this.identity.format === deviceFormat) throw sliceMapLost(folder);
     this.map = found ?? firstSliceOnly;
+    if (found !== undefined) {
+      // A process that was killed may have renamed the file without syncing its name.
+      await disk.syncDirectory(folder);
+      if (this.identity.format < deviceFormat) await this.raiseFormat();
+    }
     const listed = storesIn(this.map).slice(1);
-    await allDone(listed.map((store) => this.openStore(store, hasPeers)));
+    await allDone(listed.map((store) => this.reopenStore(store)));
     const added = await this.createStores();
     if (added.length > 0)
       await this.write(this.map.map((store, slice) => (added.includes(slice) ? slice : store)));
@@ -88,6 +95,7 @@ class Slices {
   record(slice: number): Promise<void> {
     return this.writing.within('', async () => {
       const { map } = this;
+      if (this.isClosed) throw refusalOf('closed');
       if (map[slice] === undefined)
         await this.write(map.with(slice, storeOfSlice(map, slice, this.options.stores.workers)));
     });
@@ -95,6 +103,9 @@ class Slices {
 
   async close(): Promise<void> {
     const { stores, device } = this.options;
+    this.isClosed = true;
+    // Nothing may write to the folder once the next process can lock it.
+    await this.writing.within('', async () => {});
     await allDone([...this.opened].map((store) => stores.close({ device, store })));
   }
 
@@ -108,7 +119,7 @@ class Slices {
     try {
       const { state, refilling = false } = await this.first.status();
       if (state !== 'ok') throw refusalOf(state);
-      const created = await allDone(wanted.map((store) => this.openStore(store, refilling)));
+      const created = await allDone(wanted.map((store) => this.createStore(store, refilling)));
       await copyFences(this.first, created);
       return wanted;
     } catch (error) {
@@ -118,13 +129,39 @@ class Slices {
     }
   }
 
+  /** The folder may be left from an attempt that was cut short. */
+  private async createStore(store: number, isRefilling: boolean): Promise<DeviceService> {
+    const { disk } = this.options;
+    const folder = this.folderOf(store);
+    await disk.makeDirectory(folder);
+    // What the device has lost may have been in this slice, or a fence.
+    if (isRefilling) await (await RefillMark.open(disk, folder, false)).begin();
+    const service = await this.openStore(store, false);
+    await disk.syncDirectory(folder);
+    return service;
+  }
+
+  private async reopenStore(store: number): Promise<void> {
+    const { disk, hasPeers } = this.options;
+    const folder = this.folderOf(store);
+    if (!hasPeers && !(await disk.exists(folder))) {
+      const message = `${folder} is missing and there is no other replica. Put it back, or create it empty to continue without its data`;
+      throw new Failure('corrupt', 'log-missing', message);
+    }
+    await this.openStore(store, hasPeers);
+  }
+
+  private folderOf(store: number): string {
+    return joinPath(this.options.folder, 'stores', `${store}`);
+  }
+
   private async openStore(store: number, replaced: boolean): Promise<DeviceService> {
-    const { stores, device, folder } = this.options;
+    const { stores, device } = this.options;
     const mark = `${this.identity.mark}/${store}`;
     const service = await stores.open({
       device,
       store,
-      folder: joinPath(folder, 'stores', `${store}`),
+      folder: this.folderOf(store),
       deviceId: this.identity.device,
       clusterId: this.identity.cluster,
       mark,
@@ -140,10 +177,16 @@ class Slices {
     try {
       if (!(await hasIdentity(disk, folder, this.identity))) throw refusalOf('failed');
       await writeSliceMap(disk, folder, map);
+      await this.raiseFormat();
     } catch (error) {
       throw asDeviceFailure(error);
     }
     this.map = map;
+  }
+
+  private raiseFormat(): Promise<void> {
+    const { disk, folder } = this.options;
+    return raiseFormat(disk, folder, { ...this.identity, format: deviceFormat });
   }
 }
 

@@ -5,6 +5,7 @@ import {
   type DeviceService,
   type DeviceState,
   type DeviceStatus,
+  type Fence,
   type PartitionName,
   sliceOfBlob,
   sliceOfPartition,
@@ -37,6 +38,12 @@ export function slicedDevice({ map, workers, store, record }: SlicedDeviceParts)
     isRecorded[slice] ? run(bySlice[slice] ?? first) : recorded(slice).then(run);
   const all = <T>(run: (store: DeviceService) => Promise<T>) =>
     Promise.all([...stores.values()].map(run));
+  const raiseFence = async (fence: Fence): Promise<number> => {
+    const epochs = await all((one) => one.raiseFence(fence));
+    const epoch = Math.max(...epochs);
+    // A higher fence that reached only some stores is not in force yet.
+    return epochs.every((one) => one === epoch) ? epoch : await raiseFence({ ...fence, epoch });
+  };
   return {
     readRow: (key, want) => ofRow(key).readRow(key, want),
     acceptRow: (row) => write(rowSlice(row.key), (to) => to.acceptRow(row)),
@@ -51,15 +58,24 @@ export function slicedDevice({ map, workers, store, record }: SlicedDeviceParts)
     statBlob: (key) => ofBlob(key).statBlob(key),
     deleteBlob: (key) => ofBlob(key).deleteBlob(key),
     listBlobs: async (request) =>
-      (await all((one) => one.listBlobs(request))).flat().sort(byKey).slice(0, request.limit),
-    raiseFence: async (fence) => Math.max(...(await all((one) => one.raiseFence(fence)))),
+      mergeBlobs(await all((one) => one.listBlobs(request))).slice(0, request.limit),
+    raiseFence,
     status: async () => (await all((one) => one.status())).reduce(addStatus),
+    // A scrub's cursor may name a store of the disk that this one has replaced.
     survey: (request) =>
-      stores.size === 1 ? first.survey(request) : surveyStores({ stores, ofRow }, request),
+      stores.size === 1 && request.what !== 'scrub'
+        ? first.survey(request)
+        : surveyStores({ stores, ofRow }, request),
   };
 }
 
 const byKey = (a: BlobInfo, b: BlobInfo): number => a.hash - b.hash || (a.id < b.id ? -1 : 1);
+
+/** An older blob that was written again is in two stores (`older-blobs.ts`). */
+function mergeBlobs(pages: readonly (readonly BlobInfo[])[]): BlobInfo[] {
+  const sorted = pages.flat().sort(byKey);
+  return sorted.filter(({ id }, at) => id !== sorted[at - 1]?.id);
+}
 
 const statesFromBest: readonly DeviceState[] = ['ok', 'full', 'read-only', 'failed', 'closed'];
 

@@ -1,5 +1,5 @@
 /** Answers a survey over all stores of a device as one store would. Cursors into store 0 are those of a device without other stores. */
-import { compareUtf8 } from '#common';
+import { assert, compareUtf8 } from '#common';
 import {
   type DeviceService,
   digestBytes,
@@ -138,24 +138,39 @@ async function scrub(
   return { ...step, next: following && cursorIn(following.number) };
 }
 
-/** A row's changes are all in one store's feed, so they stay in order. */
+/**
+ * A row's changes are all in one store's feed, so they stay in order. Each store gets an equal share of the page, and those with more
+ * changes get what the others leave.
+ */
 async function readFeeds(stores: Stores, request: Asked<'feed'>): Promise<SurveyReply> {
   const partsOf = (cursor: string) =>
     new Map(cursor.split('|').map((part) => [parseCursor(part).store, parseCursor(part).after]));
   const [afters, trims] = [partsOf(request.after), partsOf(request.trim)];
-  const limit = Math.ceil(request.limit / stores.size);
-  const pages = await Promise.all(
+  const share = Math.floor(request.limit / stores.size);
+  const feeds = await Promise.all(
     [...stores].map(async ([number, store]) => {
-      const cursors = { after: afters.get(number) ?? '', trim: trims.get(number) ?? '' };
-      const { feed } = await store.survey({ ...request, ...cursors, limit });
-      return { feed, cursor: cursorIn(number, feed?.cursor) };
+      const read = async (after: string, limit: number) => {
+        const { feed } = await store.survey({
+          ...request,
+          after,
+          trim: trims.get(number) ?? '',
+          limit,
+        });
+        assert(feed !== undefined, 'a store answers a read of its feed with a page');
+        return feed;
+      };
+      return { number, read, page: await read(afters.get(number) ?? '', share) };
     }),
   );
-  const feed = {
-    changes: pages.flatMap((page) => page.feed?.changes ?? []),
-    cursor: pages.map(({ cursor }) => cursor).join('|'),
-    more: pages.some((page) => page.feed?.more === true),
-    hasGap: pages.some((page) => page.feed?.hasGap !== false),
-  };
-  return { ...emptySurvey, feed };
+  let changes = feeds.flatMap(({ page }) => page.changes);
+  for (const feed of feeds) {
+    if (!feed.page.more || changes.length === request.limit) continue;
+    const next = await feed.read(feed.page.cursor, request.limit - changes.length);
+    changes = changes.concat(next.changes);
+    feed.page = { ...next, hasGap: feed.page.hasGap || next.hasGap };
+  }
+  const cursor = feeds.map(({ number, page }) => cursorIn(number, page.cursor)).join('|');
+  const more = feeds.some(({ page }) => page.more);
+  const hasGap = feeds.some(({ page }) => page.hasGap);
+  return { ...emptySurvey, feed: { changes, cursor, more, hasGap } };
 }

@@ -3,6 +3,7 @@ import {
   type Disk,
   Failure,
   joinPath,
+  KeyedLocks,
   type Random,
   randomHex,
   readWhole,
@@ -15,7 +16,7 @@ import { asDeviceFailure } from './space.ts';
 const firstFormat = 1;
 /** The log and the index may hold row versions with an epoch. */
 const epochsFormat = 2;
-/** Part of the data is in further stores, which `slices.json` lists. */
+/** `slices.json` says which store holds each slice. */
 export const deviceFormat = 3;
 
 export interface DeviceIdentity {
@@ -108,16 +109,21 @@ export class DeviceFormat {
   }
 }
 
-/** Never lowers it. Calls for one folder must not overlap. */
-export async function raiseFormat(
-  disk: Disk,
-  folder: string,
-  raised: DeviceIdentity,
-): Promise<void> {
-  // An unmounted disk leaves an empty folder, which must not get this identity.
-  const found = await findOwn(disk, folder, raised);
-  if (found === undefined) throw refusalOf('failed');
-  if (found.format < raised.format) await writeIdentity(disk, folder, raised);
+/** The first epoch and the first slice may arrive together. */
+const raising = new WeakMap<Disk, KeyedLocks>();
+
+/** Never lowers it. */
+export function raiseFormat(disk: Disk, folder: string, raised: DeviceIdentity): Promise<void> {
+  const locks = raising.get(disk) ?? new KeyedLocks();
+  raising.set(disk, locks);
+  return locks.within(folder, async () => {
+    // An unmounted disk leaves an empty folder, which must not get this identity.
+    const found = await findOwn(disk, folder, raised);
+    if (found === undefined) throw refusalOf('failed');
+    if (found.format < raised.format) await writeIdentity(disk, folder, raised);
+    // An earlier attempt may have failed after its rename.
+    else await disk.syncDirectory(folder);
+  });
 }
 
 /** Whether the folder holds this device's disk now. */
