@@ -71,3 +71,17 @@ export async function fillGolden(device: DeviceService): Promise<void> {
   await device.putBlob(goldenDeleted, [Buffer.from('gone')], {});
   await device.deleteBlob(goldenDeleted);
 }
+
+/** From device-5 on, which two workers wrote: slices 1 and 3 are in store 1, and slice 2 is in store 0. */
+export const goldenSliceRows: readonly RowWrite[] = ['c@1', 'c@2', 'c@3'].map((partition) =>
+  rowOf(partition, 7, { key: { table: 'object', partition, sort: 'sliced', hash: 4 } }),
+);
+export const goldenSliceBlob = {
+  key: { id: '0123456789abcdef01234567511ced01', hash: 5 },
+  content: seededRandom(7).bytes(300),
+};
+
+export async function fillGoldenSlices(device: DeviceService): Promise<void> {
+  for (const row of goldenSliceRows) await device.acceptRow(row);
+  await device.putBlob(goldenSliceBlob.key, [goldenSliceBlob.content], {});
+}

@@ -2,11 +2,21 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  createMetrics,
+  MemoryDisk,
+  memoryThreads,
+  seededRandom,
+  silentLogger,
+  VirtualClock,
+} from '#common';
+import type { DeviceService } from '#wire';
 import { decodeBlobHeader } from '../blobs/blob-file.ts';
 import { MemoryIndex } from '../index/memory-index.ts';
 import { openDevice } from '../store/open-device.ts';
+import { openWithWorkers } from '../testing/open-workers.ts';
 import {
+  fillGoldenSlices,
   goldenBlobs,
   goldenDeleted,
   goldenEpochBallot,
@@ -15,6 +25,8 @@ import {
   goldenPromise,
   goldenRows,
   goldenSettings,
+  goldenSliceBlob,
+  goldenSliceRows,
 } from './golden-content.ts';
 
 async function load(folder: string): Promise<MemoryDisk> {
@@ -38,28 +50,21 @@ async function loadIndex(folder: string): Promise<MemoryIndex> {
   return index;
 }
 
-test.each([
-  ['device-1', 'its index'],
-  ['device-1', 'no index'],
-  ['device-2', 'its index'],
-  ['device-2', 'no index'],
-  ['device-3', 'its index'],
-  ['device-3', 'no index'],
-  ['device-4', 'its index'],
-  ['device-4', 'no index'],
-])('%s with %s', async (name, with_) => {
-  const folder = join(import.meta.dirname, name);
-  const index = with_ === 'its index' ? await loadIndex(folder) : new MemoryIndex();
-  const device = await openDevice({
+const folderOf = (name: string) => join(import.meta.dirname, name);
+
+async function around(name: string) {
+  return {
     folder: '/device',
     settings: goldenSettings,
-    disk: await load(folder),
+    disk: await load(folderOf(name)),
     random: seededRandom(2),
     log: silentLogger,
     metrics: createMetrics(),
     clock: new VirtualClock(),
-    index,
-  });
+  };
+}
+
+async function expectGolden(device: DeviceService, name: string): Promise<void> {
   for (const { key, version, deleted, meta, bytes, body } of goldenRows) {
     const row = await device.readRow(key, { body: true });
     const rest = { sort: key.sort, bodyLength: body.length };
@@ -89,7 +94,56 @@ test.each([
       'abf18c7015a7e8bb',
     );
   }
+}
+
+const cases = ['device-1', 'device-2', 'device-3', 'device-4'].flatMap((name) => [
+  [name, 'its index'] as const,
+  [name, 'no index'] as const,
+]);
+
+test.each(cases)('%s with %s', async (name, with_) => {
+  const index = with_ === 'its index' ? await loadIndex(folderOf(name)) : new MemoryIndex();
+  const device = await openDevice({ ...(await around(name)), index });
+  await expectGolden(device, name);
   await device.close();
+});
+
+test.each(cases)('%s with %s opens with four workers, and then with one', async (name, with_) => {
+  const first = with_ === 'its index' ? await loadIndex(folderOf(name)) : new MemoryIndex();
+  const indexOf = (store: number) => (store === 0 ? first : new MemoryIndex());
+  const options = { ...(await around(name)), indexOf, hasPeers: false };
+  for (const workers of [4, 1]) {
+    const { views, close } = await openWithWorkers({ ...options, threads: memoryThreads(workers) });
+    const device = views.at(-1) ?? expect.unreachable();
+    if (workers > 1) await fillGoldenSlices(device);
+    await expectGoldenSlices(device);
+    await expectGolden(device, name);
+    await close();
+  }
+});
+
+async function expectGoldenSlices(device: DeviceService): Promise<void> {
+  const fence = { ...goldenFence, epoch: goldenFence.epoch - 1 };
+  for (const { key, version, meta } of goldenSliceRows) {
+    const stale = device.readRow({ ...key, fence }, { body: false });
+    await expect(stale).rejects.toMatchObject({ code: 'row-fenced' });
+    expect(await device.readRow(key, { body: false })).toMatchObject({ version, meta });
+  }
+  const { key, content } = goldenSliceBlob;
+  expect((await device.readBlob(key, 0, 1000)).equals(content)).toBe(true);
+}
+
+test.each([1, 2, 4])('device-5, which has two stores, opens with %i workers', async (workers) => {
+  const { views, close } = await openWithWorkers({
+    ...(await around('device-5')),
+    threads: memoryThreads(workers),
+    indexOf: () => new MemoryIndex(),
+    hasPeers: false,
+  });
+  const device = views.at(-1) ?? expect.unreachable();
+  await expectGoldenSlices(device);
+  await expectGolden(device, 'device-5');
+  await close();
 });
 
 test('a blob file explains itself', async () => {

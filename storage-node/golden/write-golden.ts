@@ -7,21 +7,24 @@ import { dirname, join } from 'node:path';
 import {
   createMetrics,
   MemoryDisk,
+  memoryThreads,
   readWhole,
   seededRandom,
   silentLogger,
   VirtualClock,
 } from '#common';
 import { MemoryIndex } from '../index/memory-index.ts';
-import { openDevice } from '../store/open-device.ts';
-import { fillGolden, goldenSettings } from './golden-content.ts';
+import { openWithWorkers } from '../testing/open-workers.ts';
+import { fillGolden, fillGoldenSlices, goldenSettings } from './golden-content.ts';
 
 const name = process.argv[2];
 if (name === undefined || !/^device-\d+$/.test(name)) throw new Error('name a folder: device-N');
 const target = join(import.meta.dirname, name);
 const disk = new MemoryDisk();
 const index = new MemoryIndex();
-const device = await openDevice({
+const { views, close } = await openWithWorkers({
+  threads: memoryThreads(2),
+  hasPeers: false,
   folder: '/device',
   settings: goldenSettings,
   random: seededRandom(1),
@@ -29,10 +32,13 @@ const device = await openDevice({
   metrics: createMetrics(),
   clock: new VirtualClock(),
   disk,
-  index,
+  indexOf: (store) => (store === 0 ? index : new MemoryIndex()),
 });
+const [device] = views;
+if (device === undefined) throw new Error('there is no worker');
 await fillGolden(device);
-await device.close();
+await fillGoldenSlices(device);
+await close();
 
 async function copyOut(folder: string): Promise<void> {
   for (const entry of await disk.list(folder)) {

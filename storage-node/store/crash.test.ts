@@ -1,9 +1,10 @@
 /** A power loss or a kill at any write or sync, several times over. */
-import { expect, test } from 'vitest';
-import { isFailure, seededRandom } from '#common';
+import { test } from 'vitest';
+import { seededRandom } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';
+import { actUntilCrash } from '../testing/act-until-crash.ts';
 import { DeviceWorld } from '../testing/device-world.ts';
-import { act, check, Model, settings } from '../testing/history.ts';
+import { check, Model } from '../testing/history.ts';
 
 async function story(seed: number): Promise<void> {
   const random = seededRandom(seed);
@@ -13,18 +14,7 @@ async function story(seed: number): Promise<void> {
     const device = await world.open(random);
     await check(device, model);
     world.crashAfter(1 + random.below(random.below(2) === 0 ? 30 : 400), random);
-    while (world.left === undefined) {
-      if (seed % 3 === 0) world.refuseDirectAtTimes(random);
-      const acts = Array.from({ length: 1 + random.below(8) }, () => act(device, model, random));
-      for (const result of await Promise.allSettled(acts)) {
-        if (result.status === 'rejected' && world.left === undefined) throw result.reason;
-      }
-      // Checkpoints and compaction go on beside it.
-      if (random.below(4) === 0) await world.clock.advance(settings.upkeepIdleMs);
-      if (random.below(40) === 0) await device.close().catch(() => {});
-      if ((await device.status().catch(() => undefined))?.state === 'closed') break;
-    }
-    await device.close().catch((error: unknown) => expect(isFailure(error, 'bug')).toBe(false));
+    await actUntilCrash(device, { world, model, random, refusesDirect: seed % 3 === 0 });
     world = world.next();
   }
   const device = await world.open(random);

@@ -4,6 +4,7 @@ import {
   createMetrics,
   Failure,
   MemoryDisk,
+  memoryThreads,
   type Random,
   silentLogger,
   VirtualClock,
@@ -13,8 +14,10 @@ import type { IndexBatch, IndexEntry } from '../index/index-store.ts';
 import { formatKey, miscountedFormat } from '../index/keys.ts';
 import { MemoryIndex } from '../index/memory-index.ts';
 import type { DeviceStore } from '../store/device-store.ts';
-import { openDevice } from '../store/open-device.ts';
+import { type OpenDeviceOptions, openDevice } from '../store/open-device.ts';
 import { settings } from './history.ts';
+import { loseFolder } from './lose-folder.ts';
+import { openWithWorkers, type WorkersDevice, type WorkersOptions } from './open-workers.ts';
 
 class FaultyIndex extends MemoryIndex {
   onApply: () => void = () => {};
@@ -34,39 +37,76 @@ class FaultyIndex extends MemoryIndex {
 interface Left {
   readonly disk: MemoryDisk;
   readonly index: FaultyIndex;
+  /** Of the stores after the first. */
+  readonly more?: Map<number, FaultyIndex>;
 }
 
 export class DeviceWorld {
   /** What the power loss or the kill left, once there was one. */
   left: Left | undefined;
   readonly clock = new VirtualClock();
-  private readonly disk: MemoryDisk;
+  readonly disk: MemoryDisk;
   private readonly index: FaultyIndex;
+  private readonly more: Map<number, FaultyIndex>;
 
   constructor(from: Left = { disk: new MemoryDisk(), index: new FaultyIndex() }) {
     this.disk = from.disk;
     this.index = from.index;
+    this.more = from.more ?? new Map();
   }
 
   open(random: Random, more: Partial<typeof settings> = {}): Promise<DeviceStore> {
-    return openDevice({
+    return openDevice({ ...this.around(random), settings: { ...settings, ...more } });
+  }
+
+  /** Messages between the workers overtake each other. */
+  openWorkers(
+    random: Random,
+    count: number,
+    more: Partial<WorkersOptions> = {},
+  ): Promise<WorkersDevice> {
+    const threads = memoryThreads(count, async (deliver) => {
+      for (let turns = random.below(20); turns >= 0; turns--) await undefined;
+      deliver();
+    });
+    const indexOf = (store: number) => (store === 0 ? this.index : this.indexOf(store));
+    return openWithWorkers({ ...this.around(random), threads, indexOf, ...more });
+  }
+
+  private indexOf(store: number): FaultyIndex {
+    const index = this.more.get(store) ?? new FaultyIndex();
+    index.onApply = () => this.index.onApply();
+    this.more.set(store, index);
+    return index;
+  }
+
+  /** Its index goes with it. */
+  async loseStore(store: number): Promise<void> {
+    this.more.delete(store);
+    await loseFolder(this.disk, `/device/stores/${store}`);
+  }
+
+  private around(random: Random) {
+    return {
       folder: '/device',
       disk: this.disk,
       clock: this.clock,
       random,
-      settings: { ...settings, ...more },
+      settings,
       log: silentLogger,
       metrics: createMetrics(),
       index: this.index,
       readCache: new ReadCache({ bytesMax: 2 ** 26, clock: this.clock, readBytesMin: 10_000 }),
       // So that one that believes to have forgotten something answers no reader.
       hasPeers: true,
-    });
+    } satisfies OpenDeviceOptions;
   }
 
   /** The same folder for the next process. */
   next(): DeviceWorld {
-    const world = new DeviceWorld(this.left ?? { disk: this.disk, index: this.index });
+    const world = new DeviceWorld(
+      this.left ?? { disk: this.disk, index: this.index, more: this.more },
+    );
     world.calm();
     return world;
   }
@@ -108,16 +148,19 @@ export class DeviceWorld {
   }
 
   crash(random: Random): void {
-    const index = Object.assign(new FaultyIndex(), this.index.crash(random));
-    this.left = { disk: this.disk.crash(random), index };
+    const indexes = this.indexesLeft((index) => index.crash(random));
+    this.left = { disk: this.disk.crash(random), ...indexes };
   }
 
   /** All that was written is there for the next process, and what was not synced still is not. */
-  private kill(): void {
-    this.left = {
-      disk: this.disk.survivors(),
-      index: Object.assign(new FaultyIndex(), this.index),
-    };
+  kill(): void {
+    this.left = { disk: this.disk.survivors(), ...this.indexesLeft((index) => index) };
+  }
+
+  private indexesLeft(leftOf: (index: FaultyIndex) => MemoryIndex): Omit<Left, 'disk'> {
+    const copy = (index: FaultyIndex) => Object.assign(new FaultyIndex(), leftOf(index));
+    const more = new Map([...this.more].map(([store, index]) => [store, copy(index)]));
+    return { index: copy(this.index), more };
   }
 
   /** Until it is calm again, the disk is about full, or does not sync the log, or one call in a few fails. */

@@ -4,7 +4,15 @@
  */
 import { expect } from 'vitest';
 import { alignedPool, defaultsOf, giveBack, type Random, seededRandom } from '#common';
-import type { BlobKey, RowKey, RowWrite, Version } from '#wire';
+import {
+  type BlobKey,
+  blobIdInSlice,
+  type DeviceService,
+  partitionInSlice,
+  type RowKey,
+  type RowWrite,
+  type Version,
+} from '#wire';
 import { createMemoryDevice } from '../memory/memory-device.ts';
 import { storageNodeSettings } from '../settings.ts';
 import type { DeviceStore } from '../store/device-store.ts';
@@ -24,16 +32,7 @@ export const settings = {
   freeSlotsMax: 2,
 };
 
-const keys: RowKey[] = Array.from({ length: 12 }, (_, i) => ({
-  table: 'objects',
-  partition: i % 3 === 0 ? 'p' : 'q',
-  sort: `row-${i}`,
-  hash: 5,
-}));
-const blobs: BlobKey[] = Array.from({ length: 6 }, (_, i) => ({
-  id: String(i).padStart(32, '0'),
-  hash: i,
-}));
+export type ModelledDevice = DeviceService & Pick<DeviceStore, 'compactNow' | 'close'>;
 
 interface BlobModel {
   /** Content seed and length, or undefined for none. */
@@ -47,10 +46,24 @@ export class Model {
   readonly issued = new Map<string, RowWrite>();
   readonly accepted = new Map<RowKey, Version>();
   readonly promised = new Map<RowKey, number>();
-  readonly blobs = new Map<BlobKey, BlobModel>(
-    blobs.map((key) => [key, { acked: undefined, maybe: [], busy: false }]),
-  );
+  readonly keys: readonly RowKey[];
+  readonly blobs = new Map<BlobKey, BlobModel>();
   fence = 0;
+
+  /** The keys take turns with the slices. */
+  constructor(slices: readonly number[] = [0]) {
+    const sliceOf = (i: number) => slices[i % slices.length] ?? 0;
+    this.keys = Array.from({ length: 12 }, (_, i) => ({
+      table: slices.length > 1 ? 'object' : 'objects',
+      partition: partitionInSlice(i % 3 === 0 ? 'p' : 'q', sliceOf(i)),
+      sort: `row-${i}`,
+      hash: 5,
+    }));
+    for (let i = 0; i < 6; i++) {
+      const id = blobIdInSlice(String(i).padStart(32, '0'), sliceOf(2 * i));
+      this.blobs.set({ id, hash: i }, { acked: undefined, maybe: [], busy: false });
+    }
+  }
 }
 
 function contentOf(name: string): Buffer {
@@ -61,8 +74,9 @@ function contentOf(name: string): Buffer {
 /** Writes are dated a little before it. */
 let clockUs = 10;
 
-export async function act(device: DeviceStore, model: Model, random: Random): Promise<void> {
+export async function act(device: ModelledDevice, model: Model, random: Random): Promise<void> {
   const choice = random.below(100);
+  const [keys, blobs] = [model.keys, [...model.blobs.keys()]];
   const key = keys[random.below(keys.length)];
   const blob = blobs[random.below(blobs.length)];
   if (key === undefined || blob === undefined) return;
@@ -78,7 +92,7 @@ export async function act(device: DeviceStore, model: Model, random: Random): Pr
 }
 
 async function accept(
-  device: DeviceStore,
+  device: ModelledDevice,
   model: Model,
   how: { key: RowKey; random: Random },
 ): Promise<void> {
@@ -105,7 +119,7 @@ async function accept(
   }
 }
 
-async function promise(device: DeviceStore, model: Model, key: RowKey): Promise<void> {
+async function promise(device: ModelledDevice, model: Model, key: RowKey): Promise<void> {
   const timeUs = ++clockUs;
   const outcome = await device.prepareRow(key, { timeUs, coordinator: 0 });
   if (outcome.outcome === 'promised')
@@ -113,7 +127,7 @@ async function promise(device: DeviceStore, model: Model, key: RowKey): Promise<
 }
 
 async function put(
-  device: DeviceStore,
+  device: ModelledDevice,
   model: Model,
   how: { blob: BlobKey; random: Random },
 ): Promise<void> {
@@ -138,7 +152,7 @@ async function put(
   Object.assign(state, { acked: name, maybe: [], busy: false });
 }
 
-async function remove(device: DeviceStore, model: Model, blob: BlobKey): Promise<void> {
+async function remove(device: ModelledDevice, model: Model, blob: BlobKey): Promise<void> {
   const state = model.blobs.get(blob);
   if (state === undefined || state.busy) return;
   state.busy = true;
@@ -156,9 +170,9 @@ function isNewer(a: Version, b: Version): boolean {
 }
 
 /** Reads everything; what it finds counts as acknowledged from then on. */
-export async function check(device: DeviceStore, model: Model): Promise<void> {
+export async function check(device: ModelledDevice, model: Model): Promise<void> {
   const twin = createMemoryDevice();
-  for (const key of keys) {
+  for (const key of model.keys) {
     const row = await device.readRow(key, { body: true });
     const acked = model.accepted.get(key);
     if (row === undefined) {
@@ -175,11 +189,11 @@ export async function check(device: DeviceStore, model: Model): Promise<void> {
     await twin.acceptRow(write);
     await checkPromise(device, model, key);
   }
-  for (const partition of ['p', 'q']) {
-    const request = { table: 'objects', partition, hash: 5, limit: 100 };
+  for (const [partition, table] of new Map(model.keys.map((key) => [key.partition, key.table]))) {
+    const request = { table, partition, hash: 5, limit: 100 };
     expect(await device.scanRows(request)).toEqual(await twin.scanRows(request));
-    expect(await device.aggregate('objects', partition, 5)).toEqual(
-      await twin.aggregate('objects', partition, 5),
+    expect(await device.aggregate(table, partition, 5)).toEqual(
+      await twin.aggregate(table, partition, 5),
     );
   }
   await checkBlobs(device, model);
@@ -191,14 +205,14 @@ export async function check(device: DeviceStore, model: Model): Promise<void> {
   model.fence = inForce;
 }
 
-async function checkPromise(device: DeviceStore, model: Model, key: RowKey): Promise<void> {
+async function checkPromise(device: ModelledDevice, model: Model, key: RowKey): Promise<void> {
   const ballot = model.promised.get(key);
   if (ballot === undefined) return;
   const older = { timeUs: ballot - 1, coordinator: 999 };
   expect((await device.prepareRow(key, older)).outcome).toBe('superseded');
 }
 
-async function checkBlobs(device: DeviceStore, model: Model): Promise<void> {
+async function checkBlobs(device: ModelledDevice, model: Model): Promise<void> {
   let there = 0;
   for (const [key, state] of model.blobs) {
     const info = await device.statBlob(key);

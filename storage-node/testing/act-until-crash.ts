@@ -1,0 +1,31 @@
+/** One life of a device: random operations until its world crashes or it is closed. */
+import { expect } from 'vitest';
+import { isFailure, type Random } from '#common';
+import type { DeviceWorld } from './device-world.ts';
+import { act, type Model, type ModelledDevice, settings } from './history.ts';
+
+interface Life {
+  readonly world: DeviceWorld;
+  readonly model: Model;
+  readonly random: Random;
+  /** At times. */
+  readonly refusesDirect: boolean;
+}
+
+export async function actUntilCrash(
+  device: ModelledDevice,
+  { world, model, random, refusesDirect }: Life,
+): Promise<void> {
+  while (world.left === undefined) {
+    if (refusesDirect) world.refuseDirectAtTimes(random);
+    const acts = Array.from({ length: 1 + random.below(8) }, () => act(device, model, random));
+    for (const result of await Promise.allSettled(acts)) {
+      if (result.status === 'rejected' && world.left === undefined) throw result.reason;
+    }
+    // Checkpoints and compaction go on beside it.
+    if (random.below(4) === 0) await world.clock.advance(settings.upkeepIdleMs);
+    if (random.below(40) === 0) await device.close().catch(() => {});
+    if ((await device.status().catch(() => undefined))?.state === 'closed') break;
+  }
+  await device.close().catch((error: unknown) => expect(isFailure(error, 'bug')).toBe(false));
+}
