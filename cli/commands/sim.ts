@@ -4,6 +4,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Command } from 'commander';
+import { slicesMax } from '#wire';
 import { integerArgument, print } from './options.ts';
 
 const runner = join(import.meta.dirname, '../../test/sim/run.ts');
@@ -14,6 +15,7 @@ interface SimOptions {
   readonly days: string;
   readonly minutes?: string;
   readonly ring?: string;
+  readonly workers?: number;
   readonly only?: string;
   readonly without?: string;
   readonly events?: boolean;
@@ -57,12 +59,18 @@ export function simCommand(): Command {
       'comma-separated list of cluster, quorums, failover, leases, members, objects, volumes, gateways, regions (default: all)',
     )
     .option('--without <kinds>', 'fault and operation types to omit from the volume simulation')
+    .option(
+      '--workers <n>',
+      'worker threads of each process in cluster, quorums, objects and volumes (default: varies by seed)',
+      integerArgument(1, slicesMax),
+    )
     .option('--events', 'print every fault and check')
     .action(async (options: SimOptions) => {
-      const { seed, seeds, days, minutes, ring, only, without, events } = options;
+      const { seed, seeds, days, minutes, ring, workers, only, without, events } = options;
       const args = ['--days', days];
       if (minutes !== undefined) args.push('--minutes', minutes);
       if (ring !== undefined) args.push('--ring', ring);
+      if (workers !== undefined) args.push('--workers', `${workers}`);
       if (only !== undefined) args.push('--only', only);
       if (without !== undefined) args.push('--without', without);
       if (events === true) args.push('--events');

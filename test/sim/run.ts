@@ -42,6 +42,7 @@ const { values } = parseArgs({
     /** Of this process: on a machine with other work they say how long it searched. */
     'processor-minutes': { type: 'string' },
     ring: { type: 'string' },
+    workers: { type: 'string' },
     /** What is simulated, separated by commas; everything when left out. */
     only: { type: 'string', default: Object.keys(worlds).join() },
     /** Kinds of trouble and of operation that are left out. */
@@ -57,6 +58,7 @@ const limitMs = Number(values.minutes ?? Number.POSITIVE_INFINITY) * 60_000;
 const processorMsMax = Number(values['processor-minutes'] ?? Number.POSITIVE_INFINITY) * 60_000;
 const ring =
   values.ring === undefined ? {} : { ring: decodeRingFile(fs.readFileSync(values.ring)) };
+const workers = values.workers === undefined ? {} : { workers: Number(values.workers) };
 const startMs = performance.now();
 let daysDone = 0;
 const verdicts = new Verdicts();
@@ -76,7 +78,7 @@ async function run(world: World, seed: number): Promise<boolean> {
   // Also when background work throws, which nobody here waits for.
   const brokeOff = () => console.log(`seed ${seed}: ${world} broke off\n${again(world, seed)}`);
   process.once('uncaughtExceptionMonitor', brokeOff);
-  const report = await worlds[world]({ seed, days, without, ...ring, ...onEvent });
+  const report = await worlds[world]({ seed, days, without, ...ring, ...workers, ...onEvent });
   process.off('uncaughtExceptionMonitor', brokeOff);
   daysDone += report.days;
   verdicts.add(report.verdicts);
@@ -93,6 +95,7 @@ async function run(world: World, seed: number): Promise<boolean> {
 function again(world: World, seed: number): string {
   const more = [
     ...(values.ring === undefined ? [] : [`--ring ${values.ring}`]),
+    ...(values.workers === undefined ? [] : [`--workers ${values.workers}`]),
     ...(values.without === '' ? [] : [`--without ${values.without}`]),
   ];
   const words = ['./pileus sim', `--only ${world} --seed ${seed} --days ${days}`, ...more];

@@ -1,18 +1,29 @@
 /** A process with the whole object service and its background work, over a simulated API node: with each life of that a new one begins. */
 
-import { type Clock, defaultsOf, isFailure, type Random, silentLogger } from '#common';
+import {
+  type BackgroundWork,
+  type Clock,
+  defaultsOf,
+  isFailure,
+  type Random,
+  silentLogger,
+} from '#common';
 import { lentBlobs, type ObjectService, objectReferrers } from '#objects';
 import { proxySettings, s3Settings } from '#proxy';
 import { createObjectService } from '../../../objects/create-service.ts';
 import { lifecycleWork } from '../../../proxy/s3/lifecycle/worker.ts';
 import { silentNotifier } from '../../../proxy/s3/notify/notifier.ts';
-import { ApiNode, type ApiNodeParts } from '../simulation/api-node.ts';
+import { ApiNode, type ApiNodeParts, type ApiWorker } from '../simulation/api-node.ts';
 import { paces } from '../simulation/tempo.ts';
+import { anyOf } from '../simulation/workers.ts';
 import { lifecycleDayMs } from './box.ts';
 import type { ClusterProfile } from './cluster-profile.ts';
 import type { LifecycleDeletions } from './lifecycle-deletions.ts';
 
 const secret = Buffer.alloc(32, 9);
+const restMs = 60_000;
+/** So few that blobs share them. */
+const holdCounters = 64;
 
 const { storageClasses } = defaultsOf(s3Settings);
 export const settings = {
@@ -34,7 +45,8 @@ export class ObjectApiNode {
   private readonly fail: (error: unknown) => void;
   private readonly deletions: Pick<LifecycleDeletions, 'delete'>;
   private readonly profile: ClusterProfile;
-  private service: ObjectService;
+  /** By worker. */
+  private services: readonly ObjectService[];
 
   constructor(
     parts: Omit<ApiNodeParts, 'referrers' | 'stillNeeded'>,
@@ -46,9 +58,9 @@ export class ObjectApiNode {
     this.random = parts.random;
     this.fail = (error) => parts.network.fail(error);
     this.front = new ApiNode({ ...parts, referrers: objectReferrers, stillNeeded: lentBlobs });
-    this.service = this.begin();
+    this.services = this.begin();
     this.front.onBegin = () => {
-      this.service = this.begin();
+      this.services = this.begin();
     };
   }
 
@@ -58,7 +70,10 @@ export class ObjectApiNode {
 
   /** Undefined when the process died over it: then nobody knows. */
   async ask<T>(run: (service: ObjectService) => Promise<T>): Promise<T | 'died'> {
-    const { service, front } = this;
+    const { services, front } = this;
+    // The other workers listen once epochs are enabled.
+    const listening = services[0]?.usesEpochs() === true ? services : services.slice(0, 1);
+    const service = anyOf(listening, this.random);
     const { clock } = front;
     // Who stands still takes no request before it wakes.
     return await front.ask(async () => {
@@ -78,12 +93,22 @@ export class ObjectApiNode {
     };
   }
 
-  private begin(): ObjectService {
-    const { cluster } = this.front;
+  private begin(): readonly ObjectService[] {
+    const blobHolds = new Int32Array(holdCounters);
+    const services = this.front.workers.map((worker) => this.createService(worker, blobHolds));
+    const [main] = services;
+    if (main !== undefined) this.startWork(main);
+    if (services.length > 1)
+      for (const { shards } of services) this.repeat(shards.watch).catch(this.fail);
+    return services;
+  }
+
+  private createService({ cluster, threads }: ApiWorker, blobHolds: Int32Array): ObjectService {
     const clock = this.serviceClock();
     const devices = () =>
       this.front.membership.view.devices.filter((one) => one !== undefined && one.weight > 0);
-    const service = createObjectService({
+    return createObjectService({
+      workers: threads && { threads, blobHolds },
       tables: cluster.tables,
       blobs: cluster.blobs,
       clock,
@@ -94,10 +119,15 @@ export class ObjectApiNode {
       withoutEpochs: () => this.profile.nodesWithoutEpochs,
       deviceCount: () => devices().length,
     });
+  }
+
+  /** In the main thread. */
+  private startWork(service: ObjectService): void {
+    const clock = this.serviceClock();
     const remove: ObjectService['objects']['delete'] = (ref, options = {}) =>
       this.deletions.delete(ref, options, async () =>
         // The process may have died while the deletion was held back.
-        service === this.service
+        service === this.services[0]
           ? await this.ask(() => service.objects.delete(ref, options))
           : 'died',
       );
@@ -109,19 +139,17 @@ export class ObjectApiNode {
       notifier: silentNotifier,
       settings: { lifecycleDayS: lifecycleDayMs / 1000, lifecycleRestS: 60, storageClasses },
     });
-    const { signal } = new AbortController();
-    for (const work of [lifecycle, service.shards.work])
-      this.repeat(() => work.step(signal), 60_000).catch(this.fail);
-    return service;
+    for (const work of [lifecycle, service.shards.work]) this.repeat(work).catch(this.fail);
   }
 
   /** As `cli` runs background work: at once while there is some, else after a rest. */
-  private async repeat(step: () => Promise<string>, restMs: number): Promise<void> {
+  private async repeat(work: Pick<BackgroundWork, 'step'>): Promise<void> {
+    const { signal } = new AbortController();
     const { clock } = this.front;
     for (;;) {
       let outcome = 'idle';
       try {
-        outcome = await step();
+        outcome = await work.step(signal);
       } catch (error) {
         if (!isFailure(error)) throw error;
       }

@@ -17,6 +17,7 @@ import {
   type SimulationReport,
   smallRing,
 } from '../simulation/simulation.ts';
+import { hasSeveral, workerCountsOf } from '../simulation/workers.ts';
 import { type MomentParts, overtakeWriter, strandWrite, writeLate } from './bad-moments.ts';
 import { Borrowers, borrowersBox } from './borrowers.ts';
 import { Box, type BoxPlan, boxPlans } from './box.ts';
@@ -46,6 +47,7 @@ const calmMs = 45 * minuteMs;
  */
 const freshBoxes = 10;
 const reshardings = 4;
+const spreadShards = 4;
 /** Longer than a process remembers one. */
 const containerKnownMs = 5_000;
 const freshNames = ['a', 'Файл '.repeat(20)];
@@ -90,12 +92,13 @@ class ObjectSimulation {
     const note = (what: string) => this.event(what);
     const network = new Network(time, random(), (what) => this.trace(what));
     this.network = network;
+    const workers = workerCountsOf(options);
     const ring = named(options.ring ?? smallRing());
     const map: ClusterMap = { clusterId: 'simulated', epoch: 1, ring, nodes: [] };
     for (const device of ring.devices)
       if (device !== undefined) {
         const { id, zone } = device;
-        machines.set(id, new Machine({ name: `m${id}`, zone, time, random: random() }));
+        machines.set(id, new Machine({ name: `m${id}`, zone, time, random: random(), workers }));
       }
     const { contents } = this;
     this.deletions = new LifecycleDeletions({
@@ -109,7 +112,7 @@ class ObjectSimulation {
     this.fronts = ['f1', 'f2'].map(
       (name) =>
         new ObjectApiNode(
-          { name, time, random: random(), network, map, machines },
+          { name, time, random: random(), network, map, machines, workers },
           this.deletions,
           this.profile,
         ),
@@ -206,8 +209,12 @@ class ObjectSimulation {
       ...(mode === 'on' ? { versioning: 'enabled' } : {}),
       ...(rules === undefined ? {} : { 's3-lifecycle': rules }),
     };
-    await this.surely(async ({ containers, duties }) => {
+    // Only the shards of a spread container are in other slices than the first.
+    const isSpread = hasSeveral(workerCountsOf(this.options)) && this.moments.below(3) > 0;
+    await this.surely(async ({ containers, duties, shards }) => {
       await containers.create({ account, name, system });
+      if (isSpread && this.profile.nodesWithoutEpochs.length === 0)
+        await shards.spread(await containers.open(account, name), spreadShards);
       if (rules !== undefined) await duties.ensure('lifecycle', { account, name });
     });
     const box = new Box(plan);

@@ -3,6 +3,7 @@ import {
   type Cluster,
   clusterSettings,
   createCluster,
+  ownedTables,
   type Referrers,
   type Tables,
 } from '#cluster';
@@ -13,6 +14,7 @@ import {
   isFailure,
   type Random,
   silentLogger,
+  type ThreadCalls,
   type VirtualClock,
 } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
@@ -23,6 +25,7 @@ import type { Machine } from './machine.ts';
 import type { Caller, Network } from './network.ts';
 import { Bodies } from './registers.ts';
 import { type Paces, paces } from './tempo.ts';
+import { anyOf, oneWorker, startThreads, type WorkerCounts } from './workers.ts';
 
 export const salt = Buffer.alloc(16, 7);
 const refillEveryMs = 5000;
@@ -52,12 +55,21 @@ export interface ApiNodeParts {
   readonly referrers?: Referrers;
   readonly stillNeeded?: (tables: Tables, clock: Clock) => (blobId: string) => Promise<boolean>;
   readonly paces?: Paces;
+  readonly workers?: WorkerCounts;
+}
+
+/** One of a process's threads, with its own cluster client. */
+export interface ApiWorker {
+  /** Undefined if the process has no others. */
+  readonly threads: ThreadCalls | undefined;
+  readonly cluster: Pick<Cluster, 'tables' | 'blobs'>;
 }
 
 interface Life {
   readonly membership: Membership;
   readonly clock: HostClock;
   readonly cluster: Cluster;
+  readonly workers: readonly ApiWorker[];
   readonly replicator: Replicator;
   readonly died: Promise<'died'>;
   readonly die: () => void;
@@ -91,8 +103,13 @@ export class ApiNode {
     return this.life.membership;
   }
 
+  /** The main thread's. */
   get cluster(): Cluster {
     return this.life.cluster;
+  }
+
+  get workers(): readonly ApiWorker[] {
+    return this.life.workers;
   }
 
   get replicator(): Replicator {
@@ -104,10 +121,10 @@ export class ApiNode {
     return this.life.clock;
   }
 
-  /** Its clients' promises end with it, without an answer. */
-  async ask<T>(run: (cluster: Cluster) => Promise<T>): Promise<T | 'died'> {
-    const { died, cluster } = this.life;
-    return await Promise.race([run(cluster), died]);
+  /** Any worker takes the request. Its clients' promises end with it, without an answer. */
+  async ask<T>(run: (cluster: ApiWorker['cluster']) => Promise<T>): Promise<T | 'died'> {
+    const { died, workers } = this.life;
+    return await Promise.race([run(anyOf(workers, this.parts.random).cluster), died]);
   }
 
   /** Stands still for so long, and goes on where it was. */
@@ -156,13 +173,25 @@ export class ApiNode {
     });
     const { view: ring, devices } = membership;
     const common = { ring, devices, clock, log: silentLogger };
-    const cluster = createCluster({
-      ...common,
-      salt,
-      random,
-      coordinator: random.below(2 ** 32),
-      settings: defaultsOf(clusterSettings),
-      metrics: createMetrics(),
+    const settings = defaultsOf(clusterSettings);
+    const openCluster = (worker: number) =>
+      createCluster({
+        ...common,
+        salt,
+        random,
+        coordinator: random.below(2 ** 32),
+        blobSlice: () => worker,
+        settings,
+        metrics: createMetrics(),
+      });
+    const cluster = openCluster(0);
+    const clusters: Cluster[] = [];
+    const workers = startThreads(this.parts.workers ?? oneWorker, clock, random).map((threads) => {
+      const own = threads.self === 0 ? cluster : openCluster(threads.self);
+      clusters.push(own);
+      if (threads.count === 1) return { threads: undefined, cluster };
+      const tables = ownedTables(own.tables, threads, { ...settings, clock });
+      return { threads, cluster: { tables, blobs: own.blobs } };
     });
     const { orphanGraceMs, tombstoneAgeMs, tombstoneSettleMs } = this.paces;
     const replicator = createReplicator({
@@ -190,7 +219,7 @@ export class ApiNode {
       hasFragments: true,
       renew: (key, held) => cluster.renew(key, held),
     });
-    membership.followedBy([cluster, replicator]);
+    membership.followedBy([...clusters, replicator]);
     let die: () => void = () => undefined;
     const died = new Promise<'died'>((resolve) => {
       die = () => {
@@ -199,7 +228,7 @@ export class ApiNode {
       };
     });
     this.keepWhole(clock, replicator);
-    return { membership, clock, cluster, replicator, died, die, turn: Promise.resolve() };
+    return { membership, clock, cluster, workers, replicator, died, die, turn: Promise.resolve() };
   }
 
   /** One pass after the other, as its one worker does it. */

@@ -254,9 +254,10 @@ export class Faults {
 
   private async replace(machine: Machine, forMs: number): Promise<void> {
     if (!this.mayForget(machine)) return;
-    this.parts.note(`replace the disk of ${machine.name}`);
     machine.powerOff();
-    machine.replaceDisk();
+    const lost = this.parts.random.below(2) === 0 ? await machine.loseStore() : undefined;
+    if (lost === undefined) machine.replaceDisk();
+    this.parts.note(`${machine.name} loses ${lost ?? 'its disk'}`);
     await this.parts.time.sleep(forMs);
     await machine.start();
   }

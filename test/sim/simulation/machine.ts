@@ -8,14 +8,22 @@ import {
   silentLogger,
   type VirtualClock,
 } from '#common';
-import { type DeviceStore, openDevice, ReadCache, storageNodeSettings } from '#storage-node';
+import { ReadCache, storageNodeSettings } from '#storage-node';
 import type { DeviceService } from '#wire';
 import { MemoryIndex } from '../../../storage-node/index/memory-index.ts';
+import { loseFolder } from '../../../storage-node/testing/lose-folder.ts';
+import {
+  openWithWorkers,
+  throughAny,
+  type WorkersDevice,
+} from '../../../storage-node/testing/open-workers.ts';
 import { HostClock } from './host-clock.ts';
 import type { Callee } from './network.ts';
 import { SlowDisk } from './slow-disk.ts';
+import { anyOf, oneWorker, startThreads, type WorkerCounts } from './workers.ts';
 
 const folder = '/device';
+const folderOf = (store: number) => (store === 0 ? folder : `${folder}/stores/${store}`);
 /** Room for a few dozen segments of volumes, as in production. */
 export const reserveBytes = 2 * 1024 * 1024;
 /** Small files, so that a few writes reach every path. */
@@ -39,21 +47,29 @@ export class Machine implements Callee {
   ringEpoch = 0;
   losses = 0;
   disk: SlowDisk;
-  store: DeviceStore | undefined;
+  /** What the network calls; a call arrives at any worker. */
+  device: DeviceService | undefined;
+  private opened: WorkersDevice | undefined;
+  /** An open or a close that is under way. */
+  private changing: Promise<void> | undefined;
+  private readonly workers: WorkerCounts;
   private clock: HostClock;
   private readonly time: VirtualClock;
   private readonly random: Random;
   private isReplaced = false;
   private hasReserve = true;
   private died = Promise.withResolvers<void>();
-  private index = new MemoryIndex();
+  /** By store. */
+  private readonly indexes = new Map<number, MemoryIndex>();
 
   constructor(parts: {
     readonly name: string;
     readonly zone: number;
     readonly time: VirtualClock;
     readonly random: Random;
+    readonly workers?: WorkerCounts;
   }) {
+    this.workers = parts.workers ?? oneWorker;
     this.name = parts.name;
     this.zone = parts.zone;
     this.time = parts.time;
@@ -62,34 +78,52 @@ export class Machine implements Callee {
     this.disk = new SlowDisk(this.clock, new MemoryDisk(), this.random);
   }
 
-  get device(): DeviceService | undefined {
-    return this.store;
+  /** For checks: it answers without delay. */
+  get store(): DeviceService | undefined {
+    return this.opened?.direct;
   }
 
   /** May be cut short by the next loss of power. */
   async start(): Promise<void> {
-    if (this.store === undefined) await Promise.race([this.open(), this.died.promise]);
+    while (this.changing !== undefined) await this.changing;
+    if (this.opened === undefined) await this.change(this.open());
+  }
+
+  /** A folder is open in one process at a time. */
+  private change(work: Promise<void>): Promise<void> {
+    this.changing = Promise.race([work, this.died.promise]).finally(() => {
+      this.changing = undefined;
+    });
+    return this.changing;
   }
 
   private async open(): Promise<void> {
-    const { clock, disk } = this;
+    const { clock, disk, random } = this;
     try {
       await disk.makeDirectory(folder);
-      const store = await openDevice({
+      const indexes = new Map(this.indexes);
+      const opened = await openWithWorkers({
+        threads: startThreads(this.workers, clock, random),
         folder,
         settings,
         disk,
         clock,
-        random: this.random,
+        random,
         log: silentLogger,
         metrics: createMetrics(),
         replaced: this.isReplaced,
         hasPeers: true,
-        index: this.index,
         // Never full, because the garbage collector would then decide what is cached.
         readCache: new ReadCache({ bytesMax: 2 ** 30, clock, readBytesMin: 8 * 1024 }),
+        indexOf: (store) => {
+          const index = indexes.get(store) ?? new MemoryIndex();
+          if (clock.isAlive) this.indexes.set(store, index);
+          return index;
+        },
       });
-      if (clock.isAlive) this.store = store;
+      if (!clock.isAlive) return;
+      this.opened = opened;
+      this.device = throughAny(() => anyOf(opened.views, random));
     } catch (error) {
       if (clock.isAlive || !isFailure(error)) throw error;
     }
@@ -105,9 +139,12 @@ export class Machine implements Callee {
     if (capacityBytes !== undefined && this.hasReserve) left.faults.capacityBytes = capacityBytes;
     this.clock = new HostClock(this.time, this.skew);
     this.disk = new SlowDisk(this.clock, left, this.random);
-    this.store = undefined;
+    this.opened = undefined;
+    this.device = undefined;
     // Every second life finds no index and makes it again from the log.
-    this.index = this.random.below(2) === 0 ? new MemoryIndex() : this.index.crash(this.random);
+    for (const [store, index] of this.indexes)
+      if (this.random.below(2) === 0) this.indexes.delete(store);
+      else this.indexes.set(store, index.crash(this.random));
   }
 
   /** Leaves at most so much free on its disk. A machine that is off is left alone: an empty disk needs room to become a device. */
@@ -125,9 +162,10 @@ export class Machine implements Callee {
   }
 
   async restart(): Promise<void> {
-    const { store } = this;
-    this.store = undefined;
-    await Promise.race([store?.close(), this.died.promise]);
+    const { opened } = this;
+    this.opened = undefined;
+    this.device = undefined;
+    if (opened !== undefined) await this.change(opened.close());
     await this.start();
   }
 
@@ -145,8 +183,21 @@ export class Machine implements Callee {
   replaceDisk(): void {
     this.losses += 1;
     this.disk = new SlowDisk(this.clock, new MemoryDisk(), this.random);
-    this.index = new MemoryIndex();
+    this.indexes.clear();
     this.isReplaced = true;
+  }
+
+  /** It must be off. Deletes the folder of a store other than the first, and returns its path if there was one. */
+  async loseStore(): Promise<string | undefined> {
+    const { inner } = this.disk;
+    if (!(await inner.exists(`${folder}/stores`))) return undefined;
+    const found = await inner.list(`${folder}/stores`);
+    if (found.length === 0) return undefined;
+    const store = Number(anyOf(found, this.random).name);
+    this.losses += 1;
+    this.indexes.delete(store);
+    await loseFolder(inner, folderOf(store));
+    return folderOf(store);
   }
 
   /** It must be off, and has left the ring: it may come as a new device, which nobody expects anything of. */
@@ -157,7 +208,8 @@ export class Machine implements Callee {
 
   rot(): Promise<string | undefined> {
     this.losses += 1;
-    if (this.random.below(4) === 0) return this.disk.lose(`${folder}/blobs`, this.random);
-    return this.disk.rot([`${folder}/log`, `${folder}/blobs`], this.random);
+    const at = folderOf(anyOf([...(this.opened?.stores.keys() ?? [0])], this.random));
+    if (this.random.below(4) === 0) return this.disk.lose(`${at}/blobs`, this.random);
+    return this.disk.rot([`${at}/log`, `${at}/blobs`], this.random);
   }
 }

@@ -7,6 +7,7 @@ import type { Code } from '#cluster';
 import { type Random, seededRandom, VirtualClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
 import { buildRing, parseRingSpec, Ring } from '#ring';
+import { partitionInSlice } from '#wire';
 import { ApiNode } from './api-node.ts';
 import { Checks } from './checks.ts';
 import { Client } from './clients.ts';
@@ -22,11 +23,14 @@ import { Bodies, Register } from './registers.ts';
 import { RingChanges } from './ring-changes.ts';
 import { type Tempo, tempoOf } from './tempo.ts';
 import type { Verdicts } from './verdicts.ts';
+import { hasSeveral, workerCountsOf } from './workers.ts';
 
 export interface SimulationOptions {
   readonly seed: number;
   readonly days: number;
   readonly ring?: Ring;
+  /** Of every process; the seed decides when left out. */
+  readonly workers?: number;
   /** Kinds of trouble that are left out. */
   readonly without?: readonly string[];
   /** Told of every event, for whoever wants to read what happened. */
@@ -110,23 +114,30 @@ class Simulation {
     const random = () => seededRandom(seeds.below(2 ** 32));
     this.moments = random();
     this.tempo = tempoOf(options.seed);
+    const workers = workerCountsOf(options);
     const report = (violation: string) => this.report(violation);
     this.network = new Network(time, random(), (what) => this.trace(what));
     for (const device of ring.devices)
       if (device !== undefined)
         this.machines.set(
           device.id,
-          new Machine({ name: `m${device.id}`, zone: device.zone, time, random: random() }),
+          new Machine({
+            name: `m${device.id}`,
+            zone: device.zone,
+            time,
+            random: random(),
+            workers,
+          }),
         );
     const { network, machines } = this;
     const { paces, stuckMsMax, writesAgainMs } = this.tempo;
     network.stuckMsMax = stuckMsMax;
     network.writesAgainMs = writesAgainMs;
     const front = (name: string) =>
-      new ApiNode({ name, time, random: random(), network, map, machines, paces });
+      new ApiNode({ name, time, random: random(), network, map, machines, paces, workers });
     const [one, other] = [front('f1'), front('f2')];
     const bodies = new Bodies();
-    const registers = this.registers();
+    const registers = this.registers(hasSeveral(workers));
     const doubts = random();
     const onDoubt = (register: Register) =>
       void time.after(doubts.unit() * doubtMsMax, () => this.lookAt(register));
@@ -186,12 +197,16 @@ class Simulation {
       looker.look(register).catch((error: unknown) => this.network.fail(error));
   }
 
-  private registers(): Register[] {
+  private registers(isSliced: boolean): Register[] {
     const { availableNames = 1 } = this.tempo;
     const found: Register[] = [];
-    for (let container = 0; container < containers; container++)
+    for (let container = 0; container < containers; container++) {
+      // The first is the busiest. With four workers, two of these slices have no store of their own.
+      const slice = isSliced ? (container + 1) % containers : 0;
+      const partition = partitionInSlice(`container-${container}`, slice);
       for (let name = 0; name < namesPerContainer; name++)
-        found.push(new Register(`container-${container}`, `name-${name}`, name < availableNames));
+        found.push(new Register(partition, `name-${name}`, name < availableNames));
+    }
     return found;
   }
 

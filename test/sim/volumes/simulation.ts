@@ -13,6 +13,7 @@ import { Machine } from '../simulation/machine.ts';
 import { Network } from '../simulation/network.ts';
 import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
 import { Verdicts } from '../simulation/verdicts.ts';
+import { workerCountsOf } from '../simulation/workers.ts';
 import { Moments } from './content.ts';
 import { Gateway } from './gateway.ts';
 import { settingsOf } from './settings.ts';
@@ -64,10 +65,14 @@ class VolumeSimulation {
     this.network = new Network(time, random(), (what) => this.trace(what));
     const { network } = this;
     const machines = new Map<number, Machine>();
+    const workers = workerCountsOf(options);
     for (const device of ring.devices)
       if (device !== undefined) {
         const { id, zone } = device;
-        machines.set(id, new Machine({ name: `m${id + 1}`, zone, time, random: random() }));
+        machines.set(
+          id,
+          new Machine({ name: `m${id + 1}`, zone, time, random: random(), workers }),
+        );
       }
     this.machines = [...machines.values()];
     const settings = settingsOf(random());

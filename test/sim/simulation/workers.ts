@@ -1,0 +1,36 @@
+/** Worker threads of a simulated process: how many it has, and how late their messages to each other arrive. */
+import { type Clock, memoryThreads, type Random, type ThreadCalls } from '#common';
+
+/** At each start, a process takes one of these numbers of workers. */
+export type WorkerCounts = readonly number[];
+
+export const oneWorker: WorkerCounts = [1];
+
+/** Seeds take turns, unless `workers` is given. */
+export function workerCountsOf(options: {
+  readonly seed: number;
+  readonly workers?: number;
+}): WorkerCounts {
+  if (options.workers !== undefined) return [options.workers];
+  return [[1, 2, 4, 7], oneWorker, [4]][options.seed % 3] ?? oneWorker;
+}
+
+export const hasSeveral = (counts: WorkerCounts): boolean => counts.some((count) => count > 1);
+
+/** Messages stop with the process's clock. */
+export function startThreads(counts: WorkerCounts, clock: Clock, random: Random): ThreadCalls[] {
+  return memoryThreads(anyOf(counts, random), (deliver) => clock.after(delayMs(random), deliver));
+}
+
+/** Draws nothing if there is no choice. */
+export function anyOf<T>(choices: readonly T[], random: Random): T {
+  const found = choices[choices.length > 1 ? random.below(choices.length) : 0];
+  if (found === undefined) throw new RangeError('nothing to choose from');
+  return found;
+}
+
+/** Mostly less than the network takes; at times the receiver is busy or collects garbage. */
+function delayMs(random: Random): number {
+  const luck = random.below(1000);
+  return random.unit() * (luck === 0 ? 300 : luck < 30 ? 10 : 0.1);
+}
