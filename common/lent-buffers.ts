@@ -9,7 +9,6 @@
  */
 
 import { Buffer } from 'node:buffer';
-import { isMarkedAsUntransferable } from 'node:worker_threads';
 import { assert } from './failure.ts';
 import { shrinkWhenIdle } from './work/idle-caches.ts';
 
@@ -147,23 +146,6 @@ export function isLent(view: Buffer): boolean {
 /** For a holder that cannot tell when it is done: a copy if the view is lent, otherwise the view itself. */
 export function unlent(view: Buffer): Buffer {
   return loans.has(view) ? Buffer.from(view) : view;
-}
-
-export interface TakenOver {
-  /** The bytes of the view; the memory behind them may go to another thread. */
-  readonly bytes: Uint8Array<ArrayBuffer>;
-  /** Who wants the memory back. */
-  readonly lender: Lender | undefined;
-}
-
-/** Takes ownership of a view's memory instead of returning it. Undefined if it is not lent, is part of a slab, or other parts are still lent. */
-export function takeOver(view: Buffer): TakenOver | undefined {
-  const loan = loans.get(view);
-  const { buffer, byteOffset, length } = view;
-  if (loan === undefined || loan.views > 1 || !(buffer instanceof ArrayBuffer)) return undefined;
-  if (isMarkedAsUntransferable(buffer)) return undefined;
-  loans.delete(view);
-  return { bytes: new Uint8Array(buffer, byteOffset, length), lender: loan.lender };
 }
 
 /** From now on nobody looks at `whole` itself, only at these parts of it; when all are given back, so is the whole. */

@@ -3,7 +3,7 @@
  * once for each replica, and one clock orders the row's writes. A compare-and-set runs where its change function is, under a lock of the
  * whole process. Workers therefore conflict no more than the requests of one thread do.
  */
-import { type Clock, type ThreadCalls, ThreadLocks } from '#common';
+import { type Clock, giveBack, type ThreadCalls, ThreadLocks } from '#common';
 import { epochOf, inEpoch, sliceOfPartition, type Version } from '#wire';
 import { InterruptedWrite } from '../rows/row-fences.ts';
 import type {
@@ -138,7 +138,11 @@ function serveRows(
         if (isLate || epochOf(version) > (ref.epoch ?? 0)) throw new AskAgain();
       };
       const row = value && { meta: value[0], bytes: value[1], body: value[2] };
-      return write(ref, row, { allow, mode, frees }).then(packOutcome, packFailure);
+      const done = (outcome: WriteOutcome) => {
+        if (row !== undefined) giveBack(row.body);
+        return packOutcome(outcome);
+      };
+      return write(ref, row, { allow, mode, frees }).then(done, packFailure);
     },
   );
 }

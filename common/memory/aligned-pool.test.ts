@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
-import { giveBack, shareLoan, takeOver } from '../lent-buffers.ts';
+import { giveBack, shareLoan } from '../lent-buffers.ts';
 import { seededRandom } from '../random.ts';
 import { loadKoffi } from '../system/koffi.ts';
 import { AlignedPool, isAligned } from './aligned-pool.ts';
@@ -38,7 +38,6 @@ describe.each([
     const whole = pool.take(2 * mib);
     const part = shareLoan(whole, 10, 20);
     giveBack(whole);
-    expect(takeOver(part)).toBeUndefined();
     expect(isAligned(pool.take(4096))).toBe(false);
     giveBack(part);
     expect(isAligned(pool.take(4096))).toBe(true);

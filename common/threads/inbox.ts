@@ -12,6 +12,12 @@ import { Buffer } from 'node:buffer';
 
 export const inboxMessageBytesMax = 128 * 1024;
 
+/** The first `length` of these bytes. */
+export interface Encoded {
+  readonly bytes: Buffer;
+  readonly length: number;
+}
+
 const unitBytes = 64;
 const units = 2 ** 15;
 /** Indexes of 32-bit words, each on its own cache line. */
@@ -31,8 +37,9 @@ export class Inbox {
     this.data = Buffer.from(memory, dataAt);
   }
 
-  /** Writes the first `bytes` of `message`. False if they are too many, or the inbox is full. */
-  tryWrite(message: Buffer, bytes: number): boolean {
+  /** Writes both as one message. False if that is too large, or the inbox is full. */
+  tryWrite(first: Encoded, second?: Encoded): boolean {
+    const bytes = first.length + (second?.length ?? 0);
     if (bytes > inboxMessageBytesMax) return false;
     const { words } = this;
     const needed = Math.ceil(bytes / unitBytes);
@@ -42,7 +49,8 @@ export class Inbox {
       if (((tail - Atomics.load(words, headAt)) | 0) + needed > units) return false;
     } while (Atomics.compareExchange(words, tailAt, tail, (tail + needed) | 0) !== tail);
     const unit = tail & (units - 1);
-    message.copy(this.data, unit * unitBytes, 0, bytes);
+    first.bytes.copy(this.data, unit * unitBytes, 0, first.length);
+    second?.bytes.copy(this.data, unit * unitBytes + first.length, 0, second.length);
     Atomics.store(words, lengthsAt + unit, bytes);
     return true;
   }
@@ -52,17 +60,17 @@ export class Inbox {
     if (Atomics.exchange(this.words, asleepAt, 0) === 1) Atomics.notify(this.words, asleepAt);
   }
 
-  /** Decodes and removes the next message. `decode` must copy what it keeps. */
-  read<T>(decode: (data: Buffer, at: number) => T): T | undefined {
+  /** Removes the next message, if there is one. `take` must copy what it keeps. */
+  read(take: (data: Buffer, at: number) => void): boolean {
     const { words } = this;
     const head = Atomics.load(words, headAt);
     const unit = head & (units - 1);
     const bytes = Atomics.load(words, lengthsAt + unit);
-    if (bytes === 0) return undefined;
-    const message = decode(this.data, unit * unitBytes);
+    if (bytes === 0) return false;
+    take(this.data, unit * unitBytes);
     Atomics.store(words, lengthsAt + unit, 0);
     Atomics.store(words, headAt, (head + Math.ceil(bytes / unitBytes)) | 0);
-    return message;
+    return true;
   }
 
   /** Resolves at the next `wake`; undefined if there is a message already. It does not keep the thread alive. */

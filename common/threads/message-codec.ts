@@ -5,8 +5,8 @@
 import { Buffer } from 'node:buffer';
 import { Failure } from '../failure.ts';
 
-/** Larger buffers travel beside the message. A row's body is never that large. */
-export const inlineBufferBytesMax = 96 * 1024;
+/** Larger buffers travel beside the message. */
+export const inlineBufferBytesMax = 16 * 1024;
 
 const tags = {
   undefined: 0,
@@ -138,6 +138,11 @@ export class MessageDecoder {
   private at = 0;
   private attached = none;
   private readonly keys: string[] = [];
+
+  /** Where the last message ended. */
+  get end(): number {
+    return this.at;
+  }
 
   /** The result does not refer to `bytes`. */
   decode(bytes: Buffer, at: number, attached = none): unknown {

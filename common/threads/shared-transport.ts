@@ -1,12 +1,14 @@
 /**
- * Carries messages between threads through their inboxes. A message with large buffers, or for a full inbox, goes through a
- * `MessagePort`, which transfers memory instead of copying it.
+ * Carries messages between threads through their inboxes, and lends large buffers by address. Without koffi, and for a message that the inbox
+ * does not take, a `MessagePort` transfers copies instead.
  */
 import { Buffer } from 'node:buffer';
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
-import { giveBack, LentBuffers, takeOver } from '../lent-buffers.ts';
+import { giveBack, isLent, LentBuffers } from '../lent-buffers.ts';
+import { findKoffi, type Koffi } from '../system/koffi.ts';
+import { type AddressLoan, AddressLoans } from './address-loans.ts';
 import { createInboxMemory, Inbox } from './inbox.ts';
-import { MessageDecoder, type MessageEncoder } from './message-codec.ts';
+import { MessageDecoder, MessageEncoder } from './message-codec.ts';
 import type { ThreadTransport } from './thread-calls.ts';
 
 /** What one thread needs. It can be passed to a worker, with its ports in the transfer list. */
@@ -17,11 +19,16 @@ export interface ThreadEnd {
   readonly ports: readonly (MessagePort | undefined)[];
 }
 
-type Transferred = Uint8Array<ArrayBuffer>;
+/** The loans of a message's attached buffers, or the number of a loan that has ended. */
+type Prefix = readonly AddressLoan[] | number;
+
+/** A message with its prefix, and then copies of its attached buffers if it has no loans. */
+type Transferred = Uint8Array<ArrayBuffer>[];
 
 /** So many messages are handled before the event loop gets a turn. */
 const batchMax = 256;
 const spareBytesMax = 16 * 1024 * 1024;
+const noLoans: Prefix = [];
 
 export function connectThreads(count: number): ThreadEnd[] {
   const inboxes = Array.from({ length: count }, createInboxMemory);
@@ -37,33 +44,40 @@ export class SharedTransport implements ThreadTransport {
   readonly count: number;
   private readonly inboxes: readonly Inbox[];
   private readonly ports: ThreadEnd['ports'];
+  private readonly loans: AddressLoans | undefined;
+  private readonly prefix = new MessageEncoder();
   private readonly decoder = new MessageDecoder();
-  /** Memory moves from thread to thread with the buffers that it carries. */
+  /** Memory moves from thread to thread with the copies that it carries. */
   private readonly spare = new LentBuffers(spareBytesMax);
-  private readonly unwoken = new Set<Inbox>();
+  private readonly unwoken: Inbox[] = [];
   private receive: (message: unknown) => void = () => {};
   private isClosed = false;
 
-  constructor({ self, inboxes, ports }: ThreadEnd) {
+  /** All threads of a process must have koffi, or none. */
+  constructor({ self, inboxes, ports }: ThreadEnd, koffi: Koffi | null = findKoffi() ?? null) {
     this.self = self;
     this.count = inboxes.length;
     this.inboxes = inboxes.map((memory) => new Inbox(memory));
     this.ports = ports;
+    this.loans = koffi === null ? undefined : new AddressLoans(koffi, self, this.endLoan);
   }
 
-  send(thread: number, encoder: MessageEncoder, handsOver: boolean): void {
-    const inbox = this.inboxes[thread];
-    if (encoder.attached.length === 0 && inbox?.tryWrite(encoder.bytes, encoder.length)) {
-      if (this.unwoken.size === 0) setImmediate(this.wakeReaders);
-      this.unwoken.add(inbox);
-      return;
+  send(thread: number, message: MessageEncoder, handsOver: boolean): void {
+    const { attached } = message;
+    const { loans } = this;
+    if (attached.length === 0) this.post(thread, noLoans, message);
+    else if (loans === undefined) this.transfer(thread, noLoans, message, attached);
+    else {
+      // A caller may reuse a buffer that is not lent as soon as it has its answer.
+      const lend = (buffer: Buffer) => {
+        const stable = handsOver || isLent(buffer) ? buffer : this.copyOf(buffer);
+        const loan = loans.lend(stable);
+        if (stable !== buffer) giveBack(stable);
+        return loan;
+      };
+      this.post(thread, attached.map(lend), message);
     }
-    const parts = encoder.attached.map((buffer) => this.transferable(buffer, handsOver));
-    parts.push(new Uint8Array(encoder.bytes.subarray(0, encoder.length)));
-    this.ports[thread]?.postMessage(
-      parts,
-      parts.map(({ buffer }) => buffer),
-    );
+    if (handsOver) for (const buffer of attached) giveBack(buffer);
   }
 
   listen(receive: (message: unknown) => void): void {
@@ -77,10 +91,21 @@ export class SharedTransport implements ThreadTransport {
     for (const port of this.ports) port?.close();
   }
 
+  private post(thread: number, prefix: Prefix, message?: MessageEncoder): void {
+    const inbox = this.inboxes[thread];
+    this.prefix.encode(prefix);
+    if (inbox?.tryWrite(this.prefix, message) !== true) this.transfer(thread, prefix, message);
+    // The end of a loan can wait for the lender's next message.
+    else if (message !== undefined && !this.unwoken.includes(inbox)) {
+      if (this.unwoken.push(inbox) === 1) setImmediate(this.wakeReaders);
+    }
+  }
+
+  private readonly endLoan = ([lender, id]: AddressLoan): void => this.post(lender, id);
+
   /** Waking a thread costs more than a message, so it is done once for a turn of the event loop. */
   private readonly wakeReaders = (): void => {
-    for (const inbox of this.unwoken) inbox.wake();
-    this.unwoken.clear();
+    for (const inbox of this.unwoken.splice(0)) inbox.wake();
   };
 
   /** A thread that has just had messages looks again in its next turn, which spares their senders the wake-up. */
@@ -88,34 +113,47 @@ export class SharedTransport implements ThreadTransport {
     const inbox = this.inboxes[this.self];
     if (inbox === undefined || this.isClosed) return;
     let handled = 0;
-    for (; handled < batchMax; handled++) {
-      const message = inbox.read(this.decode);
-      if (message === undefined) break;
-      this.receive(message);
-    }
+    while (handled < batchMax && inbox.read(this.take)) handled += 1;
     const asleep = handled === 0 ? inbox.sleep() : undefined;
     if (asleep === undefined) setImmediate(this.poll);
     else void asleep.then(this.poll);
   };
 
-  private readonly decode = (data: Buffer, at: number): unknown => this.decoder.decode(data, at);
+  private readonly take = (data: Buffer, at: number, copies?: Buffer[]): void => {
+    const { decoder, loans } = this;
+    const prefix = decoder.decode(data, at) as Prefix;
+    if (typeof prefix === 'number') {
+      loans?.returned(prefix);
+      return;
+    }
+    const attached = loans && prefix.length > 0 ? prefix.map((loan) => loans.borrow(loan)) : copies;
+    this.receive(decoder.decode(data, decoder.end, attached));
+  };
 
-  private transferable(buffer: Buffer, handsOver: boolean): Transferred {
-    const whole = handsOver && takeOver(buffer);
-    if (whole) return whole.bytes;
+  private copyOf(buffer: Buffer): Buffer {
     const memory = this.spare.take(buffer.length);
     memory.set(buffer);
-    const copy = new Uint8Array(memory.buffer as ArrayBuffer, 0, buffer.length);
-    if (handsOver) giveBack(buffer);
-    return copy;
+    return this.spare.lend(memory, 0, buffer.length);
   }
 
-  private receiveTransferred(parts: Transferred[]): void {
-    const [message] = parts.splice(-1);
-    if (message === undefined) return;
-    const attached = parts.map(({ buffer, byteOffset, length }) =>
-      this.spare.lend(Buffer.from(buffer), byteOffset, byteOffset + length),
+  private transfer(
+    thread: number,
+    prefix: Prefix,
+    message: MessageEncoder | undefined,
+    attached: readonly Buffer[] = [],
+  ): void {
+    this.prefix.encode(prefix);
+    const encoded = [this.prefix, message ?? { bytes: Buffer.alloc(0), length: 0 }];
+    const whole = Buffer.concat(encoded.map(({ bytes, length }) => bytes.subarray(0, length)));
+    const parts = [new Uint8Array(whole), ...attached.map((buffer) => this.copyOf(buffer))];
+    const memories = parts.map(({ buffer }) => buffer as ArrayBuffer);
+    this.ports[thread]?.postMessage(parts, memories);
+  }
+
+  private receiveTransferred([message, ...parts]: Transferred): void {
+    const copies = parts.map(({ buffer, length }) =>
+      this.spare.lend(Buffer.from(buffer), 0, length),
     );
-    this.receive(this.decoder.decode(Buffer.from(message.buffer), 0, attached));
+    if (message !== undefined) this.take(Buffer.from(message.buffer), 0, copies);
   }
 }

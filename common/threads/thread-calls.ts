@@ -11,12 +11,12 @@ export interface ThreadTransport {
   /** This thread's number; the main thread is 0. */
   readonly self: number;
   readonly count: number;
-  /** Copies the encoder's message before it returns. `handsOver`: nobody reads the attached buffers afterwards. */
+  /** Is done with the encoder when it returns. `handsOver`: the attached buffers never change, and are given back. */
   send(thread: number, encoder: MessageEncoder, handsOver: boolean): void;
   listen(receive: (message: unknown) => void): void;
 }
 
-/** Lent buffers in its result are given back once they are sent. */
+/** It should give back the buffers in its arguments. Those in its result must not change, and are given back once they are sent. */
 type Handler = (...values: never[]) => unknown;
 
 const [asked, answered, failed] = [0, 1, 2] as const;

@@ -2,6 +2,7 @@ import { Worker } from 'node:worker_threads';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Failure } from '../failure.ts';
+import { giveBack, lendFor } from '../lent-buffers.ts';
 import { createInboxMemory, Inbox, inboxMessageBytesMax } from './inbox.ts';
 import { memoryThreads } from './memory-threads.ts';
 import { inlineBufferBytesMax, MessageDecoder, MessageEncoder } from './message-codec.ts';
@@ -37,30 +38,34 @@ describe('the codec', () => {
 test('an inbox refuses messages while it is full, and keeps those that wrap around', () => {
   const inbox = new Inbox(createInboxMemory());
   const bytes = inboxMessageBytesMax - 999;
-  const read = () => inbox.read((data, at) => Buffer.from(data.subarray(at, at + bytes)));
   let written = 0;
   for (let taken = 0; taken < 100; taken++) {
-    while (inbox.tryWrite(Buffer.alloc(bytes, written), bytes)) written += 1;
-    expect(read()?.equals(Buffer.alloc(bytes, taken))).toBe(true);
+    while (inbox.tryWrite({ bytes: Buffer.alloc(bytes, written), length: bytes })) written += 1;
+    const check = (data: Buffer, at: number) =>
+      expect(data.subarray(at, at + bytes).equals(Buffer.alloc(bytes, taken))).toBe(true);
+    expect(inbox.read(check)).toBe(true);
   }
   expect(written).toBe(115);
 });
 
-test('real threads answer calls of every size, from several callers at once', async () => {
+test.each([
+  ['loans', 'undefined'],
+  ['copies', 'null'],
+])('real threads answer calls of every size, with %s', async (_, koffi) => {
   const [own, ...ends] = connectThreads(4);
   if (own === undefined) throw new Error('no main thread');
   const program = `
     import { workerData } from 'node:worker_threads';
     import { SharedTransport } from '${new URL('./shared-transport.ts', import.meta.url)}';
     import { ThreadCalls } from '${new URL('./thread-calls.ts', import.meta.url)}';
-    const calls = new ThreadCalls(new SharedTransport(workerData));
+    const calls = new ThreadCalls(new SharedTransport(workerData, ${koffi}));
     calls.offer('relay', (...values) => calls.call(0, 'echo', values));`;
   const url = new URL(`data:text/javascript,${encodeURIComponent(program)}`);
   const workers = ends.map((end) => {
     const transferList = end.ports.filter((port) => port !== undefined);
     return new Worker(url, { workerData: end, transferList, execArgv: [] });
   });
-  const transport = new SharedTransport(own);
+  const transport = new SharedTransport(own, koffi === 'null' ? null : undefined);
   onTestFinished(async () => {
     await Promise.all(workers.map((worker) => worker.terminate()));
     transport.close();
@@ -82,6 +87,20 @@ test('real threads answer calls of every size, from several callers at once', as
     code: 'blob-missing',
     facts: { a: 1 },
   });
+});
+
+test('a lent buffer returns to its pool only when the other thread has given it back', async () => {
+  const transports = connectThreads(2).map((end) => new SharedTransport(end));
+  onTestFinished(() => transports.forEach((transport) => void transport.close()));
+  const [reader, owner] = transports.map((transport) => new ThreadCalls(transport));
+  const memory = Buffer.alloc(100_000, 'a');
+  owner?.offer('read', () => lendFor({ keep: () => memory.fill('b') }, memory, 0, memory.length));
+  owner?.offer('first byte', () => memory.toString('latin1', 0, 1));
+  const view = (await reader?.call<Buffer>(1, 'read', [])) ?? memory;
+  const part = view.subarray(5, 8);
+  expect([await reader?.call(1, 'first byte', []), `${part}`]).toEqual(['a', 'aaa']);
+  giveBack(view);
+  expect([await reader?.call(1, 'first byte', []), `${part}`]).toEqual(['b', '']);
 });
 
 test('a lock has one holder among all threads, also after a holder has failed', async () => {

@@ -1,12 +1,12 @@
 /** A store that another worker of this process has open, and that worker's side of the calls. */
 import { giveBack, type ThreadCalls } from '#common';
-import type { BlobKey, BlobWriteOptions, BlobWriter, DeviceService } from '#wire';
+import type { BlobKey, BlobWriteOptions, BlobWriter, DeviceService, RowWrite } from '#wire';
 import { badRequest } from '../failures.ts';
 
 /** Their arguments and results are plain data that the store does not keep. */
 type PlainCall = Exclude<
   keyof DeviceService,
-  'putBlob' | 'openBlob' | 'contact' | 'uploadBytesPerMs' | 'connections'
+  'acceptRow' | 'putBlob' | 'openBlob' | 'contact' | 'uploadBytesPerMs' | 'connections'
 >;
 
 export function remoteStore(threads: ThreadCalls, worker: number, handle: number): DeviceService {
@@ -16,7 +16,6 @@ export function remoteStore(threads: ThreadCalls, worker: number, handle: number
       threads.call<Result>(worker, 'store', [handle, name, values]);
   return {
     readRow: plain('readRow'),
-    acceptRow: plain('acceptRow'),
     prepareRow: plain('prepareRow'),
     scanRows: plain('scanRows'),
     aggregate: plain('aggregate'),
@@ -27,6 +26,7 @@ export function remoteStore(threads: ThreadCalls, worker: number, handle: number
     raiseFence: plain('raiseFence'),
     status: plain('status'),
     survey: plain('survey'),
+    acceptRow: (write) => threads.call(worker, 'accept row', [handle, write]),
     putBlob: (...values) => threads.call(worker, 'put blob', [handle, ...values]),
     openBlob: async (...values) =>
       remoteWriter(threads, worker, await threads.call(worker, 'open blob', [handle, ...values])),
@@ -65,6 +65,11 @@ export function serveStores(
   threads.offer('store', (handle: number, name: PlainCall, values: unknown[]) => {
     const store = storeAt(handle);
     return Reflect.apply(store[name], store, values);
+  });
+  threads.offer('accept row', async (handle: number, write: RowWrite) => {
+    const outcome = await storeAt(handle).acceptRow(write);
+    giveBack(write.body);
+    return outcome;
   });
   threads.offer(
     'put blob',

@@ -1,0 +1,58 @@
+/**
+ * Lends large buffers to other threads by their address, without a copy. It needs koffi.
+ *
+ * 1. The lender holds the buffer under a number, and sends that with its address.
+ * 2. The borrower makes a view of the address, with an `ArrayBuffer` of its own, and lends it on as in `lent-buffers.ts`.
+ * 3. When the view is given back its `ArrayBuffer` is detached. Then, or when that is garbage-collected, the lender is told.
+ *
+ * Invariant: the lender holds the memory for as long as any view of it can be read in another thread.
+ */
+import { Buffer } from 'node:buffer';
+import { giveBack, lendFor, shareLoan } from '../lent-buffers.ts';
+import { markAligned } from '../memory/aligned-pool.ts';
+import type { Koffi } from '../system/koffi.ts';
+
+export type AddressLoan = readonly [lender: number, id: number, address: number, bytes: number];
+
+const pageBytes = 4096;
+
+export class AddressLoans {
+  private readonly koffi: Koffi;
+  private readonly self: number;
+  private readonly tellLender: (loan: AddressLoan) => void;
+  private readonly held = new Map<number, Buffer>();
+  private readonly collected: FinalizationRegistry<AddressLoan>;
+  private lastId = 0;
+
+  constructor(koffi: Koffi, self: number, tellLender: (loan: AddressLoan) => void) {
+    this.koffi = koffi;
+    this.self = self;
+    this.tellLender = tellLender;
+    this.collected = new FinalizationRegistry(tellLender);
+  }
+
+  /** Nobody may change the buffer, except its pool after `giveBack`. */
+  lend(buffer: Buffer): AddressLoan {
+    this.held.set(++this.lastId, shareLoan(buffer));
+    return [this.self, this.lastId, Number(this.koffi.address(buffer)), buffer.length];
+  }
+
+  returned(id: number): void {
+    const buffer = this.held.get(id);
+    this.held.delete(id);
+    if (buffer !== undefined) giveBack(buffer);
+  }
+
+  borrow(loan: AddressLoan): Buffer {
+    const [, , address, bytes] = loan;
+    const memory = this.koffi.view(BigInt(address), bytes);
+    if (address % pageBytes === 0) markAligned(memory);
+    this.collected.register(memory, loan, loan);
+    const keep = () => {
+      memory.transfer(0);
+      this.collected.unregister(loan);
+      this.tellLender(loan);
+    };
+    return lendFor({ keep }, Buffer.from(memory), 0, bytes);
+  }
+}
