@@ -17,7 +17,15 @@ import {
   SimulatedMachine,
   unlessGone,
 } from '../../../cli/test-cluster/simulated-machine.ts';
-import { type CloudInfo, launcher, type Ran, type RunOptions, run, runOk } from '../cloud.ts';
+import {
+  type CloudInfo,
+  launcher,
+  type Ran,
+  type RunOptions,
+  run,
+  runOk,
+  testWorkers,
+} from '../cloud.ts';
 
 export interface TestMachinePlan extends MachinePlan {
   readonly region: number;
@@ -70,8 +78,9 @@ export class TestMachine extends SimulatedMachine {
   }
 
   writeSettings(settings: object): void {
+    const cloud = { workers: testWorkers, ...Reflect.get(settings, 'cloud') };
     fs.mkdirSync(this.data, { recursive: true });
-    fs.writeFileSync(join(this.data, 'settings.yaml'), stringify(settings));
+    fs.writeFileSync(join(this.data, 'settings.yaml'), stringify({ ...settings, cloud }));
   }
 
   /** By the control socket, which is cheaper than the command. */
