@@ -1,6 +1,7 @@
 /** Bodies read into pooled memory, through both parsers: the chunks are aligned and exact, and only a body that arrives and is wanted takes any. */
 import { once } from 'node:events';
 import * as net from 'node:net';
+import * as tls from 'node:tls';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
   alignedPool,
@@ -8,10 +9,12 @@ import {
   giveBack,
   isAligned,
   isFailure,
+  ServerTls,
   seededRandom,
   silentLogger,
   systemClock,
 } from '#common';
+import { createAuthority, issueCertificate } from '#wire';
 import type { Exchange } from './exchange.ts';
 import { listenHttp } from './http-server.ts';
 import { AwsChunkedDecoder } from './s3/body/aws-chunked.ts';
@@ -40,7 +43,14 @@ async function receive({ body, headers }: Exchange, into: Received): Promise<voi
   }
 }
 
-async function connect(isNodeOnly: boolean, bodyIdleMs = 60_000) {
+const parts = { clock: systemClock, random: seededRandom(1), log: silentLogger };
+const authority = await createAuthority({ ...parts, cluster: 'test' });
+const issued = await issueCertificate({ ...parts, authority, name: 'api', hosts: ['127.0.0.1'] });
+const serverTls = new ServerTls({ key: issued.key, cert: issued.certificate });
+
+const ways = ['the fast path', 'the fast path over TLS', "Node's parser"] as const;
+
+async function connect(way: (typeof ways)[number], bodyIdleMs = 60_000) {
   const received: Received = { chunks: [], aligned: [] };
   const handler = async (exchange: Exchange) => {
     if (exchange.url === '/denied') return { status: 403, headers: {} };
@@ -50,10 +60,12 @@ async function connect(isNodeOnly: boolean, bodyIdleMs = 60_000) {
     return { status: received.failure === undefined ? 200 : 400, headers: {} };
   };
   const settings = { ...defaultsOf(proxySettings), bodyIdleMs, closeMs: 0 };
-  const parts = { clock: systemClock, random: seededRandom(1), log: silentLogger };
   const address = { host: '127.0.0.1', port: 0 };
-  const server = await listenHttp({ ...parts, settings, handler, isNodeOnly }, address);
-  const socket = net.connect({ ...address, port: server.port, noDelay: true });
+  const isTls = way === 'the fast path over TLS';
+  const options = { ...parts, settings, handler, isNodeOnly: way === "Node's parser" };
+  const server = await listenHttp(isTls ? { ...options, tls: serverTls } : options, address);
+  const to = { ...address, port: server.port, ca: authority.certificate };
+  const socket = (isTls ? tls.connect(to) : net.connect(to)).setNoDelay();
   onTestFinished(async () => {
     socket.destroy();
     await server.close();
@@ -89,12 +101,9 @@ const forms: Readonly<Record<string, readonly [Buffer, ...string[]]>> = {
 
 afterEach(() => vi.restoreAllMocks());
 
-describe.each([
-  ['the fast path', false],
-  ["Node's parser", true],
-])('%s', (_name, isNodeOnly) => {
+describe.each(ways)('%s', (way) => {
   test.each(Object.entries(forms))('a body with %s', async (_form, [wire, ...lines]) => {
-    const { socket, received, status } = await connect(isNodeOnly);
+    const { socket, received, status } = await connect(way);
     const random = seededRandom(2);
     for (const writeBytesMax of [wire.length, 200_000, 9_000]) {
       socket.write(head('/a', 'Expect: 100-continue', ...lines));
@@ -114,7 +123,7 @@ describe.each([
   });
 
   test.each(Object.entries(forms))('a request right behind %s', async (_form, [wire, ...lines]) => {
-    const { socket, received } = await connect(isNodeOnly);
+    const { socket, received } = await connect(way);
     const request = Buffer.concat([Buffer.from(head('/a', ...lines)), wire]);
     socket.resume().end(Buffer.concat([request, request]));
     await once(socket, 'close');
@@ -126,7 +135,7 @@ describe.each([
     ['/denied', 200_000, 403],
   ])('%s with %i bytes of a large body takes nothing from the pool', async (url, bytes, code) => {
     const take = vi.spyOn(alignedPool, 'tryTake');
-    const { socket, status } = await connect(isNodeOnly, 100);
+    const { socket, status } = await connect(way, 100);
     socket.write(head(url, `Content-Length: ${data.length}`) + 'x'.repeat(bytes));
     expect(await status()).toBe(code);
     expect(take).not.toHaveBeenCalled();
@@ -135,7 +144,7 @@ describe.each([
   test('bytes that arrive after a timeout do not reach the next user of the memory', async () => {
     alignedPool.shrink();
     const before = alignedPool.allocatedBytes;
-    const { socket, received, status } = await connect(isNodeOnly, 300);
+    const { socket, received, status } = await connect(way, 300);
     socket.write(head('/a', `Content-Length: ${data.length}`) + 'x'.repeat(200_000));
     expect(await status()).toBe(400);
     expect(isFailure(received.failure) && received.failure.code).toBe('body-timeout');

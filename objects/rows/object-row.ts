@@ -372,7 +372,7 @@ export function decodeObjectRow(row: StoredRow): ObjectRow {
       size: meta.readUIntBE(at + 2, 6),
       etag: meta.toString('hex', at + 8, at + 24),
     });
-  const tail = at < meta.length ? parseTail(row, meta.toString('utf8', at, meta.length)) : noTail;
+  const tail = readTail(row, at);
   const deleteAtS = meta.readUIntBE(atDeleteAt, 6);
   return {
     info: {
@@ -404,6 +404,13 @@ function pendingOf(deleted: readonly string[], { r, i }: Tail): Pending {
 }
 
 const noTail: Tail = Object.freeze({});
+
+function readTail(row: StoredRow, at: number): Tail {
+  const { meta } = row;
+  if (at >= meta.length) return noTail;
+  const c = onlyChecksumOf(meta, at);
+  return c === undefined ? parseTail(row, meta.toString('utf8', at)) : { c };
+}
 
 function parseTail(row: StoredRow, text: string): Tail {
   let tail: unknown;

@@ -22,7 +22,7 @@ export interface WholeReply {
 
 /** Larger ones go through Node's writer. */
 const bodyBytesMax = 65_536;
-/** Up to this, one buffer for head and body costs less than a vectored write. */
+/** Up to this, one string of head and body costs less than a vectored write, and needs no buffer. */
 const copiedBytesMax = 8_192;
 /** What may stand in a value, as Node has it: no control characters, so nobody ends a line. */
 const value = /^[\t\x20-\x7e\x80-\xff]*$/;
@@ -52,11 +52,8 @@ export function writeWhole(socket: Socket, { head, body }: WholeReply): void {
     writeLent(socket, head, bytes);
     return;
   }
-  const whole = Buffer.allocUnsafe(head.length + bytes.length);
-  whole.write(head, 'latin1');
-  whole.set(bytes, head.length);
+  socket.write(head + bytes.toString('latin1'), 'latin1');
   giveBack(bytes);
-  socket.write(whole);
 }
 
 /** The head of an answer whose body is a stream; undefined as for `wholeReply`. */
