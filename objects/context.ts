@@ -10,6 +10,7 @@ import type { ObjectEncryption } from './encryption/object-encryption.ts';
 import type { CacheInvalidations } from './epochs/cache-invalidations.ts';
 import type { ContainerFences } from './epochs/container-fences.ts';
 import type { EpochSupport } from './epochs/epoch-support.ts';
+import type { ListingQueue } from './listing-queue.ts';
 import type { RegionHooks } from './regions/region-hooks.ts';
 import type { ObjectSettings } from './settings.ts';
 import type { ShardMaps } from './shards/shard-maps.ts';
@@ -30,6 +31,7 @@ export interface ObjectContext {
   /** API nodes that cannot read what a change of versions writes. */
   readonly withoutVersionHeads: () => readonly string[];
   readonly locks: Locks;
+  readonly listings: ListingQueue;
   readonly regions: RegionHooks;
   /** Counts the bytes of `spareBodyBytes`. */
   readonly spareBodyMemory: Shares;

@@ -27,6 +27,7 @@ import { ContainerFences } from './epochs/container-fences.ts';
 import { EpochSupport } from './epochs/epoch-support.ts';
 import type { ImportHost } from './import/import-service.ts';
 import { withImports } from './import/with-imports.ts';
+import { ListingQueue } from './listing-queue.ts';
 import type { ObjectService } from './object-service.ts';
 import { createObjects } from './objects.ts';
 import { createRecords } from './records.ts';
@@ -148,6 +149,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     unfinished,
     withoutVersionHeads: given.withoutVersionHeads ?? (() => []),
     locks: threads === undefined ? new KeyedLocks() : new ThreadLocks(threads, 'objects'),
+    listings: new ListingQueue(clock),
     regions: new RegionHooks(),
     spareBodyMemory: new Shares(settings.spareBodyBytes),
     encryption,

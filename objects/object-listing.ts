@@ -12,7 +12,17 @@ function toEntry(entry: ListEntry): ObjectListEntry {
   return entry.row === undefined ? { prefix: entry.prefix } : decodeSummary(entry.row);
 }
 
-export async function listObjects(
+export function listObjects(
+  context: ObjectContext,
+  container: Container,
+  request: ListObjects,
+): Promise<Page<ObjectListEntry>> {
+  const { prefix = '', delimiter = '', limit } = request;
+  const key = `${container.id}\0${limit}\0${prefix}\0${delimiter}`;
+  return context.listings.run(key, () => readPage(context, container, request));
+}
+
+async function readPage(
   context: ObjectContext,
   container: Container,
   request: ListObjects,

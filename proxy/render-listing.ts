@@ -1,6 +1,6 @@
-/** Renders the entries of a listing to bytes, in time slices. A few entries are encoded at a time: flattening one string of all costs twice as much. */
+/** Renders the entries of a listing into reused memory, in time slices. A few entries are encoded at a time: flattening one string of all costs twice as much. */
 import { Buffer } from 'node:buffer';
-import { type Clock, visitInSlices } from '#common';
+import { type Clock, LentBuffers, visitInSlices } from '#common';
 
 export interface ListingFrame {
   readonly open: string;
@@ -8,13 +8,19 @@ export interface ListingFrame {
   readonly close: string;
 }
 
+const buffers = new LentBuffers(8 * 1024 * 1024);
+/** Of an S3 entry with a short key. */
+const usualEntryBytes = 320;
+
+/** The result may be lent. */
 export async function renderListing<T>(
   clock: Clock,
   entries: readonly T[],
   render: (entry: T) => string,
   { open, separator, close }: ListingFrame,
 ): Promise<Buffer> {
-  const pieces = [Buffer.from(open)];
+  const document = new GrowingText(open.length + entries.length * usualEntryBytes);
+  document.add(open);
   let before = '';
   await visitInSlices(clock, entries, (some) => {
     let text = '';
@@ -22,8 +28,34 @@ export async function renderListing<T>(
       text += before + render(entry);
       before = separator;
     }
-    pieces.push(Buffer.from(text));
+    document.add(text);
   });
-  pieces.push(Buffer.from(close));
-  return Buffer.concat(pieces);
+  document.add(close);
+  return document.lend();
+}
+
+class GrowingText {
+  private memory: Buffer;
+  private bytes = 0;
+
+  constructor(expectedBytes: number) {
+    this.memory = buffers.take(expectedBytes);
+  }
+
+  add(text: string): void {
+    const { memory, bytes } = this;
+    // UTF-8 has at most three bytes for a code unit, so most pieces need not be measured.
+    const endMax = bytes + 3 * text.length;
+    const end = endMax <= memory.length ? endMax : bytes + Buffer.byteLength(text);
+    if (end > memory.length) {
+      this.memory = buffers.take(2 * end);
+      memory.copy(this.memory, 0, 0, bytes);
+      buffers.keep(memory);
+    }
+    this.bytes += this.memory.write(text, bytes);
+  }
+
+  lend(): Buffer {
+    return buffers.lend(this.memory, 0, this.bytes);
+  }
 }

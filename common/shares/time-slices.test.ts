@@ -35,9 +35,9 @@ async function slicesBeside(otherMs: number): Promise<number[]> {
 }
 
 test.each([
-  [0, 0.5],
-  [8, 2],
-  [100, 5],
+  [0, 0.25],
+  [40, 2],
+  [200, 5],
 ])('beside %d ms of other work, all loops together take %d ms a turn', async (otherMs, sliceMs) => {
   expect(new Set((await slicesBeside(otherMs)).slice(1, -1))).toEqual(new Set([sliceMs]));
 });

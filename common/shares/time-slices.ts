@@ -2,7 +2,8 @@
  * Long loops of requests, such as those of listings, run in one time slice for each turn of the event loop, however many there are. A write needs
  * several turns, so its latency depends on their length.
  *
- * The slice grows with the time that other work took since the last one, so that the loops keep a share of a busy thread. They take turns within it.
+ * The slice grows with the time that other work took since the last one, so that the loops keep a share of a busy thread. They run in order of arrival:
+ * loops that took turns would all end together, and their clients would return in a burst.
  */
 import type { Clock } from '../clock.ts';
 
@@ -10,9 +11,9 @@ import type { Clock } from '../clock.ts';
 export const stepItems = 64;
 /** A loop that ends within this time never waits. */
 const freeMs = 0.1;
-const sliceMsMin = 0.4;
+const sliceMsMin = 0.25;
 const sliceMsMax = 5;
-const sliceShare = 0.25;
+const sliceShare = 0.05;
 
 /** Does one step, and returns whether more follow. */
 type Step = () => boolean;
@@ -40,11 +41,8 @@ class TimeSlices {
     const startMs = clock.monotonicMs();
     const earnedMs = sliceShare * (startMs - this.pausedMs);
     const endMs = startMs + Math.min(sliceMsMax, Math.max(sliceMsMin, earnedMs));
-    while (waiting.length > 0 && clock.monotonicMs() < endMs) {
-      const hasMore = waiting[0]?.();
-      const step = waiting.shift();
-      if (hasMore === true && step !== undefined) waiting.push(step);
-    }
+    while (waiting.length > 0 && clock.monotonicMs() < endMs)
+      if (waiting[0]?.() !== true) waiting.shift();
     if (waiting.length > 0) this.pause();
   }
 }
