@@ -10,7 +10,13 @@ import { decodeCheckpointPart } from '../volume/map/checkpoint-format.ts';
 import { ExtentMap } from '../volume/map/extent-map.ts';
 import { decodePin, encodePin } from '../volume/points/pin-rows.ts';
 import { decodeBootSet, encodeBootSet } from '../volume/reading/boot-set.ts';
-import { decodeSegmentHeader, openLine, placeOfLine } from '../volume/segments/segment-format.ts';
+import { linesFrom } from '../volume/segments/line-memory.ts';
+import {
+  decodeSegmentHeader,
+  encodeLinesInPlace,
+  openLine,
+  placeOfLine,
+} from '../volume/segments/segment-format.ts';
 import { CacheIds, SegmentTable } from '../volume/segments/segments.ts';
 import { decodeBackupObject, encodeBackupObject } from '../volumes/backups/backup-format.ts';
 import { decodeContents, encodeContents } from '../volumes/contents/content-row.ts';
@@ -54,6 +60,11 @@ describe('stored formats', () => {
     }
   });
 
+  it('a segment that is encoded in its buffer', () => {
+    const stored = encodeLinesInPlace(linesFrom(samples.data), samples.data.length, 9);
+    expect(stored.equals(golden('volume-segment-4.bin').subarray(4096))).toBe(true);
+  });
+
   // What zstd makes of the same bytes may differ from release to release, so packed ones are only read.
   it.each(['packed', 'packed-sealed'])('a segment of version 4 with lines that are %s', (how) => {
     const bytes = golden(`volume-segment-4-${how}.bin`);
@@ -89,9 +100,9 @@ describe('stored formats', () => {
     expect(decodeLog(bytes.subarray(0, 4096))).toBeUndefined();
   });
 
-  it('memory of a segment', () => {
-    const bytes = Buffer.from(gunzipSync(golden('volume-memory-1.bin.gz')));
-    expect(samples.memory().equals(bytes)).toBe(true);
+  it.each([1, 2])('memory of a segment, version %i', (version) => {
+    const bytes = Buffer.from(gunzipSync(golden(`volume-memory-${version}.bin.gz`)));
+    if (version === 2) expect(samples.memory().equals(bytes)).toBe(true);
     const left = decodeKept(bytes);
     expect(left?.label).toEqual(peekKept(bytes.subarray(0, 4096)));
     expect(left?.label).toMatchObject({ number: 9, epoch: 3 });

@@ -9,12 +9,14 @@ import { encodeCheckpoint } from '../volume/map/checkpoint-format.ts';
 import { dataEntry, EntryList, movedEntry, timeEntry, zeroEntry } from '../volume/map/entries.ts';
 import { ExtentMap } from '../volume/map/extent-map.ts';
 import type { Pin } from '../volume/points/pin-rows.ts';
+import { linesFrom, memoryBytesFor } from '../volume/segments/line-memory.ts';
 import {
   encodeLines,
   encodeSegmentHeader,
   lineEndsOf,
   linesOf,
 } from '../volume/segments/segment-format.ts';
+import { bytesOf } from '../volume/units.ts';
 import type { BackupObject } from '../volumes/backups/backup-format.ts';
 
 export const volumeId = '6f1c2a52-7d0e-4a57-9a3b-0c5d1e2f3a4b';
@@ -138,7 +140,7 @@ function batches(): [Batch, Batch] {
   const previous = { entries: 7, dataBytes: 4096 };
   const first = data.subarray(0, 9 * 512);
   const second = data.subarray(9 * 512);
-  const one = { ...shared, previous, index: 0, from: 0, until: 1, dataOffset: 0, data: first };
+  const one = { ...shared, previous, index: 0, from: 0, until: 1, dataOffset: 0, data: [first] };
   const two = {
     ...shared,
     previous,
@@ -146,26 +148,32 @@ function batches(): [Batch, Batch] {
     from: 1,
     until: 5,
     dataOffset: first.length,
-    data: second,
+    data: [second],
   };
   return [one, two];
 }
 
 export function log(): Buffer {
   const [one, two] = batches();
-  const gap = Buffer.alloc(8192 - one.data.length);
-  return Buffer.concat([encodeBatchHeader(one), one.data, gap, encodeBatchHeader(two), two.data]);
+  const gap = Buffer.alloc(8192 - bytesOf(one.data));
+  return Buffer.concat([
+    encodeBatchHeader(one),
+    ...one.data,
+    gap,
+    encodeBatchHeader(two),
+    ...two.data,
+  ]);
 }
 
 export const journal = (): Buffer => Buffer.concat(batches().map(encodeJournalRecord));
 
 /** Memory of a segment whose process was killed. */
 export function memory(): Buffer {
-  const bytes = Buffer.from(new ArrayBuffer(keptDataAt + data.length));
+  const bytes = Buffer.from(new ArrayBuffer(keptDataAt + memoryBytesFor(data.length)));
   const record = new KeptRecord(bytes);
   const volume = Buffer.from(volumeId.replaceAll('-', ''), 'hex');
   record.begin({ volume, number: 9, epoch: 3, previous: { entries: 7, dataBytes: 4096 } });
-  data.copy(record.data);
+  linesFrom(data).copy(record.data);
   const list = entries();
   for (let at = 0; at < list.count; at++)
     record.add(list.start(at), list.sectors(at), list.kind(at));

@@ -1,6 +1,6 @@
 /** Adapts a sector device to unaligned requests. Partial sectors at the edges are changed by an atomic read-modify-write (`patch`). */
 import { sectorBytes } from '../volume/units.ts';
-import type { NbdDevice } from './exports.ts';
+import type { NbdDevice, Reservation } from './exports.ts';
 
 interface Run {
   readonly bytes: number;
@@ -57,6 +57,10 @@ export class ByteDevice implements NbdDevice {
       if (part.whole) await this.device.write(part.offset, source, at, part.bytes);
       else await this.device.patch(part.offset, source, at, part.bytes);
     }
+  }
+
+  reserve(offset: number, length: number, onRevoked: () => void): Reservation | undefined {
+    return isWhole(offset, length) ? this.device.reserve?.(offset, length, onRevoked) : undefined;
   }
 
   patch(offset: number, source: Buffer, from: number, length: number): Promise<void> {

@@ -44,6 +44,8 @@ export class Connection {
     this.options = options;
     this.link = new Link(options.socket, {
       received: (bytes) => this.receive(bytes),
+      isBulk: () => this.transmission?.isBulk === true,
+      readable: (read) => this.pull(read),
       ended: () => this.end(),
       failed: (error) => options.log.debug({ err: error }, 'an NBD socket failed'),
     });
@@ -127,6 +129,14 @@ export class Connection {
     }
   }
 
+  private pull(read: (targets: readonly Buffer[]) => number): void {
+    try {
+      if (!this.closed) this.transmission?.pull(read);
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
   /** The socket is gone. */
   private end(): void {
     this.options.ended();
@@ -181,9 +191,10 @@ export class Connection {
   }
 
   private feed(bytes: Buffer): boolean {
-    const taken = this.transmission?.receive(bytes) ?? 0;
+    // A read that was under way when the socket was paused must not overtake what is carried.
+    const taken = this.carried.length > 0 ? 0 : (this.transmission?.receive(bytes) ?? 0);
     if (taken === bytes.length) return true;
-    this.carried = Buffer.from(bytes.subarray(taken));
+    this.carried = Buffer.concat([this.carried, bytes.subarray(taken)]);
     return false;
   }
 

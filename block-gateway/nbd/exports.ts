@@ -7,6 +7,16 @@ export interface StatusRun {
   readonly flags: number;
 }
 
+/** Memory of a device into which one write is received. Its content has no effect before `commit`. */
+export interface Reservation {
+  /** Together as long as the write. They contain old data of any volume. */
+  readonly views: readonly Buffer[];
+  /** Applies the write and ends the reservation. False when the write would have to wait; the reservation then remains. */
+  commit(): boolean;
+  /** Does nothing once the reservation has ended. */
+  cancel(): void;
+}
+
 /** Made of sectors: everything but a patch begins and ends at one. */
 export interface NbdDevice {
   readonly sizeBytes: number;
@@ -14,6 +24,8 @@ export interface NbdDevice {
   read(offset: number, length: number, target: Buffer, at: number): Promise<void>;
   writeNow(offset: number, source: Buffer, from: number, length: number): boolean;
   write(offset: number, source: Buffer, from: number, length: number): Promise<void>;
+  /** Undefined when it has no such memory now. `onRevoked` ends the reservation, and is the last chance to read its views. */
+  reserve?(offset: number, length: number, onRevoked: () => void): Reservation | undefined;
   /** Changes part of one sector. Between reading the rest of it and writing it nothing else is written there. */
   patch(offset: number, source: Buffer, from: number, length: number): Promise<void>;
   zeroNow(offset: number, length: number): boolean;

@@ -1,20 +1,29 @@
 /**
  * The byte stream under a connection, in its three forms: plain while the handshake lasts, TLS once the client asked for it, and, when it
- * stayed plain, with a receive buffer of its own during transmission. That one needs `onread`, which Node offers for outgoing sockets only: a new
- * socket takes over the handle of the accepted one. It saves an allocation of 64 KiB for every read.
+ * stayed plain, with a receive buffer of its own during transmission.
+ *
+ * Long payloads bypass that buffer. Node reads only their beginning, and the rest is read in the same turn by `readv`. Node's own reads
+ * cannot do this: they take one target, and keep it until bytes arrive, whereas a segment buffer has gaps and can be revoked between turns.
  */
+import { readvSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
-import { assert, Failure } from '#common';
+import { Failure, readInto, systemCodeOf } from '#common';
 import type { NbdClient } from './exports.ts';
 import { type NbdTls, pskHint } from './tls.ts';
 
 const receiveBytes = 256 * 1024;
+/** What Node reads while long payloads are expected. */
+const bulkReceiveBytes = 4096;
 
 export interface LinkEvents {
   /** Bytes that are valid during the call only; false when no more may come until `resume`. */
   readonly received: (bytes: Buffer) => boolean;
+  /** Whether long payloads are expected. */
+  readonly isBulk: () => boolean;
+  /** More bytes are probably waiting. During the call, `read` puts them into the targets and returns their number. */
+  readonly readable: (read: (targets: readonly Buffer[]) => number) => void;
   readonly ended: () => void;
   readonly failed: (error: Error) => void;
 }
@@ -110,28 +119,24 @@ export class Link {
     if (this.socket !== this.accepted || this.over) return;
     const { accepted } = this;
     if (!(accepted instanceof Socket) || accepted instanceof TLSSocket) return;
+    if (descriptorOf(accepted) < 0) return;
     accepted.off('data', this.hear);
-    const handle: unknown = Reflect.get(accepted, '_handle');
-    if (handle === null || handle === undefined) return;
-    const stop: unknown = Reflect.get(handle as object, 'readStop');
-    if (typeof stop === 'function') stop.call(handle);
-    // Or the new socket would believe that somebody reads already.
-    Reflect.set(handle as object, 'reading', false);
-    // What the handshake wrote went out at once, or waits in the kernel's queue of the handle itself.
-    Reflect.set(accepted, '_handle', null);
+    accepted.setNoDelay(true);
     const buffer = Buffer.allocUnsafeSlow(receiveBytes);
-    const socket: unknown = Reflect.construct(Socket, [
-      {
-        handle,
-        allowHalfOpen: true,
-        onread: { buffer, callback: (count: number) => this.hear(buffer.subarray(0, count)) },
+    const short = buffer.subarray(0, bulkReceiveBytes);
+    const read = (targets: readonly Buffer[]): number => readNow(accepted, targets);
+    let target = buffer;
+    readInto(accepted, {
+      received: this.hear,
+      target: () => {
+        target = this.events.isBulk() ? short : buffer;
+        return target;
       },
-    ]);
-    assert(socket instanceof Socket, 'a socket was constructed');
-    socket.setNoDelay(true);
-    this.socket = socket;
-    this.listen(socket);
-    socket.resume();
+      filled: (count) => {
+        const isDrained = count < target.length;
+        if (this.hear(buffer.subarray(0, count)) && !isDrained) this.events.readable(read);
+      },
+    });
   }
 
   private readonly hear = (bytes: Buffer): boolean => {
@@ -148,10 +153,30 @@ export class Link {
     socket.on('close', () => {
       if (socket !== this.socket || this.over) return;
       this.over = true;
-      // Without a handle, or under TLS, the listener still counts it.
+      // Under TLS, the listener still counts it.
       this.accepted.destroy();
       this.events.ended();
     });
+  }
+}
+
+/** Negative once the socket is destroyed, and on systems without descriptors. */
+function descriptorOf(socket: Socket): number {
+  const handle: { readonly fd?: number } | null | undefined = Reflect.get(socket, '_handle');
+  return handle?.fd ?? -1;
+}
+
+/** Never waits. Node's next read finds the end of the stream. */
+function readNow(socket: Socket, targets: readonly Buffer[]): number {
+  const descriptor = descriptorOf(socket);
+  if (descriptor < 0) return 0;
+  try {
+    return readvSync(descriptor, targets);
+  } catch (error) {
+    const code = systemCodeOf(error);
+    if (code === undefined || !(error instanceof Error)) throw error;
+    if (code !== 'EAGAIN') socket.destroy(error);
+    return 0;
   }
 }
 

@@ -1,11 +1,12 @@
 /**
  * The transmission phase of one connection: requests are parsed out of the socket's one receive buffer and, where the device can do so without
- * waiting, carried out and answered in the same turn. Nothing is concatenated; a payload that arrives in pieces is gathered once.
+ * waiting, carried out and answered in the same turn. Nothing is concatenated; a payload that arrives in pieces is a `Payload`.
  */
-import { Failure, isFailure, type Logger } from '#common';
+import { isFailure, type Logger } from '#common';
 import { around, ByteDevice, inside, within } from './byte-device.ts';
 import type { NbdAttachment, NbdDevice, StatusRun } from './exports.ts';
 import type { IoCounts } from './io-counts.ts';
+import { Payload } from './payload.ts';
 import {
   baseAllocationId,
   blockSizes,
@@ -15,16 +16,10 @@ import {
   errorNumber,
   holeStatus,
   requestBytes,
-  requestMagic,
   simpleReplyMagic,
 } from './protocol.ts';
-import {
-  type Cookie,
-  type IoBuffers,
-  type ReplyWriter,
-  writeChunkHeader,
-  writeOffset,
-} from './reply-writer.ts';
+import { type IoBuffers, type ReplyWriter, writeChunkHeader, writeOffset } from './reply-writer.ts';
+import { badRequest, knownFlags, parseRequest, type Request } from './request.ts';
 
 export interface TransmissionOptions {
   readonly attachment: NbdAttachment;
@@ -43,36 +38,17 @@ export interface TransmissionOptions {
   readonly resume: () => void;
 }
 
-interface Request extends Cookie {
-  readonly flags: number;
-  readonly type: number;
-  readonly offset: number;
-  readonly length: number;
-}
+/** A write whose payload has not arrived completely. */
+type Incoming =
+  | { readonly request: Request; readonly payload: Payload }
+  | { readonly request: Request; readonly error: number; skipBytes: number };
 
-interface Payload {
-  readonly request: Request;
-  /** Undefined when the request is refused already and its payload only skipped. */
-  readonly target: Buffer | undefined;
-  readonly error: number;
-  filled: number;
-}
-
+/** From this length on, a system call for each payload costs less than copying it from the receive buffer. */
+const bulkBytesMin = 128 * 1024;
 const statusRunsMax = 4096;
 /** What stands before the data in the answer to a READ. */
 const structuredDataBytes = 28;
 const simpleDataBytes = 16;
-
-const knownFlags: Readonly<Record<number, number>> = {
-  [command.read]: commandFlag.dontFragment | commandFlag.fua,
-  [command.write]: commandFlag.fua,
-  [command.disconnect]: 0xffff,
-  [command.flush]: commandFlag.fua,
-  [command.trim]: commandFlag.fua,
-  [command.cache]: commandFlag.fua,
-  [command.writeZeroes]: commandFlag.fua | commandFlag.noHole | commandFlag.fastZero,
-  [command.blockStatus]: commandFlag.requestOne | commandFlag.fua,
-};
 
 export class Transmission {
   private readonly options: TransmissionOptions;
@@ -80,12 +56,14 @@ export class Transmission {
   private readonly replies: ReplyWriter;
   private readonly header = Buffer.alloc(requestBytes);
   private headerFilled = 0;
-  private payload: Payload | undefined;
+  private incoming: Incoming | undefined;
   private inFlight = 0;
   private bytesInFlight = 0;
   private held = false;
   private leaving = false;
   private gone = false;
+  /** The last request was a long write, so the next one probably is too. */
+  isBulk = false;
 
   constructor(options: TransmissionOptions) {
     this.options = options;
@@ -101,7 +79,7 @@ export class Transmission {
         this.held = true;
         break;
       }
-      if (this.payload !== undefined) at += this.gather(this.payload, bytes, at);
+      if (this.incoming !== undefined) at += this.gather(this.incoming, bytes, at);
       else if (this.headerFilled === 0 && bytes.length - at >= requestBytes) {
         const request = parseRequest(bytes, at);
         at += requestBytes;
@@ -109,6 +87,16 @@ export class Transmission {
       } else at += this.gatherHeader(bytes, at);
     }
     return this.leaving ? bytes.length : at;
+  }
+
+  /** Lets `read` put the rest of a long payload straight into its place. `read` returns how many bytes it had. */
+  pull(read: (targets: readonly Buffer[]) => number): void {
+    const { incoming } = this;
+    if (incoming === undefined || !('payload' in incoming) || !this.isBulk) return;
+    if (this.leaving || this.full()) return;
+    const { request, payload } = incoming;
+    payload.advance(read(payload.targets));
+    if (payload.missingBytes === 0) this.complete(request, payload);
   }
 
   /** Begins nothing more; `ended` is called when everything that was begun is answered. */
@@ -122,6 +110,8 @@ export class Transmission {
   /** The client is gone: what still fails is of no interest. */
   end(): void {
     this.gone = true;
+    if (this.incoming !== undefined && 'payload' in this.incoming) this.incoming.payload.discard();
+    this.incoming = undefined;
   }
 
   /** The socket has sent something. */
@@ -145,21 +135,38 @@ export class Transmission {
     return count + this.begin(parseRequest(this.header, 0), bytes, at + count);
   }
 
-  private gather(payload: Payload, bytes: Buffer, at: number): number {
-    const { request, target } = payload;
-    const count = Math.min(request.length - payload.filled, bytes.length - at);
-    if (target !== undefined) bytes.copy(target, payload.filled, at, at + count);
-    payload.filled += count;
-    if (payload.filled < request.length) return count;
-    this.payload = undefined;
-    if (target === undefined) this.replies.simple(request, payload.error);
-    else this.write(request, target, 0, true);
+  private gather(incoming: Incoming, bytes: Buffer, at: number): number {
+    if ('payload' in incoming) {
+      const count = incoming.payload.copy(bytes, at);
+      if (incoming.payload.missingBytes === 0) this.complete(incoming.request, incoming.payload);
+      return count;
+    }
+    const count = Math.min(incoming.skipBytes, bytes.length - at);
+    incoming.skipBytes -= count;
+    if (incoming.skipBytes > 0) return count;
+    this.incoming = undefined;
+    this.replies.simple(incoming.request, incoming.error);
     return count;
+  }
+
+  private complete(request: Request, payload: Payload): void {
+    this.incoming = undefined;
+    let buffer: Buffer | undefined;
+    try {
+      buffer = payload.commit();
+    } catch (error) {
+      payload.discard();
+      this.refuse(request, this.numberOf(error));
+      return;
+    }
+    if (buffer === undefined) this.acknowledge(request);
+    else this.write(request, buffer, 0, true);
   }
 
   /** Carries a request out; returns how many bytes of `bytes` its payload took. */
   private begin(request: Request, bytes: Buffer, at: number): number {
     const error = this.refusal(request);
+    this.isBulk = error === 0 && request.type === command.write && request.length >= bulkBytesMin;
     const counts = this.options.counts[request.type];
     if (counts !== undefined && error === 0) {
       counts.requests.value += 1;
@@ -178,9 +185,18 @@ export class Transmission {
       this.write(request, bytes, at, false);
       return request.length;
     }
-    const target = error === 0 ? this.options.buffers.take(request.length) : undefined;
-    this.payload = { request, target, error, filled: 0 };
-    return at < bytes.length || request.length === 0 ? this.gather(this.payload, bytes, at) : 0;
+    this.incoming = this.expect(request, error);
+    return this.gather(this.incoming, bytes, at);
+  }
+
+  private expect(request: Request, error: number): Incoming {
+    const skipBytes = request.length;
+    if (error !== 0) return { request, error, skipBytes };
+    try {
+      return { request, payload: new Payload(request, this.device, this.options.buffers) };
+    } catch (failure) {
+      return { request, error: this.numberOf(failure), skipBytes };
+    }
   }
 
   /** The error number for what can't be carried out; 0 when it can. */
@@ -291,8 +307,7 @@ export class Transmission {
     try {
       if (this.device.writeNow(offset, source, from, length)) {
         if (owned) buffers.giveBack(source);
-        if (this.mustFlush(flags)) this.later(request, length, () => this.device.flush());
-        else this.replies.simple(request, 0);
+        this.acknowledge(request);
         return;
       }
     } catch (error) {
@@ -307,6 +322,12 @@ export class Transmission {
       buffers.giveBack(kept);
       if (this.mustFlush(flags)) await this.device.flush();
     });
+  }
+
+  private acknowledge(request: Request): void {
+    if (this.mustFlush(request.flags))
+      this.later(request, request.length, () => this.device.flush());
+    else this.replies.simple(request, 0);
   }
 
   private zero(request: Request): void {
@@ -421,22 +442,4 @@ export class Transmission {
     if (error.kind === 'closed') return errorNumber.shutdown;
     return error.kind === 'denied' ? errorNumber.notPermitted : errorNumber.io;
   }
-}
-
-function parseRequest(bytes: Buffer, at: number): Request {
-  if (bytes.readUInt32BE(at) !== requestMagic) throw badRequest('request-magic');
-  return {
-    flags: bytes.readUInt16BE(at + 4),
-    type: bytes.readUInt16BE(at + 6),
-    high: bytes.readUInt32BE(at + 8),
-    low: bytes.readUInt32BE(at + 12),
-    // Beyond 2^53 this is inexact, and far beyond the end of any volume either way.
-    offset: bytes.readUInt32BE(at + 16) * 2 ** 32 + bytes.readUInt32BE(at + 20),
-    length: bytes.readUInt32BE(at + 24),
-  };
-}
-
-function badRequest(reason: string): Failure {
-  const message = 'Malformed NBD request. Check the client and reconnect';
-  return new Failure('invalid', 'nbd-request', message, { facts: { reason } });
 }

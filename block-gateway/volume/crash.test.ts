@@ -117,7 +117,14 @@ async function doSomething(
   }
   // Such as compresses well, once reclaim has moved it.
   const data = Buffer.alloc(sectors * 512, random.bytes(24));
+  // A write that is received into the segment, and perhaps never completes.
+  const reservation = kind % 3 === 0 ? volume.reserve(offset, data.length, () => {}) : undefined;
+  let at = 0;
+  for (const view of reservation?.views ?? []) at += data.copy(view, 0, at);
+  if (reservation !== undefined && kind % 4 === 3) return true;
   history.apply((state) => data.copy(state, offset));
+  if (reservation?.commit() === true) return world.after === undefined;
+  reservation?.cancel();
   return settle(world, volume.write(offset, data, 0, data.length));
 }
 

@@ -16,8 +16,8 @@ import { KeptSegments } from './segments/kept-segments.ts';
 import { type Compress, zstd } from './segments/packing.ts';
 import { CacheIds } from './segments/segments.ts';
 import { StoreSpace } from './segments/store-space.ts';
-import { pageBytes, sectorBytes } from './units.ts';
-import { pieceBytesOf, Volume } from './volume.ts';
+import { pageBytes, pieceBytesOf, sectorBytes } from './units.ts';
+import { Volume } from './volume.ts';
 
 export interface EngineOptions {
   readonly tables: Tables;

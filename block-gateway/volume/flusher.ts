@@ -1,7 +1,7 @@
 /**
  * FLUSH makes all earlier writes durable. Waiting requests share a round:
  *   1. Each unstored segment appends its new data to its log file as one batch.
- *   2. Each file is synced once. With `replicated`, each batch is appended to its segment's journal on a quorum instead.
+ *   2. Each batch is synced. With `replicated`, each batch is appended to its segment's journal on a quorum instead.
  *   3. The requests that were waiting when the round started are completed.
  * If the log cannot be written, the round seals the open segment and waits for its upload instead.
  */
@@ -9,6 +9,7 @@ import { Failure, isFailure } from '#common';
 import type { EngineContext } from './context.ts';
 import type { HeadKeeper } from './head/head-keeper.ts';
 import type { LineCipher } from './line-cipher.ts';
+import { writeBatchSynced } from './log/batch-writer.ts';
 import {
   type Batch,
   batchBytes,
@@ -17,8 +18,9 @@ import {
 } from './log/log-format.ts';
 import { deleteTail, putBatch } from './log/tail-blobs.ts';
 import type { Pending } from './pending.ts';
+import { viewsOf } from './segments/line-memory.ts';
 import type { SegmentListener, SegmentQueue } from './segments/segment-queue.ts';
-import { pageBytes, roundUp, sectorBytes } from './units.ts';
+import { bytesOf, pageBytes, roundUp, sectorBytes } from './units.ts';
 
 export interface FlusherOptions {
   readonly context: EngineContext;
@@ -37,6 +39,8 @@ export class Flusher implements SegmentListener {
   private logBroken = false;
   /** So many of the queue's writes are on stable storage. */
   private safe = 0;
+  /** So many will be when the running round has succeeded. */
+  private goal = 0;
   rounds = 0;
 
   constructor(options: FlusherOptions) {
@@ -47,9 +51,10 @@ export class Flusher implements SegmentListener {
 
   flush(): Promise<void> {
     if (this.safe === this.options.queue.writes) return Promise.resolve();
+    if (this.round !== undefined && this.goal === this.options.queue.writes) return this.round;
     if (this.next !== undefined) return this.next;
     if (this.round === undefined) return this.start();
-    // The running round may have begun before some of what this FLUSH promises.
+    // The running round began before some of what this FLUSH promises.
     const next = this.round
       .catch(() => undefined)
       .then(() => {
@@ -76,6 +81,7 @@ export class Flusher implements SegmentListener {
   private async run(): Promise<void> {
     const { queue } = this.options;
     const goal = queue.writes;
+    this.goal = goal;
     queue.freeze();
     this.rounds++;
     const logged = await this.writeLog(this.options.context.storeSpace.isRefusing);
@@ -154,10 +160,18 @@ export class Flusher implements SegmentListener {
       const from = pending.loggedEntries;
       const until = entries.count;
       const dataOffset = pending.loggedBytes;
-      const plain = pending.buffer.subarray(dataOffset, pending.usedBytes);
+      const plain = viewsOf(pending.buffer, dataOffset, pending.usedBytes);
       const { number } = pending.segment;
       const data =
-        cipher?.encryptBatch(plain, { number, epoch }, dataOffset / sectorBytes) ?? plain;
+        cipher === undefined
+          ? plain
+          : [
+              cipher.encryptBatch(
+                Buffer.concat(plain),
+                { number, epoch },
+                dataOffset / sectorBytes,
+              ),
+            ];
       const batch: Batch = {
         volumeId,
         number,
@@ -172,15 +186,16 @@ export class Flusher implements SegmentListener {
         data,
       };
       const position = pending.logPosition;
-      pending.logPosition += batchBytes(until - from, data.length);
+      pending.logPosition += batchBytes(until - from, pending.usedBytes - dataOffset);
       pending.logBatches++;
       pending.loggedEntries = until;
-      pending.loggedBytes += data.length;
+      pending.loggedBytes = pending.usedBytes;
       const { logFile } = pending;
       if (logFile === undefined) await this.replicate(pending, batch);
       else {
-        await logFile.file.write([encodeBatchHeader(batch), data], position);
-        await logFile.file.sync();
+        const chunks = [encodeBatchHeader(batch), ...data];
+        const isObsolete = () => pending.segment.durable;
+        await writeBatchSynced(logFile, { chunks, position, isObsolete });
       }
       return true;
     } catch (error) {
@@ -200,8 +215,8 @@ export class Flusher implements SegmentListener {
         const fence = { scope: volumeId, epoch };
         await blobs.fenced.append(segment.blobId, index, encodeJournalRecord(batch), fence);
       } else {
-        const gap = Buffer.alloc(roundUp(data.length, pageBytes) - data.length);
-        const chunks = [encodeBatchHeader(batch), data, gap];
+        const gap = Buffer.alloc(roundUp(bytesOf(data), pageBytes) - bytesOf(data));
+        const chunks = [encodeBatchHeader(batch), ...data, gap];
         await putBatch(blobs, { volume: volumeId, number, epoch }, index, chunks);
       }
     } catch (error) {
@@ -244,9 +259,9 @@ export class Flusher implements SegmentListener {
 }
 
 /** A sealed segment is about to be uploaded anyway, so journaling most of it would send the data twice. */
-function isCheaperToUpload({ replicated, segment, loggedBytes, buffer }: Pending): boolean {
+function isCheaperToUpload({ replicated, segment, loggedBytes, capacityBytes }: Pending): boolean {
   const isSealed = segment.headerBytes > 0;
-  return replicated && isSealed && segment.dataBytes - loggedBytes > buffer.length / 2;
+  return replicated && isSealed && segment.dataBytes - loggedBytes > capacityBytes / 2;
 }
 
 function failReplication(error: unknown): never {

@@ -5,6 +5,7 @@ import type { KeptRecord } from './head/kept-record.ts';
 import type { LogFile } from './log/log-files.ts';
 import { batchBytes } from './log/log-format.ts';
 import { EntryList, entriesMax } from './map/entries.ts';
+import { capacityOf } from './segments/line-memory.ts';
 import { coldLines } from './segments/packing.ts';
 import { type SegmentExtent, segmentHeaderBytes } from './segments/segment-format.ts';
 import type { Segment } from './segments/segments.ts';
@@ -17,13 +18,16 @@ export interface RecoveredSegment {
   readonly segment: Segment;
   readonly previous: SegmentExtent;
   readonly entries: EntryList;
-  readonly data: Buffer;
+  /** A segment buffer that is exactly full. */
+  readonly memory: Buffer;
   readonly replacesBlob: boolean;
 }
 
 export class Pending {
   readonly segment: Segment;
   readonly buffer: Buffer;
+  /** Of data in the buffer. */
+  readonly capacityBytes: number;
   readonly previous: SegmentExtent;
   readonly entries: EntryList;
   /** False when its buffer is not the pool's. */
@@ -63,6 +67,8 @@ export class Pending {
   isDropped = false;
   /** A full store has refused it. */
   isRefused = false;
+  /** Set while a write is being received into the memory after `usedBytes`. */
+  onRevoked: (() => void) | undefined;
 
   constructor(
     segment: Segment,
@@ -77,7 +83,8 @@ export class Pending {
   ) {
     const { previous, replicated, record, isPooled, recovered } = options;
     this.entries = recovered?.entries ?? new EntryList();
-    this.usedBytes = recovered?.data.length ?? 0;
+    this.capacityBytes = capacityOf(buffer);
+    this.usedBytes = recovered === undefined ? 0 : this.capacityBytes;
     this.isPooled = isPooled;
     this.isRecovered = recovered !== undefined;
     this.replacesBlob = recovered?.replacesBlob === true;
@@ -86,6 +93,13 @@ export class Pending {
     this.segment = segment;
     this.buffer = buffer;
     this.previous = previous;
+  }
+
+  /** Takes the memory after `usedBytes` back from the write that is being received there. */
+  revoke(): void {
+    const { onRevoked } = this;
+    this.onRevoked = undefined;
+    onRevoked?.();
   }
 
   /** Records a write whose data is already in the buffer. From now on it survives a process crash. */
@@ -98,7 +112,7 @@ export class Pending {
   /** Nothing is added any more. What is packed is decided here, because a checkpoint may name the segment before it is stored. */
   seal(mayPack: boolean): void {
     const { segment, entries, usedBytes } = this;
-    assert(usedBytes <= this.buffer.length, 'the data of a segment fits its buffer');
+    assert(usedBytes <= this.capacityBytes, 'the data of a segment fits its buffer');
     const cold = mayPack ? coldLines(entries, usedBytes) : [];
     segment.packed = cold.includes(true);
     if (segment.packed) this.coldLines = cold;
@@ -113,7 +127,7 @@ export class Pending {
   /** Whether one more entry with so many bytes fits, the log file included. */
   fits(bytes: number, logFileBytes: number): boolean {
     if (
-      this.usedBytes + bytes > this.buffer.length ||
+      this.usedBytes + bytes > this.capacityBytes ||
       this.entries.count + spareEntries > entriesMax
     )
       return false;

@@ -4,6 +4,9 @@ import { Failure } from '#common';
 export const sectorBytes = 512;
 /** A line is what is read from the store, checked and cached as one. */
 export const lineBytes = 64 * 1024;
+export const lineTrailerBytes = 16;
+/** A line as it is stored in the blob. */
+export const storedLineBytes = lineBytes + lineTrailerBytes;
 export const sectorsPerLine = lineBytes / sectorBytes;
 /** Log batches begin on such a boundary, so that no later write touches a page that was promised to be on disk. */
 export const pageBytes = 4096;
@@ -12,6 +15,15 @@ export const pageBytes = 4096;
 export const segmentBytesMax = 65_536 * sectorBytes;
 /** 2^52 sectors would be exact, but nobody has tried that. 1 PiB. */
 export const volumeBytesMax = 2 ** 50;
+
+/** A write is appended in pieces of at most this size, each of them whole or not at all after a crash. */
+export function pieceBytesOf({ segmentBytes }: { readonly segmentBytes: number }): number {
+  return Math.min(1024 * 1024, segmentBytes);
+}
+
+export function bytesOf(chunks: readonly Buffer[]): number {
+  return chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+}
 
 export function roundUp(value: number, unit: number): number {
   return Math.ceil(value / unit) * unit;

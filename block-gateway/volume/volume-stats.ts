@@ -1,4 +1,12 @@
 /** Statistics of an open volume: current usage, and counters since it was opened. */
+import type { Flusher } from './flusher.ts';
+import type { Checkpointer } from './map/checkpointer.ts';
+import type { VolumeState } from './reading/reader.ts';
+import type { SegmentMover } from './segments/segment-mover.ts';
+import type { Uploader } from './segments/uploader.ts';
+import { sectorBytes } from './units.ts';
+import type { Writer } from './writer.ts';
+
 export interface VolumeStats {
   readonly extents: number;
   readonly segments: number;
@@ -11,4 +19,29 @@ export interface VolumeStats {
   readonly rewrittenBytes: number;
   readonly flushRounds: number;
   readonly checkpoints: number;
+}
+
+interface VolumeParts {
+  readonly state: VolumeState;
+  readonly writer: Writer;
+  readonly uploader: Uploader;
+  readonly movers: readonly SegmentMover[];
+  readonly flusher: Flusher;
+  readonly checkpointer: Checkpointer;
+}
+
+export function statsOf(parts: VolumeParts): VolumeStats {
+  const { state, writer, uploader, movers, flusher, checkpointer } = parts;
+  return {
+    extents: state.map.extents,
+    segments: state.segments.count,
+    liveBytes: state.segments.liveSectors * sectorBytes,
+    storedBytes: state.segments.dataSectors * sectorBytes,
+    writtenBytes: writer.writtenBytes,
+    uploadedBytes: uploader.uploadedBytes,
+    savedBytes: uploader.savedBytes,
+    rewrittenBytes: movers.reduce((sum, mover) => sum + mover.rewrittenBytes, 0),
+    flushRounds: flusher.rounds,
+    checkpoints: checkpointer.count,
+  };
 }

@@ -3,6 +3,7 @@
  * survives the loss of this process and of the machine's power; after a crash the content is that of a prefix of the writes.
  */
 import { Failure, isFailure, type RunningWorker, startWorker } from '#common';
+import type { Reservation } from '../nbd/exports.ts';
 import type { EngineContext } from './context.ts';
 import { withinDeadline } from './deadline.ts';
 import { Flusher } from './flusher.ts';
@@ -29,16 +30,9 @@ import { SegmentQueue } from './segments/segment-queue.ts';
 import { SpaceFreer } from './segments/space-freer.ts';
 import { storeFull } from './segments/store-space.ts';
 import { Uploader } from './segments/uploader.ts';
-import { checkRange, sectorBytes } from './units.ts';
-import type { VolumeStats } from './volume-stats.ts';
+import { checkRange, pieceBytesOf, sectorBytes } from './units.ts';
+import { statsOf, type VolumeStats } from './volume-stats.ts';
 import { Writer } from './writer.ts';
-
-/** A write is appended in pieces of at most this size, each of them whole or not at all after a crash. */
-const pieceBytesMax = 1024 * 1024;
-
-export function pieceBytesOf({ segmentBytes }: EngineContext['settings']): number {
-  return Math.min(pieceBytesMax, segmentBytes);
-}
 
 export class Volume {
   readonly id: string;
@@ -197,10 +191,21 @@ export class Volume {
 
   /** Takes the data if that needs no waiting and it is not too long for one step; false when not, and nothing is taken. */
   writeNow(offset: number, source: Buffer, from: number, length: number): boolean {
+    if (!this.admits(offset, length) || length > this.pieceBytes) return false;
+    return this.pace.take(length) && this.writer.writeNow(offset, source, from, length);
+  }
+
+  reserve(offset: number, length: number, onRevoked: () => void): Reservation | undefined {
+    const mayCommit = () => this.admits(offset, length);
+    // A longer write would leave too much of the previous segment empty.
+    const bytesMax = Math.max(this.pieceBytes, this.context.settings.segmentBytes / 4);
+    if (length > bytesMax || !mayCommit() || !this.pace.take(length)) return undefined;
+    return this.writer.reserve({ offset, length, onRevoked, mayCommit });
+  }
+
+  private admits(offset: number, length: number): boolean {
     this.check(offset, length);
-    if (this.backlog.isPending) return false;
-    if (length > this.pieceBytes || !this.lease.holds() || !this.pace.take(length)) return false;
-    return this.writer.writeNow(offset, source, from, length);
+    return !this.backlog.isPending && this.lease.holds();
   }
 
   /** The source may not be changed until this has resolved. Nothing is written after `gone` has said that nobody asks any more. */
@@ -247,9 +252,8 @@ export class Volume {
 
   /** Makes the range read as zeros and gives its space back. */
   zeroNow(offset: number, length: number): boolean {
-    this.check(offset, length);
-    if (length === 0) return true;
-    return !this.backlog.isPending && this.lease.holds() && this.cut(offset, length);
+    const isAdmitted = this.admits(offset, length);
+    return length === 0 || (isAdmitted && this.cut(offset, length));
   }
 
   async zero(offset: number, length: number, gone?: AbortSignal): Promise<void> {
@@ -295,11 +299,12 @@ export class Volume {
   /** Resolves when everything that was acknowledged before is on stable storage. */
   async flush(): Promise<void> {
     this.check(0, 0);
-    await this.confirm();
+    if (!this.lease.holds()) await this.confirm();
     if (this.backlog.isPending && !this.backlog.isFlushed) await this.unblock();
     if (!this.backlog.isPending) await this.flusher.flush();
     // Writing the log may have taken as long as anything.
-    await this.confirm();
+    if (this.lease.holds()) this.check(0, 0);
+    else await this.confirm();
   }
 
   /** Waits until the volume is known to be ours. */
@@ -369,18 +374,8 @@ export class Volume {
   }
 
   stats(): VolumeStats {
-    return {
-      extents: this.state.map.extents,
-      segments: this.state.segments.count,
-      liveBytes: this.state.segments.liveSectors * sectorBytes,
-      storedBytes: this.state.segments.dataSectors * sectorBytes,
-      writtenBytes: this.writer.writtenBytes,
-      uploadedBytes: this.uploader.uploadedBytes,
-      savedBytes: this.uploader.savedBytes,
-      rewrittenBytes: this.movers[0].rewrittenBytes + this.movers[1].rewrittenBytes,
-      flushRounds: this.flusher.rounds,
-      checkpoints: this.checkpointer.count,
-    };
+    const { state, writer, uploader, movers, flusher, checkpointer } = this;
+    return statsOf({ state, writer, uploader, movers, flusher, checkpointer });
   }
 
   /** Why nothing works any more, if so. */

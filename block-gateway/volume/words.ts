@@ -1,6 +1,8 @@
 /** Fixed-width words of the stored formats, little-endian, as the extent map's own words are. */
 import { crc32c, Failure } from '#common';
 
+const zeroWord = Buffer.alloc(4);
+
 export function writeU64(target: Buffer, value: number, at: number): void {
   target.writeUInt32LE(value % 2 ** 32, at);
   target.writeUInt32LE(Math.floor(value / 2 ** 32), at + 4);
@@ -16,7 +18,7 @@ export function readU64(source: Buffer, at: number): number {
 /** CRC32C of `header`, its field at `crcAt` taken as zero. */
 export function headerCrc(header: Buffer, crcAt: number): number {
   const before = crc32c(header.subarray(0, crcAt));
-  return crc32c(header.subarray(crcAt + 4), crc32c(Buffer.alloc(4), before));
+  return crc32c(header.subarray(crcAt + 4), crc32c(zeroWord, before));
 }
 
 export { crc32c };

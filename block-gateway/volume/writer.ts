@@ -1,10 +1,13 @@
 /** Volume writes update the open segment and the extent map in one synchronous step, or overwrite in place (`write-group.ts`). Without a free buffer they wait. */
+import { assert } from '#common';
+import type { Reservation } from '../nbd/exports.ts';
 import type { EngineContext } from './context.ts';
 import type { KeptRecord } from './head/kept-record.ts';
 import type { NewBytes } from './log/write-group.ts';
 import { dataEntry, timeEntry, zeroEntry } from './map/entries.ts';
 import type { Pending } from './pending.ts';
 import type { VolumeState } from './reading/reader.ts';
+import { copyToLines, viewsOf } from './segments/line-memory.ts';
 import type { SegmentQueue } from './segments/segment-queue.ts';
 import { sectorBytes } from './units.ts';
 
@@ -12,6 +15,14 @@ export interface WriterOptions {
   readonly context: EngineContext;
   readonly state: VolumeState;
   readonly queue: SegmentQueue;
+}
+
+export interface ReservationRequest {
+  readonly offset: number;
+  readonly length: number;
+  readonly onRevoked: () => void;
+  /** Whether the volume takes a write in this turn. */
+  readonly mayCommit: () => boolean;
 }
 
 export class Writer {
@@ -30,29 +41,64 @@ export class Writer {
     length: number,
     kind = dataEntry,
   ): boolean {
-    const { queue, state } = this.options;
+    const { queue } = this.options;
     const start = offset / sectorBytes;
     const sectors = length / sectorBytes;
     const isGuests = kind === dataEntry;
-    if (isGuests && this.overwriteNow({ start, sectors, source, from })) {
-      this.writtenBytes += length;
-      queue.noteWrite();
+    const oldest = isGuests ? queue.group.oldestOf(start, sectors) : undefined;
+    if (oldest !== undefined) {
+      this.overwrite({ start, sectors, source, from }, oldest);
       return true;
     }
     const open = queue.withSpace(length, !isGuests);
     if (open === undefined) return false;
     // What reclaim moved says when it was first written, and so would what took its place.
     if (!isGuests) open.segment.absorbs = false;
-    source.copy(open.buffer, open.usedBytes, from, from + length);
+    copyToLines(open.buffer, open.usedBytes, { buffer: source, at: from, length });
+    this.append(open, start, sectors, kind);
+    return true;
+  }
+
+  /**
+   * Lends the end of the open segment to a write that is still arriving. Undefined when there is no space, when another write has
+   * it, and when the data belongs in the place of older data.
+   */
+  reserve({ offset, length, onRevoked, mayCommit }: ReservationRequest): Reservation | undefined {
+    const { queue, context } = this.options;
+    const start = offset / sectorBytes;
+    const sectors = length / sectorBytes;
+    if (queue.isReserved || queue.group.oldestOf(start, sectors) !== undefined) return undefined;
+    const open = queue.withSpace(length);
+    if (open === undefined) return undefined;
+    // The write may never arrive. A segment without entries would be left out of the log, and recovery would stop at that gap.
+    if (open.entries.count === 0) this.addTime(open, Math.floor(context.clock.nowUs() / 1000));
+    const revoked = (): void => onRevoked();
+    open.onRevoked = revoked;
+    const cancel = (): void => {
+      if (open.onRevoked === revoked) open.onRevoked = undefined;
+    };
+    const commit = (): boolean => {
+      assert(open.onRevoked === revoked, 'only a reservation that is still held is committed');
+      // A FLUSH may have used up the log file meanwhile.
+      if (!mayCommit() || !open.fits(length, context.logFiles.fileBytes)) return false;
+      cancel();
+      this.append(open, start, sectors, dataEntry);
+      return true;
+    };
+    return { views: viewsOf(open.buffer, open.usedBytes, open.usedBytes + length), commit, cancel };
+  }
+
+  /** Makes the data after `usedBytes` part of the volume. */
+  private append(open: Pending, start: number, sectors: number, kind: number): void {
+    const { queue, state } = this.options;
     if (queue.timed) this.noteTime(open);
     open.add(start, sectors, kind);
     state.map.put(start, sectors, open.segment.slot, open.usedBytes / sectorBytes);
     open.segment.liveSectors += sectors;
     state.segments.liveSectors += sectors;
-    open.usedBytes += length;
-    this.writtenBytes += length;
+    open.usedBytes += sectors * sectorBytes;
+    this.writtenBytes += sectors * sectorBytes;
     queue.noteWrite();
-    return true;
   }
 
   /** Makes the range read as zeros, if there is space to say so now. */
@@ -76,15 +122,14 @@ export class Writer {
     if (open !== undefined) this.noteTime(open);
   }
 
-  /** Overwrites older data in place, if all of it is still only in memory. */
-  private overwriteNow(bytes: NewBytes): boolean {
-    const { group, newest } = this.options.queue;
-    const oldest = group.oldestOf(bytes);
-    if (oldest === undefined) return false;
+  /** Overwrites older data in place. All of it is still only in memory, from segment `oldest` on. */
+  private overwrite(bytes: NewBytes, oldest: number): void {
+    const { queue } = this.options;
     const draft = this.draft(bytes);
-    group.overwrite(bytes, oldest, newest);
+    queue.group.overwrite(bytes, oldest, queue.newest);
     draft?.end();
-    return true;
+    this.writtenBytes += bytes.sectors * sectorBytes;
+    queue.noteWrite();
   }
 
   /** Puts the bytes where the next process finds them, if this one is killed before they have taken their place. */
@@ -92,7 +137,7 @@ export class Writer {
     const { context, queue } = this.options;
     const { draft } = context.kept;
     if (draft === undefined) return undefined;
-    source.copy(draft.data, 0, from, from + sectors * sectorBytes);
+    copyToLines(draft.data, 0, { buffer: source, at: from, length: sectors * sectorBytes });
     draft.hold(queue.following, start, sectors);
     return draft;
   }
@@ -101,7 +146,10 @@ export class Writer {
   private noteTime(open: Pending): void {
     const { clock, settings } = this.options.context;
     const nowMs = Math.floor(clock.nowUs() / 1000);
-    if (Math.abs(nowMs - open.notedMs) < settings.instantMs) return;
+    if (Math.abs(nowMs - open.notedMs) >= settings.instantMs) this.addTime(open, nowMs);
+  }
+
+  private addTime(open: Pending, nowMs: number): void {
     open.notedMs = nowMs;
     open.add(nowMs, 1, timeEntry);
   }

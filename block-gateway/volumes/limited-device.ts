@@ -1,5 +1,5 @@
 /** One client's view of a volume, with QoS limits. Queued requests are cancelled when the connection closes, because the client resends them. */
-import type { NbdDevice } from '../nbd/exports.ts';
+import type { NbdDevice, Reservation } from '../nbd/exports.ts';
 import type { AllocationRun } from '../volume/segments/allocation.ts';
 import type { Volume } from '../volume/volume.ts';
 import type { NbdWriter, WriterPolicy } from './holder/router.ts';
@@ -47,6 +47,19 @@ export class LimitedDevice implements NbdDevice {
     const { limits } = this.volume;
     if (!limits.unlimited) await limits.take('write', length, this.gone);
     await this.volume.write(offset, source, from, length, this.gone);
+  }
+
+  reserve(offset: number, length: number, onRevoked: () => void): Reservation | undefined {
+    const reservation = this.volume.reserve(offset, length, onRevoked);
+    if (reservation === undefined) return undefined;
+    const commit = (): boolean => {
+      const { limits } = this.volume;
+      if (!limits.tryTake('write', length)) return false;
+      if (reservation.commit()) return true;
+      limits.giveBack('write', length);
+      return false;
+    };
+    return { ...reservation, commit };
   }
 
   async patch(offset: number, source: Buffer, from: number, length: number): Promise<void> {

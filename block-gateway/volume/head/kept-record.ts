@@ -2,12 +2,14 @@
 
 import type { LoggedSegment, LogLabel } from '../log/log-format.ts';
 import { dataEntry, EntryList, entriesMax, entryBytes } from '../map/entries.ts';
+import { viewsOf } from '../segments/line-memory.ts';
 import type { SegmentExtent } from '../segments/segment-format.ts';
 import { pageBytes, sectorBytes } from '../units.ts';
 import { corruptFormat, readU64 } from '../words.ts';
 
 const magic = 0x4d535650; // "PVSM"
-const version = 1;
+/** In version 1 the data has no gaps for trailers. */
+const version = 2;
 const entriesAt = pageBytes;
 const countAt = 56;
 const validAt = 60;
@@ -24,6 +26,7 @@ export interface KeptLabel {
 }
 
 export class KeptRecord {
+  /** A segment buffer. */
   readonly data: Buffer;
   private readonly memory: Buffer;
   /** The same memory. Every write of a guest comes through here, and words cost a fraction of what a buffer's methods do. */
@@ -96,7 +99,8 @@ export class KeptRecord {
 /** Whose memory this is; undefined when it is nobody's. `source` need hold one page only. */
 export function peekKept(source: Buffer): LogLabel | undefined {
   if (source.length < pageBytes || source.readUInt32LE(0) !== magic) return undefined;
-  if (source.readUInt16LE(4) !== version) throw corruptFormat('memory-version');
+  const its = source.readUInt16LE(4);
+  if (its < 1 || its > version) throw corruptFormat('memory-version');
   if (source.readUInt32LE(validAt) === 0) return undefined;
   return {
     volume: source.toString('hex', 16, 32),
@@ -113,7 +117,11 @@ export function decodeKept(source: Buffer): LoggedSegment | undefined {
   if (count > entriesMax) throw corruptFormat('memory-entries');
   const entries = new EntryList();
   const dataBytes = entries.decode(source, entriesAt, count) * sectorBytes;
-  const data = source.subarray(keptDataAt, keptDataAt + dataBytes);
+  const memory = source.subarray(keptDataAt);
+  const isPlain = source.readUInt16LE(4) === 1;
+  const data = isPlain
+    ? memory.subarray(0, dataBytes)
+    : Buffer.concat(viewsOf(memory, 0, dataBytes));
   if (data.length !== dataBytes) throw corruptFormat('memory-data-length');
   const previous = { entries: source.readUInt32LE(48), dataBytes: source.readUInt32LE(52) };
   return { label, previous, together: 0, entries, data };

@@ -26,6 +26,8 @@ export interface LogFile {
   readonly file: DiskFile;
   /** What was found in it at start. */
   label: LogLabel | undefined;
+  /** The file system has refused direct I/O. */
+  isBuffered?: boolean;
 }
 
 const namePattern = /^log-\d{5}$/;

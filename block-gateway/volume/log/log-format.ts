@@ -6,7 +6,7 @@
 import type { LineCipher } from '../line-cipher.ts';
 import { EntryList, entriesMax, entryBytes } from '../map/entries.ts';
 import type { SegmentExtent } from '../segments/segment-format.ts';
-import { pageBytes, roundUp, sectorBytes, segmentBytesMax } from '../units.ts';
+import { bytesOf, pageBytes, roundUp, sectorBytes, segmentBytesMax } from '../units.ts';
 import { corruptFormat, crc32c, headerCrc, readU64, volumeIdBytes, writeU64 } from '../words.ts';
 
 const magic = 0x424c5650; // "PVLB"
@@ -39,7 +39,7 @@ export interface Batch {
   readonly until: number;
   /** Where the batch's data begins in the segment's. */
   readonly dataOffset: number;
-  readonly data: Buffer;
+  readonly data: readonly Buffer[];
 }
 
 export function batchHeaderBytes(entryCount: number): number {
@@ -58,9 +58,10 @@ export function encodeBatchHeader(batch: Batch): Buffer {
 /** Copies the data, because a slow replica may still read it after the segment's buffer is reused. */
 export function encodeJournalRecord(batch: Batch): Buffer {
   const headerBytes = fixedBytes + (batch.until - batch.from) * entryBytes;
-  const record = Buffer.allocUnsafe(headerBytes + batch.data.length);
+  const record = Buffer.allocUnsafe(headerBytes + bytesOf(batch.data));
   writeHeader(record.subarray(0, headerBytes).fill(0), batch, journalVersion);
-  batch.data.copy(record, headerBytes);
+  let at = headerBytes;
+  for (const chunk of batch.data) at += chunk.copy(record, at);
   return record;
 }
 
@@ -70,7 +71,7 @@ function writeHeader(target: Buffer, batch: Batch, version: number): Buffer {
   target.writeUInt16LE(version, 4);
   target.writeUInt16LE(batch.together, 6);
   target.writeUInt32LE(target.length, 8);
-  target.writeUInt32LE(batch.data.length, 12);
+  target.writeUInt32LE(bytesOf(batch.data), 12);
   volumeIdBytes(batch.volumeId).copy(target, 16);
   writeU64(target, batch.number, 32);
   writeU64(target, batch.epoch, 40);
@@ -80,7 +81,10 @@ function writeHeader(target: Buffer, batch: Batch, version: number): Buffer {
   target.writeUInt32LE(batch.dataOffset, 60);
   target.writeUInt32LE(batch.previous.entries, 64);
   target.writeUInt32LE(batch.previous.dataBytes, 68);
-  target.writeUInt32LE(crc32c(batch.data), 72);
+  target.writeUInt32LE(
+    batch.data.reduce((sum, chunk) => crc32c(chunk, sum), 0),
+    72,
+  );
   batch.entries.encode(target, fixedBytes, batch.from, batch.until);
   target.writeUInt32LE(headerCrc(target, crcAt), crcAt);
   return target;

@@ -23,6 +23,7 @@ import { listPins } from '../points/pin-rows.ts';
 import { headNeeds, PinSet, sameCheckpoint } from '../points/pin-set.ts';
 import type { VolumeState } from '../reading/reader.ts';
 import { checkpointBlobId, segmentBlobId } from '../segments/blob-names.ts';
+import { linesFrom } from '../segments/line-memory.ts';
 import {
   encodeLines,
   encodeSegmentHeader,
@@ -342,7 +343,12 @@ class Recovery {
   /** Stores a recovered segment under our epoch, or keeps it in memory when the store is full. */
   private async adopt(
     number: number,
-    { previous, entries, data, replacesBlob }: Omit<RecoveredSegment, 'segment'>,
+    {
+      previous,
+      entries,
+      data,
+      replacesBlob,
+    }: Omit<RecoveredSegment, 'segment' | 'memory'> & { readonly data: Buffer },
   ): Promise<void> {
     const { context, before, epoch, ciphers } = this.options;
     const volumeId = before.id;
@@ -369,9 +375,8 @@ class Recovery {
       if (!context.storeSpace.noteFailed(error)) throw error;
     }
     segment.durable = false;
-    // The data may be a view of a much larger buffer.
-    segment.buffer = Buffer.from(data);
-    this.refused.push({ segment, previous, entries, data: segment.buffer, replacesBlob });
+    segment.buffer = linesFrom(data);
+    this.refused.push({ segment, previous, entries, memory: segment.buffer, replacesBlob });
   }
 
   private async deleteStrays(run: Run, kept: Kept): Promise<void> {

@@ -9,6 +9,7 @@ import type { EngineContext } from '../context.ts';
 import type { Found } from '../map/extent-map.ts';
 import type { Pending } from '../pending.ts';
 import type { VolumeState } from '../reading/reader.ts';
+import { copyToLines } from '../segments/line-memory.ts';
 import type { Segment } from '../segments/segments.ts';
 import { sectorBytes } from '../units.ts';
 
@@ -57,7 +58,7 @@ export class WriteGroup {
   }
 
   /** The first segment that has part of the range; undefined when some of it may not be overwritten. */
-  oldestOf({ start, sectors }: NewBytes): number | undefined {
+  oldestOf(start: number, sectors: number): number | undefined {
     let oldest = Number.POSITIVE_INFINITY;
     for (let done = 0; done < sectors; done += this.found.sectors) {
       const segment = this.segmentAt(start + done);
@@ -74,8 +75,8 @@ export class WriteGroup {
       const { buffer, absorbs } = this.segmentAt(start + done) ?? {};
       assert(buffer !== undefined && absorbs === true, 'only data not yet sent is overwritten');
       const at = from + done * sectorBytes;
-      const until = at + Math.min(found.sectors, sectors - done) * sectorBytes;
-      source.copy(buffer, found.offset * sectorBytes, at, until);
+      const length = Math.min(found.sectors, sectors - done) * sectorBytes;
+      copyToLines(buffer, found.offset * sectorBytes, { buffer: source, at, length });
     }
     if (this.isEmpty) this.sinceMs = this.clock.monotonicMs();
     this.first = Math.min(this.first, oldest);

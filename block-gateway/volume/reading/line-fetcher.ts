@@ -1,14 +1,9 @@
 /** Fetches segment lines from the cluster into the cache. Concurrent readers of a line share one read, whose buffer is reused once all have copied their data. */
 import type { Blobs } from '#cluster';
 import { Gate, giveBack } from '#common';
-import {
-  decodeSegmentHeader,
-  openLine,
-  placeOfLine,
-  storedLineBytes,
-} from '../segments/segment-format.ts';
+import { decodeSegmentHeader, openLine, placeOfLine } from '../segments/segment-format.ts';
 import type { Segment } from '../segments/segments.ts';
-import { lineBytes } from '../units.ts';
+import { lineBytes, storedLineBytes } from '../units.ts';
 import { corruptFormat } from '../words.ts';
 import { LineCache } from './line-cache.ts';
 

@@ -1,6 +1,7 @@
 /** Volume reads: data in memory is copied synchronously, and the rest is fetched from the cluster by line. */
 import type { EngineContext } from '../context.ts';
 import type { ExtentMap, Found } from '../map/extent-map.ts';
+import { copyFromLines } from '../segments/line-memory.ts';
 import type { Segment, SegmentTable } from '../segments/segments.ts';
 import { lineBytes, sectorBytes } from '../units.ts';
 import { LineCache } from './line-cache.ts';
@@ -105,7 +106,7 @@ export class Reader {
     const segment = this.state.segments.get(found.slot);
     const start = found.offset * sectorBytes;
     if (segment.buffer !== undefined) {
-      segment.buffer.copy(target, at, start, start + bytes);
+      copyFromLines(segment.buffer, start, { buffer: target, at, length: bytes });
       return true;
     }
     const lastLine = Math.floor((start + bytes - 1) / lineBytes);

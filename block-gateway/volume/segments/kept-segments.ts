@@ -10,6 +10,7 @@ import type { LoggedSegment, LogLabel } from '../log/log-format.ts';
 import { pageBytes, segmentBytesMax } from '../units.ts';
 import { volumeIdBytes } from '../words.ts';
 import type { SegmentMemory } from './buffers.ts';
+import { memoryBytesFor } from './line-memory.ts';
 
 export interface KeptSegmentsOptions {
   /** Undefined: what was not flushed is lost with the process. */
@@ -84,18 +85,18 @@ export class KeptSegments implements SegmentMemory {
       for (const sign of this.signs) this.removeSign(sign);
     }
     // Shared memory is not counted by the collector, which would mark the whole heap for every 64 MiB of it.
-    return Buffer.from(new SharedArrayBuffer(segmentBytes));
+    return Buffer.from(new SharedArrayBuffer(memoryBytesFor(segmentBytes)));
   }
 
   /** Memory outside the pool; undefined when it would not outlive this process although the rest does. */
   makeSpare(dataBytes: number): Buffer | undefined {
     const made = this.makeRecord(dataBytes)?.record.data;
-    return made ?? (this.isPartial ? Buffer.alloc(dataBytes) : undefined);
+    return made ?? (this.isPartial ? Buffer.alloc(memoryBytesFor(dataBytes)) : undefined);
   }
 
   private makeRecord(dataBytes: number): Made | undefined {
     const name = `segment-${this.nextName++}`;
-    const memory = this.options.memory?.make(name, keptDataAt + dataBytes);
+    const memory = this.options.memory?.make(name, keptDataAt + memoryBytesFor(dataBytes));
     if (memory === undefined) return undefined;
     const made = { name, record: new KeptRecord(memory) };
     this.made.set(made.record.data, made);
@@ -142,7 +143,7 @@ export class KeptSegments implements SegmentMemory {
 
   private read(name: string): LoggedSegment {
     // The process that made it may have had longer segments.
-    const whole = Buffer.allocUnsafeSlow(keptDataAt + segmentBytesMax);
+    const whole = Buffer.allocUnsafeSlow(keptDataAt + memoryBytesFor(segmentBytesMax));
     const got = this.options.memory?.read(name, whole, 0) ?? 0;
     const segment = decodeKept(whole.subarray(0, got));
     if (segment !== undefined) return segment;

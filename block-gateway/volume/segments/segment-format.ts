@@ -2,7 +2,15 @@
 
 import type { LineCipher } from '../line-cipher.ts';
 import { EntryList, entriesMax, entryBytes } from '../map/entries.ts';
-import { lineBytes, pageBytes, roundUp, sectorBytes, segmentBytesMax } from '../units.ts';
+import {
+  lineBytes,
+  lineTrailerBytes,
+  pageBytes,
+  roundUp,
+  sectorBytes,
+  segmentBytesMax,
+  storedLineBytes,
+} from '../units.ts';
 import {
   corruptFormat,
   crc32c,
@@ -12,6 +20,7 @@ import {
   volumeIdText,
   writeU64,
 } from '../words.ts';
+import { memoryBytesFor } from './line-memory.ts';
 import { unpackLine } from './packing.ts';
 import type { SegmentName } from './segments.ts';
 
@@ -19,9 +28,6 @@ const magic = 0x47535650; // "PVSG"
 const version = 4;
 const fixedBytes = 64;
 const crcAt = 60;
-export const lineTrailerBytes = 16;
-/** A line as it is stored in the blob. */
-export const storedLineBytes = lineBytes + lineTrailerBytes;
 /** How long a packed line is. */
 const lineLengthBytes = 4;
 const linesMax = segmentBytesMax / lineBytes;
@@ -166,12 +172,31 @@ export function encodeLines(
   for (const [line, plain] of lines.entries()) {
     const bytes = cipher === undefined ? plain : cipher.encrypt(plain, { number, epoch, line });
     const trailer = trailers.subarray(line * lineTrailerBytes, (line + 1) * lineTrailerBytes);
-    trailer.writeUInt32LE(line, 4);
-    writeU64(trailer, number, 8);
-    trailer.writeUInt32LE(crc32c(trailer.subarray(4), crc32c(bytes)), 0);
+    writeTrailer(trailer, bytes, { number, line });
     chunks.push(bytes, trailer);
   }
   return chunks;
+}
+
+/** The same for plain lines in a segment buffer, without a copy: the trailers are written into its gaps. */
+export function encodeLinesInPlace(memory: Buffer, dataBytes: number, number: number): Buffer {
+  const stored = memory.subarray(0, memoryBytesFor(dataBytes));
+  for (let line = 0, at = 0; at < stored.length; line++, at += storedLineBytes) {
+    const end = Math.min(at + storedLineBytes, stored.length) - lineTrailerBytes;
+    const trailer = stored.subarray(end, end + lineTrailerBytes);
+    writeTrailer(trailer, stored.subarray(at, end), { number, line });
+  }
+  return stored;
+}
+
+function writeTrailer(
+  trailer: Buffer,
+  bytes: Buffer,
+  { number, line }: { readonly number: number; readonly line: number },
+): void {
+  trailer.writeUInt32LE(line, 4);
+  writeU64(trailer, number, 8);
+  trailer.writeUInt32LE(crc32c(trailer.subarray(4), crc32c(bytes)), 0);
 }
 
 export interface LinePlace {

@@ -105,9 +105,9 @@ export class SegmentQueue implements BufferOwner {
     const { replicated } = this;
     this.stored = new StoredMark(this.nextNumber - segments.length - 1);
     for (const recovered of segments) {
-      const { segment, previous, data } = recovered;
+      const { segment, previous, memory } = recovered;
       const options = { previous, replicated, record: undefined, isPooled: false, recovered };
-      const pending = new Pending(segment, data, options);
+      const pending = new Pending(segment, memory, options);
       pending.isRefused = true;
       this.all.push(pending);
       this.sealed.push(pending);
@@ -169,6 +169,11 @@ export class SegmentQueue implements BufferOwner {
     return this.nextNumber - 1;
   }
 
+  /** Whether a write is being received into the open segment. */
+  get isReserved(): boolean {
+    return this.open?.onRevoked !== undefined;
+  }
+
   get timed(): boolean {
     return this.isTimed;
   }
@@ -188,6 +193,7 @@ export class SegmentQueue implements BufferOwner {
   withSpace(bytes: number, frees = false): Pending | undefined {
     const { context } = this.options;
     const { fileBytes } = context.logFiles;
+    this.open?.revoke();
     if (this.open?.fits(bytes, fileBytes) === true) return this.open;
     this.sealOpen();
     const isCrowded = this.all.length >= context.settings.volumeSegmentsMax;
@@ -211,7 +217,8 @@ export class SegmentQueue implements BufferOwner {
     const [length, most] =
       bytes === 0 ? [0, trimSegmentsMax] : [settings.segmentBytes, spareSegmentsMax];
     const taken = this.all.filter(
-      ({ isPooled, isRecovered, buffer }) => !isPooled && !isRecovered && buffer.length === length,
+      ({ isPooled, isRecovered, capacityBytes }) =>
+        !isPooled && !isRecovered && capacityBytes === length,
     );
     return taken.length < most ? kept.makeSpare(length) : undefined;
   }
@@ -261,6 +268,7 @@ export class SegmentQueue implements BufferOwner {
   private sealOpen(): void {
     const { open } = this;
     if (open === undefined) return;
+    open.revoke();
     this.open = undefined;
     const { state, context } = this.options;
     open.seal(context.settings.compressReclaimed);
@@ -404,6 +412,7 @@ export class SegmentQueue implements BufferOwner {
   end(failure: Failure): void {
     if (this.failure !== undefined) return;
     this.failure = failure;
+    this.open?.revoke();
     this.idleTimer?.cancel();
     this.options.context.buffers.leave(this);
     this.ending.abort(failure);

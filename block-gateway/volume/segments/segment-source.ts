@@ -2,7 +2,7 @@
 import type { Blobs } from '#cluster';
 import { giveBack, isFailure } from '#common';
 import type { LineCipher } from '../line-cipher.ts';
-import { lineBytes } from '../units.ts';
+import { lineBytes, storedLineBytes } from '../units.ts';
 import { corruptFormat } from '../words.ts';
 import { segmentBlobId } from './blob-names.ts';
 import {
@@ -11,7 +11,6 @@ import {
   placeOfLine,
   type SegmentHeader,
   segmentHeaderLength,
-  storedLineBytes,
 } from './segment-format.ts';
 
 const blobReadMax = 1024 * 1024;

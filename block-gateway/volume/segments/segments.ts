@@ -32,7 +32,7 @@ export interface Segment extends SegmentName {
   durable: boolean;
   /** Its data is only in memory and not being sent, so it may be overwritten in place. */
   absorbs: boolean;
-  /** The data in memory: always while the segment is not durable, and afterwards until somebody needs the buffer. */
+  /** The data in memory (`line-memory.ts`): always while the segment is not durable, and afterwards until somebody needs the buffer. */
   buffer: Buffer | undefined;
   /** Reads from the store that still need the blob. */
   readers: number;

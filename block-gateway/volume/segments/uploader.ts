@@ -6,9 +6,16 @@ import type { Release } from '#cluster';
 import { isFailure, reportFailure, reportSuccess, type Timer } from '#common';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import type { Pending } from '../pending.ts';
+import { bytesOf } from '../units.ts';
 import { busyPressure } from './buffers.ts';
+import { viewsOf } from './line-memory.ts';
 import { packLines } from './packing.ts';
-import { encodeLines, encodeSegmentHeader, lineEndsOf, linesOf } from './segment-format.ts';
+import {
+  encodeLines,
+  encodeLinesInPlace,
+  encodeSegmentHeader,
+  lineEndsOf,
+} from './segment-format.ts';
 import type { SegmentListener, SegmentQueue } from './segment-queue.ts';
 import { isDeviceFull } from './store-space.ts';
 
@@ -92,24 +99,15 @@ export class Uploader implements SegmentListener {
 
   private async upload(pending: Pending): Promise<void> {
     const { volumeId, epoch, context, queue } = this.options;
-    const { number, blobId } = pending.segment;
-    const data = pending.buffer.subarray(0, pending.usedBytes);
-    const { entries, previous, together, segment } = pending;
+    const { blobId } = pending.segment;
     const beganMs = context.clock.monotonicMs();
-    const lines = await packLines(linesOf(data), pending.coldLines, context.compress);
-    if (segment.packed) segment.lineEnds = lineEndsOf(lines);
-    const header = encodeSegmentHeader({
-      volumeId,
-      number,
-      epoch,
-      dataBytes: data.length,
-      previous,
-      together,
-      entries,
-      lineEnds: segment.lineEnds,
-    });
-    const chunks = [header, ...encodeLines(lines, { number, epoch }, segment.cipher)];
-    const lengthHint = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+    const plain = viewsOf(pending.buffer, 0, pending.usedBytes);
+    const lines = await packLines(plain, pending.coldLines, context.compress);
+    const savedBytes = pending.usedBytes - bytesOf(lines);
+    // A volume that ended meanwhile may have given the buffer to another, and trailers would be written into that one's data.
+    if (queue.failure !== undefined || pending.isDropped) return;
+    const chunks = this.encode(pending, lines);
+    const lengthHint = bytesOf(chunks);
     const fence = { scope: volumeId, epoch };
     for (let attempt = 0; queue.failure === undefined && !pending.isDropped; attempt++) {
       const frees = queue.mayUseReserve(pending);
@@ -121,8 +119,7 @@ export class Uploader implements SegmentListener {
         if (!frees) context.storeSpace.noteStored();
         reportSuccess(context.log, uploadOf(volumeId));
         this.uploadedBytes += lengthHint;
-        for (const line of lines) this.savedBytes -= line.length;
-        this.savedBytes += data.length;
+        this.savedBytes += savedBytes;
         if (queue.failure === undefined) this.restAfter(context.clock.monotonicMs() - beganMs);
         queue.noteStored(pending);
         this.onReady();
@@ -132,6 +129,19 @@ export class Uploader implements SegmentListener {
         if (!isLent || !isDeviceFull(error)) await this.rest(error, attempt, pending);
       }
     }
+  }
+
+  private encode(pending: Pending, lines: readonly Buffer[]): Buffer[] {
+    const { volumeId, epoch } = this.options;
+    const { entries, previous, together, segment, usedBytes: dataBytes } = pending;
+    const { number, cipher } = segment;
+    if (segment.packed) segment.lineEnds = lineEndsOf(lines);
+    const { lineEnds } = segment;
+    const fields = { volumeId, number, epoch, dataBytes, previous, together, entries, lineEnds };
+    const header = encodeSegmentHeader(fields);
+    if (dataBytes === 0 || cipher !== undefined || bytesOf(lines) < dataBytes)
+      return [header, ...encodeLines(lines, { number, epoch }, cipher)];
+    return [header, encodeLinesInPlace(pending.buffer, dataBytes, number)];
   }
 
   private async rest(error: unknown, attempt: number, pending: Pending): Promise<void> {

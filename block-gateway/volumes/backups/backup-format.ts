@@ -7,13 +7,8 @@ import { Fields, headFailure, parseObject } from '../../volume/fields.ts';
 import { decodeEncryption, type HeadEncryption } from '../../volume/head/head.ts';
 import type { LineCipher } from '../../volume/line-cipher.ts';
 import { EntryList, entriesMax, entryBytes } from '../../volume/map/entries.ts';
-import {
-  encodeLines,
-  linesOf,
-  lineTrailerBytes,
-  openLine,
-} from '../../volume/segments/segment-format.ts';
-import { lineBytes, sectorBytes } from '../../volume/units.ts';
+import { encodeLines, linesOf, openLine } from '../../volume/segments/segment-format.ts';
+import { lineBytes, lineTrailerBytes, sectorBytes } from '../../volume/units.ts';
 import {
   corruptFormat,
   headerCrc,

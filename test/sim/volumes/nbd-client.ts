@@ -154,7 +154,10 @@ export class NbdDisk {
   private sendRequest(cookie: number, request: Request): void {
     const header = this.encode(request.type, request, request.flags, cookie);
     const { payload } = request;
-    this.send(payload === undefined ? header : Buffer.concat([header, payload]));
+    // Every other payload arrives in two pieces, so that other work falls between them.
+    const cut = cookie % 2 === 0 ? (payload?.length ?? 0) >> 1 : undefined;
+    this.send(payload === undefined ? header : Buffer.concat([header, payload.subarray(0, cut)]));
+    if (payload !== undefined && cut !== undefined) this.send(payload.subarray(cut));
   }
 
   private encode(

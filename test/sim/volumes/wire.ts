@@ -112,10 +112,6 @@ export class MemoryNet implements Net {
     far.join(near);
     this.ends.add(near);
     near.once('close', () => this.ends.delete(near));
-    // The server replaces its listener by a receive buffer of the system's socket. There is none below this one, so it goes on listening.
-    far.on('removeListener', (event, listener) => {
-      if (event === 'data') far.on('data', listener);
-    });
     this.own.run(() => server.emit('connection', far));
     return near;
   }

@@ -1,0 +1,64 @@
+/**
+ * A segment buffer has the layout of the blob: each line is followed by space for its trailer, so the buffer is uploaded as it is.
+ * Offsets and lengths here count data only.
+ */
+import { lineBytes, lineTrailerBytes, storedLineBytes } from '../units.ts';
+
+/** `length` bytes of `buffer`, from `at` on. */
+export interface Span {
+  readonly buffer: Buffer;
+  readonly at: number;
+  readonly length: number;
+}
+
+export function memoryBytesFor(dataBytes: number): number {
+  return dataBytes + Math.ceil(dataBytes / lineBytes) * lineTrailerBytes;
+}
+
+export function capacityOf({ length }: Buffer): number {
+  return length - Math.ceil(length / storedLineBytes) * lineTrailerBytes;
+}
+
+/** The memory of the data [from, until), one view for each line that it touches. */
+export function viewsOf(memory: Buffer, from: number, until: number): Buffer[] {
+  const views: Buffer[] = [];
+  for (let offset = from; offset < until; ) {
+    const count = Math.min(restOfLine(offset), until - offset);
+    const position = positionOf(offset);
+    views.push(memory.subarray(position, position + count));
+    offset += count;
+  }
+  return views;
+}
+
+export function copyToLines(memory: Buffer, offset: number, { buffer, at, length }: Span): void {
+  for (let done = 0; done < length; ) {
+    const count = Math.min(restOfLine(offset + done), length - done);
+    buffer.copy(memory, positionOf(offset + done), at + done, at + done + count);
+    done += count;
+  }
+}
+
+export function copyFromLines(memory: Buffer, offset: number, { buffer, at, length }: Span): void {
+  for (let done = 0; done < length; ) {
+    const count = Math.min(restOfLine(offset + done), length - done);
+    const position = positionOf(offset + done);
+    memory.copy(buffer, at + done, position, position + count);
+    done += count;
+  }
+}
+
+/** A new segment buffer that holds exactly this data. */
+export function linesFrom(data: Buffer): Buffer {
+  const memory = Buffer.alloc(memoryBytesFor(data.length));
+  copyToLines(memory, 0, { buffer: data, at: 0, length: data.length });
+  return memory;
+}
+
+function positionOf(offset: number): number {
+  return offset + Math.floor(offset / lineBytes) * lineTrailerBytes;
+}
+
+function restOfLine(offset: number): number {
+  return lineBytes - (offset % lineBytes);
+}
