@@ -38,6 +38,8 @@ export interface ObjectContext {
   readonly encryption: ObjectEncryption;
   /** Random: tells what this process began from what another did. */
   readonly processId: string;
+  /** The same for all workers of the process, for what they do under `locks`. */
+  readonly sharedProcessId: () => Promise<string>;
   readonly sole: SoleCoordinator;
   readonly fences: ContainerFences;
   readonly epochs: EpochSupport;

@@ -154,10 +154,13 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     spareBodyMemory: new Shares(settings.spareBodyBytes),
     encryption,
     processId: randomHex(options.random, 8),
+    sharedProcessId: async () =>
+      (await threads?.call<string>(0, 'process ID', [])) ?? context.processId,
     fences,
     epochs,
     invalidations,
   };
+  threads?.offer('process ID', () => context.processId);
   const containers = createContainers(context);
   const replication = new LazyReplication(context, given.feed);
   const local: Omit<ObjectService, 'imports'> = {

@@ -45,7 +45,7 @@ export async function completeUpload(
 ): Promise<PutOutcome> {
   const repeated = await findCompleted(context, request);
   if (repeated !== undefined) return repeated;
-  const mine = { by: context.processId, atUs: context.clock.nowUs() };
+  const mine = { by: await context.sharedProcessId(), atUs: context.clock.nowUs() };
   const allow = whileClaimed(context, request);
   const { upload, state: before } = await claim(context, request, mine);
   let isSent = false;
@@ -62,7 +62,7 @@ export async function completeUpload(
     outcome = await writeRow(context, { ...request, allow, isRepeat }, row, Buffer.alloc(0));
   } catch (error) {
     // What an earlier attempt left uncertain, this one does not settle.
-    if (before === 'open' && (!isSent || isRefusal(error))) await reopen(context, request);
+    if (before === 'open' && (!isSent || isRefusal(error))) await reopen(context, request, mine);
     throw error;
   }
   const used = new Set(chosen.map(({ part }) => part.number));
@@ -147,29 +147,29 @@ async function claim(context: ObjectContext, ref: UploadRef, mine: Claim): Promi
   await context.tables.update(uploadRef(ref.container, ref.name, ref.uploadId), (present) => {
     if (present === undefined) throw uploadMissing(ref);
     before = decodeUpload(present);
-    if (isClaimed(context, before)) throw completing(ref);
+    if (isClaimed(context, before, mine.by)) throw completing(ref);
     return encodeUpload({ ...before, state: 'completing', claim: mine });
   });
   return before;
 }
 
 /** Another process completes it, as far as anybody knows. */
-function isClaimed(context: ObjectContext, { state, claim }: UploadRow): boolean {
-  if (state !== 'completing' || claim === undefined || claim.by === context.processId) return false;
+function isClaimed(context: ObjectContext, { state, claim }: UploadRow, self: string): boolean {
+  if (state !== 'completing' || claim === undefined || claim.by === self) return false;
   return claim.atUs + claimLifeUs > context.clock.nowUs();
 }
 
-async function reopen(context: ObjectContext, ref: UploadRef): Promise<void> {
+async function reopen(context: ObjectContext, ref: UploadRef, mine: Claim): Promise<void> {
   await context.tables.update(uploadRef(ref.container, ref.name, ref.uploadId), (present) => {
     if (present === undefined) throw uploadMissing(ref);
     const { upload, claim } = decodeUpload(present);
-    return claim?.by === context.processId ? encodeUpload({ upload, state: 'open' }) : 'keep';
+    return claim?.by === mine.by ? encodeUpload({ upload, state: 'open' }) : 'keep';
   });
 }
 
 export async function abortUpload(context: ObjectContext, ref: UploadRef): Promise<void> {
   const seen = await getUpload(context, ref);
-  const isBusy = isClaimed(context, seen);
+  const isBusy = isClaimed(context, seen, await context.sharedProcessId());
   if (seen.state === 'completing') {
     if (!isBusy) await writeAgain(context.tables, objectRef(ref.container, ref.name));
     if ((await findCompleted(context, ref)) !== undefined) throw uploadMissing(ref);

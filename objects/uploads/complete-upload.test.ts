@@ -1,0 +1,45 @@
+import { Buffer } from 'node:buffer';
+import { expect, test } from 'vitest';
+import type { Tables } from '#cluster';
+import {
+  defaultsOf,
+  Failure,
+  memoryThreads,
+  seededRandom,
+  silentLogger,
+  VirtualClock,
+} from '#common';
+import { createObjectService, type ObjectWorkers } from '../create-service.ts';
+import { objectTable } from '../rows/tables.ts';
+import { objectSettings } from '../settings.ts';
+import { createMemoryCluster } from '../testing/memory-cluster.ts';
+
+test('another worker repeats a failed completion at once, and another process waits', async () => {
+  const { tables, blobs } = createMemoryCluster(seededRandom(3));
+  const parts = { blobs, clock: new VirtualClock(), log: silentLogger };
+  const start = (seed: number, tables: Tables, workers?: ObjectWorkers) => {
+    const own = { tables, workers, random: seededRandom(seed) };
+    return createObjectService({ ...parts, ...own, settings: defaultsOf(objectSettings) });
+  };
+  const failing: Tables = {
+    ...tables,
+    update: async (ref, ...rest) => {
+      if (ref.table === objectTable) throw new Failure('unreachable', 'no-quorum', 'No quorum');
+      return await tables.update(ref, ...rest);
+    },
+  };
+  const blobHolds = new Int32Array(16);
+  const [first = expect.unreachable(), second = expect.unreachable()] = memoryThreads(2).map(
+    (threads) => start(threads.self, threads.self === 0 ? failing : tables, { threads, blobHolds }),
+  );
+  const { container } = await first.containers.create({ account: 'a', name: 'box' });
+  const { uploadId } = await first.uploads.create({ container, name: 'k' }, {});
+  const ref = { container, name: 'k', uploadId };
+  const { etag } = await first.uploads.putPart({ ...ref, number: 1, body: Buffer.alloc(100) });
+  const request = { ...ref, parts: [{ number: 1, etag }] };
+  await expect(first.uploads.complete(request)).rejects.toMatchObject({ code: 'no-quorum' });
+  const elsewhere = start(9, tables).uploads.complete(request);
+  await expect(elsewhere).rejects.toMatchObject({ code: 'upload-completing' });
+  await second.uploads.complete(request);
+  expect(await second.containers.usage(container)).toMatchObject({ objects: 1, bytes: 100 });
+});
