@@ -5,6 +5,7 @@ import { gatewayBugs } from './gateways/known-bugs.ts';
 import { leaseBugs } from './leases/known-bugs.ts';
 import { memberBugs } from './members/known-bugs.ts';
 import { regionBugs } from './regions/region-bugs.ts';
+import { workerBugs } from './worker-bugs.ts';
 
 interface Edit {
   readonly file: string;
@@ -24,6 +25,8 @@ export interface Bug extends Edit {
     | 'objects'
     | 'volumes'
     | 'gateways';
+  /** Of every process, where seeds with one would be wasted. */
+  readonly workers?: number;
   /** What has to be wrong besides. */
   readonly also?: readonly Edit[];
 }
@@ -34,6 +37,7 @@ export const bugs: readonly Bug[] = [
   ...gatewayBugs,
   ...leaseBugs,
   ...memberBugs,
+  ...workerBugs,
   {
     name: 'skipped sync of the log',
     file: 'storage-node/log/tail-writer.ts',

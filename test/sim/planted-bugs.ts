@@ -58,6 +58,7 @@ async function search(bug: Bug, minutes: string): Promise<Outcome> {
     const length = ['--seeds', '100000', '--days', days[only], '--processor-minutes', minutes];
     const run = join(folder, 'test/sim/run.ts');
     const args = ['--disable-warning=ExperimentalWarning', run, '--only', only, ...length];
+    if (bug.workers !== undefined) args.push('--workers', `${bug.workers}`);
     const output = await new Promise<string>((resolve) =>
       execFile(process.execPath, args, { maxBuffer: 64 * 1024 * 1024 }, (_error, stdout, stderr) =>
         resolve(`${stdout}${stderr}`),

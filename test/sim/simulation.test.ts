@@ -22,13 +22,16 @@ test.each(seeds.slice(0, 2))('no write depends on one machine or region, seed %i
   expect(report.operations).toBeGreaterThan(50);
 });
 
-test('the same seed gives the same trace, another one another', async () => {
-  const short = { days: 0.05 };
-  const [one, again, other] = [
-    await simulate({ seed: 1, ...short }),
-    await simulate({ seed: 1, ...short }),
-    await simulate({ seed: 2, ...short }),
-  ];
-  expect(again).toEqual(one);
-  expect(other.trace).not.toBe(one.trace);
-});
+test.each([1, 4])(
+  'the same seed gives the same trace, another one another, %i workers',
+  async (workers) => {
+    const short = { days: 0.05, workers };
+    const [one, again, other] = [
+      await simulate({ seed: 1, ...short }),
+      await simulate({ seed: 1, ...short }),
+      await simulate({ seed: 2, ...short }),
+    ];
+    expect(again).toEqual(one);
+    expect(other.trace).not.toBe(one.trace);
+  },
+);

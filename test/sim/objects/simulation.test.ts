@@ -1,10 +1,11 @@
-/** The object service under every kind of fault, a seed of it; `./pileus sim --only objects` runs as many as one likes. */
+/** The object service under every kind of fault, a seed with one worker and one with four; `./pileus sim --only objects` runs as many as one likes. */
 import { expect, test } from 'vitest';
 import { simulateObjects } from './simulation.ts';
 
-const seed = Number(process.env.PILEUS_TEST_SEED ?? 1);
+const fixed = process.env.PILEUS_TEST_SEED;
+const seeds = fixed === undefined ? [1, 5] : [Number(fixed)];
 
-test(`objects and versions keep every promise, seed ${seed}`, async () => {
+test.each(seeds)('objects and versions keep every promise, seed %i', async (seed) => {
   const report = await simulateObjects({ seed, days: 0.02 });
   expect(report.violations).toEqual([]);
   expect(report.operations).toBeGreaterThan(50);

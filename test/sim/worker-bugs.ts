@@ -1,0 +1,33 @@
+/** Planted bugs in the division of a device and of an API node among workers. */
+import type { Bug } from './known-bugs.ts';
+
+export const workerBugs: readonly Bug[] = [
+  {
+    name: 'workers: a slice is written without being recorded',
+    file: 'storage-node/slices/sliced-device.ts',
+    from: '    await record(slice);\n',
+    to: '',
+  },
+  {
+    name: 'workers: a lost store answers readers before it is refilled',
+    workers: 4,
+    file: 'storage-node/slices/open-slices.ts',
+    from: 'await this.openStore(store, hasPeers);',
+    to: 'await this.openStore(store, false);',
+  },
+  {
+    name: 'workers: a fence is raised in the first store only',
+    workers: 4,
+    file: 'storage-node/slices/sliced-device.ts',
+    from: 'await all((one) => one.raiseFence(fence));',
+    to: '[await first.raiseFence(fence)];',
+    only: 'objects',
+  },
+  {
+    name: "workers: a device's digests are those of its first store",
+    workers: 4,
+    file: 'storage-node/slices/survey-stores.ts',
+    from: '(await all()).reduce(addDigests)',
+    to: '(await all()).reduce((first) => first)',
+  },
+];
