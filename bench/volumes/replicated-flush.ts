@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { serverRoots, watchMachine } from '../processes.ts';
+import { memberPids, pileus, startMembers, stopMembers } from '../scale/local-members.ts';
 
 const help = `node bench/volumes/replicated-flush.ts [--rounds 5] [--writes 5000] [--port-base 18000] [--rbd POOL/IMAGE --ceph-pids DIR]
 
@@ -39,23 +40,10 @@ interface Contender {
 
 const run = promisify(execFile);
 const ratioMax = 0.5;
-const pileus = async (data: string, ...args: string[]) =>
-  (await run(join(import.meta.dirname, '../../pileus'), [...args, '--data', data])).stdout;
 
 async function startPileus(folders: readonly [string, ...string[]]): Promise<Contender> {
-  const [first, ...others] = folders;
-  const place = (at: number) => [
-    '--host',
-    '127.0.0.1',
-    '--port-base',
-    String(Number(values['port-base']) + 100 * at),
-  ];
-  fs.mkdirSync(first);
-  fs.writeFileSync(join(first, 'settings.yaml'), 'cloud: { partPower: 6 }\n');
-  const printed = await pileus(first, 'up', '--only', 'storage', ...place(0));
-  const token = / join (pileus-\S+)/.exec(printed)?.[1] ?? '';
-  for (const [at, data] of others.entries())
-    await pileus(data, 'join', token, '--name', `m${at + 2}`, ...place(at + 1));
+  const [first] = folders;
+  await startMembers(folders, Number(values['port-base']));
   const volume = [
     '--name',
     'bench',
@@ -67,7 +55,7 @@ async function startPileus(folders: readonly [string, ...string[]]): Promise<Con
     '--json',
   ];
   const { nbd } = JSON.parse(await pileus(first, 'volume', 'create', ...volume));
-  const pids = folders.flatMap((data) => serverRoots({ pid_folder: join(data, 'run') }));
+  const pids = memberPids(folders);
   return { name: 'Pileus', fio: ['--ioengine=nbd', `--uri=${nbd}`], pids, costs: [] };
 }
 
@@ -133,7 +121,7 @@ else {
   try {
     await compare([await startPileus(folders), ...ceph]);
   } finally {
-    for (const data of folders) if (fs.existsSync(data)) await pileus(data, 'down');
+    await stopMembers(folders);
     fs.rmSync(root, { recursive: true, force: true });
   }
 }

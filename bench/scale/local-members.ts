@@ -1,0 +1,39 @@
+/** Members of one cloud on this machine, each with its own folder and ports. They reach each other as machines do, over TCP with TLS. */
+import { execFile } from 'node:child_process';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { serverRoots } from '../processes.ts';
+
+const run = promisify(execFile);
+const launcher = join(import.meta.dirname, '../../pileus');
+const portsEach = 100;
+
+export const pileus = async (data: string, ...args: string[]): Promise<string> =>
+  (await run(launcher, [...args, '--data', data])).stdout;
+
+/** Resolves when the ring has spread the replicas over all of them. */
+export async function startMembers(
+  [first, ...others]: readonly [string, ...string[]],
+  portBase: number,
+): Promise<void> {
+  const place = (at: number) => [
+    '--host',
+    '127.0.0.1',
+    '--port-base',
+    `${portBase + portsEach * at}`,
+  ];
+  fs.mkdirSync(first);
+  fs.writeFileSync(join(first, 'settings.yaml'), 'cloud: { partPower: 6 }\n');
+  const printed = await pileus(first, 'up', '--only', 'storage', ...place(0));
+  const token = / join (pileus-\S+)/.exec(printed)?.[1] ?? '';
+  for (const [at, data] of others.entries())
+    await pileus(data, 'join', token, '--name', `m${at + 2}`, ...place(at + 1));
+}
+
+export const memberPids = (folders: readonly string[]): number[] =>
+  folders.flatMap((data) => serverRoots({ pid_folder: join(data, 'run') }));
+
+export async function stopMembers(folders: readonly string[]): Promise<void> {
+  for (const data of folders) if (fs.existsSync(data)) await pileus(data, 'down');
+}
