@@ -7,7 +7,7 @@ export const wireSettings = declareSettings({
     default: 'auto',
     choices: ['auto', 'framed', 'grpc'],
     about:
-      'Protocol between nodes. `auto` uses gRPC for rows and control calls and a framed connection for blobs, and works with nodes of any setting. `framed` and `grpc` use only that transport.',
+      'Protocol between nodes. `auto` uses gRPC for listings and control calls, a framed connection for blobs, and either for rows. It works with nodes of any setting. `framed` and `grpc` use only that transport.',
   },
   connectionsMax: {
     type: 'integer',
@@ -74,7 +74,8 @@ export const wireSettings = declareSettings({
     default: 8_388_608,
     min: 0,
     max: 1_073_741_824,
-    about: "Size of each connection's buffer pool for received blobs.",
+    about:
+      "Size of each connection's buffer pool for blobs and rows that are read from another node.",
   },
   keepaliveMs: {
     type: 'integer',
