@@ -224,8 +224,7 @@ export class Faults {
     this.parts.note(`one after another: ${first?.map(({ name }) => name)}, ${swapped.name}, …`);
     for (const machine of first ?? []) machine.powerOff();
     await time.sleep(forMs);
-    swapped.powerOff();
-    swapped.replaceDisk();
+    await this.loseDiskOrStore(swapped);
     const isOff = this.parts.random.below(2) === 0;
     if (isOff) for (const machine of third ?? []) machine.powerOff();
     else this.ending.push(this.storm(forMs));
@@ -254,11 +253,15 @@ export class Faults {
 
   private async replace(machine: Machine, forMs: number): Promise<void> {
     if (!this.mayForget(machine)) return;
+    await this.loseDiskOrStore(machine);
+    await this.parts.time.sleep(forMs);
+    await machine.start();
+  }
+
+  private async loseDiskOrStore(machine: Machine): Promise<void> {
     machine.powerOff();
     const lost = this.parts.random.below(2) === 0 ? await machine.loseStore() : undefined;
     if (lost === undefined) machine.replaceDisk();
     this.parts.note(`${machine.name} loses ${lost ?? 'its disk'}`);
-    await this.parts.time.sleep(forMs);
-    await machine.start();
   }
 }
