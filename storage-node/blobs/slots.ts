@@ -40,6 +40,8 @@ export class Slots {
   private readonly folders = new Set<string>();
   private nextSlot: number;
   private making: Promise<void> | undefined;
+  /** Of files beyond `openMax`. No request waits for them; `close` does, and reports their failure. */
+  private closing: Promise<unknown> = Promise.resolve();
   private closed = false;
   freeBytes = 0;
 
@@ -141,7 +143,7 @@ export class Slots {
       // It is written to next, so it stays open, as far as there may be open ones.
       const opening = Promise.resolve(file);
       this.opened.set(slot, { slot, opening, pins: 0, onIdle: undefined });
-      await this.trim();
+      this.trim();
     } catch (error) {
       // Made before a crash and named by nothing since.
       if (!isFailure(error, 'conflict')) throw error;
@@ -211,25 +213,27 @@ export class Slots {
     const { onIdle } = open;
     open.onIdle = undefined;
     if (onIdle !== undefined) await onIdle();
-    if (this.opened.size > this.options.openMax) await this.trim();
+    this.trim();
   }
 
-  private async trim(): Promise<void> {
+  private trim(): void {
     for (const [slot, open] of this.opened) {
       if (this.opened.size <= this.options.openMax) return;
       if (open.pins > 0) continue;
       this.opened.delete(slot);
-      await (await open.opening).close();
+      const closing = open.opening.then((file) => file.close());
+      this.closing = Promise.all([this.closing, closing]).then(() => {});
+      this.closing.catch(() => {});
     }
   }
 
   private folderOf(slot: number): string {
     const number = Math.floor(slot / slotsPerFolder);
-    return joinPath(this.options.folder, String(number).padStart(6, '0'));
+    return `${this.options.folder}/${String(number).padStart(6, '0')}`;
   }
 
   pathOf(slot: number): string {
-    return joinPath(this.folderOf(slot), `${String(slot).padStart(10, '0')}.blob`);
+    return `${this.folderOf(slot)}/${String(slot).padStart(10, '0')}.blob`;
   }
 
   async close(): Promise<void> {
@@ -237,6 +241,7 @@ export class Slots {
     await this.making?.catch(() => {});
     for (const open of this.opened.values()) await (await open.opening).close();
     this.opened.clear();
+    await this.closing;
   }
 }
 

@@ -453,9 +453,10 @@ export class DiskDevice implements DeviceStore {
       await last();
     } finally {
       // Without a checkpoint the next start only takes longer; but nothing may stay open.
-      await slots.close();
-      await log.close();
-      await index.close();
+      await slots.close().finally(async () => {
+        await log.close();
+        await index.close();
+      });
     }
   }
 }
