@@ -28,6 +28,8 @@ export class WriteGroup {
   private first = Number.POSITIVE_INFINITY;
   private last = 0;
   private sinceMs = 0;
+  /** No segment has begun since the last freeze. A guest that flushes often is then spared a look-up in the map for each write. */
+  private isFrozen = true;
 
   constructor(state: VolumeState, clock: EngineContext['clock']) {
     this.state = state;
@@ -46,6 +48,12 @@ export class WriteGroup {
     return number >= this.first && number <= this.last;
   }
 
+  /** The data of this new segment may be overwritten in place. */
+  admit(segment: Segment): void {
+    segment.absorbs = true;
+    this.isFrozen = false;
+  }
+
   /** Nothing of these is changed in its place any more. */
   freeze(unstored: readonly Pending[]): void {
     for (const pending of unstored) {
@@ -55,10 +63,12 @@ export class WriteGroup {
     }
     this.first = Number.POSITIVE_INFINITY;
     this.last = 0;
+    this.isFrozen = true;
   }
 
   /** The first segment that has part of the range; undefined when some of it may not be overwritten. */
   oldestOf(start: number, sectors: number): number | undefined {
+    if (this.isFrozen && sectors > 0) return undefined;
     let oldest = Number.POSITIVE_INFINITY;
     for (let done = 0; done < sectors; done += this.found.sectors) {
       const segment = this.segmentAt(start + done);

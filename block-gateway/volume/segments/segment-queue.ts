@@ -233,7 +233,7 @@ export class SegmentQueue implements BufferOwner {
     const record = context.kept.recordOf(buffer);
     record?.begin({ volume, number, epoch, previous });
     segment.buffer = buffer;
-    segment.absorbs = !this.isTimed;
+    if (!this.isTimed) this.group.admit(segment);
     const open = new Pending(segment, buffer, { previous, replicated, record, isPooled });
     this.open = open;
     this.all.push(open);
