@@ -51,11 +51,12 @@ export class VolumeBench {
   }
 
   async run(workload: VolumeWorkload, roundNumber: number): Promise<Row> {
+    const isFresh = this.#filledBytes < workload.spanBytes;
     await this.#prepare(workload);
     // fio counts nothing of its ramp; the watch would, so the warm-up is a run of its own.
     if (workload.warmUpS > 0) await this.#timed(workload, workload.warmUpS);
     const settling = { place: this.#target.server, settleS: this.#settleS };
-    await settle(settling);
+    if (isFresh || workload.warmUpS > 0) await settle(settling);
     const startedAt = new Date();
     const { result: job, machine } = await watchLoad(settling, () =>
       this.#timed(workload, workload.durationS),
