@@ -22,6 +22,7 @@ export * from './log.ts';
 export { Md5 } from './md5/md5.ts';
 export { AlignedPool, alignedPool, isAligned } from './memory/aligned-pool.ts';
 export * from './memory/read-into.ts';
+export * from './memory/read-now.ts';
 export * from './memory-disk.ts';
 export * from './memory-kept.ts';
 export * from './metrics.ts';

@@ -5,11 +5,10 @@
  * Long payloads bypass that buffer. Node reads only their beginning, and the rest is read in the same turn by `readv`. Node's own reads
  * cannot do this: they take one target, and keep it until bytes arrive, whereas a segment buffer has gaps and can be revoked between turns.
  */
-import { readvSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
-import { Failure, readInto, systemCodeOf } from '#common';
+import { canReadNow, Failure, readInto, readNow } from '#common';
 import type { NbdClient } from './exports.ts';
 import { type NbdTls, pskHint } from './tls.ts';
 
@@ -119,7 +118,7 @@ export class Link {
     if (this.socket !== this.accepted || this.over) return;
     const { accepted } = this;
     if (!(accepted instanceof Socket) || accepted instanceof TLSSocket) return;
-    if (descriptorOf(accepted) < 0) return;
+    if (!canReadNow(accepted)) return;
     accepted.off('data', this.hear);
     accepted.setNoDelay(true);
     const buffer = Buffer.allocUnsafeSlow(receiveBytes);
@@ -157,26 +156,6 @@ export class Link {
       this.accepted.destroy();
       this.events.ended();
     });
-  }
-}
-
-/** Negative once the socket is destroyed, and on systems without descriptors. */
-function descriptorOf(socket: Socket): number {
-  const handle: { readonly fd?: number } | null | undefined = Reflect.get(socket, '_handle');
-  return handle?.fd ?? -1;
-}
-
-/** Never waits. Node's next read finds the end of the stream. */
-function readNow(socket: Socket, targets: readonly Buffer[]): number {
-  const descriptor = descriptorOf(socket);
-  if (descriptor < 0) return 0;
-  try {
-    return readvSync(descriptor, targets);
-  } catch (error) {
-    const code = systemCodeOf(error);
-    if (code === undefined || !(error instanceof Error)) throw error;
-    if (code !== 'EAGAIN') socket.destroy(error);
-    return 0;
   }
 }
 
