@@ -3,7 +3,7 @@
  * several turns, so its latency depends on their length.
  *
  * The slice grows with the time that other work took since the last one, so that the loops keep a share of a busy thread. They run in order of arrival:
- * loops that took turns would all end together, and their clients would return in a burst.
+ * loops that took turns would all end late, and hold their items until then.
  */
 import type { Clock } from '../clock.ts';
 
