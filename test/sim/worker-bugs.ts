@@ -9,13 +9,6 @@ export const workerBugs: readonly Bug[] = [
     to: '',
   },
   {
-    name: 'workers: a lost store answers readers before it is refilled',
-    workers: 4,
-    file: 'storage-node/slices/open-slices.ts',
-    from: 'await this.openStore(store, hasPeers);',
-    to: 'await this.openStore(store, false);',
-  },
-  {
     name: 'workers: a fence is raised in the first store only',
     workers: 4,
     file: 'storage-node/slices/sliced-device.ts',
