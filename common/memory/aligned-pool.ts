@@ -6,7 +6,6 @@
  * pieces are never returned is garbage-collected and stops counting against the limit.
  */
 import { Buffer } from 'node:buffer';
-import { markAsUntransferable } from 'node:worker_threads';
 import { type Lender, lendFor } from '../lent-buffers.ts';
 import { type IdleCache, shrinkWhenIdle } from '../work/idle-caches.ts';
 import {
@@ -132,7 +131,7 @@ export class AlignedPool implements IdleCache {
     const region = this.allocate(bytes, pieceBytes >= hugePieceBytesMin);
     if (region === undefined) return undefined;
     this.allocatedBytes += bytes;
-    markAsUntransferable(region.buffer);
+    // It is not marked as untransferable: Node.js aborts when a thread ends with such an external buffer.
     markAligned(region.buffer);
     this.collected.register(region.buffer, bytes, region);
     return { region, pieceBytes, lentCount: 0, isRetired: false };
