@@ -5,11 +5,11 @@
  *  1. Every `lookMs` it looks at the processor time used since the last look.
  *  2. Each quiet look shrinks the caches and buffer pools, if the process is one that does so.
  *  3. Two quiet looks after a busy one the heap is collected, once: 289 → 205 MB in 0.2 s of processor time, which nobody waits for then.
- *     Caches that empty later cause further collections, at doubling intervals.
+ *     Caches that empty later, and garbage of idle work, cause further collections, at doubling intervals.
  *  4. By the next quiet look V8's threads have freed the buffers, and what the C library's heap has free goes back to the system.
  */
 import { flushCompileCache } from 'node:module';
-import { setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { alignedPool, type Clock, returnFreeMemory, shrinkCaches, type Timer } from '#common';
 
@@ -24,7 +24,7 @@ export interface IdleMemoryParts {
   readonly clock: Clock;
   /** Milliseconds of processor time this process has used. */
   cpuMs(): number;
-  /** Returns the bytes that caches have dropped. */
+  /** Returns the bytes that have become garbage since the last call, such as those that caches drop. */
   shrink(): number;
   collect(): void;
   returnFree(): void;
@@ -90,13 +90,19 @@ export interface IdleMemoryOptions {
 
 export function watchIdleMemory(clock: Clock, options: IdleMemoryOptions = {}): IdleMemory {
   const { shrinksCaches = false } = options;
+  let oldBytes = oldSpaceBytes();
+  const grownBytes = () => {
+    const before = oldBytes;
+    oldBytes = oldSpaceBytes();
+    return Math.max(0, oldBytes - before);
+  };
   return new IdleMemory({
     clock,
     cpuMs: () => {
       const { user, system } = process.cpuUsage();
       return (user + system) / 1000;
     },
-    shrink: () => (shrinksCaches ? shrinkCaches() : alignedPool.shrink()),
+    shrink: () => grownBytes() + (shrinksCaches ? shrinkCaches() : alignedPool.shrink()),
     collect: () => {
       // Otherwise Node.js keeps the compile cache in memory until the process ends.
       flushCompileCache();
@@ -106,6 +112,10 @@ export function watchIdleMemory(clock: Clock, options: IdleMemoryOptions = {}): 
     returnFree: returnFreeMemory,
   });
 }
+
+const oldSpaceBytes = (): number =>
+  getHeapSpaceStatistics().find(({ space_name }) => space_name === 'old_space')?.space_used_size ??
+  0;
 
 let gc: NodeJS.GCFunction | undefined;
 

@@ -22,6 +22,8 @@ export const dataPlaneFlags = ['--min-semi-space-size=16', '--max-semi-space-siz
 if (isKnownV8) dataPlaneFlags.push('--external-memory-accounted-in-global-limit');
 /** Writes outlive a scavenge, after which V8 would allocate every request in the old generation (decision 39). */
 if (isKnownV8) dataPlaneFlags.push('--no-allocation-site-pretenuring');
+/** After an idle moment V8 lets the heap grow by a tenth, so each few MiB of pooled memory would bring on a mark (decision 25). */
+if (isKnownV8) dataPlaneFlags.push('--heap-growing-percent=150');
 /** V8's four helper threads would collect and compile for all workers. 0 sizes their pool by the cores. */
 if (availableParallelism() > 8) dataPlaneFlags.push('--v8-pool-size=0');
 
