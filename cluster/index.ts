@@ -26,4 +26,4 @@ export { type RingLike, ringPlacement, stayingPrimaries } from './ring-placement
 export { InterruptedWrite, isRowFenced } from './rows/row-fences.ts';
 export * from './settings.ts';
 export * from './tables.ts';
-export { ownedTables } from './threads/owned-tables.ts';
+export { ownedTables, ownerLagMs } from './threads/owned-tables.ts';

@@ -1,6 +1,6 @@
 /** Puts the object service together. */
 
-import type { Blobs, Tables } from '#cluster';
+import { type Blobs, ownerLagMs, type Tables } from '#cluster';
 import {
   type Clock,
   KeyedLocks,
@@ -131,6 +131,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
   const cache = new ContainerCache(options.clock, fences, {
     lifeMs: settings.containerCacheMs,
     max: settings.containerCacheMax,
+    lagMs: threads === undefined ? 0 : ownerLagMs,
   });
   const secret = options.secret ?? options.random.bytes(32);
   const keys = new KeyStore({ ...options, secret });

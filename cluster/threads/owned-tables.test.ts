@@ -25,7 +25,7 @@ function writeUnderLease(delayMs: number) {
 
 test.each([
   [1, 1],
-  [100, 2],
+  [300, 2],
 ])('a write that takes %i ms to reach its owner is allowed %i times', async (delayMs, times) => {
   const { written, askedMs, read } = writeUnderLease(delayMs);
   const { version } = await written;

@@ -36,8 +36,10 @@ type Written =
 
 class AskAgain extends Error {}
 
-/** So long the owner relies on the caller's `allow`, which may check a lease. Those who wait for a lease add twice as much. */
-const allowedForUs = 50_000;
+/** A lease that `allow` checks must end so much earlier, because a busy owner takes its version later. */
+export const ownerLagMs = 200;
+/** So long the owner relies on the caller's `allow`. Those who wait for a lease add 100 ms to it. */
+const allowedForUs = (ownerLagMs + 50) * 1000;
 
 export function ownedTables(
   local: Tables,

@@ -31,6 +31,8 @@ export class ContainerCache {
   private readonly fences: ContainerFences;
   private readonly lifeMs: number;
   private readonly max: number;
+  /** Every row counts as so much older than it is. */
+  private readonly lagMs: number;
   private readonly entries = new Map<string, CachedContainer>();
   private readonly writers = new Map<string, Writers>();
   /** Ids of containers that this process deleted lately: a body may have been under way since before. */
@@ -43,12 +45,13 @@ export class ContainerCache {
   constructor(
     clock: Clock,
     fences: ContainerFences,
-    options: { readonly lifeMs: number; readonly max: number },
+    options: { readonly lifeMs: number; readonly max: number; readonly lagMs?: number },
   ) {
     this.clock = clock;
     this.fences = fences;
     this.lifeMs = options.lifeMs;
     this.max = options.max;
+    this.lagMs = options.lagMs ?? 0;
   }
 
   find(account: string, name: string): Container | undefined {
@@ -70,7 +73,11 @@ export class ContainerCache {
 
   /** Called before a container's row is read. */
   ask(): Asked {
-    return { atMs: this.clock.monotonicMs(), change: this.change, fenceTick: this.fences.tick };
+    return {
+      atMs: this.clock.monotonicMs() - this.lagMs,
+      change: this.change,
+      fenceTick: this.fences.tick,
+    };
   }
 
   ageMs({ atMs }: Asked): number {
