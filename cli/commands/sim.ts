@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Command } from 'commander';
-import { slicesMax } from '#wire';
+import { slicesMax } from '#wire/slices';
 import { integerArgument, print } from './options.ts';
 
 const runner = join(import.meta.dirname, '../../test/sim/run.ts');
