@@ -193,15 +193,15 @@ const withoutGuest = 'image:\n  guest: false\n';
 
 /**
  * Passwords are hashed at the least cost, unless a test says otherwise: clients log in again and again, at 0.1 s of processor time each.
- * A cloud has one worker on any machine, or `PILEUS_TEST_WORKERS`.
+ * Unless it sets `cloud.workers`, a cloud has one worker on any machine, or `PILEUS_TEST_WORKERS`.
  */
 function forTests(settings: string, portBase: number): string {
-  const { cloud, identity, network, ...others } = parse(settings) ?? {};
+  const { identity, network, proxy, ...others } = parse(settings) ?? {};
   return stringify({
     ...others,
     identity: { passwordCostLog2: 10, ...identity },
     network: { externalRange: publicRangeOf(portBase), ...network },
-    cloud: { workers: testWorkers, ...cloud },
+    proxy: { httpWorkers: testWorkers - 1, httpWorkersMin: testWorkers - 1, ...proxy },
   });
 }
 
