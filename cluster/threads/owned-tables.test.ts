@@ -6,7 +6,7 @@ import { ownedTables } from './owned-tables.ts';
 const ref = { table: 'object', partition: 'c@1', sort: 'a' };
 const value = { meta: Buffer.from('one'), bytes: 3, body: Buffer.alloc(0) };
 
-/** Worker 0 writes a row of worker 1 under a lease of a second. Messages between them take `delayMs`. */
+/** Worker 0 writes a row of worker 1 under a lease of two seconds. Messages between them take `delayMs`. */
 function writeUnderLease(delayMs: number) {
   const world = new World();
   const { clock } = world;
@@ -17,7 +17,7 @@ function writeUnderLease(delayMs: number) {
   const askedMs: number[] = [];
   const allow = () => {
     askedMs.push(clock.monotonicMs());
-    if (clock.monotonicMs() > 1000) throw new Error('the lease has ended');
+    if (clock.monotonicMs() > 2000) throw new Error('the lease has ended');
   };
   const written = world.run(tables.put(ref, value, { allow }));
   return { written, askedMs, read: () => world.run(tables.get(ref)) };
@@ -34,7 +34,7 @@ test.each([
 });
 
 test('an owner takes no version after the lease of the writer has ended', async () => {
-  const { written, read } = writeUnderLease(2000);
+  const { written, read } = writeUnderLease(3000);
   await expect(written).rejects.toThrow('the lease has ended');
   expect(await read()).toBeUndefined();
 });
