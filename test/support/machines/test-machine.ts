@@ -78,9 +78,13 @@ export class TestMachine extends SimulatedMachine {
   }
 
   writeSettings(settings: object): void {
+    // Earlier releases do not know the setting.
     const cloud = { workers: testWorkers, ...Reflect.get(settings, 'cloud') };
     fs.mkdirSync(this.data, { recursive: true });
-    fs.writeFileSync(join(this.data, 'settings.yaml'), stringify({ ...settings, cloud }));
+    fs.writeFileSync(
+      join(this.data, 'settings.yaml'),
+      stringify(testWorkers === 1 ? settings : { ...settings, cloud }),
+    );
   }
 
   /** By the control socket, which is cheaper than the command. */
