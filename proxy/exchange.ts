@@ -52,8 +52,6 @@ export interface Reply {
   readonly headers: ReplyHeaders;
   /** A stream's length must be in `content-length`. */
   readonly body?: string | Buffer | AsyncIterable<Buffer>;
-  /** Called once nobody looks at the reply any more, whether it was sent or not. */
-  readonly release?: () => void;
 }
 
 /** A dialect, or any part of the pipeline in front of one. Never throws once the failure stage is in front of it. */

@@ -281,7 +281,6 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
     } finally {
       balance?.end(way.socket);
       body.close();
-      reply?.release?.();
     }
   };
 }
