@@ -24,8 +24,13 @@ export async function actUntilCrash(
     }
     // Checkpoints and compaction go on beside it.
     if (random.below(4) === 0) await world.clock.advance(settings.upkeepIdleMs);
-    if (random.below(40) === 0) await device.close().catch(() => {});
-    if ((await device.status().catch(() => undefined))?.state === 'closed') break;
+    if (random.below(40) === 0) await device.close().catch(expectNoBug);
+    if ((await device.status().catch(expectNoBug))?.state === 'closed') break;
   }
-  await device.close().catch((error: unknown) => expect(isFailure(error, 'bug')).toBe(false));
+  await device.close().catch(expectNoBug);
+}
+
+/** A crash may fail any call, but must break no invariant. */
+function expectNoBug(error: unknown): undefined {
+  expect(isFailure(error, 'bug')).toBe(false);
 }
