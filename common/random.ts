@@ -17,6 +17,11 @@ export function randomHex(random: Random, bytes: number): string {
   return pool.toString('hex', start, start + bytes);
 }
 
+/** In base64url, for a person to pass to a command. It never starts with a hyphen, which would read as an option. */
+export function randomSecret(random: Random, bytes: number): string {
+  return random.bytes(bytes).toString('base64url').replace(/^-/, '_');
+}
+
 /** A random version-4 UUID (RFC 9562 §5.4). */
 export function randomUuid(random: Random): string {
   const raw = random.bytes(16);

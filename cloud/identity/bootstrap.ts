@@ -1,7 +1,15 @@
 /** The first start: the default domain, the projects and roles everybody expects, and one administrator. */
 import { dirname } from 'node:path';
 import { findRow, insertRows } from '#cloud/state';
-import { type Disk, Failure, isFailure, type Random, readWhole, replaceWhole } from '#common';
+import {
+  type Disk,
+  Failure,
+  isFailure,
+  type Random,
+  randomSecret,
+  readWhole,
+  replaceWhole,
+} from '#common';
 import type { IdentityCore, Tx } from './core.ts';
 import { insertUser } from './resources/actors/users.ts';
 import { insertKeyPair, newKeyPair } from './resources/credentials/credentials.ts';
@@ -55,7 +63,7 @@ export async function ensureAdminCredentials(
   const pair = firstKey ?? newKeyPair(random);
   const admin: AdminCredentials = {
     username: 'admin',
-    password: random.bytes(18).toString('base64url'),
+    password: randomSecret(random, 18),
     project: 'admin',
     domain: defaultDomainName,
     ...pair,

@@ -3,7 +3,7 @@
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { deleteRows, findRow, insertRows } from '#cloud/state';
-import { isoMicros, parseIsoTime } from '#common';
+import { isoMicros, parseIsoTime, randomSecret } from '#common';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
@@ -99,7 +99,7 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
         refuseRestricted(request);
         refuseDelegation(request);
         const roles = given.roles === undefined ? info.roles : chosen(given.roles, info.roles);
-        const secret = given.secret || core.random.bytes(64).toString('base64url');
+        const secret = given.secret || randomSecret(core.random, 64);
         const row: ApplicationCredentialRow = {
           id: core.newId(),
           user_id: info.user.id,

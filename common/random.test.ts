@@ -1,0 +1,9 @@
+import { expect, it } from 'vitest';
+import { randomSecret, seededRandom } from './random.ts';
+
+it('makes no secret that a command would take for an option', () => {
+  const random = seededRandom(1);
+  const secrets = Array.from({ length: 2000 }, () => randomSecret(random, 18));
+  expect(secrets.filter((secret) => !/^\w[\w-]{23}$/.test(secret))).toEqual([]);
+  expect(new Set(secrets).size).toBe(secrets.length);
+});
