@@ -1,5 +1,6 @@
 /** Disks fill, and later have space again. */
 import type { Random, VirtualClock } from '#common';
+import type { BlobInfo } from '#wire';
 import { type Machine, reserveBytes } from './machine.ts';
 
 export interface FullDiskParts {
@@ -54,18 +55,20 @@ export async function whileFull<T>(
   }
 }
 
-/** The length of all blobs, or of those with these ids, on all devices. Rows are left out: their space comes back with compaction. */
-export async function blobBytesOn(
-  machines: readonly Machine[],
-  ids?: ReadonlySet<string>,
-): Promise<number> {
-  let bytes = 0;
+/** The length of all blobs on all devices. Rows are left out: their space comes back with compaction. */
+export async function blobBytesOn(machines: readonly Machine[]): Promise<number> {
+  return (await blobsOn(machines)).reduce((bytes, { length }) => bytes + length, 0);
+}
+
+/** One entry for each replica. */
+export async function blobsOn(machines: readonly Machine[]): Promise<BlobInfo[]> {
+  const blobs: BlobInfo[] = [];
   const limit = 1000;
   for (const { store } of machines)
     for (let page = await store?.listBlobs({ limit }); page !== undefined; ) {
-      for (const { id, length } of page) if (ids?.has(id) !== false) bytes += length;
+      blobs.push(...page);
       const after = page.length < limit ? undefined : page.at(-1);
       page = after && (await store?.listBlobs({ limit, after }));
     }
-  return bytes;
+  return blobs;
 }

@@ -1,7 +1,7 @@
 /** What must succeed while every disk is full and nothing else is wrong: trims free space, volumes open and are read, deletions end. */
 import { randomUuid } from '#common';
 import { segmentBlobId } from '../../../block-gateway/volume/segments/blob-names.ts';
-import { blobBytesOn, whileFull } from '../simulation/full-disks.ts';
+import { blobsOn, whileFull } from '../simulation/full-disks.ts';
 import type { Controllers } from './controllers.ts';
 import type { Gateway } from './gateway.ts';
 import type { KnownVolume } from './known-volume.ts';
@@ -20,7 +20,6 @@ export interface FullCheckParts extends TenantParts {
   readonly ends: (what: string, work: Promise<unknown>) => Promise<void>;
 }
 
-const replicas = 3;
 const scratchBytes = 512 * 1024;
 const pieceBytes = 16 * 1024;
 const segmentsMax = 100;
@@ -101,9 +100,14 @@ export class FullChecks {
     const ids = new Set<string>();
     for (let number = 1; number <= segmentsMax; number++)
       for (let epoch = 1; epoch <= epochsMax; epoch++) ids.add(segmentBlobId(id, number, epoch));
-    const before = await blobBytesOn(machines, ids);
+    // A segment counts once, until its last replica is gone: one that was written while a device was suspended has only two.
+    const storedBytes = async () => {
+      const lengths = new Map((await blobsOn(machines)).map((blob) => [blob.id, blob.length]));
+      return [...ids].reduce((sum, segment) => sum + (lengths.get(segment) ?? 0), 0);
+    };
+    const before = await storedBytes();
     await work();
-    const freed = (before - (await blobBytesOn(machines, ids))) / replicas;
+    const freed = before - (await storedBytes());
     if (freed < bytes) report(`${what} on full disks frees ${freed} bytes, not ${bytes}`);
   }
 
