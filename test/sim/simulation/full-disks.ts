@@ -42,6 +42,8 @@ export async function whileFull<T>(
     for (const machine of machines) if (isFull) await machine.fill(reserveBytes - slackBytesMax);
   };
   await fill();
+  // Otherwise the devices would go by their last poll for up to a second, and tell the gateways that there is space.
+  for (const { store } of machines) await store?.status();
   const refilling = (async () => {
     while (isFull) await time.sleep(refillMs).then(fill);
   })();
