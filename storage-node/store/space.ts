@@ -12,6 +12,9 @@ export interface SpaceOptions {
 }
 
 const freshMs = 1000;
+/** Other stores and devices may fill the same file system, so each asks it again when it has used this share of the free space. */
+const unaskedShare = 1 / 256;
+const unaskedBytesMin = 1024 * 1024;
 /** Of the disk: as long as so much is free, nothing is done for the sake of space. */
 const plentyShare = 1 / 16;
 
@@ -74,7 +77,8 @@ export class Space {
   /** True when a write may go ahead without asking the disk first. */
   isOpen(bytes: number): boolean {
     const age = this.options.clock.monotonicMs() - this.knownAtMs;
-    if (age > freshMs) this.askSoon();
+    const unaskedBytesMax = Math.max(unaskedBytesMin, this.known.freeBytes * unaskedShare);
+    if (age > freshMs || this.chargedBytes > unaskedBytesMax) this.askSoon();
     return !this.closed && this.trouble === undefined && this.freeBytes > bytes;
   }
 
