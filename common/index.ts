@@ -21,6 +21,7 @@ export * from './lent-buffers.ts';
 export * from './log.ts';
 export { Md5 } from './md5/md5.ts';
 export { AlignedPool, alignedPool, isAligned } from './memory/aligned-pool.ts';
+export * from './memory/in-flight-map.ts';
 export * from './memory/read-into.ts';
 export * from './memory/read-now.ts';
 export * from './memory-disk.ts';

@@ -10,6 +10,7 @@
 import { Buffer } from 'node:buffer';
 import { giveBack, lendFor, shareLoan } from '../lent-buffers.ts';
 import { markAligned } from '../memory/aligned-pool.ts';
+import { InFlightMap } from '../memory/in-flight-map.ts';
 import type { Koffi } from '../system/koffi.ts';
 
 export type AddressLoan = readonly [lender: number, id: number, address: number, bytes: number];
@@ -20,7 +21,7 @@ export class AddressLoans {
   private readonly koffi: Koffi;
   private readonly self: number;
   private readonly tellLender: (loan: AddressLoan) => void;
-  private readonly held = new Map<number, Buffer>();
+  private readonly held = new InFlightMap<number, Buffer>();
   private readonly collected: FinalizationRegistry<AddressLoan>;
   private lastId = 0;
 

@@ -4,6 +4,7 @@
  */
 import { assert, Failure, messageOf } from '../failure.ts';
 import { giveBack } from '../lent-buffers.ts';
+import { InFlightMap } from '../memory/in-flight-map.ts';
 import { type DescribedError, describeError, reviveError } from './described-error.ts';
 import { MessageEncoder } from './message-codec.ts';
 
@@ -32,7 +33,7 @@ export class ThreadCalls {
   private readonly transport: ThreadTransport;
   private readonly encoder = new MessageEncoder();
   private readonly handlers = new Map<string, Handler>();
-  private readonly waiting = new Map<number, PromiseWithResolvers<unknown>>();
+  private readonly waiting = new InFlightMap<number, PromiseWithResolvers<unknown>>();
   private lastId = 0;
 
   constructor(transport: ThreadTransport) {

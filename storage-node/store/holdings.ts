@@ -1,4 +1,5 @@
 /** The committed and pending state of blobs across log, index and cache; the counterpart of `Registers`. */
+import { InFlightMap } from '#common';
 import type { BlobKey } from '#wire';
 import { blobHeaderBytes } from '../blobs/blob-file.ts';
 import { blobCorrupt } from '../failures.ts';
@@ -18,16 +19,18 @@ export interface HoldingsParts {
   readonly cacheMax: number;
 }
 
+const absentMax = 1024;
+
 export function fileBytesOf(state: BlobState): number {
   return state.slot === 0 ? 0 : blobHeaderBytes + state.length;
 }
 
 export class Holdings {
   readonly parts: HoldingsParts;
-  readonly pending = new Map<string, BlobChange>();
+  readonly pending = new InFlightMap<string, BlobChange>();
   private readonly cache = new Map<string, BlobState>();
-  /** The last name that the index did not have. A write asks for its blob more than once. */
-  private absent: string | undefined;
+  /** Recent names that the index did not have. A write asks for its blob before and after it writes the file. */
+  private readonly absent = new Set<string>();
 
   constructor(parts: HoldingsParts) {
     this.parts = parts;
@@ -36,10 +39,11 @@ export class Holdings {
   committed(key: BlobKey, name = blobKeyText(key)): BlobState | undefined {
     const cached = this.cache.get(name);
     if (cached !== undefined) return cached;
-    if (name === this.absent) return undefined;
+    if (this.absent.has(name)) return undefined;
     const text = this.parts.index.get(name);
     if (text === undefined) {
-      this.absent = name;
+      if (this.absent.size === absentMax) this.absent.clear();
+      this.absent.add(name);
       return undefined;
     }
     const state = decodeBlobState(name, text);
@@ -66,7 +70,7 @@ export class Holdings {
 
   /** Oldest entries go first; a table of a 64 MiB blob is 4 KiB. */
   remember(name: string, state: BlobState | undefined): void {
-    this.absent = undefined;
+    this.absent.delete(name);
     this.cache.delete(name);
     if (state === undefined) return;
     this.cache.set(name, state);
