@@ -23,11 +23,7 @@ export const cleanKey = 'd';
 
 /** What rows of one partition key have in front of their sort key: a ring partition is a range of these. */
 export function partitionPrefix(table: string, partition: string, hash: number): string {
-  return `r${hex(hash, 8)}${table}\u0000${hex(partition.length, 4)}${partition}`;
-}
-
-export function rowKeyText(key: RowKey): string {
-  return partitionPrefix(key.table, key.partition, key.hash) + key.sort;
+  return `r${hex32(hash)}${table}\u0000${hex(partition.length, 4)}${partition}`;
 }
 
 export function aggregateKey(prefix: string): string {

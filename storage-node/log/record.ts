@@ -100,6 +100,18 @@ export interface Stamp {
   readonly seed: number;
 }
 
+/** The head of the last record. The replicas in one thread pass the same fields in succession, and only their stamps differ. */
+const head = Buffer.alloc(fixedBytes + 3 * keyBytesMax);
+const headView = new DataView(head.buffer, head.byteOffset, fixedBytes);
+let last: EncodedHead | undefined;
+
+interface EncodedHead extends Encoded {
+  readonly fields: RecordFields;
+  readonly bytes: Buffer;
+  /** What the head's checksum covers. */
+  readonly summed: Buffer;
+}
+
 /** Writes the record at `at`; the caller has made sure of `lengthBound` bytes. */
 export function encodeRecord(
   target: Buffer,
@@ -107,41 +119,53 @@ export function encodeRecord(
   stamp: Stamp,
   fields: RecordFields,
 ): Encoded {
-  const tableAt = at + fixedBytes;
-  const partitionAt = tableAt + target.write(fields.table, tableAt, 'latin1');
-  const sortAt = partitionAt + target.write(fields.partition, partitionAt, 'utf8');
-  const metaAt = sortAt + target.write(fields.sort, sortAt, 'utf8');
-  target.set(fields.meta, metaAt);
-  const bodyAt = metaAt + fields.meta.length;
-  let end = bodyAt;
+  const encoded = last?.fields === fields ? last : encodeHead(fields);
+  last = encoded;
+  headView.setUint32(12, stamp.group, true);
+  headView.setUint16(16, Math.floor(stamp.group / 2 ** 32), true);
+  headView.setUint32(64, stamp.ordinal, true);
+  headView.setUint32(4, crc32c(encoded.summed, stamp.seed), true);
+  target.set(encoded.bytes, at);
+  target.set(fields.meta, at + encoded.headBytes);
+  let end = at + encoded.headBytes + fields.meta.length;
   for (const chunk of fields.body) {
     target.set(chunk, end);
     end += chunk.length;
   }
-  const length = padded(end - at);
-  target.fill(0, end, at + length);
-  const metaCrc = fields.metaCrc ?? sumOf(fields.meta);
-  const bodyCrc = end === bodyAt ? 0 : (fields.bodyCrc ?? crc32c(target.subarray(bodyAt, end)));
-  target.writeUInt32LE(recordMagic, at);
-  target[at + 8] = recordVersion;
-  target[at + 9] = fields.type;
-  target.writeUInt16LE(fields.flags, at + 10);
-  target.writeUIntLE(stamp.group, at + 12, 6);
-  target.writeUInt16LE(partitionAt - tableAt, at + 18);
-  target.writeUInt16LE(sortAt - partitionAt, at + 20);
-  target.writeUInt16LE(metaAt - sortAt, at + 22);
-  target.writeUInt32LE(fields.hash, at + 24);
-  writeVersion(target, at + 28, fields.version);
-  target.writeUInt32LE(fields.bytes % 2 ** 32, at + 40);
-  target.writeUInt32LE(Math.floor(fields.bytes / 2 ** 32), at + 44);
-  target.writeUInt32LE(fields.meta.length, at + 48);
-  target.writeUInt32LE(fields.bodyLength, at + 52);
-  target.writeUInt32LE(metaCrc, at + 56);
-  target.writeUInt32LE(bodyCrc, at + 60);
-  target.writeUInt32LE(stamp.ordinal, at + 64);
-  target.writeUInt32LE(epochOf(fields.version), at + 68);
-  target.writeUInt32LE(crc32c(target.subarray(at + 8, metaAt), stamp.seed), at + 4);
-  return { length, headBytes: metaAt - at, metaCrc, bodyCrc };
+  while (end < at + encoded.length) target[end++] = 0;
+  return encoded;
+}
+
+/** All but the stamp and the head's checksum. */
+function encodeHead(fields: RecordFields): EncodedHead {
+  // It is half overwritten if a number below is out of range.
+  last = undefined;
+  const { meta, body, bodyLength } = fields;
+  const partitionAt = fixedBytes + head.write(fields.table, fixedBytes, 'latin1');
+  const sortAt = partitionAt + head.write(fields.partition, partitionAt, 'utf8');
+  const headBytes = sortAt + head.write(fields.sort, sortAt, 'utf8');
+  const metaCrc = fields.metaCrc ?? sumOf(meta);
+  const bodyCrc =
+    bodyLength === 0 ? 0 : (fields.bodyCrc ?? body.reduce((sum, chunk) => crc32c(chunk, sum), 0));
+  head.writeUInt32LE(recordMagic, 0);
+  head[8] = recordVersion;
+  head[9] = fields.type;
+  head.writeUInt16LE(fields.flags, 10);
+  head.writeUInt16LE(partitionAt - fixedBytes, 18);
+  head.writeUInt16LE(sortAt - partitionAt, 20);
+  head.writeUInt16LE(headBytes - sortAt, 22);
+  head.writeUInt32LE(fields.hash, 24);
+  writeVersion(head, 28, fields.version);
+  head.writeUInt32LE(fields.bytes % 2 ** 32, 40);
+  head.writeUInt32LE(Math.floor(fields.bytes / 2 ** 32), 44);
+  head.writeUInt32LE(meta.length, 48);
+  head.writeUInt32LE(bodyLength, 52);
+  head.writeUInt32LE(metaCrc, 56);
+  head.writeUInt32LE(bodyCrc, 60);
+  head.writeUInt32LE(epochOf(fields.version), 68);
+  const length = padded(headBytes + meta.length + bodyLength);
+  const [bytes, summed] = [head.subarray(0, headBytes), head.subarray(8, headBytes)];
+  return { length, headBytes, metaCrc, bodyCrc, fields, bytes, summed };
 }
 
 /** Bytes of the head at `at`, 0 when there is none whose checksum holds within `source`. */

@@ -4,14 +4,15 @@
  * 2. The newest tombstone's time is durably raised as a fence, so that a delayed write cannot resurrect a purged row.
  * 3. Only then is a purge record written for each row.
  */
+
 import { compareVersions, type ForgottenRow, forgottenScope, type RowKey } from '#wire';
-import { rowKeyText } from '../index/keys.ts';
 import { type RecordFields, type RecordHead, recordTypes } from '../log/record.ts';
 import { decideForget } from '../register.ts';
 import type { Committer } from './committer.ts';
 import type { Fences } from './fences.ts';
 import { ForgottenRecord, type NamedKey, type Registers } from './rows/registers.ts';
 import type { Rows } from './rows/rows.ts';
+import { named } from './rows/same-call.ts';
 
 export interface ForgettingParts {
   readonly registers: Registers;
@@ -79,10 +80,6 @@ export class Forgetting {
     const again = row === undefined ? undefined : rows.copyAgain(at, row);
     await Promise.all([carried, again]);
   }
-}
-
-function named(key: RowKey): NamedKey {
-  return { key, name: rowKeyText(key) };
 }
 
 function fieldsOf(key: RowKey, version: RecordFields['version'], timeUs: number): RecordFields {

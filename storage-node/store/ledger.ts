@@ -1,4 +1,7 @@
 /** Device statistics: live bytes per log file, rows and blobs. They are updated in the index's batches, so they are correct after a restart. */
+import type { Sums } from '../digest.ts';
+import { decodeAggregate, encodeAggregate } from '../index/aggregate-entry.ts';
+import type { IndexStore } from '../index/index-store.ts';
 import { fileKey } from '../index/keys.ts';
 import { DeadRecords } from '../log/dead-records.ts';
 import type { LogPosition } from '../log/log.ts';
@@ -28,7 +31,9 @@ export class Ledger {
   readonly files = new Map<number, FileStats>();
   readonly dead = new DeadRecords();
   /** Files that changed since the last `write`, and what was known of them then. */
-  private readonly touched = new Map<number, FileStats | undefined>();
+  private touched = new Map<number, FileStats | undefined>();
+  /** Those that changed since the last `write`, by their names in the index. */
+  private aggregates = new Map<string, Sums>();
   private written = { counters: { ...this.counters }, healed: 0 };
 
   statsOf(file: number): FileStats {
@@ -39,6 +44,16 @@ export class Ledger {
       this.files.set(file, stats);
     }
     return stats;
+  }
+
+  /** For the caller to change. */
+  aggregateOf(name: string, index: IndexStore): Sums {
+    let sums = this.aggregates.get(name);
+    if (sums === undefined) {
+      sums = decodeAggregate(index.get(name));
+      this.aggregates.set(name, sums);
+    }
+    return sums;
   }
 
   /** As it was left. */
@@ -59,7 +74,8 @@ export class Ledger {
       if (stats === undefined) this.files.delete(file);
       else this.files.set(file, stats);
     }
-    this.touched.clear();
+    this.touched = new Map();
+    this.aggregates = new Map();
     this.counters = { ...this.written.counters };
     this.healed = this.written.healed;
   }
@@ -105,7 +121,9 @@ export class Ledger {
         stats === undefined ? undefined : `${stats.live} ${stats.tombstones} ${stats.end}`;
       batch.set(fileKey(file), text);
     }
-    this.touched.clear();
+    this.touched = new Map();
+    for (const [name, sums] of this.aggregates) batch.set(name, encodeAggregate(sums));
+    this.aggregates = new Map();
     this.written = { counters: { ...this.counters }, healed: this.healed };
   }
 

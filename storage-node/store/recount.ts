@@ -8,6 +8,7 @@
 import { compareUtf8 } from '#common';
 import { compareVersions } from '#wire';
 import { count, emptySums, type Sums } from '../digest.ts';
+import { encodeAggregate } from '../index/aggregate-entry.ts';
 import type { IndexEntry, IndexStore } from '../index/index-store.ts';
 import { aggregateKey, partitionPrefix, rowKeyOf } from '../index/keys.ts';
 import { pagesOf } from '../index/pages.ts';
@@ -16,7 +17,7 @@ import type { Effect } from './committer.ts';
 import { fenceRecord } from './fences.ts';
 import { fileBytesOf } from './holdings.ts';
 import type { Counters, Ledger } from './ledger.ts';
-import { decodePromise, encodeAggregate } from './rows/registers.ts';
+import { decodePromise } from './rows/registers.ts';
 import { decodeRowState, RowEntries, sumOfKey } from './rows/row-entry.ts';
 import { recordLength } from './rows/row-state.ts';
 

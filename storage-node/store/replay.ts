@@ -1,6 +1,6 @@
 /** Turns a record that was found in the log into the change that it made, or into none when a newer one is known. */
+
 import { compareVersions } from '#wire';
-import { rowKeyText } from '../index/keys.ts';
 import {
   flagDeleted,
   flagLost,
@@ -14,6 +14,7 @@ import type { Fences } from './fences.ts';
 import type { Holdings } from './holdings.ts';
 import { ForgottenRecord, type NamedKey, type Register, type Registers } from './rows/registers.ts';
 import type { RowState } from './rows/row-state.ts';
+import { named } from './rows/same-call.ts';
 
 export interface ReplayParts {
   readonly registers: Registers;
@@ -54,8 +55,7 @@ export function effectOf(parts: ReplayParts, found: FoundRecord): Effect | undef
 
 export function namedOf(head: RecordHead): NamedKey {
   const { table, partition, sort, hash } = head;
-  const key = { table, partition, sort, hash };
-  return { key, name: rowKeyText(key) };
+  return named({ table, partition, sort, hash });
 }
 
 export function blobKeyOf(head: RecordHead): { id: string; hash: number } {

@@ -11,6 +11,7 @@ import {
   type SurveyRequest,
 } from '#wire';
 import { aggregateOf } from '../digest.ts';
+import { decodeAggregate } from '../index/aggregate-entry.ts';
 import type { DeviceFeed } from '../index/change-feed.ts';
 import type { IndexEntry, IndexStore } from '../index/index-store.ts';
 import {
@@ -26,7 +27,6 @@ import {
 import { bucketOf, DigestTable, firstHashOf, shareOf } from '../survey.ts';
 import { isLostText } from './blobs/blob-state.ts';
 import type { Forgetting } from './forgetting.ts';
-import { decodeSums } from './rows/registers.ts';
 import type { ListedRow, RowContents } from './rows/row-contents.ts';
 import { RowEntries, sumOfKey } from './rows/row-entry.ts';
 import type { Scrub } from './scrub.ts';
@@ -111,7 +111,7 @@ export class Surveys {
     const until = firstHashOf(first + count, power);
     await this.each({ from: `ar${hashFloor(from)}`, until: `ar${hashFloor(until)}` }, (entries) => {
       for (const [name, text] of entries)
-        table.addRows(shareOf(nameOfAggregate(name).hash, power), decodeSums(text));
+        table.addRows(shareOf(nameOfAggregate(name).hash, power), decodeAggregate(text));
       return true;
     });
     await this.each({ from: `b${hashFloor(from)}`, until: `b${hashFloor(until)}` }, (entries) => {
@@ -135,7 +135,10 @@ export class Surveys {
       for (const [name, text] of entries) {
         if (partitions.length === limit) return false;
         next = name;
-        partitions.push({ ...nameOfAggregate(name), aggregate: aggregateOf(decodeSums(text)) });
+        partitions.push({
+          ...nameOfAggregate(name),
+          aggregate: aggregateOf(decodeAggregate(text)),
+        });
       }
       return true;
     });

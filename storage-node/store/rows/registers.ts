@@ -1,10 +1,12 @@
 /** The committed and pending state of rows and their Paxos promises across log, index and cache. */
+import { InFlightMap } from '#common';
 import { compareVersions, inEpoch, type RowKey, type Version } from '#wire';
-import { count, emptySums, type Sums } from '../../digest.ts';
+import { count, type Sums } from '../../digest.ts';
 import { rowCorrupt } from '../../failures.ts';
+import { decodeAggregate } from '../../index/aggregate-entry.ts';
 import type { DeviceFeed } from '../../index/change-feed.ts';
 import type { IndexStore } from '../../index/index-store.ts';
-import { aggregateKey, partitionPrefix, promiseKey, quarantineKey } from '../../index/keys.ts';
+import { aggregateKey, promiseKey, quarantineKey } from '../../index/keys.ts';
 import { append, begin, finish, numberAt } from '../../index/text-numbers.ts';
 import type { LogPosition } from '../../log/log.ts';
 import { headBytesOf, padded } from '../../log/record.ts';
@@ -30,6 +32,8 @@ export interface NamedKey {
   readonly key: RowKey;
   /** The key's name in the index, made once per request. */
   readonly name: string;
+  /** The name of its partition key's aggregate. */
+  readonly aggregate: string;
 }
 
 /**
@@ -49,7 +53,7 @@ export interface RegisterParts {
 
 export class Registers {
   readonly parts: RegisterParts;
-  readonly pending = new Map<string, RegisterChange>();
+  readonly pending = new InFlightMap<string, RegisterChange>();
   /** Promises on their way, which the ledger does not count yet. */
   pendingPromises = 0;
 
@@ -84,7 +88,7 @@ export class Registers {
     return { row: this.committedRow(named), promise: this.committedPromise(named.name) };
   }
 
-  /** The same for upkeep, which looks at every row once: the cache stays with what clients use. */
+  /** The same for upkeep and plain writes: the cache stays with what clients read. */
   currentPastCache(named: NamedKey): Register {
     const pending = this.pending.get(named.name);
     if (pending !== undefined) return pending.after;
@@ -99,8 +103,7 @@ export class Registers {
   }
 
   aggregate(prefix: string): Sums {
-    const text = this.parts.index.get(aggregateKey(prefix));
-    return text === undefined ? emptySums() : decodeSums(text);
+    return decodeAggregate(this.parts.index.get(aggregateKey(prefix)));
   }
 
   /** A change from what is current; it becomes what later ones are decided upon. */
@@ -173,7 +176,7 @@ export class RegisterChange implements Effect {
     }
     const same = before !== undefined && compareVersions(before.version, after.version) === 0;
     if (same) return;
-    this.stageAggregate(batch, before, after);
+    this.stageAggregate(before, after);
     this.registers.parts.feed.stage(batch, this.named, after);
   }
 
@@ -186,24 +189,17 @@ export class RegisterChange implements Effect {
       ledger.counters.quarantined -= 1;
       batch.set(quarantineKey(name), undefined);
     }
-    this.stageAggregate(batch, before, undefined);
+    this.stageAggregate(before, undefined);
   }
 
-  private stageAggregate(
-    batch: Map<string, string | undefined>,
-    before: RowState | undefined,
-    after: RowState | undefined,
-  ): void {
+  private stageAggregate(before: RowState | undefined, after: RowState | undefined): void {
     const { index, ledger } = this.registers.parts;
-    const { table, partition, hash, sort } = this.named.key;
-    const name = aggregateKey(partitionPrefix(table, partition, hash));
-    const text = batch.has(name) ? batch.get(name) : index.get(name);
-    const sums = text === undefined ? emptySums() : decodeSums(text);
+    const { sort } = this.named.key;
+    const sums = ledger.aggregateOf(this.named.aggregate, index);
     const rowsBefore = sums.rows;
     if (before !== undefined) count(sums, sort, before, -1);
     if (after !== undefined) count(sums, sort, after, 1);
     ledger.counters.rows += sums.rows - rowsBefore;
-    batch.set(name, encodeAggregate(sums));
   }
 
   private stagePromise(
@@ -271,10 +267,6 @@ function stageTombstone(ledger: Ledger, key: RowKey, place: LogPosition): void {
   ledger.statsOf(place.file).tombstones += length;
 }
 
-function isEmpty({ rows, bytes, low, high }: Sums): boolean {
-  return rows === 0 && bytes === 0 && low === 0 && high === 0;
-}
-
 function moveTo(target: { file: number; offset: number }, place: LogPosition): void {
   target.file = place.file;
   target.offset = place.offset;
@@ -298,25 +290,5 @@ export function decodePromise(text: string): PromiseState {
     length: numberAt(text, 13, 4),
     file: numberAt(text, 17, 5),
     offset: numberAt(text, 22, 5),
-  };
-}
-
-/** Undefined for one that is empty, which has no entry. */
-export function encodeAggregate(sums: Sums): string | undefined {
-  if (isEmpty(sums)) return undefined;
-  begin();
-  append(sums.rows, 8);
-  append(sums.bytes, 8);
-  append(sums.low, 5);
-  append(sums.high, 5);
-  return finish();
-}
-
-export function decodeSums(text: string): Sums {
-  return {
-    rows: numberAt(text, 0, 8),
-    bytes: numberAt(text, 8, 8),
-    low: numberAt(text, 16, 5),
-    high: numberAt(text, 21, 5),
   };
 }

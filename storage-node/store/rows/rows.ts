@@ -13,8 +13,9 @@ import type {
 } from '#wire';
 import type { ReadMemory } from '../../blobs/read-memory.ts';
 import { scanBytesMax } from '../../checks.ts';
-import { aggregateOf, emptySums } from '../../digest.ts';
+import { aggregateOf } from '../../digest.ts';
 import { rowCorrupt } from '../../failures.ts';
+import { decodeAggregate } from '../../index/aggregate-entry.ts';
 import type { IndexRange } from '../../index/index-store.ts';
 import { aggregateKey, partitionPrefix } from '../../index/keys.ts';
 import type { Log, LogPosition } from '../../log/log.ts';
@@ -41,7 +42,6 @@ import type { Fences } from '../fences.ts';
 import { ScannedPage } from '../scanned-page.ts';
 import {
   decodePromise,
-  decodeSums,
   type NamedKey,
   type Register,
   type RegisterChange,
@@ -49,7 +49,7 @@ import {
 } from './registers.ts';
 import type { RowReader } from './row-reader.ts';
 import { type RowState, rowOf, rowWithBody } from './row-state.ts';
-import { contentOf, named } from './same-call.ts';
+import { named, recordOf } from './same-call.ts';
 
 export interface RowsOptions {
   readonly registers: Registers;
@@ -79,7 +79,7 @@ export class Rows {
     // No wait from here to the append: a fence raised later is durable only after this row.
     this.options.fences.checkRow(write.key.fence);
     const at = named(write.key);
-    const before = this.registers.current(at);
+    const before = this.registers.currentPastCache(at);
     const pending = this.registers.pending.get(at.name);
     const state = { accepted: before.row?.version, promised: before.promise?.ballot };
     const by = write.copied === true ? undefined : this.forgottenBefore(state, write.version);
@@ -133,26 +133,12 @@ export class Rows {
     before: Register,
     promise: Register['promise'],
   ): Promise<void> {
-    const { key, version, deleted, bytes, body } = write;
-    const { meta, metaCrc, bodyCrc } = contentOf(write);
+    const { version, deleted, bytes, body } = write;
+    const fields = recordOf(write);
+    const { meta } = fields;
     // Only who was read lately is worth the memory; and the caller's buffer may be a slice of something large.
     const isKept = before.row?.body !== undefined && body.length <= this.options.cachedBodyBytesMax;
-    const fields: RecordFields = {
-      type: recordTypes.accept,
-      flags: deleted ? flagDeleted : 0,
-      hash: key.hash,
-      table: key.table,
-      partition: key.partition,
-      sort: key.sort,
-      version,
-      bytes,
-      meta,
-      body: [body],
-      bodyLength: body.length,
-      metaCrc,
-      bodyCrc,
-    };
-    return this.appendChange(at, fields, ({ headBytes }) => {
+    return this.appendChange(at, fields, ({ headBytes, metaCrc, bodyCrc }) => {
       const row: RowState = {
         version,
         deleted,
@@ -331,7 +317,7 @@ export class Rows {
     // After the scan, whose snapshot may be later than the request.
     this.options.fences.checkRow(request.fence);
     await page.complete();
-    const sums = found.beside === undefined ? emptySums() : decodeSums(found.beside);
+    const sums = decodeAggregate(found.beside);
     return { rows: page.rows, more: found.cut || page.full, aggregate: aggregateOf(sums) };
   }
 
