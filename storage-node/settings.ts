@@ -145,10 +145,11 @@ export const storageNodeSettings = declareSettings({
   },
   openBlobFilesMax: {
     type: 'integer',
-    default: 128,
+    default: 1024,
     min: 1,
     max: 100_000,
-    about: 'Maximum number of open blob files per device.',
+    about:
+      'Maximum number of open blob files per device. Fewer are kept if all devices together would exceed an eighth of `ulimit -n`.',
   },
   diskCallsMax: {
     type: 'integer',

@@ -11,14 +11,13 @@ import {
   WorkerStores,
 } from '#storage-node';
 import type { RoleContext } from '../roles/context.ts';
+import { descriptorLimit, OpenFileShares, openBlobFilesMin } from './open-files.ts';
 import { thisMachine } from './worker-count.ts';
 
 export type StoreContext = Pick<RoleContext, 'settings' | 'random' | 'log' | 'metrics'>;
 
-const openBlobFilesMin = 32;
-
-/** One for each worker, which has its own metrics. */
-const readCaches = new WeakMap<Metrics, ReadCache>();
+/** What the stores of one worker share. Each worker has its own metrics. */
+const ofWorker = new WeakMap<Metrics, { readCache: ReadCache; openFiles: OpenFileShares }>();
 
 export function createStores(
   threads: ThreadCalls,
@@ -37,8 +36,11 @@ export function createStores(
     ),
   };
   const bytesMax = share(storage.readCacheFraction * thisMachine(0).memoryBytes);
-  if (!readCaches.has(context.metrics))
-    readCaches.set(context.metrics, new ReadCache({ bytesMax, clock: systemClock }));
+  if (!ofWorker.has(context.metrics))
+    ofWorker.set(context.metrics, {
+      readCache: new ReadCache({ bytesMax, clock: systemClock }),
+      openFiles: new OpenFileShares(share(descriptorLimit())),
+    });
   const settings = { ...context.settings, storage: { ...storage, ...shares } };
   return new WorkerStores(threads, (place) => openStore(folder, place, { ...context, settings }));
 }
@@ -48,6 +50,7 @@ export function openStore(
   { device, store, ...place }: StorePlace,
   { settings, random, log, metrics }: StoreContext,
 ): Promise<DeviceStore> {
+  const shared = ofWorker.get(metrics);
   return openDevice({
     ...place,
     hasPeers: () => isReplicated(loadMap(folder)),
@@ -57,7 +60,8 @@ export function openStore(
     random,
     log: log.child({ room: 'storage', device: deviceName(device), ...(store > 0 && { store }) }),
     metrics,
-    readCache: readCaches.get(metrics),
+    readCache: shared?.readCache,
+    openFilesShare: shared?.openFiles.join(place.folder),
   });
 }
 

@@ -82,7 +82,8 @@ export class BlockSums {
   finish(): Buffer {
     if (this.filled > 0) this.endBlock();
     const table = Buffer.alloc(this.sums.length * 4);
-    for (const [at, sum] of this.sums.entries()) table.writeUInt32LE(sum, at * 4);
+    let at = 0;
+    for (const sum of this.sums) at = table.writeUInt32LE(sum, at);
     return table;
   }
 }

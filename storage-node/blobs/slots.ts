@@ -14,8 +14,8 @@ export interface SlotsOptions {
   readonly freeBytesMax: number;
   /** Slots made ready at once. */
   readonly batch: number;
-  /** Descriptors kept open. */
-  readonly openMax: number;
+  /** Files kept open. */
+  readonly openMax: () => number;
 }
 
 export interface FreeSlot {
@@ -108,12 +108,13 @@ export class Slots {
   }
 
   private pick(bytes: number): FreeSlot | undefined {
-    let best = -1;
-    for (const [at, slot] of this.free.entries()) {
+    let [best, bestBytes] = [-1, -1];
+    // Of equal ones the last, which is the most likely to be open still.
+    for (let at = this.free.length - 1; at >= 0 && bestBytes !== bytes; at--) {
+      const size = this.free[at]?.bytes ?? 0;
       // Used before and about as large, or never used. A little that is missing is allocated far sooner than a whole file.
-      if (slot.bytes > 0 && (slot.bytes < bytes * 0.9 || slot.bytes > bytes * 1.25)) continue;
-      // Of equal ones the last, which is the most likely to be open still.
-      if (best < 0 || (slot.bytes > 0 && slot.bytes >= (this.free[best]?.bytes ?? 0))) best = at;
+      if (size > 0 && (size < bytes * 0.9 || size > bytes * 1.25)) continue;
+      if (size > bestBytes || size === bytes || bestBytes === 0) [best, bestBytes] = [at, size];
     }
     const [slot] = best < 0 ? [] : this.free.splice(best, 1);
     if (slot !== undefined) this.freeBytes -= slot.bytes;
@@ -217,8 +218,12 @@ export class Slots {
   }
 
   private trim(): void {
+    const openMax = this.options.openMax();
+    if (this.opened.size <= openMax) return;
+    // Several at a time: finding the oldest walks over the places of all that were used lately.
+    const kept = Math.ceil((openMax * 31) / 32);
     for (const [slot, open] of this.opened) {
-      if (this.opened.size <= this.options.openMax) return;
+      if (this.opened.size <= kept) return;
       if (open.pins > 0) continue;
       this.opened.delete(slot);
       const closing = open.opening.then((file) => file.close());

@@ -26,6 +26,7 @@ import { Log } from '../log/log.ts';
 import { RecordHeads } from '../log/record-heads.ts';
 import type { StorageNodeSettings } from '../settings.ts';
 import { Blobs } from './blobs/blobs.ts';
+import { RecordBatcher } from './blobs/record-batcher.ts';
 import { Committer } from './committer.ts';
 import { Compaction } from './compaction.ts';
 import type { DeviceParts } from './device-parts.ts';
@@ -52,6 +53,9 @@ import { Scrub } from './scrub.ts';
 import { Space } from './space.ts';
 import { Surveys } from './survey.ts';
 
+/** Open blob files of a store that is given no share. */
+const unsharedFilesMax = 128;
+
 export interface OpenDeviceOptions {
   readonly folder: string;
   readonly settings: StorageNodeSettings;
@@ -75,6 +79,8 @@ export interface OpenDeviceOptions {
   readonly index?: IndexPlace;
   /** Shared by the stores of a thread. */
   readonly readCache?: ReadCache | undefined;
+  /** How many blob files the process's limit on descriptors allows this store now. */
+  readonly openFilesShare?: (() => number) | undefined;
 }
 
 export async function openDevice(options: OpenDeviceOptions): Promise<DeviceStore> {
@@ -231,7 +237,8 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
       batch: 8,
       freeMax: settings.freeSlotsMax,
       freeBytesMax: settings.freeSlotBytesMax,
-      openMax: settings.openBlobFilesMax,
+      openMax: () =>
+        Math.min(settings.openBlobFilesMax, options.openFilesShare?.() ?? unsharedFilesMax),
     },
     index,
     { clean: isClean ? opened.clean : undefined, batch: opened.batch },
@@ -262,6 +269,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const gate = new Gate({ name: 'disk', inFlightMax: diskCallsMax, waitingMax });
   const scans = new Gate({ name: 'scans', inFlightMax: scansMax, waitingMax });
   const blobs = new Blobs({
+    batcher: new RecordBatcher(options.clock, settings.diskCallsMax),
     holdings,
     fences,
     committer,

@@ -5,7 +5,7 @@ import { openSlots } from './open-slots.ts';
 
 const slotsOn = (disk: MemoryDisk) =>
   openSlots(
-    { disk, folder: '/blobs', freeMax: 8, freeBytesMax: 2 ** 20, batch: 8, openMax: 8 },
+    { disk, folder: '/blobs', freeMax: 8, freeBytesMax: 2 ** 20, batch: 8, openMax: () => 8 },
     new MemoryIndex(),
     { clean: undefined, batch: 0 },
   );

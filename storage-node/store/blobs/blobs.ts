@@ -19,6 +19,7 @@ import type { Fences } from '../fences.ts';
 import type { BlobChange, Holdings } from '../holdings.ts';
 import { type BlobState, encodeDescriptor, lengthOf } from './blob-state.ts';
 import { type BlobSink, StreamedBlob } from './blob-writer.ts';
+import type { RecordBatcher } from './record-batcher.ts';
 
 export interface BlobsOptions {
   readonly holdings: Holdings;
@@ -30,6 +31,7 @@ export interface BlobsOptions {
   readonly direct: DirectWrites;
   /** Bounds what is asked of the file system at once. */
   readonly gate: Gate;
+  readonly batcher: RecordBatcher;
   readonly readMemory: ReadMemory;
   readonly readCache: ReadCache | undefined;
   /** Tells this store's entries in that cache from those of others. */
@@ -106,7 +108,9 @@ export class Blobs implements BlobSink {
       blobBytes: length,
       name,
     });
-    const slot = await this.fillSlot(length, ready).finally(ready.release);
+    const slot = await this.options.batcher.after(
+      this.fillSlot(length, ready).finally(ready.release),
+    );
     await this.name(key, { length, table, chunks: [], slot }, options);
   }
 
