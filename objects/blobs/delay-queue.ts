@@ -1,8 +1,10 @@
-/** Entries that are handled a fixed time after they were added, in order, a few at a time. */
+/** Entries that are handled no sooner than a fixed time after they were added, in order, a few at a time. */
 import type { Clock, Timer } from '#common';
 
 // Handled side by side: devices sync what arrives together once. More would stand in the way of requests.
 const atOnceMax = 16;
+/** Entries that fall due one by one would each take a sync of their own, so the next round waits for several. */
+const gatherMsMax = 250;
 
 export class DelayQueue<T> {
   private readonly clock: Clock;
@@ -44,7 +46,10 @@ export class DelayQueue<T> {
       this.running = this.run().finally(() => {
         this.running = undefined;
         const next = this.waiting[this.head];
-        if (next !== undefined) this.arm(Math.max(0, next.dueMs - this.clock.monotonicMs()));
+        if (next === undefined) return;
+        const last = this.waiting[Math.min(this.head + atOnceMax, this.waiting.length) - 1] ?? next;
+        const atMs = Math.min(last.dueMs, next.dueMs + gatherMsMax);
+        this.arm(Math.max(0, atMs - this.clock.monotonicMs()));
       });
     });
   }
