@@ -16,6 +16,11 @@ export interface CachedContainer {
   readonly asked: Asked;
 }
 
+export interface CacheEntry extends CachedContainer {
+  /** In the second half of its lease. */
+  lateUses: number;
+}
+
 interface Writers {
   count: number;
   deleting: boolean;
@@ -24,6 +29,7 @@ interface Writers {
 
 /** The lease of reads and writes on a container's row, which a change outwaits where it cannot fence. Part of the protocol, not a setting. */
 export const believedMs = 1_500;
+const busyUses = 8;
 const goneMax = 10_000;
 
 export class ContainerCache {
@@ -33,7 +39,7 @@ export class ContainerCache {
   private readonly max: number;
   /** Every row counts as so much older than it is. */
   private readonly lagMs: number;
-  private readonly entries = new Map<string, CachedContainer>();
+  private readonly entries = new Map<string, CacheEntry>();
   private readonly writers = new Map<string, Writers>();
   /** Ids of containers that this process deleted lately: a body may have been under way since before. */
   private readonly gone = new Set<string>();
@@ -59,16 +65,18 @@ export class ContainerCache {
   }
 
   /** Where it was asked for lately, and at most `lifeMs` ago. */
-  entryOf(
-    account: string,
-    name: string,
-    lifeMs: number = this.lifeMs,
-  ): CachedContainer | undefined {
+  entryOf(account: string, name: string, lifeMs: number = this.lifeMs): CacheEntry | undefined {
     const entry = this.entries.get(`${account}/${name}`);
     const isOld = entry === undefined || this.ageMs(entry.asked) > Math.min(lifeMs, this.lifeMs);
     return isOld || this.fences.hasRisen(entry.container.id, entry.asked.fenceTick)
       ? undefined
       : entry;
+  }
+
+  /** Counts a use. True once for an entry that is busy in the second half of its lease. */
+  isDueForRenewal(entry: CacheEntry): boolean {
+    const isLate = this.ageMs(entry.asked) > Math.min(believedMs, this.lifeMs) / 2;
+    return isLate && ++entry.lateUses === busyUses;
   }
 
   /** Called before a container's row is read. */
@@ -99,7 +107,7 @@ export class ContainerCache {
       const [oldest] = this.entries.keys();
       if (oldest !== undefined) this.entries.delete(oldest);
     }
-    this.entries.set(key, { container, asked });
+    this.entries.set(key, { container, asked, lateUses: 0 });
   }
 
   /** The container was deleted: requests that still hold it must not write to it. */

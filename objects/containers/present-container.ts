@@ -22,6 +22,7 @@ import {
   fetchSuccessor,
   isSameState,
   keepsChanging,
+  leasedContainer,
 } from './read-container.ts';
 
 interface Target {
@@ -75,8 +76,8 @@ export async function byPresentContainer<T>(
 }
 
 function remembered(context: ObjectContext, target: Target): PresentContainer | undefined {
-  const { account, name, id } = target.container;
-  const known = context.cache.entryOf(account, name, believedMs);
+  const { id } = target.container;
+  const known = leasedContainer(context, target.container);
   if (known?.container.id !== id || isStarting(known.container)) return undefined;
   if (target.needsVersions && !context.sole.isActive && versioningOf(known.container) === 'off')
     return undefined;

@@ -1,6 +1,6 @@
 /** Reads that notice when another API node has changed, deleted or recreated the container that the caller opened. */
 import { isDeepStrictEqual } from 'node:util';
-import { isFailure } from '#common';
+import { isFailure, messageOf } from '#common';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import { decodeContainer, isDeleting } from '../rows/container-row.ts';
@@ -28,6 +28,21 @@ export async function fetchContainer(
   return { container, asked, deleting };
 }
 
+/** From the cache. A busy container's lease is renewed ahead of its end, at which every request in flight would read the row. */
+export function leasedContainer(
+  context: ObjectContext,
+  { account, name }: Container,
+): CachedContainer | undefined {
+  const { cache, log } = context;
+  const entry = cache.entryOf(account, name, believedMs);
+  if (entry !== undefined && cache.isDueForRenewal(entry))
+    // The lease then ends, and requests meet the failure themselves.
+    fetchContainer(context, entry.container).catch((error: unknown) =>
+      log.info({ container: name, reason: messageOf(error) }, 'cannot refresh a cached container'),
+    );
+  return entry;
+}
+
 /** `read` runs again if its container turns out to have been stale. `needsVersions`: it may answer from "versioning is off" without asking a device. */
 export function readInContainer<T>(
   context: ObjectContext,
@@ -47,7 +62,7 @@ async function readBesideOthers<T>(
   needsVersions: boolean,
 ): Promise<T> {
   const { cache } = context;
-  const known = cache.entryOf(opened.account, opened.name, believedMs);
+  const known = leasedContainer(context, opened);
   const isUsable =
     known?.container.id === opened.id &&
     !(needsVersions && versioningOf(known.container) === 'off');

@@ -6,11 +6,11 @@ import type { DataFolder } from '#membership/data-folder';
 import { Membership } from '#membership/membership';
 import { TrafficCounts } from '#proxy';
 import type { DeviceService } from '#wire';
-import type { IdentityLease } from '../members/member-hooks.ts';
 import { batched } from '../planes/remote-control-plane.ts';
 import { followIdentity } from '../roles/authenticator.ts';
 import type { RoleContext } from '../roles/context.ts';
 import { connectNodes } from '../roles/node-connections.ts';
+import { borrowLease } from './borrowed-lease.ts';
 import { createObjects, listenForObjects, openCluster } from './object-api.ts';
 import { followRegions } from './region-workers.ts';
 import {
@@ -47,7 +47,7 @@ export async function openObjectWorker(
   const objects = createObjects({ ...api, cluster }, { soleCoordinator }, context);
   services.add(() => objects.close());
   const pace = { clock: systemClock, log: context.log, restRatio: 1, idleMs: watchLoadMs };
-  const lease = borrowLease(main);
+  const lease = borrowLease(main, systemClock);
   const identity = followIdentity({ folder, lease: () => lease }, () => main, context, services);
   const stored = batched((accounts) => void main.stored(accounts));
   const traffic = new TrafficCounts();
@@ -100,18 +100,4 @@ async function openMembership(
   });
   opened.add(() => membership.close());
   return membership;
-}
-
-/** The main thread has the member's lease. A worker may rely on it for as long as it was sure to last when the worker asked. */
-function borrowLease(main: MainCalls): IdentityLease {
-  let untilMs = Number.NEGATIVE_INFINITY;
-  const isCurrent = () => systemClock.monotonicMs() < untilMs;
-  return {
-    isCurrent,
-    confirm: async () => {
-      if (isCurrent()) return;
-      const askedMs = systemClock.monotonicMs();
-      untilMs = Math.max(untilMs, askedMs + (await main.confirmLease()));
-    },
-  };
 }

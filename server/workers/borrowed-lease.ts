@@ -1,0 +1,26 @@
+/** The main thread has the member's lease. A worker may rely on it for as long as it was sure to last when the worker asked. */
+import type { Clock } from '#common';
+import type { IdentityLease } from '../members/member-hooks.ts';
+import type { MainCalls } from './worker-calls.ts';
+
+export function borrowLease(main: Pick<MainCalls, 'confirmLease'>, clock: Clock): IdentityLease {
+  let untilMs = Number.NEGATIVE_INFINITY;
+  let asking: Promise<void> | undefined;
+  const isCurrent = () => clock.monotonicMs() < untilMs;
+  const ask = async () => {
+    const askedMs = clock.monotonicMs();
+    untilMs = askedMs + (await main.confirmLease());
+  };
+  return {
+    isCurrent,
+    confirm: async () => {
+      // A call that began earlier counts only for the time that it grants.
+      if (asking !== undefined) await asking;
+      if (isCurrent()) return;
+      asking ??= ask().finally(() => {
+        asking = undefined;
+      });
+      await asking;
+    },
+  };
+}
