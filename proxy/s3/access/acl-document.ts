@@ -27,6 +27,10 @@ export interface AclOwners {
   readonly bucketOwner: string;
 }
 
+export function asksForAcl({ head }: S3Request): boolean {
+  return aclHeaders.some((header) => head.headers.has(header));
+}
+
 /** The list that the headers of a request ask for; undefined when they ask for none. */
 export async function aclOfHeaders(
   request: S3Request,
@@ -55,6 +59,7 @@ const headerNames: Readonly<Record<string, Permission>> = {
 };
 
 const grantingHeaders = Object.entries(headerNames);
+const aclHeaders = ['x-amz-acl', ...Object.keys(headerNames)];
 
 async function grantHeaders(request: S3Request, services: S3Services): Promise<readonly Grant[]> {
   const grants: Grant[] = [];

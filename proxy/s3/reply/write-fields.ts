@@ -2,7 +2,7 @@
 import { type Container, type ObjectFields, ownerField } from '#objects';
 import { mayTagNew, ownerId } from '../access/access.ts';
 import { aclField, encodeAcl, isPublicAcl } from '../access/acl.ts';
-import { aclOfHeaders } from '../access/acl-document.ts';
+import { aclOfHeaders, asksForAcl } from '../access/acl-document.ts';
 import { aclsCount, rightsOf } from '../access/bucket-rights.ts';
 import { lockOfWrite } from '../config/object-lock.ts';
 import { encodeTags, parseTagQuery, tagsField } from '../config/tags.ts';
@@ -36,12 +36,13 @@ export async function systemOfWrite(
   if (tagging !== undefined && tagging !== '' && !mayTagNew(request, container, request.key))
     throw new S3Failure('AccessDenied');
   const tags = tagging === undefined ? [] : parseTagQuery(tagging);
+  const isOwnersAlone = request.caller?.account === container.account && !asksForAcl(request);
   return {
     ...storageClassFields(headers.get('x-amz-storage-class'), services.settings),
     ...lockOfWrite(request, container),
     ...(tags.length === 0 ? {} : { [tagsField]: encodeTags(tags) }),
     ...redirectOf(headers.get('x-amz-website-redirect-location')),
-    ...(await aclOfWrite(request, container, services)),
+    ...(isOwnersAlone ? undefined : await aclOfWrite(request, container, services)),
   };
 }
 
