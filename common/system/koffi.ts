@@ -1,7 +1,11 @@
 /** Loads koffi, for system calls that Node does not offer. */
 import { createRequire } from 'node:module';
 
-type Call = (...values: unknown[]) => unknown;
+interface Call {
+  (...values: unknown[]): unknown;
+  /** Runs in libuv's pool. The last value is a callback. */
+  async(...values: unknown[]): void;
+}
 
 /** What is used of koffi. Its pointers and types are opaque. */
 export interface Koffi {

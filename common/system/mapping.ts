@@ -1,5 +1,6 @@
-/** The four calls of the system that mapped memory needs and Node does not offer, through koffi (docs/decisions/0012-shared-memory.md). */
+/** The system calls that mapped memory needs and Node does not offer, through koffi (docs/decisions/0012-shared-memory.md). */
 import { markAligned } from '../memory/aligned-pool.ts';
+import { hugePageBytes } from '../memory/aligned-region.ts';
 import { loadKoffi } from './koffi.ts';
 
 export interface Mapping {
@@ -14,7 +15,11 @@ const shared = 1;
 const populate = 0x8000;
 const exclusive = 2;
 const withoutWaiting = 4;
-const failed = 2n ** 64n - 1n;
+const noAccess = 0;
+const fixed = 0x10;
+const privateAnonymous = 0x22;
+const collapse = 25;
+const failed = -1;
 
 let loaded: Mapping | undefined;
 
@@ -29,22 +34,40 @@ function load(): Mapping {
   const system = koffi.load(null);
   const allocate = system.func('int posix_fallocate(int fd, int64_t offset, int64_t length)');
   const mmap = system.func(
-    'void *mmap(void *at, size_t bytes, int protection, int flags, int fd, int64_t offset)',
+    'intptr_t mmap(uintptr_t at, size_t bytes, int protection, int flags, int fd, int64_t offset)',
   );
-  const munmap = system.func('int munmap(void *at, size_t bytes)');
+  const munmap = system.func('int munmap(uintptr_t at, size_t bytes)');
+  const madvise = system.func('int madvise(uintptr_t at, size_t bytes, int advice)');
   const flock = system.func('int flock(int fd, int operation)');
-  const unmapped = new FinalizationRegistry<{ pointer: unknown; bytes: number }>(
-    ({ pointer, bytes }) => munmap(pointer, bytes),
+  const unmapped = new FinalizationRegistry<readonly [at: number, bytes: number]>((range) =>
+    munmap(...range),
   );
+  let collapsing = Promise.resolve<unknown>(undefined);
+  /** Direct writes pin huge pages much faster. It copies the memory, so one thread does it; if the kernel refuses, the small pages stay. */
+  const useHugePages = (memory: ArrayBuffer, at: number): void => {
+    const bytes = memory.byteLength - (memory.byteLength % hugePageBytes);
+    if (bytes === 0) return;
+    // The callback keeps the memory mapped until the call has ended.
+    const run = (done: (bytes: number) => void) =>
+      madvise.async(at, bytes, collapse, () => done(memory.byteLength));
+    collapsing = collapsing.then(() => new Promise(run));
+  };
   return {
     map(file, bytes) {
       // Without this a write to the memory would end the process when the file system is full.
       if (allocate(file, 0, bytes) !== 0) return undefined;
-      const pointer = mmap(null, bytes, readAndWrite, shared | populate, file, 0);
-      if (pointer === null || koffi.address(pointer) === failed) return undefined;
-      const memory = koffi.view(pointer, bytes);
+      const reservedBytes = bytes + hugePageBytes;
+      const reserved = Number(mmap(0, reservedBytes, noAccess, privateAnonymous, -1, 0));
+      if (reserved === failed) return undefined;
+      const at = Math.ceil(reserved / hugePageBytes) * hugePageBytes;
+      if (Number(mmap(at, bytes, readAndWrite, shared | populate | fixed, file, 0)) === failed) {
+        munmap(reserved, reservedBytes);
+        return undefined;
+      }
+      const memory = koffi.view(BigInt(at), bytes);
       markAligned(memory);
-      unmapped.register(memory, { pointer, bytes });
+      unmapped.register(memory, [reserved, reservedBytes]);
+      useHugePages(memory, at);
       return Buffer.from(memory);
     },
     lock: (file) => flock(file, exclusive | withoutWaiting) === 0,
