@@ -417,7 +417,10 @@ export const systemDisk: Disk = {
 
   identify(path) {
     try {
-      const { dev, ino } = fs.statSync(path, { bigint: true });
+      const found = fs.statSync(path);
+      // Big integers cost more, and few file systems need them.
+      const isExact = Number.isSafeInteger(found.dev) && Number.isSafeInteger(found.ino);
+      const { dev, ino } = isExact ? found : fs.statSync(path, { bigint: true });
       return `${dev}:${ino}`;
     } catch (error) {
       if (['ENOENT', 'ENOTDIR'].includes(systemCodeOf(error) ?? '')) return undefined;
