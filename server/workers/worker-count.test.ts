@@ -5,6 +5,7 @@ import { workerCount } from './worker-count.ts';
 test.each([
   [1, {}, { cores: 1 }],
   [1, {}, { cores: 2 }],
+  [1, {}, { cores: 3 }],
   [3, {}, { cores: 4 }],
   [7, {}, { cores: 8 }],
   [28, {}, { cores: 32 }],

@@ -10,6 +10,8 @@ export interface Machine {
   readonly devices: number;
 }
 
+/** A request costs about twice as much with several workers, so two would gain nothing over one. */
+const coresMin = 4;
 /** Each worker writes a log of its own to every device. */
 const workersPerDevice = 8;
 const memoryBytesPerWorker = 2 * 1024 ** 3;
@@ -26,7 +28,7 @@ export function workerCount(
   if (cloud.workers > 0) return cloud.workers;
   const limits = [
     // One core in eight is left to disk calls, the garbage collector and the control plane.
-    cores - Math.ceil(cores / 8),
+    cores < coresMin ? 1 : cores - Math.ceil(cores / 8),
     Math.floor(memoryBytes / memoryBytesPerWorker),
     devices === 0 ? slicesMax : devices * workersPerDevice,
     proxy.httpWorkers < 0 ? slicesMax : proxy.httpWorkers + 1,
