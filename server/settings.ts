@@ -85,7 +85,7 @@ const cloudSettings = declareSettings({
     min: 0,
     max: 32,
     about:
-      'Number of threads that serve S3 and Swift and store data. 0 chooses it from the cores, devices and memory; two cores get one.',
+      'Number of threads that serve S3 and Swift and store data. 0 chooses it from the cores, devices and memory; up to three cores get one.',
   },
   controlPlaneStallMs: {
     type: 'integer',
