@@ -88,6 +88,15 @@ test('a blob whose file is gone is found by the scrub', async () => {
   await device.close();
 });
 
+test('the scrub goes on from a cursor that was saved for a replaced disk', async () => {
+  const device = await new World().open();
+  await device.putBlob(key, [content], {});
+  const whole = await device.survey({ what: 'scrub', bytesMax: 1e6 });
+  expect(whole).toMatchObject({ records: 1, next: 'l2' });
+  expect(await device.survey({ what: 'scrub', after: 'l1/30000', bytesMax: 1e6 })).toEqual(whole);
+  await expectWhole(device);
+});
+
 test('a blob is not said to be there already when its file is gone', async () => {
   const device = await withoutBlobFiles();
   await device.putBlob(key, [content], {});

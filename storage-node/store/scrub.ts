@@ -99,7 +99,9 @@ export class Scrub {
     const number = log.numbers().find((one) => one >= from.file);
     const file = number === undefined ? undefined : log.pin(number);
     if (number === undefined || file === undefined) return { ...emptySurvey, next: 'b' };
-    const start = Math.max(logHeaderBytes, number === from.file ? from.offset : 0);
+    // A saved cursor may be that of the disk which this one has replaced.
+    const isResumed = number === from.file && from.offset <= file.end;
+    const start = Math.max(logHeaderBytes, isResumed ? from.offset : 0);
     const isDead = (offset: number) => ledger.dead.has(number, offset);
     const range = {
       from: start,
@@ -123,7 +125,9 @@ export class Scrub {
     } finally {
       await log.unpin(file);
     }
-    return { ...emptySurvey, next: `l${number + 1}`, records, bytes: range.end - start };
+    // A truncated file may be shorter than its header.
+    const bytes = Math.max(0, range.end - start);
+    return { ...emptySurvey, next: `l${number + 1}`, records, bytes };
   }
 
   private async check(section: string, name: string, text: string): Promise<Checked> {
