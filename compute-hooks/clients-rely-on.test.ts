@@ -1,6 +1,8 @@
 /** What programs written for Nova rely on without its reference saying so. */
+
 import { afterAll, describe, expect, test, vi } from 'vitest';
 import { Failure } from '#common';
+import { until } from '#common/testing/until';
 import { imageId, projects, startComputeCloud } from './testing/cloud.ts';
 import { memoryPorts } from './testing/memory-ports.ts';
 import { memoryVolumes } from './testing/memory-volumes.ts';
@@ -44,16 +46,15 @@ test('a status and its task end together, so that the next action is taken at on
       expect.toBeOneOf([200, 202, 204]),
     ]);
     const tasks = new Set<string | null>();
-    await expect
-      .poll(
-        async () => {
+    await until(async () =>
+      expect(
+        await (async () => {
           const now = await show(id);
           if (now.status === status) tasks.add(now['OS-EXT-STS:task_state']);
           return now.status;
-        },
-        { interval: 1 },
-      )
-      .toBe(status);
+        })(),
+      ).toBe(status),
+    );
     expect([action, ...tasks]).toEqual([action, null]);
   }
 });

@@ -1,6 +1,8 @@
 /** What happens to a server's data when a rebuild, a resize or a backup fails. */
+
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { Failure } from '#common';
+import { until } from '#common/testing/until';
 import type { ServiceQuestion } from './neighbours.ts';
 import { imageId, projects, startComputeCloud } from './testing/cloud.ts';
 import { memoryVolumes } from './testing/memory-volumes.ts';
@@ -127,8 +129,8 @@ test('older backups are rotated out only when the new one is complete', async ()
   const deleted = () => asked.filter(({ method }) => method === 'DELETE').map(({ path }) => path);
   vi.spyOn(cloud.disks, 'snapshot').mockRejectedValueOnce(refusal);
   await backUp('failed');
-  await expect.poll(() => asked.length).toBe(1);
+  await until(() => expect(asked.length).toBe(1));
   await backUp('new');
-  await expect.poll(deleted).toEqual(['/v2/images/future', '/v2/images/old']);
+  await until(async () => expect(await deleted()).toEqual(['/v2/images/future', '/v2/images/old']));
   expect(asked[0]?.path).toContain(`owner=${projects.one}`);
 });

@@ -1,5 +1,7 @@
 /** Servers that were deleted, and are still there for a while. */
+
 import { afterAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { imageId, startComputeCloud } from './testing/cloud.ts';
 
 // Those that are looked for are old at once; nobody looks unless told to.
@@ -85,8 +87,6 @@ test('a retired server keeps its disk for its own time, and no host or quota', a
     expect([await status(id), await used()]).toEqual(['ACTIVE', 1]);
   }
   await remove(id, '?retire_for=1');
-  await expect
-    .poll(async () => cloud.reconcile().then(() => status(id)), { timeout: 10_000 })
-    .toBeUndefined();
+  await until(async () => expect(await cloud.reconcile().then(() => status(id))).toBeUndefined());
   expect(await used()).toBe(0);
 });

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Failure } from '#common';
+import { until } from '#common/testing/until';
 import { engines } from '../cloud/state/testing/engines.ts';
 import { type ComputeCloud, imageId, startComputeCloud } from './testing/cloud.ts';
 
@@ -128,7 +129,7 @@ describe.each(engines)('servers on %s', (engine) => {
   test('a guest that ends by itself is a server that is shut off', async () => {
     const id = await make('fragile');
     cloud.hypervisors.get('one')?.endByItself(id);
-    await expect.poll(async () => (await show(id)).status).toBe('SHUTOFF');
+    await until(async () => expect((await show(id)).status).toBe('SHUTOFF'));
     await remove(id);
   });
 
@@ -219,8 +220,8 @@ describe('several hosts', () => {
     // After the row has said that it is there, what is left is done, even by an operation that failed.
     source.failing = { call: 'resume', failure: new Failure('conflict', 'stuck', 'not yet') };
     const moved = move(from);
-    await expect.poll(async () => (await show(id))['OS-EXT-SRV-ATTR:host']).toBe(from);
-    await expect.poll(() => there.guests.size).toBe(0);
+    await until(async () => expect((await show(id))['OS-EXT-SRV-ATTR:host']).toBe(from));
+    await until(() => expect(there.guests.size).toBe(0));
     expect(await source.power(id)).toBe('paused');
     source.failing = undefined;
     expect(await moved).toBe(202);

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { Failure } from '#common';
+import { until } from '#common/testing/until';
 import { type ComputeCloud, imageId, startComputeCloud } from './testing/cloud.ts';
 import { memoryVolumes } from './testing/memory-volumes.ts';
 
@@ -115,7 +116,7 @@ test('a copy that breaks off leaves what was; after it was whole there is no way
   driver.failing = { call: 'pivotDisk', failure: new Failure('conflict', 'torn', 'no') };
   const swapped = put(old, { volumeId: next });
   const now = async () => (await attachments())[0].volumeId;
-  await expect.poll(now).toBe(next);
+  await until(async () => expect(await now()).toBe(next));
   driver.failing = undefined;
   await swapped;
   expect([volumes.holders(old), volumes.holders(next)]).toEqual(['available', id]);

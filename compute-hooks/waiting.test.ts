@@ -1,4 +1,5 @@
 import { afterAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { imageId, startComputeCloud } from './testing/cloud.ts';
 import { memoryVolumes } from './testing/memory-volumes.ts';
 
@@ -38,7 +39,7 @@ test('servers that wait for their volumes leave their places to others', async (
     waiting.push(await make({ block_device_mapping_v2: [disk] }));
   }
   const quick = await make({ imageRef: imageId });
-  await expect.poll(() => statusOf(quick)).toBe('ACTIVE');
+  await until(async () => expect(await statusOf(quick)).toBe('ACTIVE'));
   expect(new Set(await Promise.all(waiting.map(statusOf)))).toEqual(new Set(['BUILD']));
   filled = true;
   await cloud.settled();

@@ -1,6 +1,7 @@
 import { duplexPair } from 'node:stream';
 import { expect, test } from 'vitest';
 import { type FailingWork, silentLogger, systemClock, VirtualClock } from '#common';
+import { until } from '#common/testing/until';
 import { Asking, type CallHandler, serveCalls } from '#wire';
 import { PeerWork, workCalls } from './peer-work.ts';
 
@@ -34,11 +35,11 @@ test("the controller lists a node's failing work until it recovers or the node l
     await clock.advance(5000);
     return peers.failing();
   };
-  await expect.poll(listed).toEqual([{ ...work, node: 'second' }]);
+  await until(async () => expect(await listed()).toEqual([{ ...work, node: 'second' }]));
   failing = [];
-  await expect.poll(listed).toEqual([]);
+  await until(async () => expect(await listed()).toEqual([]));
   failing = [work];
-  await expect.poll(listed).toHaveLength(1);
+  await until(async () => expect(await listed()).toHaveLength(1));
   close();
   await following;
   expect(peers.failing()).toEqual([]);

@@ -1,4 +1,5 @@
 /** What the object service leaves behind when storage fails under it. */
+
 import { Buffer } from 'node:buffer';
 import { beforeEach, describe, expect, test } from 'vitest';
 import {
@@ -9,6 +10,7 @@ import {
   systemClock,
   VirtualClock,
 } from '#common';
+import { until } from '#common/testing/until';
 import { BlobGarbage } from './blobs/blob-garbage.ts';
 import type { Container } from './containers/container-service.ts';
 import { createObjectService } from './create-service.ts';
@@ -79,7 +81,7 @@ describe('a put', () => {
       await expect(service.objects.head({ container, name: 'o' })).rejects.toMatchObject({
         code: 'object-missing',
       });
-      await expect.poll(() => cluster.stored.size).toBe(0);
+      await until(() => expect(cluster.stored.size).toBe(0));
     });
   }
 
@@ -114,7 +116,7 @@ describe('a put', () => {
       const held = await writing.containers.open('AUTH_f', 'f');
       const put = writing.objects.put({ container: held, name: 'o', body: slow() });
       await expect(put).rejects.toMatchObject({ code: 'container-missing' });
-      await expect.poll(() => cluster.stored.size).toBe(0);
+      await until(() => expect(cluster.stored.size).toBe(0));
     });
   }
 });

@@ -8,6 +8,7 @@ import {
   systemClock,
   systemRandom,
 } from '#common';
+import { until } from '#common/testing/until';
 import { buildRing, parseRingSpec } from '#ring';
 import { createMemoryDevice } from '#storage-node';
 import { createObjectService } from './create-service.ts';
@@ -131,7 +132,7 @@ it('moves the bytes of an object, there and back, and lets go of the old ones', 
     expect(after.bytes.equals(body)).toBe(true);
     expect(after.info).toEqual({ ...before.info, system: { [storageClassField]: to } });
     const owned = new Set((await blobsOf()).map(({ id }) => id.slice(0, 32)));
-    await expect.poll(held).toEqual(owned);
+    await until(async () => expect(await held()).toEqual(owned));
   }
 });
 
@@ -160,9 +161,11 @@ it('leaves what somebody writes meanwhile, and keeps nothing of its own', async 
     return into('GLACIER_IR')(present);
   });
   await moving.catch((error: unknown) => expect(error).toMatchObject({ code: 'condition-failed' }));
-  await expect.poll(async () => (await bytesOf(service, container)).bytes.equals(newer)).toBe(true);
+  await until(async () =>
+    expect((await bytesOf(service, container)).bytes.equals(newer)).toBe(true),
+  );
   const owned = new Set((await blobsOf()).map(({ id }) => id.slice(0, 32)));
-  await expect.poll(held).toEqual(owned);
+  await until(async () => expect(await held()).toEqual(owned));
 });
 
 it('moves an older version by its id', async () => {

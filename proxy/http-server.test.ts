@@ -2,6 +2,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import type { Handler } from './exchange.ts';
 import { listenHttp } from './http-server.ts';
 import { compose } from './pipeline.ts';
@@ -88,10 +90,10 @@ test('a client that leaves or takes nothing ends the reading of its object', asy
   const controller = new AbortController();
   await fetch(`http://127.0.0.1:${server.port}/`, { signal: controller.signal });
   controller.abort();
-  await expect.poll(() => ended).toBe(1);
+  await until(() => expect(ended).toBe(1));
   // Reads the first bytes, then no more.
   await fetch(`http://127.0.0.1:${server.port}/`);
-  await expect.poll(() => ended).toBe(2);
+  await until(() => expect(ended).toBe(2));
   await server.close();
 });
 
@@ -99,7 +101,7 @@ test('a client that left before its body was wanted has left', async () => {
   const { promise: outcome, resolve: tell } = Promise.withResolvers<unknown>();
   const server = await listen(async ({ body, peer }) => {
     const hasLeft = () => peer !== undefined && Reflect.get(peer, 'destroyed');
-    await expect.poll(hasLeft, { timeout: 20_000 }).toBe(true);
+    await until(async () => expect(await hasLeft()).toBe(true));
     await body.whole(100).catch(tell);
     return { status: 200, headers: {} };
   });

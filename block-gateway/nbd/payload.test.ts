@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { seededRandom } from '#common';
+import { until } from '#common/testing/until';
 import { type NbdWorld, startNbdWorld } from '../testing/nbd-world.ts';
 import { Client, request } from '../testing/raw-nbd-client.ts';
 import { command } from './protocol.ts';
@@ -42,9 +43,9 @@ describe('a payload that arrives in pieces', () => {
     const reserve = vi.spyOn(world.volume, 'reserve');
     client.send(header(0, mib), data.subarray(0, half));
     const reserved = () => Buffer.concat(reserve.mock.results[0]?.value?.views ?? []);
-    await expect
-      .poll(() => reserved().subarray(0, half).equals(data.subarray(0, half)), { timeout: 20_000 })
-      .toBe(true);
+    await until(async () =>
+      expect(await reserved().subarray(0, half).equals(data.subarray(0, half))).toBe(true),
+    );
   }
 
   it('goes straight into the segment, also at twice the length of a piece', async () => {
@@ -79,7 +80,7 @@ describe('a payload that arrives in pieces', () => {
     await sendHalf();
     client.socket.destroy();
     const isFree = () => world.volume.reserve(mib, 4096, () => {}) !== undefined;
-    await expect.poll(isFree, { timeout: 20_000 }).toBe(true);
+    await until(async () => expect(await isFree()).toBe(true));
     expect(world.volume.isHole(0, 16 * mib)).toBe(true);
   });
 

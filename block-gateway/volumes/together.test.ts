@@ -1,4 +1,5 @@
 /** Snapshots of several volumes at one instant, while somebody writes to one after the other. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,6 +12,7 @@ import {
   systemClock,
   systemDisk,
 } from '#common';
+import { until } from '#common/testing/until';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { smallSettings } from '../testing/world.ts';
 import { changePin, decodePin } from '../volume/points/pin-rows.ts';
@@ -92,7 +94,7 @@ it('makes all or none, and all again when some were left', async () => {
   expect(await volumes.listSnapshots(a)).toEqual([]);
   const left = await volumes.snapshot(a, { id: 's' });
   // The clock counts milliseconds, and this takes less than one.
-  await expect.poll(() => Date.now() * 1_000, { interval: 1 }).toBeGreaterThan(left.createdUs);
+  await until(() => expect(Date.now() * 1_000).toBeGreaterThan(left.createdUs));
   const made = await volumes.snapshotTogether(named('s'));
   expect(made.map(({ id }) => id)).toEqual(['s', 's']);
   expect(made[0]?.createdUs).toBeGreaterThan(left.createdUs);
@@ -122,7 +124,7 @@ it('leaves those alone that another attempt has found, when one fails late', asy
   first.catch(() => undefined);
   const snapshots = async () =>
     (await Promise.all(ids.map((id) => volumes.listSnapshots(id)))).flat();
-  await expect.poll(async () => (await snapshots()).length).toBe(2);
+  await until(async () => expect((await snapshots()).length).toBe(2));
   const told = await volumes.snapshotTogether(named('s'));
   answer.reject(new Failure('unreachable', 'no-quorum', 'Nobody answers'));
   await expect(first).rejects.toMatchObject({ code: 'no-quorum' });

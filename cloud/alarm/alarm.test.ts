@@ -2,6 +2,7 @@ import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Events, journalMigrations } from '#cloud/journal';
 import { type Clock, defaultsOf, Failure, systemClock } from '#common';
+import { until } from '#common/testing/until';
 import { memoryDelegations } from '../api/testing/memory-delegations.ts';
 import {
   personOf,
@@ -213,7 +214,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
       const verdict = { state: 'alarm', reason: '', data: {} } as const;
       calls.length = 0;
       await core.change((tx) => changeState(core, tx, row, verdict));
-      await expect.poll(() => calls.length).toBe(1);
+      await until(() => expect(calls.length).toBe(1));
       return calls[0]?.token;
     };
     const alarm = await create({ alarm_actions: ['trust+http://heat/signal'] });
@@ -250,7 +251,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     nowUs = us('2026-12-01T10:01:02');
     await look(thresholdWatch);
     expect(asked).toMatchObject([{ granularitySeconds: 60, toUs: us('2026-12-01T10:01:00') }]);
-    await expect.poll(() => calls.length).toBe(1);
+    await until(() => expect(calls.length).toBe(1));
     expect(calls[0]).toMatchObject({ url: 'http://heat/signal', token: 'member' });
     expect(JSON.parse(calls[0]?.body ?? '')).toMatchObject({
       alarm_id: alarm.alarm_id,
@@ -267,7 +268,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     values = [5, 6];
     nowUs += 60_000_000;
     await look(thresholdWatch);
-    await expect.poll(() => calls.length).toBe(2);
+    await until(() => expect(calls.length).toBe(2));
     expect(calls[1]).toMatchObject({ url: 'http://x/ok', token: undefined });
     values = undefined;
     nowUs += 60_000_000;
@@ -312,7 +313,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     await look(eventWatch);
     await look(eventWatch);
     expect((await call('member', 'GET', `/alarms/${alarm.alarm_id}/state`)).body).toBe('alarm');
-    await expect.poll(() => calls.length).toBe(1);
+    await until(() => expect(calls.length).toBe(1));
     const { reason_data: data } = JSON.parse(calls[0]?.body ?? '');
     expect(data.event.event_type).toBe('compute.instance.create.end');
     await call('member', 'DELETE', `/alarms/${alarm.alarm_id}`);
@@ -339,7 +340,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     });
     await look(eventWatch);
     expect(asked).toEqual([one, two]);
-    await expect.poll(() => calls.map(({ projectId }) => projectId)).toEqual([two]);
+    await until(async () => expect(await calls.map(({ projectId }) => projectId)).toEqual([two]));
   });
 
   it('puts several rules together', async () => {

@@ -1,7 +1,7 @@
 import { pino } from 'pino';
-import { request } from 'undici';
 import { afterEach, describe, expect, it } from 'vitest';
 import { defaultsOf, Failure, systemClock } from '#common';
+import { request } from '#common/testing/http';
 import type { AuditRecord } from './edge.ts';
 import { type Microversions, versionDocument } from './microversions.ts';
 import { Policy } from './policy.ts';

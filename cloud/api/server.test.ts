@@ -1,3 +1,4 @@
+import { until } from '#common/testing/until';
 import 'reflect-metadata';
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -259,7 +260,7 @@ describe('an API server', () => {
     const { url } = await start({ services, log, audit: ({ path }) => recorded.push(path) });
     await post(`${url}/under/signals/hush`, {});
     await post(`${url}/under/%73ignals/hush/`, {});
-    await expect.poll(() => recorded).toEqual(Array(4).fill('/under/signals/:token'));
+    await until(() => expect(recorded).toEqual(Array(4).fill('/under/signals/:token')));
   });
 
   it('serves requests that ask another service, though they fill all places', async () => {
@@ -273,7 +274,7 @@ describe('an API server', () => {
     const services = { '': service([waits]), '/under': service() };
     const { url } = await start({ services, bounds: { inFlightMax: 1, waitingMax: 100 } });
     const change = post(`${url}/waits`, {});
-    await expect.poll(() => goOn).toBeDefined();
+    await until(() => expect(goOn).toBeDefined());
     expect((await get(`${url}/open`)).status).toBe(200);
     goOn?.();
     expect((await change).status).toBe(204);

@@ -3,8 +3,9 @@ import { connect } from 'node:net';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Type from 'typebox';
-import { request } from 'undici';
 import { afterEach, describe, expect, it } from 'vitest';
+import { request } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import type { ApiBounds } from './bounds.ts';
 import { type Caller, routesFor } from './routes.ts';
 import type { ApiServer } from './server.ts';
@@ -158,7 +159,7 @@ describe('bodies that stream', () => {
       ),
     );
     while (release === undefined) await sleep(5);
-    await expect.poll(async () => (await put(url, Buffer.alloc(1))).status).toBe(503);
+    await until(async () => expect((await put(url, Buffer.alloc(1))).status).toBe(503));
     expect((await send(`${url}/file`)).status).toBe(200);
     release();
     expect((await slow).status).toBe(201);
@@ -187,9 +188,9 @@ describe('bodies that stream', () => {
       await sleep(100);
       return produced === before;
     };
-    await expect.poll(isStill).toBe(true);
+    await until(async () => expect(await isStill()).toBe(true));
     response.body.destroy();
-    await expect.poll(() => ended).toBe(true);
+    await until(() => expect(ended).toBe(true));
   });
 
   it('cuts an answer that breaks off, so that nobody takes it for whole', async () => {

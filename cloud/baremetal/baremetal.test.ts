@@ -1,9 +1,11 @@
 /** The API and the failure paths, with a BMC and a ramdisk that the test plays. */
+
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { RawHandler } from '#cloud/api';
 import { updateRows } from '#cloud/state';
 import { defaultsOf } from '#common';
+import { until } from '#common/testing/until';
 import { personOf, type ServiceCloud, startServiceCloud } from '../api/testing/service-cloud.ts';
 import { type BareMetal, createBareMetal } from './index.ts';
 import { bareMetalMigrations } from './migrations/index.ts';
@@ -93,7 +95,7 @@ const node = async () => (await call('GET', '/nodes/one')).body;
 const provision = async (target: string) =>
   (await call('PUT', '/nodes/one/states/provision', { target })).status;
 const reaches = (provision_state: string) =>
-  expect.poll(node, { interval: 5 }).toMatchObject({ provision_state });
+  until(async () => expect(await node()).toMatchObject({ provision_state }));
 const isFree = async () => (await cloud.made.forServers.list(nodeId))[0]?.isFree;
 
 async function report(lines: string): Promise<void> {
@@ -193,7 +195,7 @@ test('deleting a server in mid-deployment cleans the node, and the old ramdisk c
     { uuid: nodeId },
     { provision_updated_at_us: 1 },
   );
-  await expect.poll(async () => (await node()).provision_updated_at).not.toMatch(/^1970/);
+  await until(async () => expect((await node()).provision_updated_at).not.toMatch(/^1970/));
   const { reservation } = await node();
   await forServers.release(nodeId, imageId);
   await reaches('clean wait');

@@ -21,6 +21,7 @@ import {
   systemRandom,
   threadPool,
 } from '#common';
+import { fetch } from '#common/testing/http';
 import { engines, TestDatabase } from '../state/testing/engines.ts';
 import { budgetWatch } from './budgets.ts';
 import type { BillingCaller } from './caller.ts';

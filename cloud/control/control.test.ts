@@ -1,5 +1,4 @@
 import Type from 'typebox';
-import { request } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type ApiServer, type AskNeighbour, type Caller, Policy, startApiServer } from '#cloud/api';
 import { AuditTrail, Events, journalMigrations, journalSettings } from '#cloud/journal';
@@ -20,6 +19,8 @@ import {
   systemClock,
   systemRandom,
 } from '#common';
+import { request } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { TestDatabase } from '../state/testing/engines.ts';
 import { controlService, type Emptying, type OperatorCall } from './index.ts';
 
@@ -218,14 +219,16 @@ describe('the control service', () => {
 
   it('answers questions about the audit trail to administrators only', async () => {
     expect((await get('member@p', 'audit')).status).toBe(403);
-    await expect
-      .poll(async () => {
-        const path = `audit?user_id=${encodeURIComponent('reader@p')}&failed=1`;
-        return (await get('admin@p', path)).body.audit;
-      })
-      .toMatchObject([
+    await until(async () =>
+      expect(
+        await (async () => {
+          const path = `audit?user_id=${encodeURIComponent('reader@p')}&failed=1`;
+          return (await get('admin@p', path)).body.audit;
+        })(),
+      ).toMatchObject([
         { status: 403, action: 'POST /v1/operations/:id/cancel', service: 'control' },
-      ]);
+      ]),
+    );
     expect((await get('admin@p', 'audit?since=yesterday')).status).toBe(400);
     expect((await get('admin@p', 'audit?limit=0')).status).toBe(400);
   });

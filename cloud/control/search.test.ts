@@ -1,8 +1,9 @@
 /** What a text looks like says whom it is asked of; what some may not list is not found by them. */
-import { request } from 'undici';
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ApiServer, type Caller, startApiServer } from '#cloud/api';
 import { createMetrics, silentLogger, systemClock, systemRandom } from '#common';
+import { request } from '#common/testing/http';
 import { controlService } from './index.ts';
 import type { SearchParts } from './search.ts';
 

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { State } from '#cloud/state';
 import { defaultsOf, silentLogger, systemClock, systemRandom, VirtualClock } from '#common';
+import { until } from '#common/testing/until';
 import { engines, TestDatabase } from '../state/testing/engines.ts';
 import {
   type AuditRecord,
@@ -189,10 +190,10 @@ describe.each(engines)('the journal on %s', (engine) => {
     await audit.close();
     const keeping = keepJournal({ state, settings, clock, log: silentLogger });
     const events = new Events(state, clock, systemRandom);
-    await expect
-      .poll(async () => (await events.list({ limit: 10 })).map(({ type }) => type))
-      .toEqual(['new']);
-    await expect.poll(async () => (await audit.list({ limit: 10 })).length).toBe(1);
+    await until(async () =>
+      expect((await events.list({ limit: 10 })).map(({ type }) => type)).toEqual(['new']),
+    );
+    await until(async () => expect((await audit.list({ limit: 10 })).length).toBe(1));
     await keeping.stop();
   });
 });
@@ -206,7 +207,10 @@ it('continues the feed after a dump from a PostgreSQL server with higher transac
   const state = await database.open([journalMigrations]);
   const events = new Events(state, systemClock, systemRandom);
   await state.transaction((tx) => events.emit(tx, { type: 'new' }));
-  await expect
-    .poll(() => events.list({ limit: 9 }))
-    .toMatchObject([{ type: 'dumped', cursor: '9000000000.1' }, { type: 'new' }]);
+  await until(async () =>
+    expect(await events.list({ limit: 9 })).toMatchObject([
+      { type: 'dumped', cursor: '9000000000.1' },
+      { type: 'new' },
+    ]),
+  );
 });

@@ -1,6 +1,8 @@
 /** Requests that ask for too much are refused by a limit that the message names. Only counts decide here, never a clock. */
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Budget, inProcessPool, systemClock, type TaskPool, threadPool } from '#common';
+import { until } from '#common/testing/until';
 import { seedsOf } from '../../common/testing/cases.ts';
 import { callerOf, type MeteringCloud, startMeteringCloud } from './testing/cloud.ts';
 import {
@@ -136,5 +138,7 @@ test('unread answers take a share of memory, which is returned when they are sen
   expect((await cloud.send('admin', large)).status).toBe(200);
   release();
   expect((await cloud.send('member', large)).status).toBe(200);
-  await expect.poll(() => cloud.core.buffers.hold(asking, 192 * 2 ** 20)()).toBeUndefined();
+  await until(async () =>
+    expect(await cloud.core.buffers.hold(asking, 192 * 2 ** 20)()).toBeUndefined(),
+  );
 });

@@ -1,4 +1,5 @@
 /** Operations in a database that was restored. */
+
 import Type from 'typebox';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
@@ -9,6 +10,7 @@ import {
   systemClock,
   systemRandom,
 } from '#common';
+import { until } from '#common/testing/until';
 import { engines, TestDatabase } from '../state/testing/engines.ts';
 import {
   createOperations,
@@ -138,7 +140,7 @@ describe.each(engines)('after a restore on %s', (engine) => {
     const [undone, kept] = [await start('make', true), await start('make', true)];
     await restore();
     for (const id of [undone, kept]) await operations.release(id);
-    await expect.poll(() => operations.restore.countHeld()).toBe(2);
+    await until(async () => expect(await operations.restore.countHeld()).toBe(2));
     expect(await outcome(await start('harmless'))).toBe('succeeded');
     expect(effects).not.toContain('undo make');
     await operations.cancel(kept);

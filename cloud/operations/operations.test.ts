@@ -3,6 +3,7 @@ import Type from 'typebox';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type AnyTransaction, tablesOf } from '#cloud/state';
 import { Failure, isFailure } from '#common';
+import { until } from '#common/testing/until';
 import { engines, TestDatabase } from '../state/testing/engines.ts';
 import {
   declareWorkflow,
@@ -209,13 +210,13 @@ describe.each(engines)('operations on %s', (engine) => {
     );
     const room = await open({ workflows: [running, parent, late] });
     const started = await room.operations.start({ workflow: 'parent', input: {} });
-    await expect.poll(() => begun).toBe(1);
+    await until(() => expect(begun).toBe(1));
     await room.operations.cancel(started.id);
     expect((await outcome(room, started)).state).toBe('cancelled');
     expect(undone).toBe(2);
     expect(await codeOf(room.operations.cancel(started.id))).toBe('conflict operation-too-late');
     const other = await room.operations.start({ workflow: 'late', input: {} });
-    await expect.poll(async () => (await room.operations.find(other.id))?.stepNumber).toBe(1);
+    await until(async () => expect((await room.operations.find(other.id))?.stepNumber).toBe(1));
     expect(await codeOf(room.operations.cancel(other.id))).toBe('conflict operation-too-late');
     expect(await codeOf(room.operations.cancel('nowhere'))).toBe('missing no-such-operation');
   });
@@ -267,9 +268,11 @@ describe.each(engines)('operations on %s', (engine) => {
       ],
     });
     const started = await room.operations.start({ workflow: 'slow-undo', input: {} });
-    await expect.poll(async () => (await room.operations.find(started.id))?.state).toBe('running');
+    await until(async () =>
+      expect((await room.operations.find(started.id))?.state).toBe('running'),
+    );
     await room.operations.cancel(started.id);
-    await expect.poll(() => tries).toBe(1);
+    await until(() => expect(tries).toBe(1));
     await room.operations.cancel(started.id);
     expect((await outcome(room, started)).state).toBe('cancelled');
     expect(tries).toBe(1);
@@ -321,7 +324,7 @@ describe.each(engines)('operations on %s', (engine) => {
       settings: still,
     });
     const started = await silent.operations.start({ workflow: 'shared', input: {} });
-    await expect.poll(() => owners).toEqual(['silent']);
+    await until(() => expect(owners).toEqual(['silent']));
     // What a paused process looks like from outside: its lease runs out.
     await silent.state.db
       .$extendTables<{ operation: { lease_until_us: number } }>()
@@ -400,7 +403,9 @@ describe.each(engines)('operations on %s', (engine) => {
       ]);
     const first = await open({ workflows: [long(true)] });
     const started = await first.operations.start({ workflow: 'long', input: {} });
-    await expect.poll(async () => (await first.operations.find(started.id))?.state).toBe('running');
+    await until(async () =>
+      expect((await first.operations.find(started.id))?.state).toBe('running'),
+    );
     await first.operations.close();
     expect(stops).toBe(1);
     const second = await open({ workflows: [long(false)], state: first.state, owner: 'two' });
@@ -448,9 +453,13 @@ describe.each(engines)('operations on %s', (engine) => {
     ]);
     const room = await open({ workflows: [far] });
     const started = await room.operations.start({ workflow: 'far', input: {} });
-    await expect
-      .poll(async () => (await room.operations.find(started.id))?.progress)
-      .toEqual({ done: 3, total: 10, unit: 'bytes' });
+    await until(async () =>
+      expect((await room.operations.find(started.id))?.progress).toEqual({
+        done: 3,
+        total: 10,
+        unit: 'bytes',
+      }),
+    );
     await room.operations.cancel(started.id);
     expect((await outcome(room, started)).state).toBe('cancelled');
   });

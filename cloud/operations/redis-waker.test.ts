@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '#common';
+import { until } from '#common/testing/until';
 import { connectWaker, type Waker } from './redis-waker.ts';
 
 let folder: string;
@@ -52,24 +53,28 @@ describe('controllers with Redis', () => {
     two.listen(() => woken++);
     other.listen(() => strangers++);
     // Each subscription wakes once, for what was missed before it.
-    await expect.poll(() => [woken, strangers]).toEqual([1, 1]);
-    await expect
-      .poll(() => {
-        one.announce();
-        return woken;
-      })
-      .toBeGreaterThan(1);
+    await until(() => expect([woken, strangers]).toEqual([1, 1]));
+    await until(async () =>
+      expect(
+        await (() => {
+          one.announce();
+          return woken;
+        })(),
+      ).toBeGreaterThan(1),
+    );
     expect(strangers).toBe(1);
     await stop();
     one.announce();
     start();
     const before = woken;
-    await expect
-      .poll(() => {
-        one.announce();
-        return woken;
-      })
-      .toBeGreaterThan(before + 1);
+    await until(async () =>
+      expect(
+        await (() => {
+          one.announce();
+          return woken;
+        })(),
+      ).toBeGreaterThan(before + 1),
+    );
   });
 
   it('go on when there is no Redis at all', () => {

@@ -1,5 +1,6 @@
 import Type from 'typebox';
 import { expect, test, vi } from 'vitest';
+import { until } from '#common/testing/until';
 import { TestDatabase } from '../state/testing/engines.ts';
 import { declareWorkflow, operationMigrations } from './index.ts';
 import { OperationStore } from './store.ts';
@@ -28,11 +29,11 @@ test('an operation that begins during a renewal of leases keeps its own', async 
   });
   try {
     await room.operations.start({ workflow: 'wait', input: {} });
-    await expect.poll(() => renewals.mock.calls.length).toBe(1);
+    await until(() => expect(renewals.mock.calls.length).toBe(1));
     await room.operations.start({ workflow: 'wait', input: {} });
-    await expect.poll(() => signals.length).toBe(2);
+    await until(() => expect(signals.length).toBe(2));
     answer.resolve();
-    await expect.poll(() => renewals.mock.calls.length).toBeGreaterThan(1);
+    await until(() => expect(renewals.mock.calls.length).toBeGreaterThan(1));
     expect(signals.map(({ reason }) => reason)).toEqual([undefined, undefined]);
   } finally {
     finish.resolve(undefined);

@@ -1,5 +1,6 @@
 import Type from 'typebox';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { until } from '#common/testing/until';
 import { engines, TestDatabase } from '../state/testing/engines.ts';
 import { declareWorkflow, type OperationSettings, operationMigrations } from './index.ts';
 import { type PoolName, planStarts } from './pools.ts';
@@ -92,14 +93,14 @@ describe.each(engines)('shares of operations on %s', (engine) => {
   it('a project whose operations hang leaves places to another', async () => {
     await open({ inFlightMax: 8 });
     for (let count = 0; count < 12; count++) await start('hang', 'a');
-    await expect.poll(() => hanging).toBe(6);
+    await until(() => expect(hanging).toBe(6));
     expect([await run('quick', 'b'), hanging]).toEqual(['succeeded', 6]);
   });
 
   it('calls that hang take neither places nor backlog from other operations', async () => {
     await open({ inFlightMax: 1, activeMax: 1, callsInFlightMax: 2 });
     for (let count = 0; count < 4; count++) await start('call', 'a');
-    await expect.poll(() => hanging).toBe(2);
+    await until(() => expect(hanging).toBe(2));
     expect(await run('quick', 'a')).toBe('succeeded');
   });
 

@@ -2,6 +2,7 @@ import { pino } from 'pino';
 import Type from 'typebox';
 import { expect, test } from 'vitest';
 import { Failure, VirtualClock, WorkHealth } from '#common';
+import { until } from '#common/testing/until';
 import { TestDatabase } from '../state/testing/engines.ts';
 import { declareWorkflow, operationMigrations } from './index.ts';
 import { openSample } from './testing/sample.ts';
@@ -27,9 +28,11 @@ test.each([
   });
   try {
     const { id } = await room.operations.start({ workflow: 'copy', input: {} });
-    await expect
-      .poll(() => health.failing())
-      .toMatchObject([{ name: 'operation copy', subject: id, lastError: 'The source is gone' }]);
+    await until(async () =>
+      expect(await health.failing()).toMatchObject([
+        { name: 'operation copy', subject: id, lastError: 'The source is gone' },
+      ]),
+    );
     isBroken = false;
     expect((await room.operations.outcome(id, AbortSignal.timeout(60_000))).state).toBe(state);
     expect(health.failing()).toEqual([]);

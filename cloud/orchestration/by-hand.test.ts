@@ -1,5 +1,7 @@
 /** What people make by hand, for a stack to take over; and what they change of one. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { type StackCloud, startStackCloud } from './testing/cloud.ts';
 
 let cloud: StackCloud;
@@ -180,5 +182,5 @@ test('a check finds what others have changed, and an update changes it back', as
   expect([next === net, cloud.services.things.get(next)?.name]).toEqual([false, 'mine']);
   expect(cloud.services.things.get(deep)?.name).toBe('deep');
   await cloud.call('member', 'DELETE', path);
-  await expect.poll(() => cloud.services.things.has(disk)).toBe(false);
+  await until(() => expect(cloud.services.things.has(disk)).toBe(false));
 });

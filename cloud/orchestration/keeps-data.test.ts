@@ -1,5 +1,7 @@
 /** Updates, rollbacks and cleanups keep data, in nested stacks and groups too. `test/conformance/stack-data.test.ts` has what needs real services. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { type StackCloud, startStackCloud } from './testing/cloud.ts';
 import {
   failing,
@@ -123,7 +125,7 @@ test.concurrent('a cancelled update returns to the originals, until its cleanup 
   await stack.ask('PUT', '', update);
   const reason = async () =>
     (await stack.ask('GET', '/resources/disk')).resource.resource_status_reason;
-  await expect.poll(reason, { timeout: 30_000 }).toContain('paused until Hook');
+  await until(async () => expect(await reason()).toContain('paused until Hook'));
   expect([await stack.act('cancel_update'), await stack.ids()]).toEqual([
     ...['ROLLBACK_COMPLETE', first],
   ]);
@@ -131,7 +133,7 @@ test.concurrent('a cancelled update returns to the originals, until its cleanup 
   await stack.update(template('a'));
   const { key } = await stack.ids();
   await stack.ask('PUT', '', { template: hot(template('b')), ...held('pre-delete') });
-  await expect.poll(() => exists(key), { timeout: 30_000 }).toBe(false);
+  await until(async () => expect(await exists(key)).toBe(false));
   await expect(stack.act('cancel_update')).rejects.toThrow('is deleting the replaced resources');
 });
 
@@ -195,7 +197,7 @@ test.concurrent('scaling in retires the member', async ({ expect }) => {
   });
   const oldest = (await stack.ids())['auto/0'];
   await stack.ask('POST', '/resources/down/signal', {});
-  await expect.poll(() => isRetired(oldest), { timeout: 30_000 }).toBe(true);
+  await until(async () => expect(await isRetired(oldest)).toBe(true));
 });
 
 test.concurrent('a rolling update that runs out of quota deletes the members that it has replaced', async () => {

@@ -1,5 +1,7 @@
 /** Whose token the services see: a stack's content runs with its author's rights, whoever touches the stack. */
+
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import type { ServiceCall } from './core.ts';
 import { type StackCloud, startStackCloud } from './testing/cloud.ts';
 import { get, hot, type Json, of, StackDriver } from './testing/stack-driver.ts';
@@ -48,7 +50,7 @@ const scaling = (name = 'web'): Json => ({
 const scalesBy = (stack: StackDriver) =>
   tokensOf(async () => {
     await stack.ask('POST', '/resources/grow/signal', {});
-    await expect.poll(() => calls.some(({ method }) => method === 'POST')).toBe(true);
+    await until(async () => expect(await calls.some(({ method }) => method === 'POST')).toBe(true));
   });
 
 async function snapshot(stack: StackDriver): Promise<string> {

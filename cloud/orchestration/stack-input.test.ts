@@ -1,8 +1,10 @@
 /** What requests bring: understood or refused by name, while stacks of an earlier edition keep working. */
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { tablesOf, updateRows } from '#cloud/state';
 import { Failure } from '#common';
+import { until } from '#common/testing/until';
 import { collectLocalFiles } from './stacks/local-files.ts';
 import type { StackTables } from './tables.ts';
 import { noEnvironment } from './template/environment.ts';
@@ -180,7 +182,7 @@ test('the listing continues after a marker whose stack was deleted', async () =>
   const first = await list('limit=2');
   expect(first.stacks).toMatchObject([{ stack_name: 'p3' }, { stack_name: 'p2' }]);
   await ask('DELETE', paths[1] ?? '');
-  await expect.poll(async () => (await list('')).stacks.length, { timeout: 20_000 }).toBe(2);
+  await until(async () => expect((await list('')).stacks.length).toBe(2));
   const next = new URL(first.links[0].href).searchParams;
   expect(await list(`${next}&with_count=true`)).toMatchObject({
     stacks: [{ stack_name: 'p1' }],
@@ -363,7 +365,7 @@ outputs: {id: {value: {get_resource: c}}, config: {value: {get_attr: [c, config]
 
   await store(refused);
   expect((await ask('DELETE', path)).status).toBe(204);
-  await expect.poll(async () => (await ask('GET', '/stacks?name=old')).body.stacks).toEqual([]);
+  await until(async () => expect((await ask('GET', '/stacks?name=old')).body.stacks).toEqual([]));
 });
 
 describe('files on a disk', () => {

@@ -1,8 +1,10 @@
 /** What holds for every stack, whatever its template says: it ends, it keeps secrets, and it asks for its author. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '#cloud/api';
 import type { State } from '#cloud/state';
 import { createMetrics, Failure, silentLogger, systemClock, systemRandom } from '#common';
+import { until } from '#common/testing/until';
 import { callerAt } from '../api/testing/service-cloud.ts';
 import { TestDatabase } from '../state/testing/engines.ts';
 import type { StackTables } from './tables.ts';
@@ -55,7 +57,7 @@ const settled = async (name: string) => {
   const path = `/${name}/${await idOf(name)}`;
   const stack = async () => (await call('member', 'GET', path)).body.stack;
   const status = async () => (await stack()).stack_status;
-  await expect.poll(status, { timeout: 60_000 }).not.toMatch(/IN_PROGRESS$/);
+  await until(async () => expect(await status()).not.toMatch(/IN_PROGRESS$/));
   return { ...(await stack()), path };
 };
 const create = async (name: string, resources: string, more: object = {}) => {
@@ -65,7 +67,7 @@ const create = async (name: string, resources: string, more: object = {}) => {
 };
 const isGone = async (name: string, path: string) => {
   expect((await call('member', 'DELETE', path)).status).toBe(204);
-  await expect.poll(() => idOf(name)).toBeUndefined();
+  await until(async () => expect(await idOf(name)).toBeUndefined());
 };
 
 test('services are asked for the user who sent the template', async () => {

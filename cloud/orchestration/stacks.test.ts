@@ -1,5 +1,7 @@
 /** Stacks from their creation to their end, over the API, beside services in memory. */
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { type StackCloud, startStackCloud } from './testing/cloud.ts';
 
 let cloud: StackCloud;
@@ -77,9 +79,9 @@ describe('a stack', () => {
     const template = await cloud.call('member', 'GET', `${path}/template`);
     expect(template.body.resources.net.properties.name).toBe('within');
     expect((await cloud.call('member', 'DELETE', path)).status).toBe(204);
-    await expect
-      .poll(async () => (await cloud.call('member', 'GET', '/stacks/web')).status)
-      .toBe(404);
+    await until(async () =>
+      expect((await cloud.call('member', 'GET', '/stacks/web')).status).toBe(404),
+    );
     expect((await cloud.call('member', 'GET', path)).body.stack.stack_status).toBe(
       'DELETE_COMPLETE',
     );
@@ -128,9 +130,9 @@ describe('a stack', () => {
     expect(await server()).not.toBe(first);
     expect(cloud.services.things.has(`/servers/${first}`)).toBe(false);
     expect((await cloud.call('member', 'DELETE', `/stacks/told/${id}`)).status).toBe(204);
-    await expect
-      .poll(async () => (await cloud.call('member', 'GET', '/stacks/told')).status)
-      .toBe(404);
+    await until(async () =>
+      expect((await cloud.call('member', 'GET', '/stacks/told')).status).toBe(404),
+    );
   });
 
   test('that fails goes back when it shall, and says why', async () => {
@@ -274,7 +276,7 @@ describe('a stack', () => {
         const all = await events();
         return all.lastIndexOf(paused) > all.lastIndexOf(cleared);
       };
-      await expect.poll(stands).toBe(true);
+      await until(async () => expect(await stands()).toBe(true));
       const path = `${await own('hooked')}/resources/pass/signal`;
       expect((await cloud.call('member', 'POST', path, { unset_hook: 'post-delete' })).status).toBe(
         400,
@@ -283,7 +285,9 @@ describe('a stack', () => {
       expect(await events()).toContain(cleared);
     };
     await create('hooked', template(8), hooked(['pre-create', 'post-create']));
-    await expect.poll(events).toContain('CREATE paused until Hook pre-create is cleared');
+    await until(async () =>
+      expect(await events()).toContain('CREATE paused until Hook pre-create is cleared'),
+    );
     // What a change is about is marked after it, since what uses it has its id already.
     const marked = await cloud.call('member', 'PATCH', `${await own('hooked')}/resources/pass`, {
       mark_unhealthy: true,
@@ -297,7 +301,9 @@ describe('a stack', () => {
     await cloud.call('member', 'PUT', path, { template: template(8), ...hooked('pre-update') });
     const status = async () =>
       (await cloud.call('member', 'GET', `${path}/resources/pass`)).body.resource.resource_status;
-    await expect.poll(events).toContain('UPDATE paused until Hook pre-update is cleared');
+    await until(async () =>
+      expect(await events()).toContain('UPDATE paused until Hook pre-update is cleared'),
+    );
     expect(await status()).toBe('CREATE_COMPLETE');
     await clear('pre-update');
     expect((await cloud.settled('hooked')).stack_status).toBe('UPDATE_COMPLETE');
@@ -326,9 +332,9 @@ describe('a stack', () => {
     });
     expect((await cloud.settled('looks')).stack_status).toBe('UPDATE_COMPLETE');
     await cloud.call('member', 'DELETE', await own('looks'));
-    await expect
-      .poll(async () => (await cloud.call('member', 'GET', '/stacks/looks')).status)
-      .toBe(404);
+    await until(async () =>
+      expect((await cloud.call('member', 'GET', '/stacks/looks')).status).toBe(404),
+    );
     expect(cloud.services.changes.slice(before)).toEqual([]);
   });
 
@@ -375,9 +381,9 @@ outputs: {name: {value: {get_attr: [net, name]}}}
     });
     expect(value(await cloud.settled('many'), 'names')).toEqual(['n0']);
     await cloud.call('member', 'DELETE', path);
-    await expect
-      .poll(async () => (await cloud.call('member', 'GET', '/stacks/many')).status)
-      .toBe(404);
+    await until(async () =>
+      expect((await cloud.call('member', 'GET', '/stacks/many')).status).toBe(404),
+    );
     expect(
       (await cloud.call('member', 'GET', '/stacks?show_nested=true')).body.stacks.filter(
         (one: { parent: string | null }) => one.parent,
@@ -400,7 +406,7 @@ outputs:
     const states = async () =>
       (await resources('waits')).map((one: Record<string, string>) => one.resource_status);
     const [done, begun, waiting] = ['CREATE_COMPLETE', 'CREATE_IN_PROGRESS', 'INIT_COMPLETE'];
-    await expect.poll(states).toEqual([done, begun, waiting]);
+    await until(async () => expect(await states()).toEqual([done, begun, waiting]));
     const show = async (name: string) =>
       (await cloud.call('member', 'GET', `${await own('waits')}/resources/${name}`)).body.resource;
     expect([(await show('after')).resource_status, (await show('ready')).required_by]).toEqual([
@@ -466,7 +472,7 @@ outputs:
     expect((await cloud.settled('found')).stack_status).toBe('UPDATE_COMPLETE');
     expect(cloud.services.changes.slice(before)).toEqual([]);
     await cloud.call('member', 'DELETE', await own('found'));
-    await expect.poll(() => cloud.services.changes.slice(before)).toHaveLength(1);
+    await until(async () => expect(await cloud.services.changes.slice(before)).toHaveLength(1));
     const elsewhere = { stack_name: 'far', template_url: 'http://templates.example/web.yaml' };
     expect((await cloud.call('member', 'POST', '/stacks', elsewhere)).status).toBe(400);
   });
@@ -531,7 +537,7 @@ outputs: {refs: {value: {get_attr: [all, refs]}}}
     expect((await cloud.settled('nested')).stack_status).toBe('UPDATE_COMPLETE');
     expect(cloud.services.changes.slice(changes)).toEqual([]);
     await cloud.call('member', 'DELETE', await own('nested'));
-    await expect.poll(() => volumes().length).toBe(others);
+    await until(() => expect(volumes().length).toBe(others));
   });
 
   test('says before a change what it would do', async () => {

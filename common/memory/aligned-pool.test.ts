@@ -1,6 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { giveBack, shareLoan } from '../lent-buffers.ts';
 import { seededRandom } from '../random.ts';
 import { loadKoffi } from '../system/koffi.ts';
@@ -49,6 +50,6 @@ describe.each([
     setFlagsFromString('--expose-gc');
     await runInNewContext('gc')({ type: 'major', execution: 'async' });
     setFlagsFromString('--no-expose-gc');
-    await expect.poll(() => pool.allocatedBytes, { timeout: 10_000 }).toBe(0);
+    await until(() => expect(pool.allocatedBytes).toBe(0));
   });
 });

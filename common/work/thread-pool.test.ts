@@ -1,5 +1,6 @@
 import { getPriority } from 'node:os';
 import { describe, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { Failure } from '../failure.ts';
 import type { Source } from '../testing/sample-tasks.ts';
 import { Budget, type BudgetLimits } from './budget.ts';
@@ -90,7 +91,7 @@ describe('the thread pool', () => {
     const first = await brief.run(whereabouts, null, asked());
     expect(await brief.run(whereabouts, null, asked())).toEqual(first);
     expect([getPriority(), first.priority]).toEqual([own, Math.min(19, own + 5)]);
-    await expect.poll(() => brief.threads).toBe(0);
+    await until(() => expect(brief.threads).toBe(0));
     expect((await brief.run(whereabouts, null, asked())).threadId).not.toBe(first.threadId);
   });
 });

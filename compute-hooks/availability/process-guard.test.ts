@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { silentLogger, VirtualClock } from '#common';
+import { until } from '#common/testing/until';
 import { files } from '../drivers/qemu/arguments.ts';
 import { ProcessGuard } from './process-guard.ts';
 
@@ -23,7 +24,7 @@ test('a guest is paused at the deadline, also by the watchdog alone, and resumed
     fs.rmSync(folder, { recursive: true });
   });
   const state = () => fs.readFileSync(`/proc/${guest.pid}/stat`, 'utf8').split(' ')[2];
-  const becomes = (wanted: string) => expect.poll(state, { timeout: 20_000 }).toBe(wanted);
+  const becomes = (wanted: string) => until(async () => expect(await state()).toBe(wanted));
   // The clock stands still, as in a process that hangs.
   guard.arm(-5_000);
   await becomes('T');

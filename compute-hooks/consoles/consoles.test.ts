@@ -1,7 +1,9 @@
 /** Addresses of consoles: who gets one, and what a token opens, when and how often. */
+
 import { get } from 'node:http';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import { fetch } from '#common/testing/http';
 import { type ComputeCloud, imageId, startComputeCloud } from '../testing/cloud.ts';
 
 let cloud: ComputeCloud;

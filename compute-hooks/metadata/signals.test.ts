@@ -1,10 +1,11 @@
 /** Guests tell the cloud something, at the address where they ask about themselves. */
+
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
-import { request } from 'undici';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Failure, systemClock } from '#common';
+import { request } from '#common/testing/http';
 import type { ServerRow } from '../tables.ts';
 import { type ComputeCloud, imageId, projects, startComputeCloud } from '../testing/cloud.ts';
 import { Signals } from './signals.ts';

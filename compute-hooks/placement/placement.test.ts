@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { type ComputeCloud, imageId, startComputeCloud } from '../testing/cloud.ts';
 import { placementMax, placementMin } from './versions.ts';
 

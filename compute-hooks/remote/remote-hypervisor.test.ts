@@ -1,7 +1,9 @@
 /** The fake in another process, as it were: asked over calls, it passes the driver's exam. */
+
 import { Duplex, PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
 import { createLogger, Failure, systemClock } from '#common';
+import { until } from '#common/testing/until';
 import { Asking, serveCalls } from '#wire';
 import { driverContract } from '../drivers/driver.contract.ts';
 import type { GuestDisk, GuestSpec } from '../drivers/driver.ts';
@@ -83,7 +85,7 @@ it('says that a host is away when nothing of a watch can be begun again', async 
   const hear = (error: unknown) => unhandled.push(error);
   process.on('unhandledRejection', hear);
   new RemoteHypervisor({ ended, call } as unknown as Asking, { clock: systemClock, log });
-  await expect.poll(() => asked).toBeGreaterThan(4);
+  await until(() => expect(asked).toBeGreaterThan(4));
   end();
   process.off('unhandledRejection', hear);
   expect(unhandled).toEqual([]);
@@ -118,13 +120,13 @@ it('hears of guests that end after a watch was broken off, and of those that end
     if (power === 'off') heard.push(id);
   });
   for (const number of [1, 2]) await fake.start(specOfNumber(number));
-  await expect.poll(() => breaking.length).toBe(1);
+  await until(() => expect(breaking.length).toBe(1));
   breaking[0]?.();
   fake.endByItself(idOf(1));
-  await expect.poll(() => heard).toContain(idOf(1));
-  await expect.poll(() => breaking.length).toBe(2);
+  await until(() => expect(heard).toContain(idOf(1)));
+  await until(() => expect(breaking.length).toBe(2));
   fake.endByItself(idOf(2));
-  await expect.poll(() => heard).toContain(idOf(2));
+  await until(() => expect(heard).toContain(idOf(2)));
   asking.close();
   serving.close();
 });

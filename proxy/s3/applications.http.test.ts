@@ -1,7 +1,10 @@
 /** Requests as s5cmd, mc, minio-go and Terraform send them. `test/conformance/applications/` runs the programs themselves. */
+
 import { hash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Failure } from '#common';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { accountNumber } from './access/account-number.ts';
 import { blueReader, redKey, type S3World, startS3World } from './testing/s3-world.ts';
 import { type Call, send, texts } from './testing/signed-client.ts';
@@ -143,7 +146,7 @@ describe("MinIO's URLs", () => {
     const statuses = await probeAll();
     world.cluster.fault = () => undefined;
     expect(statuses).toEqual([200, 200, 503, 503]);
-    await expect.poll(probeAll).toEqual([200, 200, 200, 200]);
+    await until(async () => expect(await probeAll()).toEqual([200, 200, 200, 200]));
     expect(await probe('cluster?maintenance=true')).toBe(501);
   });
 

@@ -1,6 +1,8 @@
 /** The same objects seen by S3 and by Swift: what one writes the other reads, bytes and metadata alike. */
+
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { redKey, type S3World, startS3World } from './testing/s3-world.ts';
 import { type Answer, type Call, send, texts } from './testing/signed-client.ts';
 

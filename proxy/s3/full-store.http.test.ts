@@ -1,8 +1,11 @@
 /** Every way to delete an object works, and frees its blobs, while all devices are full. */
+
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { clusterSettings, createCluster, fixedPlacement } from '#cluster';
 import { createMetrics, defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { createMemoryDevice } from '#storage-node';
 import { type S3World, startS3World } from './testing/s3-world.ts';
 import { send, texts } from './testing/signed-client.ts';
@@ -87,7 +90,7 @@ test.each(['Enabled', 'Suspended'])(
         await s3('DELETE', `${bucket}/${key}?versionId=${id}`);
     expect(await versionIds(bucket)).toEqual([]);
     await s3('DELETE', bucket);
-    await expect.poll(blobCount).toBe(before);
+    await until(async () => expect(await blobCount()).toBe(before));
   },
 );
 
@@ -115,7 +118,7 @@ test('a lifecycle rule is set, and empties a versioned bucket', async () => {
     '<Expiration><Days>1</Days></Expiration><NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>';
   const rule = `<Rule><ID>r</ID><Status>Enabled</Status><Filter/>${actions}</Rule>`;
   await s3('PUT', '/ruled?lifecycle', `<LifecycleConfiguration>${rule}</LifecycleConfiguration>`);
-  await expect.poll(() => versionIds('/ruled')).toEqual([]);
+  await until(async () => expect(await versionIds('/ruled')).toEqual([]));
 });
 
 test('X-Delete-After is set', async () => {
@@ -132,16 +135,16 @@ test('X-Versions-Location brings back each earlier version, and frees the one be
   await swift('PUT', '/stack', { 'x-versions-location': 'stack-old' });
   for (const text of ['1', `2${large}`, `3${large}`])
     await swift('PUT', '/stack/k', { 'x-object-meta-n': text.slice(0, 1) }, text);
-  await expect.poll(blobCount).toBe(before + 2);
+  await until(async () => expect(await blobCount()).toBe(before + 2));
   await fill('/stack');
   await swift('DELETE', '/stack/k');
-  await expect.poll(blobCount).toBe(before + 1);
+  await until(async () => expect(await blobCount()).toBe(before + 1));
   const second = await swift('GET', '/stack/k');
   expect([second.text, second.headers.get('x-object-meta-n')]).toEqual([`2${large}`, '2']);
   await swift('DELETE', '/stack/k');
   expect((await swift('GET', '/stack/k')).text).toBe('1');
   await swift('DELETE', '/stack/k');
-  await expect.poll(blobCount).toBe(before);
+  await until(async () => expect(await blobCount()).toBe(before));
 });
 
 test('X-History-Location keeps what is deleted, until that is deleted too', async () => {
@@ -157,5 +160,5 @@ test('X-History-Location keeps what is deleted, until that is deleted too', asyn
     'deleted',
   );
   await swift('DELETE', `/history-old/${kept}`);
-  await expect.poll(blobCount).toBe(before);
+  await until(async () => expect(await blobCount()).toBe(before));
 });

@@ -1,6 +1,8 @@
 /** What is refused, in the words that S3 has for it: codes, statuses, sentences and details that clients and people go by. */
+
 import * as net from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { exchangeRaw } from '../testing/raw-http.ts';
 import { redKey, type S3World, startS3World } from './testing/s3-world.ts';
 import { type Answer, type Call, send, sendRaw, signCall, texts } from './testing/signed-client.ts';
@@ -262,7 +264,7 @@ test('who comes while too many are served is told when to come again', async () 
     });
     const lines = Object.entries(headers ?? {}).map(([name, value]) => `${name}: ${value}\r\n`);
     slow.write(`PUT ${path} HTTP/1.1\r\n${lines.join('')}\r\n`);
-    await expect.poll(async () => (await send(busy, { path: '/' })).status).toBe(503);
+    await until(async () => expect((await send(busy, { path: '/' })).status).toBe(503));
     const answer = await send(busy, { path: '/' });
     expect([answer.status, answer.code]).toEqual([503, 'SlowDown']);
     expect(answer.headers['retry-after']).toMatch(/^\d+$/);

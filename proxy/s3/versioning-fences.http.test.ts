@@ -1,5 +1,7 @@
 /** A request that sets versioning fences other API nodes, also when it changes nothing: it may repeat one whose answer was lost. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { type S3World, startS3World } from './testing/s3-world.ts';
 import { send } from './testing/signed-client.ts';
 

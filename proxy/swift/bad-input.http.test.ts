@@ -1,6 +1,9 @@
 /** What hostile, broken and slow clients get, and that nothing half-written becomes visible. */
+
 import * as net from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { exchangeRaw, statusOf } from '../testing/raw-http.ts';
 import { startSwiftServer, type TestSwiftServer } from '../testing/swift-server.ts';
 
@@ -36,7 +39,7 @@ async function expectNothing(): Promise<void> {
   expect(object404.status).toBe(404);
   const listing = await fetch(`${door.origin}/v1/AUTH_id-demo/c`, { headers });
   expect(listing.status).toBe(204);
-  await expect.poll(() => door.cluster.stored.size).toBe(0);
+  await until(() => expect(door.cluster.stored.size).toBe(0));
 }
 
 test('paths with NUL, bad UTF-8 or no account are refused', async () => {
@@ -179,11 +182,11 @@ test('a project beyond its share is told to come back, and another is served', a
       holder.on('error', () => undefined);
       holder.write(head('PUT', object, 'Content-Length: 10\r\n'));
     }
-    await expect.poll(status).toBe(503);
+    await until(async () => expect(await status()).toBe(503));
     const headers = { 'X-Auth-Token': 'token-bob' };
     expect((await fetch(`${busy.origin}/v1/AUTH_id-other`, { headers })).status).toBe(204);
     for (const holder of holders) holder.destroy();
-    await expect.poll(status).toBe(404);
+    await until(async () => expect(await status()).toBe(404));
   } finally {
     for (const holder of holders) holder.destroy();
     await busy.close();

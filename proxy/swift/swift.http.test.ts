@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { startSwiftServer, type TestSwiftServer } from '../testing/swift-server.ts';
 
 let door: TestSwiftServer;

@@ -1,5 +1,7 @@
 /** Requests to a Swift server in tests, as users of `swift-server.ts`. */
+
 import { createHash } from 'node:crypto';
+import { fetch } from '#common/testing/http';
 import { startSwiftServer, type TestSwiftServer } from './swift-server.ts';
 
 export interface Answer {

@@ -1,10 +1,11 @@
 import { once } from 'node:events';
-import { request } from 'undici';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { authenticatorFor, Sealer } from '#cloud/identity';
 import { Events, journalMigrations } from '#cloud/journal';
 import { originOf, seededRandom, silentLogger, systemClock, systemRandom } from '#common';
+import { request } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { startTestCloud, type TestCloud } from '../../cloud/identity/testing/cloud.ts';
 import { TestDatabase } from '../../cloud/state/testing/engines.ts';
 import { Bundler } from './bundle.ts';
@@ -292,7 +293,7 @@ describe('the live line', () => {
     await expect(opened(greedy)).rejects.toThrow(/503/);
     sockets.push(await opened((await logIn()).cookie));
     for (const socket of sockets) socket.terminate();
-    await expect.poll(async () => (await opened(greedy)).terminate()).toBeUndefined();
+    await until(async () => expect((await opened(greedy)).terminate()).toBeUndefined());
   });
 
   test('tells a project what changes in it, and others nothing of that', async () => {
@@ -302,15 +303,17 @@ describe('the live line', () => {
     socket.on('message', (line) => told.push(JSON.parse(String(line))));
     await new Promise((resolve) => socket.once('open', resolve));
     // The feed is followed from where it ends at the first look.
-    await expect
-      .poll(async () => {
-        await emit('another', 'theirs');
-        await emit(project, 'mine');
-        return told.length;
-      })
-      .toBeGreaterThan(0);
+    await until(async () =>
+      expect(
+        await (async () => {
+          await emit('another', 'theirs');
+          await emit(project, 'mine');
+          return told.length;
+        })(),
+      ).toBeGreaterThan(0),
+    );
     await emit(undefined, 'nobody’s');
-    await expect.poll(() => told).toContainEqual({ changed: 'cloud' });
+    await until(() => expect(told).toContainEqual({ changed: 'cloud' }));
     const mine = { event: 'server.end', resource: 'server', id: 'mine' };
     expect(told.filter((one) => !('changed' in (one as object)))).toEqual(
       told.filter((one) => !('changed' in (one as object))).map(() => mine),

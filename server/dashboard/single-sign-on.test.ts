@@ -1,4 +1,5 @@
 /** Single sign-on against `oidc-provider`, whose responses each test may alter on their way. */
+
 import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
@@ -9,6 +10,7 @@ import { pino } from 'pino';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { Sealer } from '#cloud/identity';
 import { type Clock, systemClock, systemRandom } from '#common';
+import { fetch } from '#common/testing/http';
 import { adminToken, call } from '../../cloud/identity/testing/client.ts';
 import { startTestCloud, type TestCloud } from '../../cloud/identity/testing/cloud.ts';
 import { Accounts } from './log-in.ts';

@@ -1,5 +1,7 @@
 /** What `status` and `may-stop` say about a cluster of storage nodes. */
+
 import { expect, onTestFinished, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { parseCodingPolicies } from '#objects';
 import { buildClusterRing, buildRing, parseRingSpec } from '#ring';
 import { World } from '../../replicator/testing/world.ts';
@@ -70,7 +72,7 @@ async function clusterOf({
     sharedFileSystems: async () => [],
     control: async () => joinStatus([{ machines: reports }]),
   } as unknown as StatusParts);
-  await expect.poll(status).toMatchObject({ healthy: true });
+  await until(async () => expect(await status()).toMatchObject({ healthy: true }));
   const mayStop = async (name: string) => checkMayStop(await status(), name);
   const machine = async (name: string) =>
     (await status()).machines.find((one) => one.name === name);
@@ -93,7 +95,7 @@ test('a machine that is down is one problem, and is healthy again only after rep
   setUp(2, true);
   expect(await machine('m2')).toMatchObject({ state: 'catching-up' });
   await expect(mayStop('m0')).rejects.toThrow('m2 is catching up');
-  await expect.poll(status).toMatchObject({ healthy: true });
+  await until(async () => expect(await status()).toMatchObject({ healthy: true }));
   const held = await Promise.all([4, 5].map((id) => world.memory(id).status()));
   expect(held.reduce((sum, { blobs }) => sum + blobs, 0)).toBe(10);
   for (const down of [1, 2]) setUp(down, false);

@@ -4,13 +4,14 @@
  *
  *     PILEUS_ENGINES=trixie ./pileus test --kind release engine-upgrade
  */
+
 import * as fs from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { launcher, root, run, runOk, TestCloud } from '../support/cloud.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
-import { until } from '../support/until.ts';
 
 const release = process.env.PILEUS_ENGINES ?? 'trixie';
 const tree = join(

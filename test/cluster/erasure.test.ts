@@ -1,8 +1,10 @@
 /** As many devices as the code allows are emptied while the cloud is down; fragments are made anew while clients read and write, and then others may go. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { pileus, TestCloud } from '../support/cloud.ts';
 
 interface Status {

@@ -1,14 +1,16 @@
 /** A service that fails to start is reported everywhere and stops nothing that can work without it. */
+
 import * as fs from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import type { CloudStatus } from '#server/cloud-types';
 import { portOf } from '#server/ports';
 import { pileus, TestCloud } from '../support/cloud.ts';
 import { S3Client } from '../support/s3-client.ts';
-import { until } from '../support/until.ts';
 import { VolumeApi } from '../support/volume-api.ts';
 
 let cloud: TestCloud;

@@ -3,10 +3,13 @@
  * acknowledged object is there with the right bytes, every listing agrees with the objects, every flushed block is right.
  * `PILEUS_KILLS=20` is the long form.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { root, runOk, TestCloud } from '../support/cloud.ts';
 import { ObjectLoad } from './object-load.ts';
 
@@ -74,7 +77,7 @@ test('nothing acknowledged or flushed is lost, however often', async () => {
     const running = load.run(session, 8, stop.signal);
     await sleep(300 + 100 * (round % 10));
     // On a slow machine that is too soon to have much to lose.
-    await expect.poll(() => load.acknowledged, { interval: 20 }).toBeGreaterThan(before + 10);
+    await until(() => expect(load.acknowledged).toBeGreaterThan(before + 10));
     cloud.killNine();
     stop.abort();
     await running;

@@ -1,8 +1,10 @@
 /** Start, stop and start again; and everything that must stop a start before anything listens. */
+
 import * as fs from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { freePortBase, pileus, run, runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
 
 const scratch = scratchFolder('lifecycle');

@@ -1,14 +1,16 @@
 /** One storage process is killed, another time frozen, under load: nothing acknowledged is lost, clients see no error. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/data-folder';
 import type { CloudStatus } from '#server/cloud-types';
 import { call } from '#server/control/client';
 import { pileus } from '../support/cloud.ts';
 import { SplitCloud } from '../support/split-cloud.ts';
-import { until } from '../support/until.ts';
 import { ObjectLoad } from './object-load.ts';
 
 let cloud: SplitCloud;

@@ -3,9 +3,11 @@
  * may be given bytes that nobody wrote, over S3 none that were replaced, and in the end nothing acknowledged may be missing. What was done to a name is
  * remembered, and told with what is wrong.
  */
+
 import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Random, seededRandom } from '#common';
+import { fetch } from '#common/testing/http';
 import { S3Client, type S3Keys } from '../support/s3-client.ts';
 
 const absent = 'absent';

@@ -2,11 +2,13 @@
  * kill -9 in the middle of load leaves blobs that no row refers to. They go, in bounded time, and nothing else does: objects, a volume, its snapshot and
  * a clone hold what they held; once those are deleted, no device has a blob left.
  */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';
+import { fetch } from '#common/testing/http';
 import { runOk, TestCloud } from '../support/cloud.ts';
 import { ObjectLoad } from './object-load.ts';
 

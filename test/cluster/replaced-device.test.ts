@@ -1,8 +1,10 @@
 /** A device is emptied while the cloud is down, later another is lost as well; bytes are flipped while it runs. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { pileus, TestCloud } from '../support/cloud.ts';
 
 interface Status {

@@ -3,6 +3,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { dataFolder } from '#membership/data-folder';
 import type { CloudStatus } from '#server/cloud-types';
 import type { CallName } from '#server/control/call-table';

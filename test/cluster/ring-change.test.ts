@@ -2,10 +2,12 @@
  * A device is added, one is drained, one removed while it is dead, copies are made and given up, a change is paused and undone, and the whole is killed in the
  * middle of one, while clients write and read over Swift and S3. None of them sees an error, and what a plan says is what is moved.
  */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { dataFolder } from '#membership/data-folder';
 import { call } from '#server/control/client';
 import { TestCloud } from '../support/cloud.ts';

@@ -2,15 +2,16 @@
  * Servers are made and deleted on two hosts while the controller, the compute host, hypervisors and ovn-controller are killed one after the
  * other: whatever became of each, it says so, and when all are deleted nothing of them is left. `STORM_SERVERS=50` is the long form.
  */
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
 import { ComputeProcess } from '../support/compute-process.ts';
 import { ProjectClient } from '../support/project-client.ts';
-import { until } from '../support/until.ts';
 
 const wanted = Number(process.env.STORM_SERVERS ?? 8);
 const ends = new Set(['ACTIVE', 'SHUTOFF', 'ERROR']);

@@ -1,7 +1,10 @@
 /** One cloud grows to three members on the loopback. The tests run in order, on the same cluster. */
+
 import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { loadMap } from '#membership/cluster-map';
 import { TestCloud } from '../support/cloud.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
@@ -87,10 +90,10 @@ test('without the controller, a member that was down refuses a revoked key and s
   expect((await fetch(b.url('identity', `/v3/users/${id}`), deletion)).status).toBe(204);
   await a.kill();
   const health = async () => (await fetch(b.url('admin', '/health'))).status;
-  await expect.poll(health).toBe(503);
+  await until(async () => expect(await health()).toBe(503));
   await c.pileus('up');
   expect((await c.s3(keys, { method: 'GET', path: '/' })).status).toBe(403);
-  await expect.poll(health).toBe(200);
+  await until(async () => expect(await health()).toBe(200));
   for (let at = 0; at < written; at++)
     expect(`${(await c.s3(cloud.info.s3, { method: 'GET', path: `/papers/${at}` })).body}`).toBe(
       `${at}`,

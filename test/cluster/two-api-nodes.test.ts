@@ -1,10 +1,13 @@
 /** Two whole API node processes on one PostgreSQL and the same storage processes: both serve at once, and one takes over what the other died in. */
+
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { TestPostgres } from '../../cloud/state/testing/postgres.ts';
 import { type CloudInfo, freePortBase } from '../support/cloud.ts';
 import { SplitCloud } from '../support/split-cloud.ts';
@@ -129,7 +132,7 @@ it('either knows what the other was told: users, tokens, objects, images', async
     (await ask(`${identity(two)}/users/${made.json.user.id}`, token, 'PATCH', disable)).status,
   ).toBe(200);
   for (const at of [one, two])
-    await expect.poll(async () => (await ask(`${account(at)}/box`, ann)).status).toBe(401);
+    await until(async () => expect((await ask(`${account(at)}/box`, ann)).status).toBe(401));
 });
 
 it('an image is imported once, whichever of them dies in the midst of it', async () => {
@@ -148,14 +151,14 @@ it('an image is imported once, whichever of them dies in the midst of it', async
     expect(begun.status).toBe(202);
     ids.push(made.json.id);
   }
-  await expect.poll(() => waiting.length).toBeGreaterThanOrEqual(4);
+  await until(() => expect(waiting.length).toBeGreaterThanOrEqual(4));
   holdBack = false;
   cloud.signal('front', 'SIGKILL');
   for (const response of waiting) response.end(bytes.subarray(100_000));
   for (const id of ids) {
     const status = async () => (await ask(`${images}/${id}`, token)).json.status;
     // An import that failed leaves its image queued.
-    await expect.poll(status, { interval: 250 }).toBeOneOf(['active', 'queued']);
+    await until(async () => expect(await status()).toBeOneOf(['active', 'queued']));
     const { json: image } = await ask(`${images}/${id}`, token);
     expect([image.status, image.os_glance_failed_reason]).toEqual(['active', undefined]);
     const tasks = await ask(`${images}/${id}/tasks`, token);

@@ -1,8 +1,8 @@
 /** Two controllers of one cloud on one PostgreSQL, both at work at once. */
+
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { request } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
   createMetrics,
@@ -13,6 +13,8 @@ import {
   Undo,
   WorkHealth,
 } from '#common';
+import { request } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/data-folder';
 import { type Controller, openController } from '#server/roles/controller';
 import { settingsSections } from '#server/settings';
@@ -122,7 +124,7 @@ describe('two controllers', () => {
     expect(status).toBe(201);
     expect(await ask(first, '/v3/auth/projects', token)).toBe(200);
     await two.identity.removeUser('ann');
-    await expect.poll(() => ask(first, '/v3/auth/projects', token), { interval: 50 }).toBe(401);
+    await until(async () => expect(await ask(first, '/v3/auth/projects', token)).toBe(401));
   });
 
   it('rotate keys without logging anybody out', async () => {

@@ -1,9 +1,12 @@
 /** The data plane and the control plane as processes: either is restarted, and storage does not wait for the control plane. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { startTimeOf } from '#membership/data-folder';
 import type { CloudStatus } from '#server/cloud-types';
 import { launcher, pileus, runOk, TestCloud } from '../support/cloud.ts';
@@ -91,7 +94,7 @@ test('status, metrics and the audit trail are those of one cloud', async () => {
     headers: { 'x-auth-token': token, 'pileus-origin': '{"remoteAddress":"192.0.2.1"}' },
   });
   const audit = async () => JSON.stringify(await client.call('GET', '/control/v1/audit'));
-  await expect.poll(audit).toContain('/projects/none');
+  await until(async () => expect(await audit()).toContain('/projects/none'));
   expect(await audit()).toContain('127.0.0.1');
   expect(await audit()).not.toContain('192.0.2.1');
 });
@@ -105,24 +108,24 @@ test('while the control plane is frozen, storage works and revoked keys stay rev
   try {
     expect(await s3(revoked, 'GET', '/')).toBe(403);
     await expectStorageToWork(kept);
-    await expect.poll(states).toEqual(['running', 'unresponsive']);
+    await until(async () => expect(await states()).toEqual(['running', 'unresponsive']));
     expect(await problems()).toContain(`the control plane (pid ${pid}) is not responding`);
   } finally {
     process.kill(pid, 'SIGCONT');
   }
-  await expect.poll(states).toEqual(['running', 'running']);
+  await until(async () => expect(await states()).toEqual(['running', 'running']));
 });
 
 test('a killed control plane is restarted, and API requests wait for it', async () => {
   const [dataPlane, killed] = [cloud.pidOf('data-plane'), cloud.pidOf('control-plane')];
   process.kill(killed, 'SIGKILL');
-  await expect.poll(() => fs.existsSync(`/proc/${killed}`)).toBe(false);
+  await until(() => expect(fs.existsSync(`/proc/${killed}`)).toBe(false));
   const volumes = `/volume/v3/${project}/volumes`;
   const { volume } = await client.call<{ volume: { id: string } }>('POST', volumes, {
     volume: { size: 1 },
   });
   const shown = async () => (await client.call('GET', `${volumes}/${volume.id}`)).volume;
-  await expect.poll(shown).toMatchObject({ status: 'available' });
+  await until(async () => expect(await shown()).toMatchObject({ status: 'available' }));
   expect((await status())?.processes).toMatchObject([
     { pid: dataPlane, restarts: 0 },
     { state: 'running', restarts: 1, lastEnd: 'was ended by SIGKILL' },
@@ -134,18 +137,20 @@ test('a killed data plane is restarted, and serves while the control plane canno
   const policy = join(cloud.data, 'policy.yaml');
   fs.writeFileSync(policy, 'not: [yaml');
   process.kill(cloud.pidOf('data-plane'), 'SIGKILL');
-  await expect.poll(problems).toMatch(/control plane .* failed to start: .*policy\.yaml/);
+  await until(async () =>
+    expect(await problems()).toMatch(/control plane .* failed to start: .*policy\.yaml/),
+  );
   expect(await status()).toMatchObject({ healthy: false, degraded: true, pid: cloud.info.pid });
   await expectStorageToWork(keys);
   fs.rmSync(policy);
-  await expect.poll(async () => (await status())?.healthy).toBe(true);
+  await until(async () => expect((await status())?.healthy).toBe(true));
   expect((await status())?.processes[0]).toMatchObject({ restarts: 1 });
 });
 
 test('kill -9 of the cloud’s process id ends both planes', async () => {
   const planes = [cloud.pidOf('data-plane'), cloud.pidOf('control-plane')];
   process.kill(cloud.info.pid, 'SIGKILL');
-  await expect.poll(() => planes.map(startTimeOf)).toEqual([undefined, undefined]);
+  await until(() => expect(planes.map(startTimeOf)).toEqual([undefined, undefined]));
 });
 
 test('a stalled control plane is killed in the end; Ctrl-C stops everything in order', async () => {
@@ -155,9 +160,12 @@ test('a stalled control plane is killed in the end; Ctrl-C stops everything in o
   await once(child.stdout, 'data');
   expect((await status())?.pid).toBe(child.pid);
   process.kill(cloud.pidOf('control-plane'), 'SIGSTOP');
-  await expect
-    .poll(async () => (await status())?.processes[1])
-    .toMatchObject({ state: 'running', lastEnd: 'was killed because it did not respond for 10 s' });
+  await until(async () =>
+    expect((await status())?.processes[1]).toMatchObject({
+      state: 'running',
+      lastEnd: 'was killed because it did not respond for 10 s',
+    }),
+  );
   process.kill(-(child.pid ?? 0), 'SIGINT');
   expect(await once(child, 'exit')).toEqual([0, null]);
   expect(fs.readdirSync(join(cloud.data, 'run')).filter((name) => /pid$/.test(name))).toEqual([]);

@@ -1,13 +1,15 @@
 /** A cloud with four workers behaves as one with a single thread does. 48 connections at once reach all of them. */
+
 import { createHash, randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
 import { Keystone } from '../support/keystone.ts';
 import { type S3Call, S3Client } from '../support/s3-client.ts';
-import { until } from '../support/until.ts';
 
 const lanes = 48;
 const sizes = [10, 4_096, 65_536, 300_000];

@@ -6,14 +6,15 @@
  *
  * With `PILEUS_ACCELERATOR=tcg` guests are emulated on a machine that has KVM, too.
  */
+
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { run, runOk, TestCloud } from '../support/cloud.ts';
 import { cloudImage } from '../support/cloud-image.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
 import { ProjectClient } from '../support/project-client.ts';
-import { until } from '../support/until.ts';
 
 const bootMsMax = 1_200_000;
 const settings = {
@@ -70,7 +71,7 @@ beforeAll(async () => {
   await until(
     () => client.run(first),
     ({ code }) => code === 0,
-    600,
+    { timeoutMs: 600_000 },
   );
   await client.ok('server delete --wait first');
 }, 3_600_000);
@@ -125,7 +126,7 @@ test.each(boots)(
       ]);
     // What it was told is done last.
     const isReady = async () => (await inside('cloud-init status --wait; hostname')).stdout;
-    await expect.poll(isReady, { timeout: bootMsMax, interval: 2_000 }).toContain(name);
+    await until(async () => expect(await isReady()).toContain(name));
     process.stdout.write(`${name}: ${Math.round((performance.now() - began) / 1_000)} s\n`);
 
     const { stdout } = await inside(

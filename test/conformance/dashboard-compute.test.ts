@@ -1,6 +1,8 @@
 /** The dashboard's full forms for networks, servers and users, checked against the APIs. */
+
 import { readFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
 import { ProjectClient } from '../support/project-client.ts';
 import { Person } from './dashboard/person.ts';
@@ -166,12 +168,9 @@ test('large: 500 servers are paged, sorted and filtered by the API', async () =>
       max_count: 500,
     },
   });
-  await expect
-    .poll(() => list('/compute/v2.1/servers?status=BUILD&limit=1'), {
-      interval: 1_000,
-      timeout: 600_000,
-    })
-    .toEqual([]);
+  await until(async () =>
+    expect(await list('/compute/v2.1/servers?status=BUILD&limit=1')).toEqual([]),
+  );
   await person.show('servers?name=many');
   await person.button('Name').click();
   const names = new Set<string>();

@@ -6,6 +6,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { runOk, TestCloud } from '../support/cloud.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { shareLinkOf } from './dashboard/buckets.ts';
@@ -112,7 +114,7 @@ test('the addresses of earlier releases open their pages', async () => {
   await person.show('health');
   await sees('Usable capacity');
   await person.show('people');
-  await expect.poll(() => person.page.title()).toBe('Projects · Pileus');
+  await until(async () => expect(await person.page.title()).toBe('Projects · Pileus'));
   await person.show('files/media/launch?file=signups.csv');
   for (const text of [
     'day,region,signups',
@@ -131,7 +133,7 @@ test('a bucket that its policy makes public is shown so, and Private closes it',
   await person.rowAction('website', 'Access and lifecycle');
   await person.page.getByRole('radio', { name: 'Private' }).check();
   await person.button('Save').click();
-  await expect.poll(() => anonymous('/website/a.txt')).toBe(403);
+  await until(async () => expect(await anonymous('/website/a.txt')).toBe(403));
   expect(await get('/website?policy')).toBe(publicPolicy('website'));
 });
 
@@ -146,7 +148,7 @@ test('Public read gives a public URL, and the policy editor refuses bad document
   await person.page.locator('textarea[aria-invalid=true]').waitFor();
   await person.page.getByRole('radio', { name: 'Public read Anyone' }).check();
   await person.button('Save').first().click();
-  await expect.poll(() => anonymous('/open/a%20b.txt')).toBe(200);
+  await until(async () => expect(await anonymous('/open/a%20b.txt')).toBe(200));
   await person.show('buckets/open?file=a+b.txt');
   const url = await person.page
     .locator('dt:text("Public URL") + dd bdi')
@@ -255,7 +257,7 @@ test('objects are renamed, copied, moved, zipped and deleted with their bucket',
     'content of a',
   );
   await person.button('Restore new/e').click();
-  await expect.poll(() => get('/work/new/e')).toBe('content of a');
+  await until(async () => expect(await get('/work/new/e')).toBe('content of a'));
   await s3.send({ method: 'POST', path: '/work/unfinished?uploads' });
   await person.show('buckets');
   await person.button('Delete work').click();
@@ -298,11 +300,11 @@ test('quota, CORS, Object Lock, tags and notifications reach S3', async () => {
   await person.field('Default retention').selectOption('GOVERNANCE');
   await person.field('Days').fill('3');
   await section('Object Lock').getByRole('button').click();
-  await expect.poll(() => get('/ledger?object-lock')).toContain('<Days>3</Days>');
+  await until(async () => expect(await get('/ledger?object-lock')).toContain('<Days>3</Days>'));
   await person.show('buckets/ledger?file=a');
   await person.field('Tag key').fill('year');
   await person.button('Add tag').click();
-  await expect.poll(() => get('/ledger/a?tagging')).toContain('year');
+  await until(async () => expect(await get('/ledger/a?tagging')).toContain('year'));
   await person.button('Set legal hold').click();
   await person.button('Remove legal hold').waitFor();
   await person.button('Set retention').click();
@@ -362,7 +364,7 @@ test('a cancelled upload leaves no parts, and an interrupted one resumes after a
   await page.route(second, () => undefined);
   await Promise.all([page.waitForRequest(second), person.upload(file)]);
   await person.button('Cancel paused.bin').click();
-  await expect.poll(() => get('/uploads?uploads')).not.toContain('paused.bin');
+  await until(async () => expect(await get('/uploads?uploads')).not.toContain('paused.bin'));
   await Promise.all([page.waitForRequest(second), person.upload(file)]);
   page.once('dialog', (dialog) => dialog.accept());
   await page.reload();
@@ -381,7 +383,7 @@ test('a replication rule copies objects, shows their status and its failures, an
   await person.submit({ Name: 'raw', Prefix: 'raw/' });
   await person.row('raw').getByText('Replicate existing objects').waitFor();
   for (const key of ['other', 'raw/a']) await put(s3, `/originals/${key}`, 'a');
-  await expect.poll(() => keysIn('copies')).toEqual(['raw/a']);
+  await until(async () => expect(await keysIn('copies')).toEqual(['raw/a']));
   await sees('No backlog');
   await person.show('buckets/copies/raw?file=a');
   await sees(/^Replica$/);
@@ -453,15 +455,14 @@ test('large: a 2 GiB upload survives a cut connection, and is read by its link a
   ]);
   await page.context().setOffline(false);
   let growth = 0;
-  await expect
-    .poll(
-      async () => {
+  await until(async () =>
+    expect(
+      await (async () => {
         growth = Math.max(growth, (await person.memoryBytes()) - before);
         return keysIn('films');
-      },
-      { interval: 1_000, timeout: 800_000 },
-    )
-    .toEqual(['film.bin']);
+      })(),
+    ).toEqual(['film.bin']),
+  );
   console.log(`the browser grew by ${Math.round(growth / 1e6)} MB`);
   expect(growth).toBeLessThan(300e6);
   const answer = await fetch(await shareLinkOf(person, 'film.bin'), {

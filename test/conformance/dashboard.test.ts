@@ -1,4 +1,5 @@
 /** The dashboard: what a person does in a browser, on a real cloud. Guests that only the books know start at once, and have a screen all the same. */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,6 +15,7 @@ import {
   type TestContext,
   test,
 } from 'vitest';
+import { until } from '#common/testing/until';
 import { runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
 import { ProjectClient } from '../support/project-client.ts';
 import { dropFolder, uploadMultipart, useVersions } from './dashboard/buckets.ts';
@@ -106,7 +108,7 @@ test('a part of the program that does not arrive is fetched again', async () => 
   await person.link('Usage').click();
   await page.getByRole('heading', { name: 'Usage', exact: true }).waitFor();
   const missing = [expect.stringContaining('net::ERR_FAILED')];
-  await expect.poll(() => person.faults.splice(0)).toEqual(missing);
+  await until(async () => expect(await person.faults.splice(0)).toEqual(missing));
 });
 
 describe('by mouse', () => {
@@ -197,12 +199,14 @@ describe('beside that', () => {
       );
     const before = await colour();
     await page.keyboard.type('k');
-    await expect.poll(colour).not.toBe(before);
+    await until(async () => expect(await colour()).not.toBe(before));
     expect(await person.broken()).toEqual([]);
     // The guest gets all other keys, Tab as well.
     for (const key of ['Control', 'Alt', 'Shift']) await page.keyboard.down(key);
     for (const key of ['Control', 'Alt', 'Shift']) await page.keyboard.up(key);
-    await expect.poll(() => page.evaluate('document.activeElement.tagName')).toBe('BUTTON');
+    await until(async () =>
+      expect(await page.evaluate('document.activeElement.tagName')).toBe('BUTTON'),
+    );
     // What somebody else does is seen without a reload. Whatever is in a name, it is text.
     const id = new URL(page.url()).pathname.split('/').at(-1);
     const name = 'web <img src=x onerror=alert(1)> Žluťoučký';
@@ -251,7 +255,7 @@ describe('beside that', () => {
     const projectIn = (one: Page) => one.getByLabel('Project', { exact: true }).inputValue();
     const before = await projectIn(page);
     await other.getByLabel('Project', { exact: true }).selectOption({ label: 'mouse-team' });
-    await expect.poll(() => projectIn(page)).not.toBe(before);
+    await until(async () => expect(await projectIn(page)).not.toBe(before));
     await other.close();
     expect(await person.link('Overview').count()).toBe(0);
     await person.button('Logged in as ada').click();

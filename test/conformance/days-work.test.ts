@@ -1,8 +1,10 @@
 /** A day's work with the clients that people have: trees of oddly named files, large files, ranges. */
+
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
 import { digestTree, writeTree } from '../support/tree.ts';
 

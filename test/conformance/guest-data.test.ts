@@ -3,12 +3,13 @@
  * were taken while it went on writing, and after its volume was swapped and it was moved to the other host in the middle of that. One guest
  * writes, another boots from an image of it; `GUEST_COPIES=all` boots a clone and a snapshot as well.
  */
+
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
 import { ComputeProcess } from '../support/compute-process.ts';
 import { GuestLine } from '../support/guest-line.ts';
 import { ProjectClient } from '../support/project-client.ts';
-import { until } from '../support/until.ts';
 
 let cloud: TestCloud;
 let host: ComputeProcess | undefined;

@@ -1,9 +1,11 @@
 /** Images by the clients people have: `openstack image`, openstacksdk, python-glanceclient; on a real cloud. */
+
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { dataFolder } from '#membership/data-folder';
 import type { CloudStatus } from '#server/cloud-types';
 import { call } from '#server/control/client';

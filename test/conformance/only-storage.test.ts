@@ -1,10 +1,13 @@
 /** `pileus up --only storage`, as a container runs it and as a folder that grows later. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import {
   freePortBase,
   launcher,
@@ -15,7 +18,6 @@ import {
   TestCloud,
 } from '../support/cloud.ts';
 import { S3Client } from '../support/s3-client.ts';
-import { until } from '../support/until.ts';
 import { VolumeApi } from '../support/volume-api.ts';
 
 const scratch = scratchFolder('only-storage');

@@ -1,7 +1,10 @@
 /** The real `openstack server` command line and its like against the running product, with a real guest under QEMU. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { run, runOk, TestCloud } from '../support/cloud.ts';
 import { ConsoleClient } from '../support/console-client.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
@@ -30,20 +33,16 @@ async function openstack(commands: readonly string[]): Promise<string[]> {
 }
 
 /** Asks again until the answer is this. */
-async function until(
-  command: string,
-  wanted: RegExp,
-  how = { timeout: 120_000, interval: 500 },
-): Promise<void> {
+async function untilPrints(command: string, wanted: RegExp): Promise<void> {
   const ask = async () => (await openstack([command]))[0];
-  await expect.poll(ask, how).toMatch(wanted);
+  await until(async () => expect(await ask()).toMatch(wanted));
 }
 
 /** A session on the serial line, from the prompt to a command's answer; the address is good once. */
 async function logsIn(address: string): Promise<void> {
   const line = new ConsoleClient(address);
   // An empty word asks for the prompt again, should it have come before.
-  await expect.poll(() => line.ready).toBe(true);
+  await until(() => expect(line.ready).toBe(true));
   line.say('\n');
   await line.hear(/login: /);
   line.say('root\n');
@@ -108,9 +107,9 @@ outputs:
 
 describe('openstack server', () => {
   it('keys, sizes and a guest from its making to its end', async () => {
-    await until('image show pileus-guest -f value -c status', /active/);
+    await untilPrints('image show pileus-guest -f value -c status', /active/);
     await openstack(['volume create --size 1 data']);
-    await until('volume show data -f value -c status', /available/);
+    await untilPrints('volume show data -f value -c status', /available/);
     const answers = await openstack([
       'flavor create --ram 128 --vcpus 1 --disk 1 small -f value -c name',
       'flavor set --property hw:x=y small',
@@ -129,7 +128,7 @@ describe('openstack server', () => {
     expect(answers[5]).toBe('ACTIVE');
     expect(answers[7]).toBe('/dev/vdb');
     expect(answers[8]).toBe('in-use');
-    await until('server show web -f value -c status', /PAUSED/);
+    await untilPrints('server show web -f value -c status', /PAUSED/);
     const more = await openstack([
       'server unpause web',
       'server set --property a=b web',
@@ -162,7 +161,7 @@ describe('openstack server', () => {
     expect(placed[2]).toBe('');
     expect(placed[3]).toMatch(/'MEMORY_MB': 128, 'VCPU': 1/);
 
-    await until('console log show web', /login:/);
+    await untilPrints('console log show web', /login:/);
     const consoles = await openstack([
       'console url show --serial web -f value -c url',
       'console url show --novnc web -f value -c url',
@@ -177,13 +176,13 @@ describe('openstack server', () => {
       'limits show --absolute -f value',
     ]);
     expect(end[1]).toBe('');
-    await until('volume show data -f value -c status', /available/);
+    await untilPrints('volume show data -f value -c status', /available/);
   });
 
   it('is reached by ssh at its floating IP, finds its metadata and gets out', async () => {
     const key = join(cloud.data, 'guest-key');
     await runOk('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
-    await until('image show pileus-guest -f value -c status', /active/);
+    await untilPrints('image show pileus-guest -f value -c status', /active/);
     const answers = await openstack([
       'flavor create --ram 128 --vcpus 1 --disk 1 tiny -f value -c name',
       `keypair create --public-key ${key}.pub reached -f value -c name`,
@@ -207,7 +206,7 @@ describe('openstack server', () => {
         ...[`root@${address}`, command],
       ]);
     const hostname = async () => (await inGuest('cat /etc/hostname')).stdout.trim();
-    await expect.poll(hostname, { timeout: 120_000, interval: 500 }).toBe('reached');
+    await until(async () => expect(await hostname()).toBe('reached'));
     const gateway = address.replace(/\d+$/, '1');
     const found = await inGuest(
       `wget -qO- http://169.254.169.254/openstack/latest/meta_data.json; ping -c 1 -W 5 ${gateway}`,
@@ -217,7 +216,7 @@ describe('openstack server', () => {
     // All of that was measured.
     const [id = ''] = await openstack(['server show reached -f value -c id']);
     const measured = async (resource: string, metric: string) =>
-      await until(
+      await untilPrints(
         `metric measures show -r ${resource} --granularity 60 --aggregation max ${metric} -f value -c value`,
         /^[1-9]/,
       );
@@ -229,12 +228,11 @@ describe('openstack server', () => {
   }, 300_000);
 
   it('is set up by a stack, and says what came of it', async () => {
-    const patiently = { timeout: 1_200_000, interval: 2_000 };
-    await until('image show pileus-guest -f value -c status', /active/, patiently);
+    await untilPrints('image show pileus-guest -f value -c status', /active/);
     const file = join(cloud.data, 'set-up.yaml');
     fs.writeFileSync(file, setUp);
     await openstack([`stack create -t ${file} set-up`]);
-    await until('stack show set-up -f value -c stack_status', /_COMPLETE|_FAILED/, patiently);
+    await untilPrints('stack show set-up -f value -c stack_status', /_COMPLETE|_FAILED/);
     const answers = await openstack([
       'stack show set-up -f value -c stack_status_reason',
       'stack output show set-up all -f value -c output_value',
@@ -244,6 +242,6 @@ describe('openstack server', () => {
       'Stack CREATE completed successfully',
       '{"1": "up"} hello world',
     ]);
-    await until('stack list -f value', /^$/);
+    await untilPrints('stack list -f value', /^$/);
   }, 2_700_000);
 });

@@ -1,8 +1,11 @@
 /** Who is disabled, or whose token is revoked, is refused at every endpoint within a second. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import aws4 from 'aws4';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
 
 let cloud: TestCloud;
@@ -112,7 +115,7 @@ it('S3 and Swift answer 503 while their copy of identity is missing, and then go
       if (!ok) failures.add(`${status}, retry after ${headers.get('retry-after')}`);
       return ok && failures.size > 0;
     };
-    await expect.poll(hasRecovered).toBe(true);
+    await until(async () => expect(await hasRecovered()).toBe(true));
     expect([...failures]).toEqual(['503, retry after 1']);
   }
 });

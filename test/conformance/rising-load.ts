@@ -8,12 +8,13 @@
  *
  * The load is what members send: that is the same on a busy machine, where emulated processors get what is left.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { systemClock } from '#common';
+import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
 import { GuestLine } from '../support/guest-line.ts';
 import { ProjectClient } from '../support/project-client.ts';
-import { until } from '../support/until.ts';
 import { stacksOf } from './stack-templates.ts';
 
 const settings = JSON.stringify({
@@ -160,7 +161,7 @@ class Visitor {
 async function begin(client: ProjectClient): Promise<Group> {
   const images = '/image/v2/images?name=pileus-guest&status=active';
   const hasImage = async () => (await client.call<{ images: unknown[] }>('GET', images)).images;
-  await until(hasImage, ({ length }) => length > 0, 600);
+  await until(hasImage, ({ length }) => length > 0, { timeoutMs: 600_000 });
   const flavor = { name: 'rising', ram: 128, vcpus: 1, disk: 1 };
   await client.call('POST', '/compute/v2.1/flavors', { flavor });
   const stacks = await stacksOf(client);
@@ -173,7 +174,7 @@ async function begin(client: ProjectClient): Promise<Group> {
   const status = await until(
     () => group.status(),
     (now) => !now.startsWith('CREATE_IN_PROGRESS'),
-    1_200,
+    { timeoutMs: 1_200_000 },
   );
   if (!status.startsWith('CREATE_COMPLETE')) throw new Error(status);
   return group;

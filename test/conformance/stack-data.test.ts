@@ -1,5 +1,7 @@
 /** Stacks keep data, with the real compute, volume, network and image services: rollbacks, retired servers and volumes, rebuilds. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import {
   failing,
   get,
@@ -11,7 +13,6 @@ import {
 import { TestCloud } from '../support/cloud.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
 import { ProjectClient } from '../support/project-client.ts';
-import { until } from '../support/until.ts';
 
 let cloud: TestCloud;
 let client: ProjectClient;
@@ -51,7 +52,7 @@ const addressesOf = async (id: string) =>
 
 async function restored(path: string, show: () => Promise<Parsed>, status: string): Promise<void> {
   await client.call('POST', `${path}/action`, { restore: null });
-  await until(show, (one) => one.status === status, 60);
+  await until(show, (one) => one.status === status, { timeoutMs: 60_000 });
 }
 
 const network = (third: number) => ({

@@ -4,11 +4,12 @@
  *
  *     ./pileus test --kind release stack-kills
  */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
 import { ProjectClient } from '../support/project-client.ts';
-import { until } from '../support/until.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -120,7 +121,7 @@ async function killedAtEveryEvent(path: string, change: () => Promise<unknown>):
     const now = await until(
       async () => ({ count: (await events()) ?? seen, status: await status() }),
       (one) => one.count > seen || !one.status.endsWith('IN_PROGRESS'),
-      900,
+      { timeoutMs: 900_000 },
     );
     if (!now.status.endsWith('IN_PROGRESS')) return kills;
     seen = now.count;

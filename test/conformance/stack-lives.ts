@@ -1,12 +1,13 @@
 /** Other people's templates on a real cloud: each is created, gets another network, and is deleted. */
+
 import * as fs from 'node:fs';
 import { relative } from 'node:path';
 import { messageOf } from '#common';
+import { until } from '#common/testing/until';
 import { at, isMap, type Value } from '../../cloud/orchestration/template/value.ts';
 import { TestCloud } from '../support/cloud.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
 import { ProjectClient } from '../support/project-client.ts';
-import { until } from '../support/until.ts';
 import { everywhere, type Given, readGiven, stacksOf, templatesIn } from './stack-templates.ts';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -93,7 +94,7 @@ async function live(
     const { stack: now } = await until(
       () => client.call<{ stack: Json }>('GET', `${path}?resolve_outputs=false`),
       (one) => !String(one.stack.stack_status).endsWith('IN_PROGRESS'),
-      900,
+      { timeoutMs: 900_000 },
     );
     return now;
   };

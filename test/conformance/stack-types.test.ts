@@ -1,6 +1,8 @@
 /** Resource types against the real services: containers, signals, quotas, aggregates, groups, VPCs, QoS specs and the key manager. */
-import { request } from 'undici';
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { request } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import {
   get,
   hot,
@@ -12,7 +14,6 @@ import {
 import { TestCloud } from '../support/cloud.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
 import { ProjectClient } from '../support/project-client.ts';
-import { until } from '../support/until.ts';
 
 let cloud: TestCloud;
 let client: ProjectClient;
@@ -97,7 +98,7 @@ test.concurrent('groups of instances scale, roll, and return to their members', 
   expect(await stack.create(template('first'))).toBe('CREATE_COMPLETE');
   await stack.ask('POST', '/resources/up/signal', {});
   const addresses = () => attributeOf(stack, 'group', 'InstanceList');
-  await until(addresses, (all) => /^10\.8\.1\.\d+,10\.8\.1\.\d+$/.test(all), 60);
+  await until(addresses, (all) => /^10\.8\.1\.\d+,10\.8\.1\.\d+$/.test(all), { timeoutMs: 60_000 });
   const first = await members();
   const { group } = await stack.ids();
   const { server } = await read(`/compute/v2.1/servers/${first[0]}`);

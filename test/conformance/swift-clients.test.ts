@@ -1,8 +1,10 @@
 /** Swift's clients as people have them against a running cloud: each command of `swift`, rclone, restic, Python, curl. */
+
 import { createHash, randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { run, runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
 
 const settings = [

@@ -1,12 +1,13 @@
 /** A compute host that was taken over asks for what belongs to servers elsewhere, by everything that its certificate opens. */
+
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
 import { HostImpostor } from '../support/host-impostor.ts';
 import { ProjectClient } from '../support/project-client.ts';
-import { until } from '../support/until.ts';
 
 let cloud: TestCloud;
 let client: ProjectClient;

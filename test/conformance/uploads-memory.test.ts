@@ -1,8 +1,10 @@
 /** 256 uploads of 1 GiB in flight at once: memory stays below what proxy/DESIGN.md says, and none of them is to be seen. */
+
 import * as fs from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { TestCloud } from '../support/cloud.ts';
 
 const uploads = 256;

@@ -3,8 +3,10 @@
  * there, and when everything has been deleted the store holds no blob more than before. PILEUS_TEST_CLONES makes as many volumes
  * of one image before that, and says how long it took.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { runOk, TestCloud } from '../support/cloud.ts';
 import { type Answered, VolumeApi } from '../support/volume-api.ts';
 

@@ -1,8 +1,11 @@
 /** Volumes made of objects, and of what a volume was at an instant, with the commands a user types; the bytes are read by QEMU's tools. */
+
 import { createHash, randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { runOk, TestCloud } from '../support/cloud.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
 import { VolumeApi } from '../support/volume-api.ts';
@@ -31,7 +34,7 @@ const uriOf = (volume: string) => `nbd+unix:///${volume}?socket=${cloud.data}/ru
 
 async function available(kind: 'volumes' | 'snapshots', id: string): Promise<void> {
   const show = async () => (await api.ok('GET', `/${kind}/${id}`))[kind.slice(0, -1)].status;
-  await expect.poll(show).toBe('available');
+  await until(async () => expect(await show()).toBe('available'));
 }
 
 async function created(...args: string[]): Promise<string> {
@@ -103,7 +106,7 @@ it('a volume of an object shares its bytes, and keeps them when the object goes'
   expect(await holds()).toMatch(/^[0-9a-f-]+$/);
   // With the last of them goes what was kept for it.
   await openstack('volume', 'delete', clone);
-  await expect.poll(holds).toBe('');
+  await until(async () => expect(await holds()).toBe(''));
 });
 
 it('so does one of a large object in segments, and of an upload in parts', async () => {

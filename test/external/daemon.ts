@@ -1,9 +1,11 @@
 /** A third-party server that a test runs on loopback and can freeze. */
+
 import { type SpawnOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { connect } from 'node:net';
 import { expect, onTestFinished } from 'vitest';
+import { until } from '#common/testing/until';
 import { TcpRelay } from '../../common/testing/tcp-relay.ts';
 import { scratchFolder } from '../support/cloud.ts';
 
@@ -22,7 +24,7 @@ export async function startDaemon(
     child.kill('SIGKILL');
     await exited;
   });
-  await expect.poll(async () => child.exitCode !== null || (await accepts(port))).toBe(true);
+  await until(async () => expect(child.exitCode !== null || (await accepts(port))).toBe(true));
   expect(child.exitCode, `exit code of ${program}`).toBeNull();
   return { freeze: () => child.kill('SIGSTOP'), thaw: () => child.kill('SIGCONT') };
 }

@@ -1,11 +1,13 @@
 /** Everything that a cloud fetches from or posts to a web server, against one that goes silent, asks for a delay, or speaks HTTP/1.0. */
+
 import { createServer } from 'node:http';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { systemNet } from '#common';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { freePortBase, TestCloud } from '../support/cloud.ts';
 import { ProjectClient } from '../support/project-client.ts';
 import { S3Client } from '../support/s3-client.ts';
-import { until } from '../support/until.ts';
 import { host } from './daemon.ts';
 
 const faults = ['silent', 'later', 'old'] as const;
@@ -149,5 +151,5 @@ test('a dead notification target delays no other', async () => {
   for (const name of ['dead', 'fine']) await notifyingBucket(name);
   for (let at = 0; at < 100; at++) await s3.send({ method: 'PUT', path: '/dead/a', body: 'a' });
   await s3.send({ method: 'PUT', path: '/fine/a', body: 'a' });
-  await expect.poll(() => arrivals.has('/fine/bucket')).toBe(true);
+  await until(() => expect(arrivals.has('/fine/bucket')).toBe(true));
 });

@@ -1,4 +1,5 @@
 /** Imports from real MinIO and real Swift under writes on both sides. `PILEUS_TEST_IMPORT_OBJECTS` sets the size. */
+
 import { hash, randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import * as http from 'node:http';
@@ -6,6 +7,8 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { uriEncode } from '../../proxy/s3/sigv4/uri-encode.ts';
 import { freePortBase, TestCloud } from '../support/cloud.ts';
 import { installPrograms, unpackDebianPackage } from '../support/programs.ts';
@@ -195,7 +198,7 @@ test('imports from MinIO under writes, across an outage and kill -9', async () =
   );
   const endpoint = `http://${host}:${port}`;
   const minio = succeeding(s3Store(endpoint, { access_key: 'reader', secret_key: secret }));
-  await expect.poll(() => minio('PUT', '/plain')).toBeDefined();
+  await until(async () => expect(await minio('PUT', '/plain')).toBeDefined());
   await minio('PUT', '/history', '', { 'x-amz-bucket-object-lock-enabled': 'true' });
   const paths = awkward.map((key) => `/plain/${key}`);
   for (const path of paths)

@@ -1,6 +1,8 @@
 import * as fs from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { silentLogger, systemClock } from '#common';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { RemoteWriter } from '../../cloud/metering/prometheus/remote-writer.ts';
 import { findTestProgram } from '../../common/testing/programs.ts';
 import { freePortBase } from '../support/cloud.ts';
@@ -38,14 +40,14 @@ test('remote write loses no sample while Prometheus starts or is frozen, and rep
     );
   const sum = async () => (await fetch(`${api}/query?query=sum_over_time(cpu_util[1h])`)).text();
   measure(1);
-  await expect.poll(sum).toContain('"1"]');
+  await until(async () => expect(await sum()).toContain('"1"]'));
   daemon.freeze();
   measure(0.5);
   measure(1.5, systemClock.nowUs() + 1_000);
-  await expect.poll(() => writer.lastError?.message).toMatch(/timeout/i);
+  await until(() => expect(writer.lastError?.message).toMatch(/timeout/i));
   measure(4);
   daemon.thaw();
-  await expect.poll(sum).toContain('"7"]');
+  await until(async () => expect(await sum()).toContain('"7"]'));
   measure(8, 1_000_000);
-  await expect.poll(() => writer.lastError?.message).toMatch(/400.*out of bounds/);
+  await until(() => expect(writer.lastError?.message).toMatch(/400.*out of bounds/));
 });

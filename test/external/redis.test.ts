@@ -1,6 +1,7 @@
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { silentLogger } from '#common';
+import { until } from '#common/testing/until';
 import { connectWaker } from '../../cloud/operations/redis-waker.ts';
 import { findTestProgram } from '../../common/testing/programs.ts';
 import { parseTargets } from '../../proxy/s3/notify/targets.ts';
@@ -42,14 +43,16 @@ test('controllers wake each other again after their connections went silent', as
   onTestFinished(() => waker.close());
   let wakeUps = 0;
   waker.listen(() => wakeUps++);
-  await expect.poll(() => wakeUps).toBe(1);
+  await until(() => expect(wakeUps).toBe(1));
   relay.silence();
-  await expect
-    .poll(() => {
-      waker.announce();
-      return wakeUps;
-    })
-    .toBeGreaterThan(5);
+  await until(async () =>
+    expect(
+      await (() => {
+        waker.announce();
+        return wakeUps;
+      })(),
+    ).toBeGreaterThan(5),
+  );
 });
 
 test('notifications continue after a silent connection, full memory and a demotion', async () => {
@@ -58,7 +61,7 @@ test('notifications continue after a silent connection, full memory and a demoti
   expect(await send()).toBe('sent');
   first.relay.silence();
   expect(await send()).toContain('timed out');
-  await expect.poll(send).toBe('sent');
+  await until(async () => expect(await send()).toBe('sent'));
   expect(await first.admin.xlen('events')).toBe(2);
 
   await first.admin.config('SET', 'maxmemory', '1');
@@ -69,6 +72,6 @@ test('notifications continue after a silent connection, full memory and a demoti
   await first.admin.replicaof(host, second.port);
   first.relay.target = { host, port: second.port };
   expect(await send()).toContain('READONLY');
-  await expect.poll(send).toBe('sent');
+  await until(async () => expect(await send()).toBe('sent'));
   expect(await second.admin.xlen('events')).toBe(1);
 });

@@ -2,11 +2,13 @@
  * A load balancer, firewalls, a VPN and a detector together, with real guests. Each test builds on the earlier ones.
  * The guest `office` relays connections through the VPN to the guest `app`, so the test can time traffic between guests.
  */
+
 import * as fs from 'node:fs';
 import { connect } from 'node:net';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { ensurePackages } from '#server/packages';
 import type { Json } from '../../cloud/network/testing/world.ts';
 import { get, of, StackDriver } from '../../cloud/orchestration/testing/stack-driver.ts';
@@ -17,7 +19,7 @@ import { runOk, TestCloud } from '../support/cloud.ts';
 import { installOpenTofu, type OpenTofu } from '../support/programs.ts';
 import { ProjectClient } from '../support/project-client.ts';
 
-const slowly = { interval: 1_000, timeout: 300_000 };
+const slowly = { timeoutMs: 300_000 };
 const relayed = { echo: 7_000, web: 7_001, balancer: 7_002 };
 const net = '/network/v2.0';
 const lbaas = '/load-balancer/v2.0/lbaas';
@@ -128,7 +130,10 @@ test('Terraform applies a balancer, a firewall and a VPN, and then plans no chan
 });
 
 test('guests reach each other through them', async () => {
-  await expect.poll(() => list('/image/v2/images?status=active'), slowly).toHaveLength(1);
+  await until(
+    async () => expect(await list('/image/v2/images?status=active')).toHaveLength(1),
+    slowly,
+  );
   const { id: security_group_id } = await create(`${net}/security-groups`, 'security_group', {
     name: 'ssh',
   });
@@ -143,7 +148,7 @@ test('guests reach each other through them', async () => {
     [relayed.balancer]: 'nc 10.2.0.80 81',
   });
   for (const port of [relayed.web, relayed.balancer])
-    await expect.poll(() => ask(office.address, port), slowly).toBe('200');
+    await until(async () => expect(await ask(office.address, port)).toBe('200'), slowly);
 });
 
 test('a firewall rule cuts an open connection within a second', async () => {
@@ -159,7 +164,9 @@ test('a firewall rule cuts an open connection within a second', async () => {
     socket.on('data', () => (echoedMs = performance.now()));
     const sending = setInterval(() => socket.write('x'), 25);
     try {
-      await expect.poll(() => performance.now() - echoedMs, { timeout: 30_000 }).toBeLessThan(50);
+      await until(() => expect(performance.now() - echoedMs).toBeLessThan(50), {
+        timeoutMs: 30_000,
+      });
       const askedMs = performance.now();
       await api.call('PUT', rule, { firewall_rule: { action: 'deny' } });
       await sleep(4_000);
@@ -190,7 +197,7 @@ test('a request becomes an alert in the journal within a second', async () => {
     const { length } = await alerts();
     const askedMs = performance.now();
     await ask(office.address, relayed.web, { path: '/admin' });
-    await expect.poll(alerts, { interval: 50, timeout: 20_000 }).toHaveLength(length + 1);
+    await until(async () => expect(await alerts()).toHaveLength(length + 1), { timeoutMs: 20_000 });
     timesMs.push(performance.now() - askedMs);
   }
   expect((await alerts()).at(-1)).toMatchObject({
@@ -238,7 +245,8 @@ test('ten minutes of traffic and changes abort no switch', { timeout: 1_200_000 
     ['VPN', office.address, relayed.web],
     ['VPN to balancer', office.address, relayed.balancer],
   ] as const;
-  for (const [, host, port] of paths) await expect.poll(() => ask(host, port), slowly).toBe('200');
+  for (const [, host, port] of paths)
+    await until(async () => expect(await ask(host, port)).toBe('200'), slowly);
   const rule = await insertRule('incoming', { action: 'deny', source_ip_address: '192.0.2.0' });
   const outcomes: Record<string, number> = {};
   let isRunning = true;
@@ -285,7 +293,7 @@ test('the dashboard creates a firewall and a detector, and shows alerts and heal
   await person.button('Add rule').first().click();
   await person.submit({ 'Port range': '70000' }, /not a port/);
   await person.submit({ 'Port range': '7000-7002' });
-  await expect.poll(() => ask(office.address, relayed.web), slowly).toBe('200');
+  await until(async () => expect(await ask(office.address, relayed.web)).toBe('200'), slowly);
   await lookAt(person, 'firewall-rules');
   for (const page of ['firewalls', 'detection']) {
     await person.show(page);
@@ -317,18 +325,21 @@ test('a stack creates a firewall and a port mirror', async () => {
   expect(
     await stack.create(resources({ action: 'reject', protocol: 'tcp', destination_port: '80' })),
   ).toMatch('CREATE_COMPLETE');
-  await expect.poll(() => ask(app.address, 80), { timeout: 30_000 }).toMatch('ECONNREFUSED');
+  await until(async () => expect(await ask(app.address, 80)).toMatch('ECONNREFUSED'), {
+    timeoutMs: 30_000,
+  });
   expect(await stack.update(resources({ action: 'allow' }))).toMatch('UPDATE_COMPLETE');
-  await expect.poll(() => ask(app.address, 80), slowly).toBe('200');
-  await expect
-    .poll(() => list(`${net}/taas/tap_flows`), slowly)
-    .toMatchObject([{ status: 'ACTIVE' }]);
+  await until(async () => expect(await ask(app.address, 80)).toBe('200'), slowly);
+  await until(
+    async () => expect(await list(`${net}/taas/tap_flows`)).toMatchObject([{ status: 'ACTIVE' }]),
+    slowly,
+  );
   expect(await stack.remove()).toMatch('DELETE_COMPLETE');
 });
 
 test('Terraform destroys what it has created', async () => {
   for (const { id } of [app, office]) await api.call('DELETE', `/compute/v2.1/servers/${id}`);
-  await expect.poll(() => list('/compute/v2.1/servers'), slowly).toEqual([]);
+  await until(async () => expect(await list('/compute/v2.1/servers')).toEqual([]), slowly);
   for (const { portId } of [app, office]) await api.call('DELETE', `${net}/ports/${portId}`);
   expect(await tofu('destroy -auto-approve')).toContain('Destroy complete');
 });

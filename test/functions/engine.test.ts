@@ -1,8 +1,10 @@
 /** The engine of network functions on real OVN, with a small web server as the kind. */
+
 import * as fs from 'node:fs';
 import { Type } from 'typebox';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { NetworkFunction } from '#cloud/network';
+import { until } from '#common/testing/until';
 import { ensurePackages, installPackages, packagesFor } from '#server/packages';
 import type { FunctionKind, Sandbox } from '../../cloud/network/host/functions/kind.ts';
 import { type Guest, sh } from '../../cloud/network/testing/lab.ts';
@@ -33,7 +35,7 @@ describe.runIf(process.getuid?.() === 0)('a network function', { timeout: 120_00
   const tag = `fe${process.pid % 10_000}`;
   const key = { kind: 'web', ownerId: 'site' };
   const events: unknown[] = [];
-  const soon = { timeout: 40_000 };
+  const soon = { timeoutMs: 40_000 };
   let site: TwoHosts;
   let own: Guest;
   let foreign: Guest;
@@ -80,8 +82,11 @@ describe.runIf(process.getuid?.() === 0)('a network function', { timeout: 120_00
   test('runs on two hosts, and serves only its own network', async () => {
     await put('one');
     const instances = [{ state: 'one' }, { state: 'one' }];
-    await expect.poll(status, soon).toMatchObject({ phase: 'active', instances });
-    await expect.poll(() => page(), soon).toBe('one');
+    await until(
+      async () => expect(await status()).toMatchObject({ phase: 'active', instances }),
+      soon,
+    );
+    await until(async () => expect(await page()).toBe('one'), soon);
     expect(await page(foreign)).toBe('');
     expect(events.splice(0)).toEqual(['undefined to one', 'undefined to one']);
     expect((await put('one')).version).toBe(1);
@@ -107,10 +112,10 @@ describe.runIf(process.getuid?.() === 0)('a network function', { timeout: 120_00
 
   test('keeps its configuration when a new one is refused', async () => {
     await put('broken');
-    await expect.poll(() => first()?.reason, soon).toMatch('grep refuses the configuration');
+    await until(() => expect(first()?.reason).toMatch('grep refuses the configuration'), soon);
     expect([first()?.isServing, await page()]).toEqual([true, 'one']);
     await put('two');
-    await expect.poll(() => events, soon).toEqual(['one to two', 'one to two']);
+    await until(() => expect(events).toEqual(['one to two', 'one to two']), soon);
     expect(await page()).toBe('two');
   });
 
@@ -119,12 +124,12 @@ describe.runIf(process.getuid?.() === 0)('a network function', { timeout: 120_00
     await site.restart(async () => {
       const killedMs = performance.now();
       sandbox().signal('SIGKILL');
-      await expect.poll(async () => (await own.run(`curl -s ${url}`)).out, soon).toBe('two');
+      await until(async () => expect((await own.run(`curl -s ${url}`)).out).toBe('two'), soon);
       const tookMs = performance.now() - killedMs;
       console.log(`answers ${Math.round(tookMs)} ms after SIGKILL`);
       expect(tookMs).toBeLessThan(1_000);
     });
-    await expect.poll(() => status()?.phase, soon).toBe('active');
+    await until(() => expect(status()?.phase).toBe('active'), soon);
     expect(
       status()
         ?.instances.map(({ restarts }) => restarts)
@@ -136,17 +141,20 @@ describe.runIf(process.getuid?.() === 0)('a network function', { timeout: 120_00
   test('is rebuilt with the same address', async () => {
     const before = address();
     await site.world.state.transaction((tx) => site.world.networks.functions.rebuild(tx, key));
-    await expect.poll(first, soon).toMatchObject({ phase: 'active', restarts: 0 });
-    await expect.poll(() => page(), soon).toBe('two');
+    await until(
+      async () => expect(await first()).toMatchObject({ phase: 'active', restarts: 0 }),
+      soon,
+    );
+    await until(async () => expect(await page()).toBe('two'), soon);
     expect(address()).toBe(before);
   });
 
   test('leaves nothing when it is removed', async () => {
     await site.world.state.transaction((tx) => site.world.networks.functions.remove(tx, key));
-    await expect.poll(leftovers, soon).toEqual([]);
+    await until(async () => expect(await leftovers()).toEqual([]), soon);
     expect(sh(`ovs-vsctl --db=unix:${site.lab.folder}/h0/db.sock show`)).not.toContain('Port pf');
     // For the teardown to remove.
     await put('three');
-    await expect.poll(() => status()?.phase, soon).toBe('active');
+    await until(() => expect(status()?.phase).toBe('active'), soon);
   });
 });

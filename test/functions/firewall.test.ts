@@ -1,6 +1,8 @@
 /** What firewall groups pass and block, on real OVN with two hosts. */
+
 import { hash } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { Guest, sh } from '../../cloud/network/testing/lab.ts';
 import { addressOf, type Plugged, type TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
 import { admin, alice } from '../../cloud/network/testing/world.ts';
@@ -10,7 +12,7 @@ let site: TwoHosts;
 let net: RoutedSite;
 let group: string;
 
-const soon = { timeout: 20_000, interval: 200 };
+const soon = { timeoutMs: 20_000 };
 const allow = { action: 'allow' };
 const tcp = (destination_port: number | string, action = 'allow') => ({
   protocol: 'tcp',
@@ -47,7 +49,7 @@ async function probe(
   return ok ? 'open' : (/refused|timed out/.exec(out)?.[0] ?? out);
 }
 const becomes = (expected: string, ...args: Parameters<typeof probe>) =>
-  expect.poll(() => probe(...args), soon).toBe(expected);
+  until(async () => expect(await probe(...args)).toBe(expected), soon);
 
 const passesProtocol = (number: number) =>
   net.web.guest.hears(`ip proto ${number}`, () =>
@@ -84,7 +86,7 @@ test('at a router interface the first matching rule decides, and replies pass', 
 test('a rule without a protocol passes what the security group allows', async () => {
   await enforce(net.interfaceId, [{ ...allow, source_ip_address: '10.2.0.0/24' }]);
   await becomes('open', net.client, net.web);
-  await expect.poll(() => passesProtocol(253), soon).toBe(true);
+  await until(async () => expect(await passesProtocol(253)).toBe(true), soon);
   expect(await passesProtocol(254)).toBe(false);
   await update({ admin_state_up: false });
   await becomes('timed out', net.client, net.web);
@@ -184,5 +186,5 @@ test('a policy of 100 rules adds a bounded number of flows', async () => {
   console.log(`100 rules: ${flows() - before} flows`);
   expect(flows() - before).toBeLessThan(20_000);
   expect(sh(`grep -rh --include='*.log' 'error parsing' ${site.lab.folder} || true`)).toBe('');
-  await expect.poll(() => site.world.networks.status().drift?.inSync, soon).toBe(true);
+  await until(() => expect(site.world.networks.status().drift?.inSync).toBe(true), soon);
 });

@@ -1,6 +1,8 @@
 /** Port mirrors and Suricata with real traffic on two hosts. */
+
 import * as fs from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { ensurePackages } from '#server/packages';
 import { tapOf } from '../../cloud/network/host/names.ts';
 import { sh } from '../../cloud/network/testing/lab.ts';
@@ -12,15 +14,20 @@ let site: TwoHosts;
 let net: RoutedSite;
 let detector: string;
 
-const soon = { timeout: 30_000, interval: 200 };
+const soon = { timeoutMs: 30_000 };
 const hex = (text: string): string => Buffer.from(text).toString('hex');
 const alerts = () => site.world.events.filter(({ type }) => type === 'network.intrusion.alert');
 const signatureIds = () => alerts().map(({ payload }) => Number(payload?.signature_id));
 
 const active = (id: string) =>
-  expect
-    .poll(async () => (await net.call('GET', `taas/tap_services/${id}`)).tap_service, soon)
-    .toMatchObject({ status: 'ACTIVE', status_reason: null });
+  until(
+    async () =>
+      expect((await net.call('GET', `taas/tap_services/${id}`)).tap_service).toMatchObject({
+        status: 'ACTIVE',
+        status_reason: null,
+      }),
+    soon,
+  );
 
 async function tap(tap_service_id: string, source: Plugged, direction: string): Promise<void> {
   await net.make('taas/tap_flows', 'tap_flow', {
@@ -65,12 +72,19 @@ test('a server receives the chosen directions of local and remote ports', async 
   await tap(service, net.neighbor, 'OUT');
   await send(net.web, 80, 'to the web');
   await send(net.neighbor, 80, 'to the neighbor');
-  await expect
-    .poll(() => ['to the web', 'nb 10.2.', 'web 10.2.', 'to the neighbor'].map(hex).map(saw), soon)
-    .toEqual([true, true, false, false]);
+  await until(
+    () =>
+      expect(['to the web', 'nb 10.2.', 'web 10.2.', 'to the neighbor'].map(hex).map(saw)).toEqual([
+        true,
+        true,
+        false,
+        false,
+      ]),
+    soon,
+  );
   await send(monitor, 80, 'it keeps its own traffic');
   await net.call('DELETE', `taas/tap_services/${service}`);
-  await expect.poll(() => sh('ip netns'), soon).not.toContain(`pf-${site.lab.tag}`);
+  await until(async () => expect(await sh('ip netns')).not.toContain(`pf-${site.lab.tag}`), soon);
   await send(net.web, 80, 'afterwards');
   expect(saw(hex('afterwards'))).toBe(false);
 });
@@ -85,13 +99,17 @@ test('an alert names the server and the project, and ordinary traffic raises non
   await get('/index.html?q=select+a+union');
   await send(net.neighbor, 80, 'not mirrored: uid=0(root)');
   await get('/pileus-ids-test');
-  await expect.poll(alerts, soon).toMatchObject([
-    {
-      projectId: 'aaaa',
-      resource: { type: 'server', id: 'server-web' },
-      payload: { signature: 'Detector test', source_ip: addressOf(net.client.port) },
-    },
-  ]);
+  await until(
+    async () =>
+      expect(await alerts()).toMatchObject([
+        {
+          projectId: 'aaaa',
+          resource: { type: 'server', id: 'server-web' },
+          payload: { signature: 'Detector test', source_ip: addressOf(net.client.port) },
+        },
+      ]),
+    soon,
+  );
   expect((await net.call('GET', 'taas/tap_alerts')).tap_alerts).toHaveLength(1);
   expect((await net.call('GET', 'taas/tap_alerts', undefined, bob)).tap_alerts).toEqual([]);
   const memory = fs.readFileSync(`/proc/${suricataPid()}/smaps_rollup`, 'utf8');
@@ -115,9 +133,13 @@ test('each built-in signature matches its sample', async () => {
   await net.client.guest.python(
     `import socket; [socket.socket().connect_ex(("${addressOf(net.web.port)}",p)) for p in [22,25]*60]`,
   );
-  await expect
-    .poll(() => new Set(signatureIds()), soon)
-    .toEqual(new Set(Array.from({ length: 17 }, (_, at) => at + 1)));
+  await until(
+    async () =>
+      expect(await new Set(signatureIds())).toEqual(
+        new Set(Array.from({ length: 17 }, (_, at) => at + 1)),
+      ),
+    soon,
+  );
 });
 
 test('every character of a custom signature stays text', async () => {
@@ -134,9 +156,11 @@ test('every character of a custom signature stays text', async () => {
   });
   await active(detector);
   await send(net.web, 80, text);
-  await expect
-    .poll(() => alerts().map(({ payload }) => payload?.signature), soon)
-    .toContain(`tcp${text}`);
+  await until(
+    async () =>
+      expect(await alerts().map(({ payload }) => payload?.signature)).toContain(`tcp${text}`),
+    soon,
+  );
   expect(suricataPid()).toBe(pid);
 });
 
@@ -144,10 +168,13 @@ test('detection survives a restart of the cloud, a killed daemon and a replugged
   const count = () => signatureIds().filter((id) => id === 1).length;
   await site.restart(() => get('/pileus-ids-test'));
   await active(detector);
-  await expect.poll(count, soon).toBe(2);
+  await until(async () => expect(await count()).toBe(2), soon);
   process.kill(suricataPid(), 'SIGKILL');
   const { port } = net.web;
   sh(`ovs-vsctl --db=unix:$(find ${site.lab.folder}/h1 -name db.sock) del-port ${tapOf(port.id)}`);
   await site.world.networks.hosts.get(site.hosts[1])?.plug({ ...port, deviceId: 'server-web' });
-  await expect.poll(() => get('/pileus-ids-test').then(count), soon).toBeGreaterThan(2);
+  await until(
+    async () => expect(await get('/pileus-ids-test').then(count)).toBeGreaterThan(2),
+    soon,
+  );
 });

@@ -3,6 +3,7 @@
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { ensurePackages } from '#server/packages';
 import { Guest, sh } from '../../cloud/network/testing/lab.ts';
 import { get, of, StackDriver } from '../../cloud/orchestration/testing/stack-driver.ts';
@@ -12,12 +13,11 @@ import { scriptOf } from '../conformance/guides/guide-script.ts';
 import { runOk, TestCloud } from '../support/cloud.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
 import { ProjectClient } from '../support/project-client.ts';
-import { until } from '../support/until.ts';
 import { ensureVpnPackages, VpnPeer } from './vpn-peers.ts';
 
 const namespace = `office${process.pid}`;
 const serverAddress = '10.2.0.50';
-const slowly = { interval: 1_000, timeout: 240_000 };
+const slowly = { timeoutMs: 240_000 };
 
 let cloud: TestCloud;
 let client: OpenStackClient;
@@ -76,7 +76,10 @@ afterAll(async () => {
 });
 
 test('the guide connects an office and a laptop to a server', async () => {
-  await expect.poll(() => client.ok('image list --status active'), slowly).toMatch('pileus-guest');
+  await until(
+    async () => expect(await client.ok('image list --status active')).toMatch('pileus-guest'),
+    slowly,
+  );
   await client.ok(
     `port create --network app-net --fixed-ip ip-address=${serverAddress} --security-group ssh app`,
   );
@@ -84,12 +87,12 @@ test('the guide connects an office and a laptop to a server', async () => {
   await follow('Allow the traffic');
   await follow('Connect a site');
   await peer.strongSwan(read('cloud.conf'));
-  await expect.poll(reachesServer, slowly).toBe(true);
+  await until(async () => expect(await reachesServer()).toBe(true), slowly);
   await client.until('vpn ipsec site connection show office', { Status: 'ACTIVE' });
 
   const killedMs = performance.now();
   await peer.strongSwan(read('cloud.conf'));
-  await expect.poll(reachesServer).toBe(true);
+  await until(async () => expect(await reachesServer()).toBe(true));
   const tookS = (performance.now() - killedMs) / 1_000;
   console.log(`an idle guest is reached ${tookS.toFixed(1)} s after the peer was killed`);
   expect.soft(tookS).toBeLessThan(15);
@@ -98,12 +101,12 @@ test('the guide connects an office and a laptop to a server', async () => {
 
   await follow('Remote users');
   await peer.wireGuard(read('alice.conf'));
-  await expect.poll(reachesServer, slowly).toBe(true);
+  await until(async () => expect(await reachesServer()).toBe(true), slowly);
   expect(await cloud.pileus(['network', 'status'])).toMatch(
     /^wireguard \S+: active on \S+, 0 restarts/m,
   );
   await follow('Revoke a user');
-  await expect.poll(reachesServer, { timeout: 10_000 }).toBe(false);
+  await until(async () => expect(await reachesServer()).toBe(false), { timeoutMs: 10_000 });
 
   for (const [type, name] of [
     ['ipsec site connection', 'office'],

@@ -1,6 +1,8 @@
 /** IPsec and WireGuard with real traffic on two hosts. The office and the laptop are namespaces on the external network. */
+
 import * as fs from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { algorithms } from '../../cloud/network/resources/vpn/crypto-policies.ts';
 import { ask, type Guest, sh } from '../../cloud/network/testing/lab.ts';
 import { addressOf, type Plugged, TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
@@ -8,7 +10,7 @@ import { admin, alice, type Json } from '../../cloud/network/testing/world.ts';
 import { ensureVpnPackages, type Office, swanctlOf, VpnPeer } from './vpn-peers.ts';
 
 const tag = `fv${process.pid % 10_000}`;
-const soon = { timeout: 30_000, interval: 200 };
+const soon = { timeoutMs: 30_000 };
 const everyCharacter = String.fromCharCode(...Array.from({ length: 127 }, (_, at) => at + 1));
 const psk = `0x${everyCharacter}\0"\n}\ninclude other.conf\né`;
 const lan = '192.168.50.1';
@@ -108,7 +110,7 @@ describe.runIf(process.getuid?.() === 0)('VPN', { timeout: 180_000 }, () => {
     const startPeer = (more: Partial<Office> = {}) =>
       peer.strongSwan(swanctlOf({ psk, gateway: String(service.external_v4_ip), ...more }));
     const untilReached = (address = lan) =>
-      expect.poll(() => server.guest.reaches(address, 1), soon).toBe(true);
+      until(async () => expect(await server.guest.reaches(address, 1)).toBe(true), soon);
 
     async function connect({
       ike = {},
@@ -155,7 +157,11 @@ describe.runIf(process.getuid?.() === 0)('VPN', { timeout: 180_000 }, () => {
     test('the default policies carry traffic both ways, with any character in the key', async () => {
       await startPeer();
       await connect({});
-      await expect.poll(status, soon).toMatchObject({ status: 'ACTIVE', status_reason: null, psk });
+      await until(
+        async () =>
+          expect(await status()).toMatchObject({ status: 'ACTIVE', status_reason: null, psk }),
+        soon,
+      );
       await untilReached();
       expect(await askServer(office.guest)).toBe(`hello ${lan}`);
       expect(await other.guest.reaches(lan)).toBe(false);
@@ -169,7 +175,7 @@ describe.runIf(process.getuid?.() === 0)('VPN', { timeout: 180_000 }, () => {
       await untilReached();
       peer.log = '';
       await site.restart(() => untilReached());
-      await expect.poll(status, soon).toMatchObject({ status: 'ACTIVE' });
+      await until(async () => expect(await status()).toMatchObject({ status: 'ACTIVE' }), soon);
       expect(peer.log).not.toContain('initiating');
     });
 
@@ -182,14 +188,14 @@ describe.runIf(process.getuid?.() === 0)('VPN', { timeout: 180_000 }, () => {
       const modern = { version: 2, ike: 'aes256gcm16-prfsha256-ecp256', esp: 'aes256gcm16-ecp256' };
       const reason = async () => String((await status()).status_reason);
       await connect({ esp, ike: { ...esp, ike_version: 'v2' }, more: { psk: 'wrong' } });
-      await expect.poll(reason, soon).toMatch('No proposal');
+      await until(async () => expect(await reason()).toMatch('No proposal'), soon);
       await startPeer(modern);
-      await expect.poll(reason, soon).toMatch('Authentication failed');
+      await until(async () => expect(await reason()).toMatch('Authentication failed'), soon);
       await change({ psk });
       await untilReached();
       await expectRecovery(modern);
       await change({ admin_state_up: false });
-      await expect.poll(status, soon).toMatchObject({ status: 'DOWN' });
+      await until(async () => expect(await status()).toMatchObject({ status: 'DOWN' }), soon);
       expect(await office.guest.hears('icmp', () => server.guest.reaches(lan))).toBe(false);
     });
 
@@ -211,7 +217,7 @@ describe.runIf(process.getuid?.() === 0)('VPN', { timeout: 180_000 }, () => {
         subnet: 'a subnet6',
         cidr: 'fd00:50::/64',
       });
-      await expect.poll(status, soon).toMatchObject({ status: 'DOWN' });
+      await until(async () => expect(await status()).toMatchObject({ status: 'DOWN' }), soon);
       await startPeer({
         version: 2,
         initiates: true,
@@ -249,11 +255,11 @@ describe.runIf(process.getuid?.() === 0)('VPN', { timeout: 180_000 }, () => {
       };
       await connect({ more, cidr: '192.168.60.0/24' });
       await untilReached('192.168.60.1');
-      await expect.poll(() => other.guest.reaches('192.168.60.1'), soon).toBe(true);
-      await expect.poll(status, soon).toMatchObject({ status: 'ACTIVE' });
+      await until(async () => expect(await other.guest.reaches('192.168.60.1')).toBe(true), soon);
+      await until(async () => expect(await status()).toMatchObject({ status: 'ACTIVE' }), soon);
       await call('DELETE', path);
       path = first;
-      await expect.poll(status, soon).toMatchObject({ status: 'ACTIVE' });
+      await until(async () => expect(await status()).toMatchObject({ status: 'ACTIVE' }), soon);
       await untilReached('fd00:50::1');
       expect(peer.log).not.toContain('DELETE');
     });
@@ -277,9 +283,7 @@ describe.runIf(process.getuid?.() === 0)('VPN', { timeout: 180_000 }, () => {
           pfs: pfs[at % pfs.length],
         };
         await connect({ esp, ike: { ...esp, ike_version: 'v2' } });
-        await expect
-          .poll(status, { ...soon, message: JSON.stringify(esp) })
-          .toMatchObject({ status: 'ACTIVE' });
+        await until(async () => expect(await status()).toMatchObject({ status: 'ACTIVE' }));
         await untilReached();
       }
     });
@@ -291,22 +295,37 @@ describe.runIf(process.getuid?.() === 0)('VPN', { timeout: 180_000 }, () => {
     const user = await create({ subnet_ids: [site.id('a subnet')] });
     const colleague = await create({});
     const show = ({ id }: Json) => call('GET', `vpn/remote-users/${id}`);
-    await expect.poll(() => show(user), soon).toMatchObject({ status: 'ACTIVE', connected: false });
+    await until(
+      async () => expect(await show(user)).toMatchObject({ status: 'ACTIVE', connected: false }),
+      soon,
+    );
     await peer.wireGuard(String(user.configuration));
-    await expect.poll(() => askServer(office.guest), soon).toBe(`hello ${user.address}`);
+    await until(
+      async () => expect(await askServer(office.guest)).toBe(`hello ${user.address}`),
+      soon,
+    );
     await expectDownload();
-    await expect.poll(() => show(user), soon).toMatchObject({ connected: true });
+    await until(async () => expect(await show(user)).toMatchObject({ connected: true }), soon);
     expectSmall('wireguard');
 
     killDaemon('wireguard', 'wireguard-go');
     await peer.wireGuard(String(user.configuration).replace('10.1.0.0/24', '10.0.0.0/14'));
-    await expect.poll(() => askServer(office.guest), soon).toBe(`hello ${user.address}`);
+    await until(
+      async () => expect(await askServer(office.guest)).toBe(`hello ${user.address}`),
+      soon,
+    );
     expect(await office.guest.reaches(addressOf(other.port))).toBe(false);
 
     await call('DELETE', `vpn/remote-users/${user.id}`);
-    await expect.poll(() => show(colleague), soon).toMatchObject({ status: 'ACTIVE' });
+    await until(
+      async () => expect(await show(colleague)).toMatchObject({ status: 'ACTIVE' }),
+      soon,
+    );
     expect(await askServer(office.guest)).toBeUndefined();
     await peer.wireGuard(String(colleague.configuration));
-    await expect.poll(() => office.guest.reaches(addressOf(other.port)), soon).toBe(true);
+    await until(
+      async () => expect(await office.guest.reaches(addressOf(other.port))).toBe(true),
+      soon,
+    );
   });
 });

@@ -1,4 +1,5 @@
 /** The cloud's administrator at every API of the catalog, in plain requests: what a client of any release would send. */
+import { fetch } from '#common/testing/http';
 import type { CloudInfo } from '../support/cloud.ts';
 
 interface Catalog {

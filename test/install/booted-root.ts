@@ -1,10 +1,11 @@
 /** A Debian system in a folder, booted: systemd is its first process, in namespaces of its own. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { until } from '#common/testing/until';
 import { type Ran, run, runOk } from '../support/cloud.ts';
-import { until } from '../support/until.ts';
 import type { DebianRoot } from './debian-root.ts';
 
 /** All that a service manager may want; what they reach is this system's own. */

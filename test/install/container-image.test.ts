@@ -1,9 +1,10 @@
 /** The container image under runc: objects and volumes in an ordinary container, servers and networks with the devices and rights that they need. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { type CloudInfo, freePortBase, scratchFolder } from '../support/cloud.ts';
-import { until } from '../support/until.ts';
 import { builtImage } from './built-package.ts';
 import { Container } from './container.ts';
 import { chooseAccelerator, serverAnswers, storeAndRead, writeVolume } from './first-use.ts';

@@ -1,10 +1,11 @@
 /** What everybody does first with a cloud, however it was installed: an object in and out, a volume over NBD, and a server that is reached by ssh. */
+
 import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { until } from '#common/testing/until';
 import { type CloudInfo, run, runOk } from '../support/cloud.ts';
 import { S3Client } from '../support/s3-client.ts';
-import { until } from '../support/until.ts';
 import { AdminClient } from './admin-client.ts';
 
 export async function storeAndRead(info: CloudInfo): Promise<void> {
@@ -39,7 +40,7 @@ export function chooseAccelerator(data: string): void {
 }
 
 /** A first start as root installs engines and makes the guest image meanwhile. */
-const installingSeconds = 900;
+const installing = { timeoutMs: 900_000 };
 
 /** From a key to the answer of a guest that has it, by a floating address; returns that. The server is deleted when it has answered. */
 export async function serverAnswers(info: CloudInfo, scratch: string): Promise<string> {
@@ -53,7 +54,7 @@ export async function serverAnswers(info: CloudInfo, scratch: string): Promise<s
   const { images } = await until(
     () => ask('image', 'GET', '/v2/images?name=pileus-guest'),
     (listed) => listed.images[0]?.status === 'active',
-    installingSeconds,
+    installing,
   );
   const { flavors } = await ask('compute', 'GET', '/flavors');
   const { id: flavorRef } = flavors.find(({ name }: { name: string }) => name === 'm1.tiny');
@@ -69,7 +70,7 @@ export async function serverAnswers(info: CloudInfo, scratch: string): Promise<s
   const { server: started } = await until(
     () => ask('compute', 'GET', `/servers/${server.id}`),
     (shown) => ['ACTIVE', 'ERROR'].includes(shown.server.status),
-    installingSeconds,
+    installing,
   );
   assert.equal(started.status, 'ACTIVE', JSON.stringify(started.fault));
   const options = ['-i', key, ...sshOptions, `root@${port.address}`, 'echo $((6 * 7))'];

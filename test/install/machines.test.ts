@@ -1,9 +1,10 @@
 /** Storage nodes on machines of their own, as docs/operator/separate-roles.md prints it: three Debian systems with nothing else, each booted, on a network that only they are on. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { type CloudInfo, root, run, runOk, scratchFolder } from '../support/cloud.ts';
-import { until } from '../support/until.ts';
 import { BootedRoot } from './booted-root.ts';
 import { DebianRoot } from './debian-root.ts';
 
@@ -129,7 +130,7 @@ test('two machines join a cloud with data, and one leaves it', async () => {
   await until(
     () => typeLater(`${mayStop} 2>&1 || true`),
     (answer) => answer === 'second may be stopped.',
-    600,
+    { timeoutMs: 600_000 },
   );
   await type('second', stop);
   await expectData();
@@ -142,7 +143,7 @@ test('two machines join a cloud with data, and one leaves it', async () => {
   await until(
     () => typeLater('./pileus status || true'),
     (status) => status.startsWith('healthy'),
-    600,
+    { timeoutMs: 600_000 },
   );
   await expectData();
 });

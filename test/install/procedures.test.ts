@@ -1,8 +1,10 @@
 /** What the operators' pages tell people to type, typed as it is printed there, on a cloud with data. Only folders, ports and other machines are others. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { systemClock, systemRandom } from '#common';
+import { fetch } from '#common/testing/http';
 import { createAuthority, issueCertificate } from '#wire';
 import {
   type CloudInfo,

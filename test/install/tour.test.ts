@@ -1,8 +1,10 @@
 /** The README's examples run as they are printed: on a new cloud, and on the data folder of each release. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '#common';
+import { until } from '#common/testing/until';
 import { endProcess, runningGuests } from '../../compute-hooks/drivers/qemu/processes.ts';
 import {
   type CloudInfo,
@@ -12,7 +14,6 @@ import {
   runOk,
   scratchFolder,
 } from '../support/cloud.ts';
-import { until } from '../support/until.ts';
 import { AdminClient } from './admin-client.ts';
 import { readme, tour } from './readme-tour.ts';
 import { releasedProgram, releases } from './upgrade/released.ts';
@@ -20,7 +21,7 @@ import { releasedProgram, releases } from './upgrade/released.ts';
 async function guestImageOf(info: CloudInfo): Promise<void> {
   const admin = await AdminClient.open(info);
   const list = () => admin.ask('image', 'GET', '/v2/images?name=pileus-guest');
-  await until(list, ({ images }) => images[0]?.status === 'active', 600);
+  await until(list, ({ images }) => images[0]?.status === 'active', { timeoutMs: 600_000 });
 }
 
 /** What a clone has of the tour, and an `ssh` that leaves the user's known hosts alone. */

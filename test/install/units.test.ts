@@ -1,9 +1,10 @@
 /** The services of the Debian package under a running systemd, on a Debian that has nothing else. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { scratchFolder } from '../support/cloud.ts';
-import { until } from '../support/until.ts';
 import { BootedRoot } from './booted-root.ts';
 import { builtPackage } from './built-package.ts';
 import { DebianRoot } from './debian-root.ts';

@@ -1,5 +1,7 @@
 /** A client whose requests alternate between members sees every change of a bucket at once, also with one machine of three off. */
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { TestMachines } from '../support/machines/test-machines.ts';
 import { S3Client } from '../support/s3-client.ts';
 

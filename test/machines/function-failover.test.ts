@@ -1,5 +1,7 @@
 /** Network functions on three members: one WireGuard gateway on each, and clients that ping their routers through them. */
+
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/data-folder';
 import { call } from '#server/control/client';
 import { ensureVpnPackages } from '../functions/vpn-peers.ts';
@@ -13,7 +15,7 @@ const settings = {
   image: { guest: false },
   compute: { hypervisor: 'fake' },
 };
-const slowly = { interval: 1_000, timeout: 300_000 };
+const slowly = { timeoutMs: 300_000 };
 
 let machines: TestMachines;
 /** It never fails. */
@@ -40,7 +42,7 @@ async function expectMoved(from: TestMachine, what: string): Promise<void> {
   const startMs = performance.now();
   const seconds = () => ((performance.now() - startMs) / 1_000).toFixed(1);
   const elsewhere = async () => (await activeHosts()).filter((host) => host !== from.name);
-  await expect.poll(elsewhere, slowly).toHaveLength(3);
+  await until(async () => expect(await elsewhere()).toHaveLength(3), slowly);
   const movedS = seconds();
   await expectTraffic();
   console.log(`${what}: moved after ${movedS} s, all three tunnels checked after ${seconds()} s`);
@@ -59,16 +61,17 @@ afterEach(({ task }) => {
 afterAll(() => machines?.remove());
 
 test('functions spread over the members', async () => {
-  await expect.poll(async () => (await client.status()).healthy, slowly).toBe(true);
+  await until(async () => expect((await client.status()).healthy).toBe(true), slowly);
   const api = new CloudApi(machines, await machines.get('m1').info());
   for (const _ of machines.all) await createRoutedNetwork(api);
   const list = async (kind: string) =>
     (await api.call<Record<string, Record<string, string>[]>>('GET', `/network/v2.0/${kind}`))[
       kind
     ] ?? [];
-  await expect
-    .poll(async () => new Set((await list('agents')).map(({ host }) => host)).size, slowly)
-    .toBe(3);
+  await until(
+    async () => expect(new Set((await list('agents')).map(({ host }) => host)).size).toBe(3),
+    slowly,
+  );
   for (const { id } of await list('routers')) {
     const made = await api.call<{ remote_user: { configuration: string } }>(
       'POST',
@@ -76,7 +79,10 @@ test('functions spread over the members', async () => {
       { remote_user: { router_id: id } },
     );
     configurations.push(made.remote_user.configuration);
-    await expect.poll(activeHosts, slowly).toHaveLength(configurations.length);
+    await until(
+      async () => expect(await activeHosts()).toHaveLength(configurations.length),
+      slowly,
+    );
   }
   expect(await activeHosts()).toEqual(['m1', 'm2', 'm3']);
   await expectTraffic();
@@ -87,8 +93,8 @@ test('a member that is cut off loses its function, and stops its copy when it re
   await member.cut();
   await expectMoved(member, 'member cut off');
   await member.heal();
-  await expect.poll(() => daemonsOf(member), slowly).toEqual([]);
-  await expect.poll(async () => (await client.status()).healthy, slowly).toBe(true);
+  await until(async () => expect(await daemonsOf(member)).toEqual([]), slowly);
+  await until(async () => expect((await client.status()).healthy).toBe(true), slowly);
   await expectTraffic();
 });
 

@@ -1,8 +1,10 @@
 /** OVN's Raft clusters with real daemons on loopback addresses: growth, a wiped member, a removed one, a lost majority, and terms. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { silentLogger, systemClock, systemNet, systemRandom } from '#common';
+import { until } from '#common/testing/until';
 import { ensurePackages, packagesFor } from '#server/packages';
 import { Central } from '../../cloud/network/host/central.ts';
 import { run, succeeds } from '../../cloud/network/host/commands.ts';
@@ -11,7 +13,6 @@ import { type RaftChange, RaftMember } from '../../cloud/network/host/members/ra
 import { fencedByTerm } from '../../cloud/network/ovn/term-fence.ts';
 import { OvsdbClient } from '../../cloud/network/ovsdb/client.ts';
 import { scratchFolder } from '../support/cloud.ts';
-import { until } from '../support/until.ts';
 
 const root = scratchFolder('raft');
 const common = { clock: systemClock, random: systemRandom, log: silentLogger };
@@ -58,11 +59,9 @@ async function converge(self: string, term: number, voters: readonly string[]): 
     const unstarted = states.filter((state) => !state.isSupervised);
     return { all, problems: [...cluster.problems, ...unstarted], good: good.length };
   };
-  await until(
-    look,
-    ({ good, problems }) => good === 2 * voters.length && problems.length === 0,
-    50,
-  );
+  await until(look, ({ good, problems }) => good === 2 * voters.length && problems.length === 0, {
+    timeoutMs: 50_000,
+  });
 }
 
 beforeAll(() => ensurePackages(packagesFor.networks, 'networks'));

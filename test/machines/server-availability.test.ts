@@ -1,14 +1,15 @@
 /** Real guests on three machines: growth, migration, evacuation after each kind of failure, and the outages that must evacuate nothing. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { launcher } from '../support/cloud.ts';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
-import { until } from '../support/until.ts';
 import { type Guests, guestSettings, prepareGuests, startGuests } from './guests/guests.ts';
 
 let machines: TestMachines;
@@ -41,7 +42,9 @@ async function settled(hosts = 4): Promise<[TestMachine, TestMachine, TestMachin
     ({ healthy }) => healthy,
   );
   const list = () => machines.get('m1').pileus(['host', 'list', '--json']);
-  await until(list, (printed) => printed.match(/"joined": ?true/g)?.length === hosts, 10);
+  await until(list, (printed) => printed.match(/"joined": ?true/g)?.length === hosts, {
+    timeoutMs: 10_000,
+  });
   const names = status.machines
     .filter(({ kind }) => kind === 'member')
     .sort((a, b) => Number(b.controller) - Number(a.controller));
@@ -140,7 +143,7 @@ test('a serial console opens after failovers', async () => {
   };
   await once(socket, 'open');
   socket.send(Buffer.from('\n'));
-  await expect.poll(() => heard, { timeout: 30_000 }).toContain('login:');
+  await until(() => expect(heard).toContain('login:'), { timeoutMs: 30_000 });
   socket.close();
 });
 

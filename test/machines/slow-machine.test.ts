@@ -1,6 +1,8 @@
 /** A member that is frozen, cut off one way or behind a slow link holds up no request and no `status`. Prints the figures that it checks. */
+
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
 import { type S3Call, S3Client } from '../support/s3-client.ts';
@@ -76,7 +78,7 @@ test.for([
   victim.thaw();
   await victim.heal();
   const healthyMs = await timed(() =>
-    expect.poll(status, { interval: 250 }).toMatchObject({ problems: [] }),
+    until(async () => expect(await status()).toMatchObject({ problems: [] })),
   );
   console.log(`${name} ${fault}`, JSON.stringify({ ...times, statusMs, healthyMs }));
   for (const [call, ms] of Object.entries(times))

@@ -1,8 +1,10 @@
 /** Real NBD clients on a cluster of three members, while the machine that holds their volume fails. */
+
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/data-folder';
 import { call } from '#server/control/client';
 import { runOk } from '../support/cloud.ts';
@@ -46,7 +48,7 @@ function connect({ hostname, port, pathname }: URL) {
   return async (command: string) => {
     output = '';
     child.stdin.write(`${command}\n`);
-    await expect.poll(() => output, { timeout: 90_000 }).toMatch(/ops\/sec|failed|can't/);
+    await until(() => expect(output).toMatch(/ops\/sec|failed|can't/), { timeoutMs: 90_000 });
     expect(output).not.toMatch(/failed|can't/);
   };
 }
@@ -54,7 +56,9 @@ function connect({ hostname, port, pathname }: URL) {
 async function allUp(): Promise<void> {
   const states = async () =>
     (await machines.get('m1').status()).machines?.map(({ state }) => state);
-  await expect.poll(states, { timeout: 120_000, interval: 1000 }).toEqual(['up', 'up', 'up']);
+  await until(async () => expect(await states()).toEqual(['up', 'up', 'up']), {
+    timeoutMs: 120_000,
+  });
 }
 
 test('calls and clients at other members reach the holder', async () => {

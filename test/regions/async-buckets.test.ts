@@ -3,12 +3,13 @@
  *
  * Sizes: PILEUS_TEST_OBJECTS (200000; a twentieth changes during the cut), PILEUS_TEST_MIB (1024), PILEUS_TEST_SECONDS (60).
  */
+
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { inParallel } from '../../objects/replication/in-parallel.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
-import { until } from '../support/until.ts';
 import { joinSites, type Site, texts } from './bucket-sites.ts';
 
 const objects = Number(process.env.PILEUS_TEST_OBJECTS ?? 200_000);
@@ -234,7 +235,7 @@ test('aws, swift and the operator use, extend, shrink and delete a bucket, and l
   await until(
     () => paris.ok('HEAD', '/by-swift/file'),
     ({ headers }) => headers['x-amz-replication-status'] === 'COMPLETED',
-    20,
+    { timeoutMs: 20_000 },
   );
   await rome.ok(
     'PUT',
@@ -246,7 +247,7 @@ test('aws, swift and the operator use, extend, shrink and delete a bucket, and l
   await until(
     () => rome.ask('HEAD', '/by-swift'),
     ({ status }) => status === 404,
-    60,
+    { timeoutMs: 60_000 },
   );
 
   machines.setLink(1, 2, 'down');
@@ -278,12 +279,14 @@ test('aws, swift and the operator use, extend, shrink and delete a bucket, and l
   await until(
     () => rome.ask('HEAD', '/orphan/last'),
     ({ status }) => status === 200,
-    30,
+    { timeoutMs: 30_000 },
   );
   await paris.machine.powerOff();
   await oslo.machine.pileus(['region', 'remove', 'paris', '--lost']);
   const create = () => oslo.ask('PUT', '/orphan/last', 'again', { 'if-none-match': '*' });
-  expect((await until(create, ({ status }) => status !== 503, 60)).status).toBe(412);
+  expect((await until(create, ({ status }) => status !== 503, { timeoutMs: 60_000 })).status).toBe(
+    412,
+  );
   expect(await rome.machine.pileus(['policy', 'show', account, 'orphan'])).toContain(
     'home oslo, in oslo, rome',
   );

@@ -1,14 +1,16 @@
 /** S3 bucket replication to a real MinIO, configured by an ordinary user with the aws CLI. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { freePortBase, runOk, TestCloud } from '../support/cloud.ts';
 import { installPrograms } from '../support/programs.ts';
 import { S3Client } from '../support/s3-client.ts';
-import { until } from '../support/until.ts';
 
 const minioKeys = { access_key: 'minio-user', secret_key: 'minio-secret' };
 const versioning = '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>';
@@ -119,7 +121,7 @@ test('objects, parts, tags and markers arrive, also after both ends were killed'
     await until(
       () => statusOf(key),
       (status) => status === 'COMPLETED',
-      60,
+      { timeoutMs: 60_000 },
     );
     const ours = await here.send({ method: 'GET', path: `/source/${key}` });
     const theirs = await there.send({ method: 'GET', path: `/copy/${key}` });
@@ -153,7 +155,7 @@ test('objects, parts, tags and markers arrive, also after both ends were killed'
   await until(
     () => there.send({ method: 'HEAD', path: `/copy/${awkward}` }),
     ({ status }) => status === 404,
-    60,
+    { timeoutMs: 60_000 },
   );
   expect(
     String((await there.send({ method: 'GET', path: '/copy?versions' })).body).match(/<Version>/g),

@@ -1,9 +1,10 @@
 /** Three regions with one identity. The tests build on each other. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
 import { S3Client, type S3Keys } from '../support/s3-client.ts';
-import { until } from '../support/until.ts';
 import { asAdmin, joinCloud, regionsAt, startCloud } from './joined-clouds.ts';
 
 let machines: TestMachines;

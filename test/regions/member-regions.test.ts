@@ -1,8 +1,9 @@
 /** A region that grows into a cluster keeps its link when the member that served it dies. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { runOk } from '../support/cloud.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
-import { until } from '../support/until.ts';
 import { asAdmin, joinCloud, regionsAt, startCloud } from './joined-clouds.ts';
 import { createMirrored, failOver, nbdUri, untilState } from './mirrored-volumes.ts';
 

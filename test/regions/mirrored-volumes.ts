@@ -1,7 +1,8 @@
 /** Mirrored volumes on test machines, through the volume API and NBD. */
+
 import { join } from 'node:path';
+import { until } from '#common/testing/until';
 import type { TestMachine } from '../support/machines/test-machine.ts';
-import { until } from '../support/until.ts';
 import { VolumeApi } from '../support/volume-api.ts';
 
 export const volumeApi = async (at: TestMachine): Promise<VolumeApi> =>

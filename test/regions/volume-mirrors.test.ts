@@ -1,9 +1,11 @@
 /** Volume mirrors between two regions 100 ms apart. Prints what it measures. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Agent, setGlobalDispatcher } from 'undici';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { mountDisk, unmountDisk } from '../../cli/test-cluster/disks.ts';
 import { DatabaseFiles, DatabaseGuest } from '../cluster/database/database-guest.ts';
 import { entriesQuery } from '../cluster/database/ledger.ts';
@@ -12,7 +14,6 @@ import { faultsOfDatabase } from '../cluster/database/whole-database.ts';
 import { runOk, scratchFolder } from '../support/cloud.ts';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
-import { until } from '../support/until.ts';
 import { joinCloud, startCloud } from './joined-clouds.ts';
 import { createMirrored, failOver, nbdUri, untilState, volumeApi } from './mirrored-volumes.ts';
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import { changeHead } from '../../block-gateway/volume/head/head-row.ts';
 import { newRemains, startVolumeCloud } from '../../cloud/volume/testing/cloud.ts';
@@ -20,9 +21,9 @@ test("an older release's volume gets the record that its type chose durability l
   await changeHead(store.tables, local, ({ durabilityChosen: _new, ...head }) => head);
 
   const after = await startVolumeCloud({}, 'sqlite', life);
-  await expect
-    .poll(() => volumes.get(local))
-    .toMatchObject({ durability: 'local', durabilityChosen: true });
+  await until(() =>
+    expect(volumes.get(local)).toMatchObject({ durability: 'local', durabilityChosen: true }),
+  );
   expect(await volumes.get(plain)).not.toHaveProperty('durabilityChosen');
   await after.close();
   await volumes.close();

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { systemClock } from '#common';
+import { fetch } from '#common/testing/http';
 import { withoutClientVariables } from '../../cli/client-variables.ts';
 import { quickly } from '../../common/testing/python-programs.ts';
 import { activeContainers } from '../../compute-hooks/drivers/container/layout.ts';

@@ -1,5 +1,5 @@
 /** Projects, users and roles made through the identity API, for suites that want certain ones. */
-import { request } from 'undici';
+import { request } from '#common/testing/http';
 import type { CloudInfo } from './cloud.ts';
 
 export interface WantedUser {

@@ -1,4 +1,5 @@
 /** Pebble, Let's Encrypt's ACME CA for tests, behind a relay that can answer in its place. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -8,11 +9,11 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type ApiSettings, apiSettings } from '#cloud/api/settings';
 import { type Clock, defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
+import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/data-folder';
 import { createAuthority, issueCertificate } from '#wire';
 import { AcmeCertificate } from '../../server/acme/certificate.ts';
 import { freePortBase, scratchFolder } from './cloud.ts';
-import { until } from './until.ts';
 
 export type Pebble = Awaited<ReturnType<typeof startPebble>>;
 

@@ -1,5 +1,5 @@
 /** The OpenStack APIs of a test's cloud as its administrator, by plain HTTP; it outlives restarts of the cloud. */
-import { request } from 'undici';
+import { request } from '#common/testing/http';
 import type { TestCloud } from './cloud.ts';
 
 type Json = Readonly<Record<string, unknown>>;

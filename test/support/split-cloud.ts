@@ -1,9 +1,11 @@
 /** A cloud whose roles are processes of their own: storage processes that can be killed and frozen one by one. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fetch } from '#common/testing/http';
 import { type CloudInfo, freePortBase, launcher, root, runOk, scratchFolder } from './cloud.ts';
 
 export class SplitCloud {

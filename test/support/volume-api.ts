@@ -1,4 +1,5 @@
 /** The volume API of a cloud as its administrator calls it. */
+import { fetch } from '#common/testing/http';
 import type { TestCloud } from './cloud.ts';
 
 export interface Answered {

@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { until } from '#common/testing/until';
 import { metadataAddress } from '../../cloud/orchestration/deployments/address.ts';
 import { withAgents } from '../../cloud/orchestration/types/heat/mime.ts';
 import { BOOT_MS, COMMAND_MS, Guest } from './guest.ts';
@@ -144,7 +145,7 @@ describe('guest image and the metadata service', () => {
     expect(line).toContain('hostname=from-openstack instance=0f-os source=metadata');
     await guest.saw(/pileus-guest user-data is neither /, BOOT_MS);
     await guest.saw(/pileus-guest deployment greet finished status=3/, BOOT_MS);
-    await expect.poll(() => answers.get('1')).toBeDefined();
+    await until(() => expect(answers.get('1')).toBeDefined());
     expect(JSON.parse(answers.get('1') ?? '')).toEqual({
       deploy_stdout: 'a\tb\né \\me',
       deploy_stderr: '',

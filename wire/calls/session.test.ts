@@ -1,6 +1,7 @@
 import { Duplex } from 'node:stream';
 import { expect, test } from 'vitest';
 import { silentLogger, VirtualClock } from '#common';
+import { until } from '#common/testing/until';
 import { Asking } from './ask.ts';
 import { serveCalls } from './serve.ts';
 
@@ -14,7 +15,7 @@ test('an end that is silent for fifteen seconds is gone, and what was asked of i
   await new Promise((resolve) => setImmediate(resolve));
   expect(outcomes).toEqual([]);
   await clock.advance(3_000);
-  await expect.poll(() => outcomes, { timeout: 10_000 }).toMatchObject([{ kind: 'unreachable' }]);
+  await until(() => expect(outcomes).toMatchObject([{ kind: 'unreachable' }]));
   await asking.ended;
 });
 

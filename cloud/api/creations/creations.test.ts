@@ -1,8 +1,8 @@
 import { Type } from 'typebox';
-import { request } from 'undici';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ModuleMigrations, State } from '#cloud/state';
 import { randomUuid, silentLogger, systemClock, systemRandom } from '#common';
+import { request } from '#common/testing/http';
 import { engines, TestDatabase } from '../../state/testing/engines.ts';
 import { type Caller, routesFor } from '../routes.ts';
 import type { ApiServer } from '../server.ts';

@@ -1,4 +1,5 @@
 /** A service on a scratch database and a random port, asked by people whose tokens say who they are; for tests. */
+
 import {
   createOperations,
   type Operations,
@@ -18,6 +19,7 @@ import {
   systemClock,
   systemRandom,
 } from '#common';
+import { fetch } from '#common/testing/http';
 import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
 import { type ApiServer, type ApiServerOptions, startApiServer } from '../index.ts';
 

@@ -1,8 +1,10 @@
 /** What the data plane answers while the control plane runs, is away, or comes back. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Failure, replaceWhole, systemClock } from '#common';
+import { until } from '#common/testing/until';
 import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
 import { epochsLogged } from '../facts/stored-facts.ts';
 import type { IdentityTables } from '../tables.ts';
@@ -158,7 +160,7 @@ describe('a change', () => {
     await planes.restartFollower();
     await expect(accepts(planes, ann)).rejects.toMatchObject(unavailable);
     delete planes.disk.faults.capacityBytes;
-    await expect.poll(() => accepts(planes, bob)).toEqual([true, true]);
+    await until(async () => expect(await accepts(planes, bob)).toEqual([true, true]));
     expect(await accepts(planes, ann)).toEqual([false, false]);
   });
 });
@@ -238,7 +240,7 @@ describe('a lost copy', () => {
       else await replaceWhole(planes.disk, copyPath, damaged);
       await planes.restartFollower();
       await expect(accepts(planes, bob), name).rejects.toMatchObject(unavailable);
-      await expect.poll(() => accepts(planes, ann)).toEqual([true, true]);
+      await until(async () => expect(await accepts(planes, ann)).toEqual([true, true]));
       expect(await accepts(planes, bob), name).toEqual([false, false]);
     }
   });

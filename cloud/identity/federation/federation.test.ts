@@ -1,9 +1,11 @@
 /** Log-ins by OpenID Connect, against `oidc-provider` and a bare provider of opaque tokens. */
+
 import { generateKeyPairSync } from 'node:crypto';
 import { createServer, type Server } from 'node:http';
 import { SignJWT, UnsecuredJWT } from 'jose';
 import { Provider } from 'oidc-provider';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { adminToken, call, textAt } from '../testing/client.ts';
 import { startTestCloud, type TestCloud } from '../testing/cloud.ts';
 

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { seededRandom } from '#common';
+import { until } from '#common/testing/until';
 import { withProviderAliases } from '../federation/provider-aliases.ts';
 import type { IdentityTables } from '../tables.ts';
 import { adminToken, call, inProject, logIn, textAt } from '../testing/client.ts';
@@ -187,7 +188,7 @@ test('a region that is cut off restarts, logs users in and out, and refuses othe
   regions.cut.clear();
   await regions.settle();
   for (const { follower } of [paris, oslo])
-    await expect.poll(() => follower.validateToken(token), { timeout: 30_000 }).toBeUndefined();
+    await until(async () => expect(await follower.validateToken(token)).toBeUndefined());
 });
 
 test('random changes reach all regions, across engines, a cut and a move of the home', async () => {
@@ -202,9 +203,9 @@ test('random changes reach all regions, across engines, a cut and a move of the 
   const expectEqual = async () => {
     await regions.settle();
     for (const name of regions.joined)
-      await expect
-        .poll(() => regions.rows(name), { timeout: 30_000 })
-        .toEqual(await regions.rows(regions.home));
+      await until(async () =>
+        expect(await regions.rows(name)).toEqual(await regions.rows(regions.home)),
+      );
   };
   await expectEqual();
   await regions.control('paris').handOver('rome');

@@ -1,5 +1,5 @@
 /** A plain HTTP client of a test cloud. */
-import { request } from 'undici';
+import { request } from '#common/testing/http';
 import type { TestCloud } from './cloud.ts';
 
 export interface Answer {

@@ -1,6 +1,8 @@
 /** An upload that was unfinished when the database was backed up. */
+
 import { expect, it } from 'vitest';
 import type { Difference } from '#cloud/operations';
+import { until } from '#common/testing/until';
 import { newImage } from '../testing/client.ts';
 import { newRemains, openWorld, removeRemains } from '../testing/world.ts';
 
@@ -41,9 +43,9 @@ it('keeps its data during a recovery, while deleted images are still cleared awa
 
   const other = await newImage(world, ann, {}, Buffer.alloc(512, 2));
   await world.call(ann, 'DELETE', `/v2/images/${other}`);
-  await expect.poll(() => [...remains.files.keys()]).toEqual([contentId]);
+  await until(() => expect([...remains.files.keys()]).toEqual([contentId]));
   await world.operations.restore.finish();
-  await expect.poll(() => remains.files.size).toBe(0);
+  await until(() => expect(remains.files.size).toBe(0));
   await world.close();
   await removeRemains(remains);
 });

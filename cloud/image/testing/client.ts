@@ -1,6 +1,7 @@
 /** A plain client of a test's image service. */
+
 import type { Readable } from 'node:stream';
-import { request } from 'undici';
+import { request } from '#common/testing/http';
 import type { World } from './world.ts';
 
 export interface Answer {

@@ -3,6 +3,7 @@ import type { AddressInfo } from 'node:net';
 import protobuf from 'protobufjs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { packSnappy, seededRandom, silentLogger, systemClock, unpackSnappy } from '#common';
+import { fetch } from '#common/testing/http';
 import { type MeteringCloud, projects, startMeteringCloud } from '../testing/cloud.ts';
 import { unlimited } from '../work/costs.ts';
 import { RemoteWriter } from './remote-writer.ts';

@@ -1,6 +1,7 @@
 import protobuf from 'protobufjs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { packSnappy } from '#common';
+import { fetch } from '#common/testing/http';
 import { forgetOne } from '../forget.ts';
 import { type MeteringCloud, startMeteringCloud } from '../testing/cloud.ts';
 

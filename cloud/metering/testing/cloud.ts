@@ -1,6 +1,8 @@
 /** The metering service on a scratch database, with measures in memory. */
+
 import type { Operations } from '#cloud/operations';
 import { type Clock, defaultsOf, systemClock, type TaskPool, threadPool } from '#common';
+import { fetch } from '#common/testing/http';
 import {
   createMemoryCluster,
   type MemoryCluster,

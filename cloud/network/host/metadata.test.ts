@@ -4,6 +4,7 @@ import * as net from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { serverForGuests } from './metadata.ts';
 
 test('a guest that says that it has sent all is answered, however late', async () => {
@@ -28,7 +29,7 @@ test('a guest that opens every connection it can leaves some to another', async 
   const greedy = Array.from({ length: 256 }, () =>
     net.connect({ port, host: '127.0.0.1' }).resume(),
   );
-  await expect.poll(() => greedy.filter(({ destroyed }) => destroyed).length).toBe(64);
+  await until(() => expect(greedy.filter(({ destroyed }) => destroyed).length).toBe(64));
   const other = net.connect({ port, host: '127.0.0.1', localAddress: '127.0.0.2' });
   other.write('GET / HTTP/1.0\r\n\r\n');
   expect(await text(other)).toMatch(/told$/);

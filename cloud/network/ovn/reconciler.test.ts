@@ -1,4 +1,5 @@
 /** What counts as repaired: what others did to OVN, and nothing that was meant; and what is said when OVN takes nothing up. */
+
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createQuotas, quotaMigrations } from '#cloud/quotas';
 import { usageMigrations } from '#cloud/usage';
 import { defaultsOf, silentLogger, systemClock, systemNet, systemRandom } from '#common';
+import { until } from '#common/testing/until';
 import { TestDatabase } from '../../state/testing/engines.ts';
 import { NetworkCore } from '../core.ts';
 import { run } from '../host/commands.ts';
@@ -74,7 +76,7 @@ afterAll(async () => {
   fs.rmSync(folder, { recursive: true });
 });
 
-const inSync = () => expect.poll(() => reconciler.drift.inSync).toBe(true);
+const inSync = () => until(() => expect(reconciler.drift.inSync).toBe(true));
 const sets = () =>
   [...northbound.rows('Address_Set').values()].map(({ name }) => String(name)).sort();
 
@@ -87,16 +89,16 @@ const addGroup = (id: string, addresses: readonly string[]) =>
 test('a change that is seen before it is announced is no drift; what others do is', async () => {
   await inSync();
   const group = await addGroup('one', ['10.0.0.0/8']);
-  await expect.poll(sets).toEqual(['as_ip4_one', 'as_ip6_one']);
+  await until(async () => expect(await sets()).toEqual(['as_ip4_one', 'as_ip6_one']));
   await inSync();
   expect(reconciler.drift.repaired).toBe(0);
   await northbound.transact([
     { op: 'delete', table: 'Address_Set', where: [['name', '==', 'as_ip4_one']] },
   ]);
-  await expect.poll(() => reconciler.drift.repaired).toBe(1);
+  await until(() => expect(reconciler.drift.repaired).toBe(1));
   expect(sets()).toEqual(['as_ip4_one', 'as_ip6_one']);
   await core.change((tx) => core.remove(tx, group));
-  await expect.poll(sets).toEqual([]);
+  await until(async () => expect(await sets()).toEqual([]));
   expect(reconciler.drift.repaired).toBe(1);
 });
 
@@ -104,7 +106,9 @@ test('changes that no northd commits are told, until it does', async () => {
   // There is none here, as if it ran and could not: its part is played below.
   await northbound.transact([{ op: 'insert', table: 'NB_Global', row: { nb_cfg: 1 } }]);
   const lastError = () => reconciler.drift.lastError;
-  await expect.poll(lastError).toContain('ovn-northd is not applying changes');
+  await until(async () =>
+    expect(await lastError()).toContain('ovn-northd is not applying changes'),
+  );
   expect(reconciler.drift.inSync).toBe(false);
   await northbound.transact([
     { op: 'update', table: 'NB_Global', where: [], row: { sb_cfg: 1_000 } },

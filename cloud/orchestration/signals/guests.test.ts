@@ -1,6 +1,8 @@
 /** What guests and alarms tell stacks, and what stacks tell guests. */
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { systemClock } from '#common';
+import { until } from '#common/testing/until';
 import { type StackCloud, startStackCloud } from '../testing/cloud.ts';
 
 let cloud: StackCloud;
@@ -43,9 +45,11 @@ outputs:
     const raw = template.replace('user_data_format: SOFTWARE_CONFIG, ', '');
     expect((await create('setup', raw)).body.error.message).toContain('user_data_format should be');
     expect((await create('setup', template)).status).toBe(201);
-    await expect
-      .poll(async () => (await cloud.call('member', 'GET', '/software_deployments')).body)
-      .toMatchObject({ software_deployments: [{ status: 'IN_PROGRESS', action: 'CREATE' }] });
+    await until(async () =>
+      expect((await cloud.call('member', 'GET', '/software_deployments')).body).toMatchObject({
+        software_deployments: [{ status: 'IN_PROGRESS', action: 'CREATE' }],
+      }),
+    );
     const listed = (await cloud.call('member', 'GET', '/software_deployments')).body;
     const [{ server_id: serverId, id }] = listed.software_deployments;
     const userData = String(cloud.services.things.get(`/servers/${serverId}`)?.user_data);
@@ -99,17 +103,21 @@ outputs:
     expect(configs).toContainEqual({ name: 'you' });
     const path = await own('setup');
     await cloud.call('member', 'PUT', path, { template: template.replace('more: 1', 'more: 2') });
-    await expect
-      .poll(async () => (await cloud.call('member', 'GET', `/software_deployments/${id}`)).body)
-      .toMatchObject({ software_deployment: { status: 'IN_PROGRESS', action: 'UPDATE' } });
+    await until(async () =>
+      expect((await cloud.call('member', 'GET', `/software_deployments/${id}`)).body).toMatchObject(
+        { software_deployment: { status: 'IN_PROGRESS', action: 'UPDATE' } },
+      ),
+    );
     await cloud.takeSignal({ ...guest, name, body: '{"deploy_status_code": 3}' });
     expect((await cloud.settled('setup')).stack_status_reason).toContain(
       'Deployment exited with non-zero status code: 3',
     );
     await cloud.call('member', 'DELETE', path);
-    await expect
-      .poll(async () => (await cloud.call('member', 'GET', '/software_deployments')).body)
-      .toEqual({ software_deployments: [] });
+    await until(async () =>
+      expect((await cloud.call('member', 'GET', '/software_deployments')).body).toEqual({
+        software_deployments: [],
+      }),
+    );
   });
 
   test('scales a group by signals, and says when it does not', async () => {
@@ -146,13 +154,13 @@ outputs:
     expect(await signal('more')).toContain('not scaled');
     await cloud.operations.restore.finish();
     expect(await signal('more')).toContain('group scales from 1 to 2');
-    await expect.poll(size).toBe(2);
+    await until(async () => expect(await size()).toBe(2));
     expect(await signal('more')).toContain('cooldown ends in');
     // Each costs a tenth.
     expect(await signal('all')).toContain(
       'group scales from 2 to 3, since 9 would cost more than 0.3 an hour',
     );
-    await expect.poll(size).toBe(3);
+    await until(async () => expect(await size()).toBe(3));
     // A change of the template leaves it as large as signals have made it.
     await cloud.call('member', 'PUT', path, {
       template: template.replace('cooldown: 60', 'cooldown: 1'),
@@ -181,16 +189,12 @@ outputs:
       3,
     ]);
     await cloud.operations.restore.finish();
-    await expect
-      .poll(async () => [await look(), await size()], { timeout: 30_000 })
-      .toEqual(['idle', 2]);
+    await until(async () => expect([await look(), await size()]).toEqual(['idle', 2]));
     // Who has left the list is there for a while, and then goes.
     const nets = () =>
       [...cloud.services.things.keys()].filter((path) => path.startsWith('/v2.0/networks/')).length;
     const before = nets();
-    await expect
-      .poll(async () => [await look(), nets()], { timeout: 30_000 })
-      .toEqual(['idle', before - 1]);
+    await until(async () => expect([await look(), nets()]).toEqual(['idle', before - 1]));
   });
 
   test('is left as it is when its held operation is cancelled', async () => {
@@ -206,7 +210,7 @@ resources:
       template,
       disable_rollback: false,
     });
-    await expect.poll(() => cloud.services.changes.length).toBe(before + 1);
+    await until(() => expect(cloud.services.changes.length).toBe(before + 1));
     await cloud.operations.restore.begin('command', 0);
     const { rows } = await cloud.operations.list(new URLSearchParams(), {
       projectId: undefined,
@@ -254,15 +258,15 @@ outputs:
       .pathname;
     const newest = async () =>
       (await cloud.call('member', 'GET', `${within}/events`)).body.events.at(-1);
-    await expect
-      .poll(async () => (await newest()).resource_status_reason)
-      .toContain('paused until Hook post-create');
+    await until(async () =>
+      expect((await newest()).resource_status_reason).toContain('paused until Hook post-create'),
+    );
     expect(await listed()).toEqual([2, 1]);
     const clear = { unset_hook: 'post-create' };
     expect((await cloud.call('member', 'POST', `${within}/resources/1/signal`, clear)).status).toBe(
       200,
     );
-    await expect.poll(listed).toEqual([2, 2]);
+    await until(async () => expect(await listed()).toEqual([2, 2]));
   });
 
   test('tells what a group would have done with the load that there was', async () => {
@@ -351,7 +355,9 @@ resources:
       [...cloud.services.things.values()].find(({ user_data: data }) =>
         Buffer.from(String(data), 'base64').toString().includes('tell http'),
       );
-    await expect.poll(web).toMatchObject({ flavorRef: 'small', imageRef: 'blank' });
+    await until(async () =>
+      expect(await web()).toMatchObject({ flavorRef: 'small', imageRef: 'blank' }),
+    );
     const told = Buffer.from(String((await web())?.user_data), 'base64').toString();
     const [, name = ''] = /tell http\S+\/(\S+)/.exec(told) ?? [];
     const guest = { serverId: 's', projectId: 'p', name };

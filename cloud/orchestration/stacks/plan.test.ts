@@ -2,8 +2,10 @@
  * Plans are true: whatever two templates say, what was planned is what happens, and after it there is nothing to do. `STACK_PAIRS=50` tries more of them than
  * every run does.
  */
+
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { type StackCloud, startStackCloud } from '../testing/cloud.ts';
 import type { PlannedChange } from './plan.ts';
 
@@ -147,9 +149,9 @@ test('what is planned is what happens', { timeout: 60_000 + pairs * 30_000 }, as
     expect(await update()).toEqual([]);
     expect(cloud.services.changes.slice(before)).toEqual([]);
     await cloud.call('member', 'DELETE', path);
-    await expect
-      .poll(async () => (await cloud.call('member', 'GET', `/stacks/${name}`)).status)
-      .toBe(404);
+    await until(async () =>
+      expect((await cloud.call('member', 'GET', `/stacks/${name}`)).status).toBe(404),
+    );
   });
   // Smaller cases would take as long again.
   await fc.assert(property, { numRuns: pairs, endOnFailure: true });

@@ -1,5 +1,7 @@
 /** Snapshots of a stack, and restoring one. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { type StackCloud, startStackCloud } from '../testing/cloud.ts';
 
 let cloud: StackCloud;
@@ -52,9 +54,9 @@ test('a stack goes back to a snapshot, with the data of its servers and disks', 
   await cloud.call('member', 'PUT', path, { template: last });
   await cloud.settled('kept');
   await cloud.call('member', 'DELETE', path);
-  await expect
-    .poll(async () => (await cloud.call('member', 'GET', '/stacks/kept')).status)
-    .toBe(404);
+  await until(async () =>
+    expect((await cloud.call('member', 'GET', '/stacks/kept')).status).toBe(404),
+  );
   const left = [...things.keys()].filter((one) =>
     /^\/(v2\/images|backups|volumes)\/.*-\d+$/.test(one),
   );

@@ -16,6 +16,7 @@ import {
   systemClock,
   systemRandom,
 } from '#common';
+import { fetch } from '#common/testing/http';
 import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
 import type { StackCaller } from '../caller.ts';
 import { type CoreOptions, type ServiceCall, StackCore } from '../core.ts';

@@ -1,5 +1,7 @@
 /** Every type that one request makes: made, changed and removed through a stack, with nothing left. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { type StackCloud, startStackCloud } from '../testing/cloud.ts';
 
 let cloud: StackCloud;
@@ -66,9 +68,9 @@ const own = async (name: string) =>
   new URL((await cloud.call('member', 'GET', `/stacks/${name}`)).location ?? '').pathname;
 const goes = async (name: string) => {
   await cloud.call('member', 'DELETE', await own(name));
-  await expect
-    .poll(async () => (await cloud.call('member', 'GET', `/stacks/${name}`)).status)
-    .toBe(404);
+  await until(async () =>
+    expect((await cloud.call('member', 'GET', `/stacks/${name}`)).status).toBe(404),
+  );
 };
 const made = () => [...cloud.services.things.keys()].filter((one) => /-\d+$/.test(one));
 

@@ -1,5 +1,6 @@
 import { sql } from 'kysely';
 import { describe, it, type TestContext } from 'vitest';
+import { until } from '#common/testing/until';
 import { TcpRelay } from '../../../common/testing/tcp-relay.ts';
 import type { State } from '../index.ts';
 import { postgresServer, TestDatabase } from '../testing/engines.ts';
@@ -127,6 +128,6 @@ it('does not acknowledge a commit whose wait for a standby was cancelled', async
     }),
   ]);
   const cancel = sql`select pg_cancel_backend(pid) from pg_stat_activity where wait_event = 'SyncRep'`;
-  await context.expect.poll(async () => (await cancel.execute(state.db)).rows).toHaveLength(1);
+  await until(async () => context.expect((await cancel.execute(state.db)).rows).toHaveLength(1));
   context.expect(await outcome).toMatchObject([{ reason: { kind: 'unreachable' } }]);
 });

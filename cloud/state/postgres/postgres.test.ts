@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { sql } from 'kysely';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isFailure } from '#common';
+import { until } from '#common/testing/until';
 import { engines, postgresServer, TestDatabase } from '../testing/engines.ts';
 import { fruits, rowOf, type Tables } from '../testing/fruits.ts';
 
@@ -32,7 +33,7 @@ describe('state on PostgreSQL', () => {
     expect(await failureOf(read())).toBe('unreachable state-away');
     expect(await failureOf(database.open([fruits]))).toBe('unreachable state-away');
     server.up();
-    await expect.poll(() => failureOf(read())).toBe('no failure');
+    await until(async () => expect(await failureOf(read())).toBe('no failure'));
     expect(await read()).toEqual([{ id: 'a' }]);
   });
 

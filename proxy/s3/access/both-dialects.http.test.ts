@@ -1,6 +1,8 @@
 /** One place decides about a bucket's objects: what S3 refuses is refused by way of Swift as well. */
+
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { blueReader, type S3World, startS3World } from '../testing/s3-world.ts';
 import { type Call, send } from '../testing/signed-client.ts';
 

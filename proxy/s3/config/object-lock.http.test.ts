@@ -1,5 +1,7 @@
 /** A lock holds whichever dialect asks. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { type S3World, startS3World } from '../testing/s3-world.ts';
 import { type Call, send } from '../testing/signed-client.ts';
 

@@ -1,6 +1,8 @@
 /** Temporary URLs and forms: what a signature gives, and that it gives nothing more. */
+
 import { createHmac } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { SwiftClient } from '../../testing/swift-client.ts';
 
 let client: SwiftClient;

@@ -4,6 +4,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { Failure, isFailure, systemCodeOf } from '#common';
+import { until } from '#common/testing/until';
 import { FrameReader, frameOf } from './frames.ts';
 import { Link } from './link.ts';
 
@@ -129,6 +130,6 @@ test('references are released when their stand-ins are garbage', async () => {
     return server.lentCount + client.lentCount;
   };
   // `get` itself stays, and the engine may hold the last of the loop.
-  await expect.poll(lent).toBeLessThan(4);
+  await until(async () => expect(await lent()).toBeLessThan(4));
   expect(await (await remote.get(signal)).read()).toBe(1);
 });

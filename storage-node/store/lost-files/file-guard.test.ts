@@ -1,4 +1,5 @@
 /** Files that vanish or are swapped under a running device, on a real file system. */
+
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,6 +12,7 @@ import {
   systemDisk,
   VirtualClock,
 } from '#common';
+import { until } from '#common/testing/until';
 import { storageNodeSettings } from '../../settings.ts';
 import type { DeviceStore } from '../device-store.ts';
 import { openDevice } from '../open-device.ts';
@@ -127,7 +129,7 @@ test('a loss is found although nobody asks for the status', async () => {
     await clock.advance(settings.upkeepIdleMs);
     return await device.statBlob(keyOf(0)).catch((error: unknown) => error);
   };
-  await expect.poll(state, { timeout: 10_000 }).toMatchObject(lost);
+  await until(async () => expect(await state()).toMatchObject(lost));
 });
 
 test('nothing is written to the mount point, and the disk serves again when it is back', async () => {

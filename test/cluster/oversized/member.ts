@@ -1,4 +1,5 @@
 /** A member of a project of its own, who sends the requests of the tests of limits. */
+import { fetch } from '#common/testing/http';
 import type { MeteringRequest } from '../../../cloud/metering/testing/oversized.ts';
 import type { OversizedRequest } from '../../../cloud/orchestration/testing/oversized.ts';
 import type { TestCloud } from '../../support/cloud.ts';

@@ -1,6 +1,8 @@
 /** An API node, asked over Swift and S3 with a deadline. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Agent, request } from 'undici';
+import { fetch } from '#common/testing/http';
 import type { CloudInfo } from '../../support/cloud.ts';
 import { type S3Answer, type S3Call, S3Client } from '../../support/s3-client.ts';
 

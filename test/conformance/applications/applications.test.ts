@@ -1,7 +1,9 @@
 /** Current versions of real applications against a cloud. S3 clients are configured by `docs/user/s3-clients.md`, as printed. */
+
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { ensurePackages } from '#server/packages';
 import { freePortBase, run, TestCloud } from '../../support/cloud.ts';
 import { installOpenTofu, installPrograms, unpackDebianPackage } from '../../support/programs.ts';

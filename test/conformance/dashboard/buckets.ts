@@ -1,8 +1,10 @@
 /** The everyday use of the bucket browser. `dashboard-storage.test.ts` has the rest. */
+
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Request } from 'playwright-core';
 import { expect } from 'vitest';
+import { fetch } from '#common/testing/http';
 import type { Person } from './person.ts';
 
 /** Opens an object of the current folder, and leaves its dialog open. */

@@ -1,8 +1,10 @@
 /** A person before the dashboard: clicks and fields are counted, and everything can be done by keys alone. */
+
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { type Browser, chromium, type Locator, type Page, type Request } from 'playwright-core';
 import { expect } from 'vitest';
+import { until } from '#common/testing/until';
 import type { TestCloud } from '../../support/cloud.ts';
 
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core'), 'utf8');
@@ -209,7 +211,7 @@ export class Person {
   private async reach(target: Locator): Promise<void> {
     await target.waitFor();
     // What still waits for something else cannot be reached.
-    await expect.poll(() => target.isEnabled()).toBe(true);
+    await until(async () => expect(await target.isEnabled()).toBe(true));
     const focused = target.and(this.page.locator(':focus'));
     // Most of the way at once: looking after each step takes longer than the step.
     const steps = await target.evaluate(stepsTo);

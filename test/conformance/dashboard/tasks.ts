@@ -1,6 +1,9 @@
 /** What people want of a cloud, from Home on, with the clicks and fields that it may take. A pick from a list is a click; typing is none. */
+
 import { generateKeyPairSync } from 'node:crypto';
 import { expect } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import type { Effort, Person } from './person.ts';
 
 export interface Task {
@@ -129,7 +132,9 @@ export const userTasks: readonly Task[] = [
       // What waits to be called off is done when the page is closed.
       await person.page.evaluate("dispatchEvent(new Event('pagehide'))");
       await person.button('Undo').waitFor({ state: 'detached' });
-      await expect.poll(() => person.button('Create snapshot').isEnabled()).toBe(true);
+      await until(async () =>
+        expect(await person.button('Create snapshot').isEnabled()).toBe(true),
+      );
     },
   },
   {

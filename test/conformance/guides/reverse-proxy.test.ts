@@ -2,12 +2,14 @@
  * The configurations of docs/operator/reverse-proxy.md as printed, with real clients. A firewall rule counts and rejects every
  * connection that goes neither to port 443 nor from the proxy.
  */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { chromium } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { systemClock, systemRandom } from '#common';
+import { until } from '#common/testing/until';
 import { createAuthority, issueCertificate } from '#wire';
 import { launcher, root } from '../../support/cloud.ts';
 import {
@@ -229,7 +231,7 @@ describe.each([
     ]);
     // The other guide's commands, as changes that the page must hear of.
     await sh(blocks('sh', 'single-sign-on').join(''));
-    await expect.poll(() => frames.join()).toContain('OS-FEDERATION');
+    await until(() => expect(frames.join()).toContain('OS-FEDERATION'));
     machine.file('data/single-sign-on.yaml', blocks('yaml', 'single-sign-on').join(''));
     expect(JSON.parse(await curl(`${dashboard}/sign-on`))).toEqual([
       { name: 'acme', title: 'Acme' },

@@ -1,4 +1,5 @@
 /** ACME with a current Pebble, which has renewal information, and with a whole cloud. */
+
 import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { Agent, request } from 'undici';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
 import { systemClock, systemRandom } from '#common';
+import { until } from '#common/testing/until';
 import { writePair } from '#membership/certificates';
 import { dataFolder } from '#membership/data-folder';
 import { createAuthority, issueCertificate } from '#wire';
@@ -105,17 +107,21 @@ test('a missing or expired certificate is reported and stops nothing, and is rep
     /nbd:\/\/\S+/.exec(volume)?.[0] ?? '',
   ]);
   await runOk('swift', ['--insecure', 'upload', 'box', 'package.json'], { env: cloud.swiftEnv() });
-  const slowly = { interval: 10_000, timeout: 300_000 };
-  await expect.poll(status, slowly).toMatchObject({
-    degraded: true,
-    problems: expect.arrayContaining([
-      expect.stringMatching(/expired on .*no response within 30 s.*Next attempt/),
-    ]),
-  });
+  const slowly = { timeoutMs: 300_000 };
+  await until(
+    async () =>
+      expect(await status()).toMatchObject({
+        degraded: true,
+        problems: expect.arrayContaining([
+          expect.stringMatching(/expired on .*no response within 30 s.*Next attempt/),
+        ]),
+      }),
+    slowly,
+  );
 
   ca.faults = {};
   retryNow();
-  await expect.poll(status, slowly).toMatchObject({ healthy: true });
+  await until(async () => expect(await status()).toMatchObject({ healthy: true }), slowly);
   const trusted = join(cloud.data, '../root.pem');
   fs.writeFileSync(trusted, await manage('/roots/0'));
   const { identity, dashboard } = cloud.info.endpoints;
@@ -128,6 +134,6 @@ test('a missing or expired certificate is reported and stops nothing, and is rep
   writePair(folder, 'acme', expired);
   await up();
   await cloud.restart();
-  await expect.poll(status, slowly).toMatchObject({ healthy: true });
+  await until(async () => expect(await status()).toMatchObject({ healthy: true }), slowly);
   await fetchBoth();
 });

@@ -1,8 +1,10 @@
 /** The life of a bare-metal node: an empty QEMU machine behind a Redfish emulator. Each test continues from the one before. */
+
 import * as fs from 'node:fs';
 import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { freePortBase, run, TestCloud } from '../../support/cloud.ts';
 import { column, OpenStackClient } from '../../support/openstack-client.ts';
 import { unpackDebianPackage } from '../../support/programs.ts';
@@ -36,21 +38,25 @@ afterAll(async () => {
   await libvirtd.remove();
 });
 
-const patiently = { timeout: 400_000, interval: 2_000 };
+const patiently = { timeoutMs: 400_000 };
 const node = () => client.json('baremetal node show metal1');
 const reaches = (provision_state: string) =>
-  expect.poll(node, patiently).toMatchObject({ provision_state, last_error: null });
+  until(
+    async () => expect(await node()).toMatchObject({ provision_state, last_error: null }),
+    patiently,
+  );
 const create = (name: string) =>
   client.json(`server create --image pileus-guest --flavor metal.small --network inside ${name}`);
 const serverIs = (name: string, status: string) =>
-  expect.poll(() => client.json(`server show ${name}`), patiently).toMatchObject({ status });
+  until(
+    async () => expect(await client.json(`server show ${name}`)).toMatchObject({ status }),
+    patiently,
+  );
 
 /** Waits for text that the machine prints from now on. */
 async function prints(text: string): Promise<void> {
   const before = machine.console().length;
-  await expect
-    .poll(() => machine.console().slice(before), { ...patiently, interval: 200 })
-    .toContain(text);
+  await until(async () => expect(await machine.console().slice(before)).toContain(text));
 }
 
 test('the guide enrolls, inspects and erases a machine', async () => {

@@ -2,10 +2,10 @@
 
 import * as fs from 'node:fs';
 import { expect } from 'vitest';
+import { until } from '#common/testing/until';
 import { TestCloud } from '../../support/cloud.ts';
 import { ConsoleClient } from '../../support/console-client.ts';
 import { ProjectClient } from '../../support/project-client.ts';
-import { until } from '../../support/until.ts';
 
 export const serversPath = '/compute/v2.1/servers';
 
@@ -15,7 +15,7 @@ interface Server {
   readonly 'OS-EXT-STS:task_state': string | null;
 }
 
-const patience = { interval: 300, timeout: 90_000 };
+const patience = { timeoutMs: 90_000 };
 
 export class ContainerCloud {
   readonly cloud: TestCloud;
@@ -125,7 +125,7 @@ export class ContainerCloud {
     const server = await until(
       get,
       (now) => [status, 'ERROR'].includes(now.status) && now['OS-EXT-STS:task_state'] === null,
-      90,
+      { timeoutMs: 90_000 },
     );
     expect(server.status, server.fault?.message).toBe(status);
     return server;
@@ -146,14 +146,14 @@ export class ContainerCloud {
 
   /** Runs a command as root on the serial console of a system container. */
   async shell(id: string, command: string): Promise<string> {
-    await expect.poll(() => this.log(id), patience).toMatch(/# [^\n]*$/);
+    await until(async () => expect(await this.log(id)).toMatch(/# [^\n]*$/), patience);
     const { remote_console } = await this.api.call<{ remote_console: { url: string } }>(
       'POST',
       `${serversPath}/${id}/remote-consoles`,
       { remote_console: { protocol: 'serial', type: 'serial' } },
     );
     const terminal = new ConsoleClient(remote_console.url);
-    await expect.poll(() => terminal.ready).toBe(true);
+    await until(() => expect(terminal.ready).toBe(true));
     terminal.say(`echo BEG''IN; ${command}; echo EN''D\n`);
     const output = await terminal.hear(/BEGIN.*END/s).finally(() => terminal.close());
     return output.slice('BEGIN'.length, -'END'.length).replaceAll('\r', '').trim();
@@ -173,6 +173,6 @@ export class ContainerCloud {
     const list = async () =>
       (await this.api.call<{ servers: { id: string }[] }>('GET', serversPath)).servers;
     for (const { id } of await list()) await this.api.call('DELETE', `${serversPath}/${id}`);
-    await expect.poll(list, { interval: 1_000 }).toEqual([]);
+    await until(async () => expect(await list()).toEqual([]));
   }
 }

@@ -1,4 +1,5 @@
 /** The container driver with real containers, and the builder of their disks, without a cloud. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { pack } from 'tar-stream';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { defaultsOf, silentLogger, systemClock } from '#common';
 import { findProcess, signalProcess } from '#common/system/tools';
+import { until } from '#common/testing/until';
 import { ensureFeature } from '#server/packages';
 import { buildRootDisk } from '../../../cloud/image/containers/root-disk.ts';
 import { imageSettings } from '../../../cloud/image/settings.ts';
@@ -52,7 +54,7 @@ async function disk(number: number): Promise<GuestDisk> {
       number,
       spawn('qemu-nbd', ['-k', socketPath, '-f', 'raw', '-t', '-x', 'disk', `${socketPath}.raw`]),
     );
-    await expect.poll(() => fs.existsSync(socketPath)).toBe(true);
+    await until(() => expect(fs.existsSync(socketPath)).toBe(true));
   }
   return {
     id: idOf(number),
@@ -133,7 +135,7 @@ describe('a running container', () => {
       await driver.start(await spec(1), never);
       expect(await leftovers()).not.toBe('');
       signalProcess(container.path(process), 'SIGKILL');
-      await expect.poll(leftovers, { interval: 1_000, timeout: 30_000 }).toBe('');
+      await until(async () => expect(await leftovers()).toBe(''), { timeoutMs: 30_000 });
       expect(await driver.power(container.id)).toBe('off');
     },
   );
@@ -150,16 +152,16 @@ describe('a running container', () => {
     const isFrozen = (): boolean =>
       fs.readFileSync(join(container.folder, 'freezer'), 'utf8').trim() === frozenState();
     guard.pause();
-    await expect.poll(isFrozen).toBe(true);
+    await until(async () => expect(await isFrozen()).toBe(true));
     guard.extend(clock.monotonicMs() + 1_000);
     expect(isFrozen()).toBe(false);
     // From here on only the watchdog guards it.
     guard.close();
-    await expect.poll(isFrozen).toBe(true);
+    await until(async () => expect(await isFrozen()).toBe(true));
     servers.get(101)?.kill('SIGKILL');
     await guard.removeAllBut([]);
     guard.disarm();
-    await expect.poll(leftovers, { interval: 1_000, timeout: 30_000 }).toBe('');
+    await until(async () => expect(await leftovers()).toBe(''), { timeoutMs: 30_000 });
   });
 });
 

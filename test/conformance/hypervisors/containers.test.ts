@@ -5,6 +5,8 @@ import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { findProcess } from '#common/system/tools';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { memoryBytes } from '../../../compute-hooks/drivers/container/cgroups.ts';
 import { activeContainers } from '../../../compute-hooks/drivers/container/layout.ts';
 import { freePortBase, runOk } from '../../support/cloud.ts';
@@ -31,7 +33,7 @@ const get = async (url: string, timeoutMs = 1_000): Promise<string> =>
   (await fetch(url, { signal: AbortSignal.timeout(timeoutMs) })).text();
 const running = () =>
   ['guests', 'guests-2'].flatMap((name) => activeContainers(join(world.cloud.data, name)));
-const slowly = { interval: 500, timeout: 60_000 };
+const slowly = { timeoutMs: 60_000 };
 
 test('the dashboard offers containers, with only their images and actions', async () => {
   await world.image(archives.oci, { name: 'web-container' });
@@ -63,10 +65,10 @@ describe('an application', () => {
         networks,
         metadata: { 'container:env:GREETING': kind },
       });
-      await expect.poll(() => get(url), slowly).toBe('hello\n');
+      await until(async () => expect(await get(url)).toBe('hello\n'), slowly);
       expect(await world.log(id)).toBe(`${kind} from www with index.html\n`);
       await world.act(id, { reboot: { type: 'SOFT' } });
-      await expect.poll(() => get(url), slowly).toBe('hello\n');
+      await until(async () => expect(await get(url)).toBe('hello\n'), slowly);
     },
   );
 
@@ -81,7 +83,7 @@ describe('an application', () => {
       stdio: 'ignore',
     });
     onTestFinished(() => void daemon.kill());
-    await expect.poll(() => get(`http://${registry}/v2/`), slowly).toBe('{}');
+    await until(async () => expect(await get(`http://${registry}/v2/`)).toBe('{}'), slowly);
     const uri = `docker://${registry}/web:1`;
     await runOk('skopeo', ['copy', '--dest-tls-verify=false', `oci-archive:${archives.oci}`, uri]);
     await expect(world.image(uri.replace('127.0.0.1', 'localhost'))).rejects.toThrow('not allowed');
@@ -147,9 +149,13 @@ describe('a system container', () => {
       { volume: { size: 1 } },
     );
     const becomes = (status: string) =>
-      expect
-        .poll(() => world.api.call('GET', `/volume/v3/volumes/${volume.id}`), slowly)
-        .toMatchObject({ volume: { status } });
+      until(
+        async () =>
+          expect(await world.api.call('GET', `/volume/v3/volumes/${volume.id}`)).toMatchObject({
+            volume: { status },
+          }),
+        slowly,
+      );
     const attach = async (server: string) => {
       await becomes('available');
       await world.api.call('POST', `${serversPath}/${server}/os-volume_attachments`, {
@@ -212,10 +218,10 @@ describe('a system container', () => {
       interfaceAttachment: { port_id: port.id },
     });
     await inside('(reboot -d 1 &)');
-    await expect.poll(() => world.log(id), slowly).toMatch(/booted.*booted/s);
+    await until(async () => expect(await world.log(id)).toMatch(/booted.*booted/s), slowly);
     expect(await inside('ip address show eth1')).toContain('inet 10.1.0.');
     await world.api.call('DELETE', `${serversPath}/${id}/os-interface/${port.id}`);
-    await expect.poll(() => inside('ip link'), slowly).not.toContain('eth1');
+    await until(async () => expect(await inside('ip link')).not.toContain('eth1'), slowly);
   });
 
   test('keeps its files in a snapshot, a resize and a migration', async () => {
@@ -237,7 +243,7 @@ describe('a system container', () => {
     const debian = await world.server(await world.image(await buildDebianImage(scratch)), {
       flavorRef: 'c2',
     });
-    await expect.poll(() => world.log(debian), slowly).toMatch(/one login:/);
+    await until(async () => expect(await world.log(debian)).toMatch(/one login:/), slowly);
     await world.act(debian, { 'os-stop': null }, 'SHUTOFF');
     expect(await world.log(debian)).toContain('System Power Off');
   });
@@ -245,15 +251,15 @@ describe('a system container', () => {
   test('writes on through kill -9 of the cloud, which finishes an interrupted start and leaves nothing', async () => {
     await inside('(for n in $(seq 100); do echo $n >>/count; sync /count; usleep 50000; done &)');
     const starting = await world.request(image);
-    await expect
-      .poll(() => running().some((one) => one.id === starting && fs.existsSync(one.path('disk'))), {
-        interval: 5,
-      })
-      .toBe(true);
+    await until(async () =>
+      expect(
+        await running().some((one) => one.id === starting && fs.existsSync(one.path('disk'))),
+      ).toBe(true),
+    );
     world.cloud.killNine();
     await world.cloud.restart();
     await world.reaches(starting, 'ACTIVE');
-    await expect.poll(() => inside('wc -l </count'), slowly).toBe('100');
+    await until(async () => expect(await inside('wc -l </count')).toBe('100'), slowly);
     const names = running().map(({ name }) => name);
     await world.deleteServers();
     const host = await runOk('sh', ['-c', 'cat /proc/mounts; losetup; ps axww']);
@@ -270,7 +276,7 @@ describe('figures', () => {
       const { networks, url } = await world.webPort();
       const startMs = performance.now();
       await world.request(image, { networks });
-      await expect.poll(() => get(url, 100), { interval: 20 }).toBe('hello\n');
+      await until(async () => expect(await get(url, 100)).toBe('hello\n'));
       if (round > 0) timesMs.push(Math.round(performance.now() - startMs));
     }
     console.log(`request to first HTTP answer: ${timesMs.join(', ')} ms`);

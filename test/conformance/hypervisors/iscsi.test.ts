@@ -1,9 +1,12 @@
 /** Volumes over iSCSI, with libiscsi and QEMU as initiators. */
+
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { signalProcess } from '#common/system/tools';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { runtimeFolder } from '#server/iscsi/targets';
 import { ensurePackages, packagesFor } from '#server/packages';
 import { root, run, runOk, TestCloud } from '../../support/cloud.ts';
@@ -12,7 +15,7 @@ import { ProjectClient } from '../../support/project-client.ts';
 let cloud: TestCloud;
 let uri: string;
 let runtime: string;
-const slowly = { interval: 500, timeout: 60_000 };
+const slowly = { timeoutMs: 60_000 };
 
 const exported = async (volume: string, ...more: string[]): Promise<string> =>
   JSON.parse(await cloud.pileus(['volume', 'export', volume, '--iscsi', '--json', ...more])).uri;
@@ -129,20 +132,27 @@ test('a session continues through kills, restarts and an extension, and loses no
     () => cloud.down(),
     async () => {
       await cloud.pileus(['volume', 'extend', 'disk', '128MiB']);
-      await expect
-        .poll(() => runOk('iscsi-readcapacity16', ['-s', uri]), slowly)
-        .toContain(2 ** 27);
+      await until(
+        async () => expect(await runOk('iscsi-readcapacity16', ['-s', uri])).toContain(2 ** 27),
+        slowly,
+      );
     },
   ];
   for (const [at, fault] of faults.entries()) {
     await fault();
     session.type(`write -P 9 ${at}M 1M`);
     await cloud.restart();
-    await expect.poll(session.output, slowly).toContain(`bytes at offset ${at * 2 ** 20}`);
+    await until(
+      async () => expect(await session.output()).toContain(`bytes at offset ${at * 2 ** 20}`),
+      slowly,
+    );
   }
   for (const record of fs.globSync(join(runtime, 'files/*/nbdfuse')))
     signalProcess(record, 'SIGKILL');
-  await expect.poll(() => io(uri, 'read -P 9 0 5M'), slowly).toContain('read 5242880/');
+  await until(
+    async () => expect(await io(uri, 'read -P 9 0 5M')).toContain('read 5242880/'),
+    slowly,
+  );
 });
 
 test('Cinder gives an iSCSI connector a target, and fences it when the connection is terminated', async () => {
@@ -151,7 +161,9 @@ test('Cinder gives an iSCSI connector a target, and fences it when the connectio
     volume: { size: 1 },
   });
   const path = `/volume/v3/volumes/${volume.id}`;
-  await expect.poll(() => api.call('GET', path)).toMatchObject({ volume: { status: 'available' } });
+  await until(async () =>
+    expect(await api.call('GET', path)).toMatchObject({ volume: { status: 'available' } }),
+  );
   type Answer = { connection_info: { driver_volume_type: string; data: Record<string, string> } };
   const act = async (name: string, more = {}) =>
     (
@@ -168,12 +180,13 @@ test('Cinder gives an iSCSI connector a target, and fences it when the connectio
   const target = `iscsi://${data.auth_username}%${data.auth_password}@${data.target_portal}/${data.target_iqn}/${data.target_lun}`;
   const session = background('qemu-io', ['-f', 'raw', target]);
   session.type('write -P 1 0 4k');
-  await expect.poll(session.output).toContain('wrote 4096');
+  await until(async () => expect(await session.output()).toContain('wrote 4096'));
   await act('os-terminate_connection');
   session.type('write -P 2 0 8k');
-  await expect
-    .poll(() => fs.readdirSync(join(cloud.data, 'iscsi')).join(), slowly)
-    .not.toContain(volume.id);
+  await until(
+    () => expect(fs.readdirSync(join(cloud.data, 'iscsi')).join()).not.toContain(volume.id),
+    slowly,
+  );
   expect(await logsIn(target)).toBe(false);
   const next = await act('os-initialize_connection', { protocol: 'nbd' });
   expect(next.driver_volume_type).toBe('nbd');
@@ -190,11 +203,11 @@ test('QEMU boots from a target', async () => {
     ...'-nodefaults -display none -m 256 -machine q35 -serial stdio -drive'.split(' '),
     drive,
   ]);
-  await expect.poll(guest.output, { timeout: 400_000 }).toContain('login:');
+  await until(async () => expect(await guest.output()).toContain('login:'), { timeoutMs: 400_000 });
 });
 
 test('nothing runs once the last export is detached', async () => {
   for (const key of fs.readdirSync(join(cloud.data, 'iscsi')))
     await cloud.pileus(['volume', 'detach', ...key.split('.')]);
-  await expect.poll(() => fs.existsSync(runtime), slowly).toBe(false);
+  await until(() => expect(fs.existsSync(runtime)).toBe(false), slowly);
 });

@@ -1,10 +1,12 @@
 /** The libvirt driver without a cloud: with QEMU, and with a simulated ESXi host. */
+
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { defaultsOf, silentLogger, systemClock, systemNet } from '#common';
 import { signalProcess } from '#common/system/tools';
+import { until } from '#common/testing/until';
 import {
   type DriverWorld,
   driverContract,
@@ -87,7 +89,7 @@ describe('QEMU', () => {
     await driver.interrupt(spec.id);
 
     for (const file of fs.globSync(join(run, '*/nbdfuse'))) signalProcess(file, 'SIGKILL');
-    await expect.poll(() => fs.existsSync(run)).toBe(false);
+    await until(() => expect(fs.existsSync(run)).toBe(false));
     expect(await driver.power(spec.id)).toBe('off');
 
     await driver.start(spec, never);

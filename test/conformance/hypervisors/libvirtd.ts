@@ -1,11 +1,12 @@
 /** A libvirtd of the test's own. Its configuration and state are in a private mount namespace, so it shares nothing with the machine's. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { until } from '#common/testing/until';
 import { ensurePackages, packagesFor } from '#server/packages';
 import { runOk, scratchFolder } from '../../support/cloud.ts';
-import { until } from '../../support/until.ts';
 
 const qemuConf = `stdio_handler = "file"
 security_driver = "none"

@@ -1,14 +1,15 @@
 /** An empty QEMU machine with a BMC: sushy-tools in front of libvirt. Its only NIC is a tap, which stands for its VLAN. */
+
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { until } from '#common/testing/until';
 import { hostNames } from '#server/hosts/registry';
 import { ensurePackages } from '#server/packages';
 import { ensureRamdisk } from '#server/roles/images/deploy-ramdisk';
 import { freePortBase, runOk, type TestCloud } from '../../support/cloud.ts';
 import { environmentOf } from '../../support/openstack-client.ts';
 import { installPythonPackage } from '../../support/programs.ts';
-import { until } from '../../support/until.ts';
 import { scriptOf } from '../guides/guide-script.ts';
 import type { Libvirtd } from './libvirtd.ts';
 

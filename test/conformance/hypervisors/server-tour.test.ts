@@ -3,10 +3,10 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { runFolderOf } from '../../../compute-hooks/drivers/libvirt/run-folder.ts';
 import { runOk, TestCloud } from '../../support/cloud.ts';
 import { environmentOf, OpenStackClient } from '../../support/openstack-client.ts';
-import { until } from '../../support/until.ts';
 import { scriptOf } from '../guides/guide-script.ts';
 import { buildContainerImages } from './container-images.ts';
 import { Libvirtd } from './libvirtd.ts';
@@ -88,9 +88,9 @@ test('a libvirt server survives kill -9 of the cloud, and has the capabilities o
     });
   cloud.killNine();
   await cloud.restart();
-  await expect
-    .poll(() => client.ok('console log show more'), { interval: 2_000 })
-    .toContain('source=config-drive');
+  await until(async () =>
+    expect(await client.ok('console log show more')).toContain('source=config-drive'),
+  );
   for (const [verb, devices] of [
     ['add', 2],
     ['remove', 1],

@@ -1,12 +1,13 @@
 /** govmomi's ESXi simulator, behind a proxy that adds three things which ESXi has and libvirt needs. */
+
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { createServer, request } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { until } from '#common/testing/until';
 import { freePortBase } from '../../support/cloud.ts';
 import { installGoProgram } from '../../support/programs.ts';
-import { until } from '../../support/until.ts';
 
 /** The types of array elements, and the mount path of a datastore. */
 function completed(soap: string): string {

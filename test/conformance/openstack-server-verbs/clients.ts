@@ -16,4 +16,3 @@ export type Of = () => Clients;
 export const at = (status: string) => ({ status, 'OS-EXT-STS:task_state': null });
 
 /** How long a change may take on a machine that has much else to do. */
-export const soon = { timeout: 60_000, interval: 200 };

@@ -1,7 +1,9 @@
 /** Verbs that bring a server to another size or host. */
+
 import { expect, it } from 'vitest';
+import { until } from '#common/testing/until';
 import { column } from '../../support/openstack-client.ts';
-import { at, type Of, soon } from './clients.ts';
+import { at, type Of } from './clients.ts';
 
 const show = 'server show uno';
 const on = 'OS-EXT-SRV-ATTR:host';
@@ -34,9 +36,9 @@ export function moveVerbs(of: Of): void {
     const before = (await admin.json(show))[on];
     await admin.ok('server migrate uno --live-migration');
     const live = 'server migration list --server uno --type live-migration';
-    await expect
-      .poll(async () => column(await admin.json(live), 'Status'), soon)
-      .toEqual(['completed']);
+    await until(async () =>
+      expect(column(await admin.json(live), 'Status')).toEqual(['completed']),
+    );
     expect((await admin.json(show))[on]).not.toBe(before);
     const [{ Id: id }] = await admin.json(live);
     for (const verb of ['abort', 'force complete', 'show'])

@@ -1,5 +1,7 @@
 /** What programs of the time before 2.36 ask of the compute API and other services have: the `openstack` client asks those itself. */
+
 import { expect, it } from 'vitest';
+import { fetch } from '#common/testing/http';
 import type { Of } from './clients.ts';
 
 export function olderCalls(of: Of): void {

@@ -1,7 +1,9 @@
 /** What is added to a server and taken away again: disks, ports, addresses, security groups. */
+
 import { expect, it } from 'vitest';
+import { until } from '#common/testing/until';
 import { column } from '../../support/openstack-client.ts';
-import { type Of, soon } from './clients.ts';
+import type { Of } from './clients.ts';
 
 const show = 'server show uno';
 const disks = 'server volume list uno';
@@ -26,20 +28,20 @@ export function partVerbs(of: Of): void {
     const addresses = async () => (await admin.json(show)).addresses.red ?? [];
     await admin.ok('port create p1 --network red --fixed-ip ip-address=10.9.0.76');
     await admin.ok('server add port uno p1');
-    await expect.poll(addresses, soon).toContain('10.9.0.76');
+    await until(async () => expect(await addresses()).toContain('10.9.0.76'));
     await admin.ok('server remove port uno p1');
-    await expect.poll(addresses, soon).toHaveLength(1);
+    await until(async () => expect(await addresses()).toHaveLength(1));
     await admin.ok('server add fixed ip uno red --fixed-ip-address 10.9.0.77');
-    await expect.poll(addresses, soon).toContain('10.9.0.77');
+    await until(async () => expect(await addresses()).toContain('10.9.0.77'));
     await older.ok('server add fixed ip uno red');
-    await expect.poll(addresses, soon).toHaveLength(3);
+    await until(async () => expect(await addresses()).toHaveLength(3));
     // A call that this client has lost: it asks nobody.
     const lost = await older.refused('server remove fixed ip uno 10.9.0.77');
     expect(lost.trim()).toBe('remove_fixed_ip');
     await admin.ok('server remove network uno red');
-    await expect.poll(addresses, soon).toHaveLength(0);
+    await until(async () => expect(await addresses()).toHaveLength(0));
     await admin.ok('server add network uno red');
-    await expect.poll(addresses, soon).toHaveLength(1);
+    await until(async () => expect(await addresses()).toHaveLength(1));
   });
 
   it('server add and remove floating ip and security group', async () => {
@@ -47,9 +49,9 @@ export function partVerbs(of: Of): void {
     const groups = async () => column((await admin.json(show)).security_groups, 'name');
     await admin.ok('security group create sg');
     await admin.ok('server add security group uno sg');
-    await expect.poll(groups, soon).toContain('sg');
+    await until(async () => expect(await groups()).toContain('sg'));
     await admin.ok('server remove security group uno sg');
-    await expect.poll(groups, soon).not.toContain('sg');
+    await until(async () => expect(await groups()).not.toContain('sg'));
     const { floating_ip_address: address } = await admin.json('floating ip create public');
     for (const client of [admin, older]) {
       await client.ok(`server add floating ip uno ${address}`);

@@ -1,7 +1,9 @@
 /** Stacks, with servers, networks and disks in them. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { until } from '#common/testing/until';
 import { column } from '../../support/openstack-client.ts';
 import type { Of } from './clients.ts';
 
@@ -210,11 +212,13 @@ export function stackVerbs(of: Of): void {
       'resource_registry: {resources: {disk: {hooks: pre-update}}}\n',
     );
     await admin.ok(`stack update -t ${second} -e ${hooks} found`);
-    await expect.poll(() => admin.ok('stack hook poll found -f json')).toContain('"disk"');
+    await until(async () =>
+      expect(await admin.ok('stack hook poll found -f json')).toContain('"disk"'),
+    );
     await admin.ok('stack hook clear --pre-update found disk');
     await admin.until('stack show found', { stack_status: 'UPDATE_COMPLETE' });
     await admin.ok('stack delete --yes found');
-    await expect.poll(sizes).toEqual([]);
+    await until(async () => expect(await sizes()).toEqual([]));
   });
 
   it('software deployment', async () => {

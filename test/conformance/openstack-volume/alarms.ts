@@ -1,9 +1,12 @@
 /** `openstack alarm …`: a measure that is too high, an event, and who is told. */
+
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { column } from '../../support/openstack-client.ts';
 import type { Of } from './clients.ts';
 
@@ -91,7 +94,7 @@ export function alarmVerbs(of: Of): void {
         `--alarm-action ${hook.url} --ok-action ${hook.url} --insufficient-data-action ${hook.url}`;
       const hot = await admin.json(create);
       expect(hot).toMatchObject({ description: 'zu heiß', state: 'ok', threshold: 80 });
-      await expect.poll(() => told.length).toBeGreaterThan(0);
+      await until(() => expect(told.length).toBeGreaterThan(0));
       expect(told[0]).toMatchObject({ current: 'alarm', alarm_name: 'hot' });
       expect(await admin.json('alarm state get --name hot')).toEqual({ state: 'alarm' });
       const steps = `alarm-history show ${hot.alarm_id}`;
@@ -119,7 +122,7 @@ export function alarmVerbs(of: Of): void {
     expect(data.result).toMatchObject([{ metric: {}, value: [expect.anything(), '90'] }]);
     expect((await ask('wrong')).status).toBe(401);
     await admin.ok('application credential delete grafana');
-    await expect.poll(async () => (await ask(secret)).status).toBe(401);
+    await until(async () => expect((await ask(secret)).status).toBe(401));
   });
 
   it('a stack grows when its alarm says so', async () => {
@@ -129,7 +132,7 @@ export function alarmVerbs(of: Of): void {
     writeFileSync(path, growing);
     await admin.ok(`stack create grow -t ${path} --wait`);
     const size = async () => (await admin.json('stack output show grow size')).output_value;
-    await expect.poll(size).toBe(2);
+    await until(async () => expect(await size()).toBe(2));
     await admin.ok('stack delete grow --yes --wait');
     expect(column(await admin.json('alarm list'), 'name')).toEqual(['hot']);
   });

@@ -1,5 +1,8 @@
 /** `openstack rating …`: what this month has cost until now. */
+
 import { expect, it } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { column } from '../../support/openstack-client.ts';
 import type { Of } from './clients.ts';
 
@@ -24,7 +27,7 @@ export function ratingVerbs(of: Of): void {
     const project = await admin.ok('token issue -f value -c project_id');
     const own = `rating summary get -t ${project} -g tenant_id res_type`;
     const rate = async () => Number((await admin.json(own))[0]?.Rate ?? 0);
-    await expect.poll(rate).toBeGreaterThan(0);
+    await until(async () => expect(await rate()).toBeGreaterThan(0));
     const [row] = await admin.json(`${own} -s volume -b 2020-01-01T00:00:00`);
     expect(row).toMatchObject({ 'Resource Type': 'volume', 'Begin Time': '2020-01-01T00:00:00' });
     for (const command of ['report tenant list', 'summary get -a -g tenant_id'])

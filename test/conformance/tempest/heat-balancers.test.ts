@@ -3,11 +3,11 @@
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { until } from '#common/testing/until';
 import { ensurePackages } from '#server/packages';
 import { TestCloud } from '../../support/cloud.ts';
 import { OpenStackClient } from '../../support/openstack-client.ts';
 import { unpackDebianPackage } from '../../support/programs.ts';
-import { until } from '../../support/until.ts';
 import { guestSettings } from '../stack-lives.ts';
 import { balancerTests, changedTests, network, runHeatTests } from '../stack-tempest.ts';
 import type { Course } from './tempest.ts';

@@ -3,7 +3,9 @@
  * PILEUS_TEST_TEMPEST=all (about ten minutes). None may fail. What is skipped asks for extensions that `GET /v2.0/extensions` does not
  * name (agents' schedulers, metering, DVR), or for servers.
  */
+
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { TestCloud } from '../../support/cloud.ts';
 import { Keystone } from '../../support/keystone.ts';
 import { runTempest } from './tempest.ts';

@@ -2,7 +2,9 @@
  * Tempest's tests of volumes v3: some of users and of administrators; all of them with PILEUS_TEST_TEMPEST=all, those in which a server holds a
  * volume included (a quarter of an hour). None may fail but one: a volume that is managed keeps here the id it has. What is skipped asks for a second back end.
  */
+
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { until } from '#common/testing/until';
 import { runOk, TestCloud } from '../../support/cloud.ts';
 import { runTempest } from './tempest.ts';
 
@@ -24,7 +26,7 @@ async function guestImage(): Promise<string> {
   const env = { OS_CLIENT_CONFIG_FILE: `${cloud.data}/clouds.yaml`, OS_CLOUD: 'pileus' };
   const args = ['image', 'list', '--status', 'active', '-f', 'value', '-c', 'ID'];
   const list = async () => (await runOk('/usr/bin/openstack', args, { env })).trim();
-  await expect.poll(list, { timeout: 150_000, interval: 2_000 }).toMatch(/^[0-9a-f-]{36}$/);
+  await until(async () => expect(await list()).toMatch(/^[0-9a-f-]{36}$/), { timeoutMs: 150_000 });
   return await list();
 }
 

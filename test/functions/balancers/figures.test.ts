@@ -1,11 +1,12 @@
 /** Measures how fast load balancers react, with traffic between real guests, and then looks at one in the dashboard. */
+
 import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { ensurePackages } from '#server/packages';
 import { Person } from '../../conformance/dashboard/person.ts';
 import { runOk, TestCloud } from '../../support/cloud.ts';
-import { until } from '../../support/until.ts';
 import { addresses, Guests } from './guests.ts';
 
 const lbaas = '/load-balancer/v2/lbaas';
@@ -69,7 +70,9 @@ describe.runIf(process.getuid?.() === 0)('load balancers between guests', () => 
       };
       const made = await guests.call('POST', `${lbaas}/loadbalancers`, { loadbalancer });
       [id, pool] = [made.id, made.pools[0].id];
-      await until(async () => seen.some(({ name }) => name === 'a'), Boolean, 60);
+      await until(async () => seen.some(({ name }) => name === 'a'), Boolean, {
+        timeoutMs: 60_000,
+      });
     });
     figure(
       `${protocol}: ms to the first answer`,

@@ -1,10 +1,11 @@
 /** Three real guests on two hosts: the web servers `a` and `b`, and a client on another network that relays the test's requests. */
+
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '#common/testing/until';
 import type { Answer } from '../../../cloud/api/testing/service-cloud.ts';
 import type { TestCloud } from '../../support/cloud.ts';
 import { ProjectClient } from '../../support/project-client.ts';
-import { until } from '../../support/until.ts';
 
 export const addresses = {
   a: '10.1.0.201',
@@ -65,7 +66,7 @@ export class Guests {
     const [image] = await until(
       () => this.call('GET', '/image/v2/images?name=pileus-guest&status=active'),
       (all) => all.length > 0,
-      600,
+      { timeoutMs: 600_000 },
     );
     for (const [name, ip_address] of Object.entries({
       a: addresses.a,

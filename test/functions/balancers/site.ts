@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { until } from '#common/testing/until';
 import { ensurePackages, installPackages, packagesFor } from '#server/packages';
 import type { Answer } from '../../../cloud/api/testing/service-cloud.ts';
 import { startBalancers, type TestBalancers } from '../../../cloud/balancer/testing/service.ts';
@@ -10,9 +11,8 @@ import { sh } from '../../../cloud/network/testing/lab.ts';
 import { TwoHosts } from '../../../cloud/network/testing/two-hosts.ts';
 import { alice } from '../../../cloud/network/testing/world.ts';
 import { run } from '../../support/cloud.ts';
-import { until } from '../../support/until.ts';
 
-export const soon = { timeout: 20_000, interval: 200 };
+export const soon = { timeoutMs: 20_000 };
 export const addresses = {
   a: '10.1.0.201',
   b: '10.2.0.202',
@@ -120,7 +120,7 @@ export class Site {
       await until(
         () => this.curl(addresses[name]),
         (text) => text.startsWith(name),
-        10,
+        { timeoutMs: 10_000 },
       );
   }
 
@@ -165,9 +165,13 @@ export class Site {
   async settled({ id }: { id: string }): Promise<void> {
     const status = () =>
       this.api.ok('GET', `loadbalancers/${id}?fields=provisioning_status,status_reason`);
-    await expect
-      .poll(status, { timeout: 200_000, interval: 200 })
-      .not.toMatchObject({ provisioning_status: expect.stringMatching(/^PENDING/) });
+    await until(
+      async () =>
+        expect(await status()).not.toMatchObject({
+          provisioning_status: expect.stringMatching(/^PENDING/),
+        }),
+      { timeoutMs: 200_000 },
+    );
     expect(await status()).toEqual({ provisioning_status: 'ACTIVE' });
   }
 

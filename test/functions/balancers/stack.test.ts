@@ -1,11 +1,12 @@
 /** The load balancer types that Heat's own tests leave out, and a scaling group that shrinks. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { until } from '#common/testing/until';
 import type { Answer } from '../../../cloud/api/testing/service-cloud.ts';
 import { TestCloud } from '../../support/cloud.ts';
 import { ProjectClient } from '../../support/project-client.ts';
-import { until } from '../../support/until.ts';
 
 const member = `heat_template_version: 2018-08-31
 parameters: {pool: {type: string}, net: {type: string}}

@@ -1,8 +1,10 @@
 /** What each feature of a load balancer does to real traffic, on OVN and HAProxy. */
+
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { admin, alice, bob } from '../../../cloud/network/testing/world.ts';
 import { addresses, listener, member, monitor, pool, Site, soon } from './site.ts';
 
@@ -17,8 +19,9 @@ describe.runIf(process.getuid?.() === 0)('a load balancer', { timeout: 300_000 }
 
   const file = (name: string): string => join(site.hosts.lab.folder, name);
   const answering = (...args: Parameters<Site['answering']>) =>
-    expect.poll(() => site.answering(...args), soon);
-  const health = (of: { id: string }) => expect.poll(() => site.health(of), soon);
+    expect.poll(() => site.answering(...args), { timeout: soon.timeoutMs });
+  const health = (of: { id: string }) =>
+    expect.poll(() => site.health(of), { timeout: soon.timeoutMs });
   const functions = () => site.hosts.world.networks.status().functions;
 
   /** Returns a function that sends a request over one connection, and waits for the answer. */
@@ -30,7 +33,7 @@ describe.runIf(process.getuid?.() === 0)('a load balancer', { timeout: 300_000 }
     return async () => {
       child.stdout.read();
       child.stdin.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
-      await expect.poll(() => String(child.stdout.read()), soon).toContain('200 OK');
+      await until(async () => expect(await String(child.stdout.read())).toContain('200 OK'), soon);
     };
   }
 
@@ -60,7 +63,7 @@ describe.runIf(process.getuid?.() === 0)('a load balancer', { timeout: 300_000 }
       listener: { connection_limit: 100 },
     });
     await site.settled(made);
-    await expect.poll(() => site.curl(vip), soon).toMatch(/^b .*\.\d{1,2}\n/);
+    await until(async () => expect(await site.curl(vip)).toMatch(/^b .*\.\d{1,2}\n/), soon);
     for (const ask of open) await ask();
   });
 
@@ -101,7 +104,9 @@ describe.runIf(process.getuid?.() === 0)('a load balancer', { timeout: 300_000 }
     ]);
     const ask = (port: number) => {
       const script = `for n in {1..16}; do exec 3<>/dev/udp/${made.vip_address}/${port}; echo >&3; read -t 1 -n 1 -u 3 || exit; echo -n $REPLY; done`;
-      return expect.poll(() => site.run('client', 'bash', '-c', script), soon);
+      return expect.poll(() => site.run('client', 'bash', '-c', script), {
+        timeout: soon.timeoutMs,
+      });
     };
     await health(made.pools[0]).toBe('ONLINE,ERROR');
     await ask(70).toBe('a'.repeat(16));
@@ -179,9 +184,11 @@ describe.runIf(process.getuid?.() === 0)('a load balancer', { timeout: 300_000 }
     await site.settled(made);
     await answering(`${vip}:83`, 'client', '-b', "se'ss#$=b").toBe('b');
     const statistics = () => site.api.ok('GET', `listeners/${made.listeners[2].id}/stats`);
-    await expect
-      .poll(statistics, soon)
-      .toMatchObject({ total_connections: 24, active_connections: 0 });
+    await until(
+      async () =>
+        expect(await statistics()).toMatchObject({ total_connections: 24, active_connections: 0 }),
+      soon,
+    );
     expect((await statistics()).bytes_out).toBeGreaterThan(2_400);
     await site.hosts.restart(async () => expect(await site.answering(vip)).toBe('ab'));
     await site.settled(made);

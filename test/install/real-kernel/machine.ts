@@ -1,9 +1,10 @@
 /** An emulated machine. Its only NIC leads to a network namespace without any route, in which its clients run at native speed. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { until } from '#common/testing/until';
 import { type Ran, type RunOptions, run, runOk } from '../../support/cloud.ts';
-import { until } from '../../support/until.ts';
 import { clientAddress, machineAddress } from './machine-disk.ts';
 
 const timeoutMs = 1_800_000;
@@ -61,7 +62,7 @@ export class Machine {
     await until(
       () => this.run('cat /proc/sys/kernel/random/boot_id', ['-o', 'ConnectTimeout=30']),
       ({ code, stdout }) => code === 0 && stdout.trim() !== previousBoot,
-      600,
+      { timeoutMs: 600_000 },
     );
     const forwards = forwardedPorts.map((port) => `-L${port}:127.0.0.1:${port}`);
     this.start('ssh', ['-F', this.sshConfig, '-MN', ...forwards, 'machine']);

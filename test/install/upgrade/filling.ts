@@ -1,9 +1,10 @@
 /** Something of every kind that a cloud stores, made by the APIs and commands of the first release. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { until } from '#common/testing/until';
 import { type CloudInfo, runOk } from '../../support/cloud.ts';
 import { S3Client } from '../../support/s3-client.ts';
-import { until } from '../../support/until.ts';
 import { AdminClient } from '../admin-client.ts';
 import type { ReleasedProgram } from './released.ts';
 

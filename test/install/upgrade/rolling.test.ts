@@ -1,7 +1,9 @@
 /** A cluster of several machines that runs the first release becomes today's, machine after machine, while clients write. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { findRunning } from '#membership/data-folder';
 import { dataOf, readCluster } from '../../../cli/test-cluster/test-cluster.ts';
 import { ObjectLoad } from '../../cluster/object-load.ts';

@@ -1,6 +1,7 @@
 /** Probes of S3, Swift, the identity API and NBD at the published endpoints. Each request has a connection of its own. */
+
 import aws4 from 'aws4';
-import { request } from 'undici';
+import { request } from '#common/testing/http';
 import { type CloudInfo, run, runOk } from '../../support/cloud.ts';
 import { Keystone } from '../../support/keystone.ts';
 import type { TestMachine } from '../../support/machines/test-machine.ts';

@@ -1,9 +1,10 @@
 /** The procedures that work alike with SQLite and with the managed PostgreSQL. */
+
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/data-folder';
 import { call } from '#server/control/client';
-import { until } from '../../support/until.ts';
 import { failoverOf, type Trial } from './trial.ts';
 
 export function testDisasters(trial: Trial): void {

@@ -1,9 +1,10 @@
 /** Automatic failover on three machines with PostgreSQL, Patroni and etcd. Prints each pause of the API. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import type { TestMachine } from '../../support/machines/test-machine.ts';
-import { until } from '../../support/until.ts';
 import { testDisasters } from './disasters.ts';
 import { failoverOf, lightCloud, Trial } from './trial.ts';
 

@@ -1,9 +1,10 @@
 /** The move from SQLite to PostgreSQL, and the growth from two members to five. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, test } from 'vitest';
-import { until } from '../../support/until.ts';
+import { until } from '#common/testing/until';
 import { failoverOf, lightCloud, Trial } from './trial.ts';
 
 const trial = new Trial('migration', { count: 5 });

@@ -1,9 +1,10 @@
 /** Two members, run by an ordinary user: the spare continues after the first machine is lost. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { launcher, runOk } from '../../support/cloud.ts';
-import { until } from '../../support/until.ts';
 import { failoverOf, lightCloud, Trial } from './trial.ts';
 
 const trial = new Trial('spare', { count: 2 });

@@ -1,6 +1,7 @@
 /** `pileus recover` on three machines that run no database daemon. */
+
 import { expect, test } from 'vitest';
-import { until } from '../../support/until.ts';
+import { until } from '#common/testing/until';
 import { testDisasters } from './disasters.ts';
 import { failoverOf, lightCloud, Trial } from './trial.ts';
 

@@ -1,13 +1,15 @@
 /** A cluster under API writes, with the checks that all failover tests share. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/data-folder';
 import { call } from '#server/control/client';
 import { Keystone } from '../../support/keystone.ts';
 import type { TestMachine } from '../../support/machines/test-machine.ts';
 import { type MachinesOptions, TestMachines } from '../../support/machines/test-machines.ts';
 import { S3Client } from '../../support/s3-client.ts';
-import { until } from '../../support/until.ts';
 
 export const lightCloud = {
   cloud: { partPower: 6 },

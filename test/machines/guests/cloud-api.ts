@@ -1,4 +1,5 @@
 /** The OpenStack APIs as the administrator, at whichever machine serves. */
+import { fetch } from '#common/testing/http';
 import type { CloudInfo } from '../../support/cloud.ts';
 import type { TestMachines } from '../../support/machines/test-machines.ts';
 

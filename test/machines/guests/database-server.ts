@@ -1,13 +1,14 @@
 /** A server that commits to PostgreSQL twice a second, and reports each commit on its console. The reports are followed across hosts and restarts. */
+
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ifThere } from '#common';
+import { until } from '#common/testing/until';
 import { files } from '../../../compute-hooks/drivers/qemu/arguments.ts';
 import { DatabaseFiles } from '../../cluster/database/database-guest.ts';
 import { programPath } from '../../cluster/database/postgres-programs.ts';
 import { faultsOfDatabase } from '../../cluster/database/whole-database.ts';
 import { runOk } from '../../support/cloud.ts';
-import { until } from '../../support/until.ts';
 import type { CloudApi } from './cloud-api.ts';
 import { createServer, type GuestCloud, TestServer } from './test-server.ts';
 
@@ -66,7 +67,7 @@ export class DatabaseServer extends TestServer {
     await until(
       async () => this.committed,
       (now) => now >= wanted,
-      300,
+      { timeoutMs: 300_000 },
     );
   }
 

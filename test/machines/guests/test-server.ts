@@ -1,8 +1,9 @@
 /** A server on the test machines, seen through the API and in the machines' process tables. */
+
 import * as fs from 'node:fs';
+import { until } from '#common/testing/until';
 import { unlessGone } from '../../../cli/test-cluster/simulated-machine.ts';
 import type { TestMachines } from '../../support/machines/test-machines.ts';
-import { until } from '../../support/until.ts';
 import type { CloudApi } from './cloud-api.ts';
 
 export interface GuestCloud {
@@ -79,7 +80,7 @@ export class TestServer {
 export async function createServer(api: CloudApi, values: object): Promise<string> {
   type Images = { images: { id: string }[] };
   const find = () => api.call<Images>('GET', '/image/v2/images?name=pileus-guest&status=active');
-  const { images } = await until(find, (found) => found.images.length > 0, 600);
+  const { images } = await until(find, (found) => found.images.length > 0, { timeoutMs: 600_000 });
   const server = { imageRef: images[0]?.id, flavorRef: '1', ...values };
   const made = await api.call<{ server: { id: string } }>('POST', '/compute/v2.1/servers', {
     server,

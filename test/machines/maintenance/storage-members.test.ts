@@ -1,9 +1,11 @@
 /** Maintenance, a rolling upgrade and the automatic drain on four members with `--only storage`, under client load. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import aws4 from 'aws4';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { version } from '#membership/version';
 import type { DrainLine } from '#server/machines/machine-types';
 import { TestMachines } from '../../support/machines/test-machines.ts';

@@ -1,9 +1,12 @@
 /** The life of a storage cluster's members: interrupted joins, faults, a storage node, replacement and removal. The tests run in order. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
 import { assert, systemClock as clock, systemRandom as random } from '#common';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { findPair, isDue } from '#membership/certificates';
 import { dataFolder } from '#membership/data-folder';
 import type { CloudInfo } from '#server/cloud-types';
@@ -12,7 +15,6 @@ import { renewCertificate } from '#wire';
 import { launcher } from '../../support/cloud.ts';
 import { TestMachines } from '../../support/machines/test-machines.ts';
 import { type S3Call, S3Client } from '../../support/s3-client.ts';
-import { until } from '../../support/until.ts';
 
 let machines: TestMachines;
 let info: CloudInfo;
@@ -58,9 +60,9 @@ test('a join that loses power at each of its steps can be repeated with the same
   const invitation = await invite(1);
   for (const path of ['member-id', 'secrets/salt', 'pileus.json', 'state/identity.version']) {
     const joining = Promise.allSettled([machines.join(m(2), invitation)]);
-    await expect
-      .poll(() => fs.existsSync(folder(2).path(path)), { interval: 5, timeout: 120_000 })
-      .toBe(true);
+    await until(async () => expect(await fs.existsSync(folder(2).path(path))).toBe(true), {
+      timeoutMs: 120_000,
+    });
     await m(2).powerOff();
     await joining;
     await m(2).powerOn();
