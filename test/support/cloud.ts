@@ -187,14 +187,15 @@ export function scratchFolder(name: string): string {
   return fs.mkdtempSync(join(tmpdir(), `pileus-${name}-`));
 }
 
-export const testWorkers = Number(process.env.PILEUS_TEST_WORKERS ?? 1);
+/** Several, as on every machine with four cores or more. */
+export const testWorkers = Number(process.env.PILEUS_TEST_WORKERS ?? 3);
 
 /** Building and registering the guest image is work that tests of other things should not wait beside. */
 const withoutGuest = 'image:\n  guest: false\n';
 
 /**
  * Passwords are hashed at the least cost, unless a test says otherwise: clients log in again and again, at 0.1 s of processor time each.
- * Unless it sets `cloud.workers`, a cloud has one worker on any machine, or `PILEUS_TEST_WORKERS`.
+ * Unless it sets `cloud.workers`, a cloud has `testWorkers` on any machine.
  */
 function forTests(settings: string, portBase: number): string {
   const { identity, network, proxy, ...others } = parse(settings) ?? {};
