@@ -35,6 +35,7 @@ function kind(
         ...(options.properties === true ? ['cli/testing/properties.ts'] : []),
       ],
       pool: 'forks' as const,
+      experimental: { viteModuleRunner: false, nodeLoader: false },
       isolate: options.isolate ?? true,
       fileParallelism: options.serial !== true,
       // Tests wait for disks, guests and other programs: a third file uses what two leave of two processors.
