@@ -1,132 +1,59 @@
+import { availableParallelism, totalmem } from 'node:os';
 import { defineConfig } from 'vitest/config';
 import { isClientVariable } from './cli/client-variables.ts';
-import { LongestFirst } from './cli/testing/longest-first.ts';
-import { outcomeVariable } from './cli/testing/outcome.ts';
+import { FileOrder } from './cli/testing/file-order.ts';
+import { folderVariable, outcomeFile, readSelection } from './cli/testing/outcome.ts';
 import { OutcomeReporter } from './cli/testing/outcome-reporter.ts';
+import { listTestFiles, type TestFile } from './cli/testing/test-files.ts';
 
 // Tests and the clients that they start must not reach a cloud whose `openrc` this shell has sourced.
 for (const name of Object.keys(process.env).filter(isClientVariable)) delete process.env[name];
 
-const elsewhere = ['node_modules/**', '.runtime/**', '.cache/**', 'data/**', 'dashboard/**'];
+// `./pileus test` selects the files. Started directly, as by an editor, vitest sees them all.
+const run = process.env[folderVariable];
+const files = run === undefined ? listTestFiles() : readSelection(run);
+const isFirstTier = files.every(({ tier }) => tier === 'first');
 
-/**
- * One project a kind of test; `./pileus test` runs them in order, three files at a time. Where time and memory are looked at, one
- * file runs at a time: those of a kind called KIND-alone after the others of KIND.
- */
-function kind(
-  name: string,
-  include: string[],
-  options: {
-    exclude?: string[];
-    serial?: boolean;
-    timeoutMs?: number;
-    after?: boolean;
-    isolate?: boolean;
-    properties?: boolean;
-  } = {},
-) {
+/** Tests also wait for disks, timers and other programs, so more files run than there are cores. */
+const filesAtOnce = Math.max(
+  2,
+  Math.min(availableParallelism() + (isFirstTier ? 2 : 1), Math.floor(totalmem() / 2 ** 31), 12),
+);
+
+function project(name: TestFile['project'], own: readonly TestFile[]) {
+  const sharesProcess = ['tidy', 'unit', 'formats', 'postgresql'].includes(name);
+  const isOnRequest = own.some(({ tier }) => tier === 'on-request');
+  // These limits end what hangs. They check no speed: a busy machine takes many times as long.
+  const timeoutMs = isOnRequest ? 900_000 : 600_000;
   return {
     test: {
       name,
-      include,
-      exclude: [...elsewhere, ...(options.exclude ?? [])],
+      include: own.map(({ path }) => path),
       setupFiles: [
         'common/testing/poison-memory.ts',
-        ...(options.properties === true ? ['cli/testing/properties.ts'] : []),
+        ...(sharesProcess ? ['cli/testing/properties.ts', 'cli/testing/shared-process.ts'] : []),
+        ...(isFirstTier ? ['cli/testing/base-programs.ts'] : []),
       ],
+      env: name === 'postgresql' ? { PILEUS_TEST_ENGINE: 'postgres' } : {},
       pool: 'forks' as const,
+      // Node.js loads the sources as it does for the product.
       experimental: { viteModuleRunner: false, nodeLoader: false },
-      isolate: options.isolate ?? true,
-      fileParallelism: options.serial !== true,
-      // Tests wait for disks, guests and other programs: a third file uses what two leave of two processors.
-      maxWorkers: options.serial === true ? 1 : 3,
-      sequence: { groupOrder: options.after === true ? 1 : 0 },
-      // These limits end what hangs. They check no speed: a busy or slow machine takes many times as long as a quiet one.
-      testTimeout: options.timeoutMs ?? 300_000,
-      hookTimeout: options.timeoutMs ?? 300_000,
-      expect: { poll: { timeout: 120_000 } },
+      isolate: !sharesProcess,
+      // Release tests measure, so each has the machine to itself.
+      maxWorkers: isOnRequest ? 1 : filesAtOnce,
+      sequence: { groupOrder: Number(isOnRequest) },
+      testTimeout: timeoutMs,
+      hookTimeout: timeoutMs,
     },
   };
 }
 
-// Real outside programs stand beside rooms in files of these names; they are conformance, not unit tests.
-const outside = ['**/clients.test.ts', '**/conformance/**/*.test.ts', 'tools/**/*.test.ts'];
-
-// How soon, or in how much memory, is part of what they say.
-const alone = ['revocation', 'uploads-memory'].map((name) => `test/conformance/${name}.test.ts`);
-
-// Whole suites of others, other people's images and engines, long recoveries and storms: run by themselves before a release, since they take as long as all the rest.
-const beforeRelease = [
-  'test/conformance/tempest/**/*.test.ts',
-  'test/conformance/guides/*.test.ts',
-  'test/conformance/hypervisors/*.test.ts',
-  'test/conformance/applications/*.test.ts',
-  ...[
-    'client-options',
-    'cloud-image',
-    'dashboard-compute',
-    'dashboard-storage',
-    'days-work',
-    'demo',
-    'guest-data',
-    'openstack-server-verbs',
-    'sparse-disks',
-    'stack-kills',
-  ].map((name) => `test/conformance/${name}.test.ts`),
-  ...[
-    'database-outlives-control-plane',
-    'database-outlives-api-node',
-    'engine-upgrade',
-    'fault-storm',
-    'oversized-requests',
-    'reclaim',
-    'replaced-device',
-    'restored-ring',
-    'server-storm',
-    'volume-storm',
-  ].map((name) => `test/cluster/${name}.test.ts`),
-  'test/external/*.test.ts',
-  'test/functions/**/*.test.ts',
-  'test/machines/**/*.test.ts',
-  'test/regions/**/*.test.ts',
-  'ring/conformance/swift.test.ts',
-  'tools/guest-image/*.test.ts',
-  'test/install/real-kernel/*.test.ts',
-];
-
-// Stored bytes of every format version, opened again.
-const golden = ['**/golden/**/*.test.ts'];
-
-const outcome = process.env[outcomeVariable];
-
 export default defineConfig({
   test: {
-    sequence: { sequencer: LongestFirst },
-    reporters: ['default', ...(outcome === undefined ? [] : [new OutcomeReporter(outcome)])],
-    projects: [
-      kind('tidy', ['test/tidy/**/*.test.ts']),
-      kind('unit', ['**/*.test.ts'], {
-        exclude: ['test/**', ...golden, ...outside],
-        isolate: false,
-        properties: true,
-      }),
-      kind('formats', ['test/formats/**/*.test.ts', ...golden], { properties: true }),
-      kind('sim', ['test/sim/**/*.test.ts'], { timeoutMs: 300_000 }),
-      kind('cluster', ['test/cluster/**/*.test.ts'], {
-        exclude: beforeRelease,
-        timeoutMs: 600_000,
-      }),
-      kind('conformance', ['test/conformance/**/*.test.ts', ...outside], {
-        exclude: [...alone, ...beforeRelease],
-        timeoutMs: 600_000,
-      }),
-      kind('conformance-alone', alone, { serial: true, timeoutMs: 600_000, after: true }),
-      kind('release', beforeRelease, { serial: true, timeoutMs: 900_000 }),
-      kind('install', ['test/install/**/*.test.ts'], {
-        exclude: beforeRelease,
-        serial: true,
-        timeoutMs: 900_000,
-      }),
-    ],
+    sequence: { sequencer: FileOrder },
+    reporters: ['default', ...(run === undefined ? [] : [new OutcomeReporter(outcomeFile(run))])],
+    projects: [...Map.groupBy(files, (file) => file.project)].map(([name, own]) =>
+      project(name, own),
+    ),
   },
 });

@@ -1,13 +1,14 @@
 /** A reporter for vitest: writes what failed, and why, to a file that `pileus test` reads after the run. */
 import * as fs from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
-import type { Reporter, SerializedError, TestCase, TestModule } from 'vitest/node';
-import type { Outcome, Problem } from './outcome.ts';
+import type { Reporter, SerializedError, TestModule } from 'vitest/node';
+import { type FileOutcome, type Outcome, type Problem, withRunFailure } from './outcome.ts';
 
 export class OutcomeReporter implements Reporter {
   readonly #path: string;
   readonly #running = new Set<TestModule>();
-  readonly #ended: TestModule[] = [];
+  readonly #files: FileOutcome[] = [];
+  readonly #problems: Problem[] = [];
 
   constructor(path: string) {
     this.#path = path;
@@ -15,70 +16,63 @@ export class OutcomeReporter implements Reporter {
 
   onTestModuleStart(module: TestModule): void {
     this.#running.add(module);
+    this.#writeUnfinished();
   }
 
-  /** Written after each file: whoever ends the run before its time still hears what failed, and what was running. */
   onTestModuleEnd(module: TestModule): void {
     this.#running.delete(module);
-    this.#ended.push(module);
-    const running = [...this.#running].map((one) => one.relativeModuleId).join(', ');
-    const said = `ended before all tests had run; running: ${running || 'nothing'}`;
-    const outcome = outcomeOf(this.#ended, []);
-    const problems = [...outcome.problems, { where: 'the run itself', said }];
-    this.#write({ ...outcome, failed: outcome.failed + 1, problems });
+    const { file, problems } = outcomeOf(module);
+    this.#files.push(file);
+    this.#problems.push(...problems);
+    this.#writeUnfinished();
   }
 
-  onTestRunEnd(modules: readonly TestModule[], unhandled: readonly SerializedError[]): void {
-    this.#write(outcomeOf(modules, unhandled));
+  onTestRunEnd(_modules: readonly TestModule[], unhandled: readonly SerializedError[]): void {
+    const problems = [...this.#problems, ...problemsOf('outside any test', unhandled)];
+    this.#write({ files: this.#files, failedOutside: unhandled.length, problems });
+  }
+
+  /** A run that is ended early still reports what failed, and what was running. */
+  #writeUnfinished(): void {
+    const running = [...this.#running].map((one) => one.relativeModuleId).join(', ');
+    const sofar = { files: this.#files, failedOutside: 0, problems: this.#problems };
+    this.#write(withRunFailure(sofar, `ended early; running: ${running || 'nothing'}`));
   }
 
   #write(outcome: Outcome): void {
-    fs.writeFileSync(this.#path, JSON.stringify(outcome));
+    fs.writeFileSync(`${this.#path}.new`, JSON.stringify(outcome));
+    fs.renameSync(`${this.#path}.new`, this.#path);
   }
 }
 
-function outcomeOf(modules: readonly TestModule[], unhandled: readonly SerializedError[]): Outcome {
-  const tests = modules.flatMap((module) => [...module.children.allTests()]);
-  const inState = (state: string) => tests.filter((test) => test.result().state === state);
-  const failed = inState('failed');
-  const outsideTests: Problem[] = [
-    ...modules.flatMap((module) => [
-      ...problemsOf(module.relativeModuleId, module.errors()),
-      ...[...module.children.allSuites()].flatMap((suite) =>
-        problemsOf(`${module.relativeModuleId} > ${suite.fullName}`, suite.errors()),
-      ),
-    ]),
-    ...problemsOf('outside any test', unhandled),
+function outcomeOf(module: TestModule): { file: FileOutcome; problems: Problem[] } {
+  const path = module.relativeModuleId;
+  const inState = (state: 'passed' | 'failed' | 'skipped') => [...module.children.allTests(state)];
+  const outsideTests = [
+    ...problemsOf(path, module.errors()),
+    ...[...module.children.allSuites()].flatMap((suite) =>
+      problemsOf(`${path} > ${suite.fullName}`, suite.errors()),
+    ),
   ];
-  return {
-    files: modules.length,
-    passed: inState('passed').length,
-    failed: failed.length + outsideTests.length,
-    skipped: inState('skipped').length,
-    problems: [...failed.flatMap(problemsOfTest), ...outsideTests],
-    times: modules.map((module) => ({
-      file: module.relativeModuleId,
-      seconds: secondsOf(module),
-    })),
-  };
-}
-
-function secondsOf(module: TestModule): number {
-  const { duration, collectDuration } = module.diagnostic();
-  return (duration + collectDuration) / 1000;
-}
-
-function problemsOfTest(test: TestCase): Problem[] {
-  return problemsOf(
-    `${test.module.relativeModuleId} > ${test.fullName}`,
-    test.result().errors ?? [],
+  const inTests = inState('failed').flatMap((test) =>
+    problemsOf(`${path} > ${test.fullName}`, test.result().errors ?? []),
   );
+  const { duration, collectDuration } = module.diagnostic();
+  const file = {
+    path,
+    project: module.project.name,
+    passed: inState('passed').length,
+    failed: inState('failed').length + outsideTests.length,
+    skipped: inState('skipped').map((test) => test.fullName),
+    seconds: (duration + collectDuration) / 1000,
+  };
+  return { file, problems: [...inTests, ...outsideTests] };
 }
 
 function problemsOf(where: string, errors: readonly SerializedError[]): Problem[] {
   return errors.map((error) => ({
     where,
-    said: stripVTControlCharacters(
+    message: stripVTControlCharacters(
       [error.stack ?? `${error.name}: ${error.message}`, error.diff]
         .filter((part) => part !== undefined)
         .join('\n'),

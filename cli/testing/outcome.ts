@@ -1,33 +1,50 @@
-/** What a run of one kind of test came to, as `outcome-reporter.ts` writes it and `pileus test` reads it. */
+/** What `pileus test` and vitest tell each other, through files in a folder. */
 import * as fs from 'node:fs';
+import { join } from 'node:path';
+import type { TestFile } from './test-files.ts';
 
 export interface Problem {
-  /** The file and the test, or where no test was running: an unhandled rejection, a file that does not load. */
+  /** The file and the test, or the place of an error outside any test. */
   readonly where: string;
-  readonly said: string;
+  readonly message: string;
 }
 
-/** How long one file took, with what it prepared and cleaned up. */
-export interface FileTime {
-  readonly file: string;
+export interface FileOutcome {
+  readonly path: string;
+  readonly project: string;
+  readonly passed: number;
+  readonly failed: number;
+  /** The names of skipped tests. */
+  readonly skipped: readonly string[];
+  /** With loading, set-up and clean-up. */
   readonly seconds: number;
 }
 
 export interface Outcome {
-  readonly files: number;
-  readonly passed: number;
-  readonly failed: number;
-  readonly skipped: number;
+  readonly files: readonly FileOutcome[];
+  /** Failures that belong to no file. */
+  readonly failedOutside: number;
   readonly problems: readonly Problem[];
-  readonly times: readonly FileTime[];
 }
 
-/** The variable that tells the reporter which file to write. */
-export const outcomeVariable = 'PILEUS_TEST_OUTCOME';
+export const folderVariable = 'PILEUS_TEST_RUN';
 
-/** A run that ended before it could write its outcome is a failure itself. */
-export function readOutcome(path: string, ended: string): Outcome {
-  if (fs.existsSync(path)) return JSON.parse(fs.readFileSync(path, 'utf8')) as Outcome;
-  const problems = [{ where: 'the run itself', said: `${ended} before all tests had run` }];
-  return { files: 0, passed: 0, failed: 1, skipped: 0, problems, times: [] };
-}
+export const selectionFile = (folder: string): string => join(folder, 'selection.json');
+export const outcomeFile = (folder: string): string => join(folder, 'outcome.json');
+
+export const readSelection = (folder: string): TestFile[] =>
+  JSON.parse(fs.readFileSync(selectionFile(folder), 'utf8'));
+
+export const readOutcome = (folder: string): Outcome =>
+  fs.existsSync(outcomeFile(folder))
+    ? JSON.parse(fs.readFileSync(outcomeFile(folder), 'utf8'))
+    : { files: [], failedOutside: 0, problems: [] };
+
+export const failedOf = ({ files, failedOutside }: Outcome): number =>
+  files.reduce((sum, { failed }) => sum + failed, failedOutside);
+
+export const withRunFailure = (outcome: Outcome, message: string): Outcome => ({
+  files: outcome.files,
+  failedOutside: outcome.failedOutside + 1,
+  problems: [...outcome.problems, { where: 'the run itself', message }],
+});

@@ -1,4 +1,4 @@
-/** The engines that every store must work on; a test file runs its tests once for each. */
+/** Databases for tests, on the engines that every store must work on. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,7 +20,10 @@ import {
 import { TestPostgres } from './postgres.ts';
 
 export type EngineName = 'sqlite' | 'postgres';
-export const engines: readonly EngineName[] = ['sqlite', 'postgres'];
+/** Those of this run. A file that declares `@also postgresql` runs once on each. */
+export const engines: readonly EngineName[] = [
+  process.env.PILEUS_TEST_ENGINE === 'postgres' ? 'postgres' : 'sqlite',
+];
 
 /** One server for all tests of a process. */
 let server: TestPostgres | undefined;

@@ -1,0 +1,50 @@
+/** The type checker and the linter. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { join } from 'node:path';
+import { print } from '../commands/options.ts';
+import { root } from './test-files.ts';
+
+export interface Check {
+  readonly name: string;
+  readonly passed: boolean;
+  /** What the tool printed, and how it ended. */
+  readonly output: string;
+}
+
+/** One after the other, since the tests run beside them. */
+export async function runChecks(): Promise<Check[]> {
+  // Each further checker would repeat most of the work of the first.
+  const types = ['--noEmit', '--checkers', '1'];
+  return [
+    await check('format and lint', 'biome', ['check', '--error-on-warnings', '.']),
+    await check('types', 'tsc', types),
+    await check('dashboard types', 'tsc', [...types, '-p', 'dashboard']),
+  ];
+}
+
+async function check(name: string, tool: string, args: readonly string[]): Promise<Check> {
+  const child = spawn(join(root, 'node_modules/.bin', tool), args, {
+    cwd: root,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
+  const pieces: Buffer[] = [];
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (piece: Buffer) => pieces.push(piece));
+  const { status, description } = await endOf(child);
+  const output = Buffer.concat(pieces).toString();
+  print(`── ${name}: ${status === 0 ? 'passed' : `failed\n${output.trimEnd()}`}`);
+  return { name, passed: status === 0, output: `${output}${tool} ${description}` };
+}
+
+export interface End {
+  readonly status: number | undefined;
+  readonly description: string;
+}
+
+export const endOf = (child: ChildProcess): Promise<End> =>
+  new Promise((resolve) => {
+    child.on('error', (error) => resolve({ status: undefined, description: error.message }));
+    child.on('close', (status, signal) =>
+      resolve({ status: status ?? undefined, description: `ended with ${signal ?? status}` }),
+    );
+  });

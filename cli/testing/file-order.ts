@@ -1,0 +1,56 @@
+/** The order in which vitest starts the files. It depends on the files and the seed, never on an earlier run. */
+import { hash } from 'node:crypto';
+import * as fs from 'node:fs';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
+
+/** The slowest files of the second tier come first, so that no single one runs alone at the end. */
+const longest = [
+  'test/conformance/dashboard.test.ts',
+  'test/conformance/openstack-server.test.ts',
+  'test/integration/controller-failover.test.ts',
+  'cloud/network/ovn.test.ts',
+  'test/conformance/openstack-volume.test.ts',
+  'test/cluster/ring-change.test.ts',
+  'test/conformance/guards.test.ts',
+  'test/cluster/kill-nine.test.ts',
+  'test/conformance/s3-clients.test.ts',
+  'test/conformance/install.test.ts',
+  'test/conformance/volume-calls.test.ts',
+  'test/conformance/images.test.ts',
+  'test/conformance/volume-guest.test.ts',
+  'test/cluster/lost-device.test.ts',
+];
+
+/** A process is reused only while files of one project follow each other. Short files come last. */
+const projects = [
+  'end-to-end',
+  'cluster',
+  'conformance',
+  'sim',
+  'tidy',
+  'formats',
+  'postgresql',
+  'unit',
+];
+
+export class FileOrder extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    return files
+      .map((file) => ({ file, rank: rankOf(file), place: placeOf(file) }))
+      .sort((a, b) => a.rank - b.rank || a.place - b.place)
+      .map(({ file }) => file);
+  }
+}
+
+function rankOf({ moduleId, project }: TestSpecification): number {
+  const at = longest.findIndex((path) => moduleId.endsWith(`/${path}`));
+  return at >= 0 ? at : longest.length + projects.indexOf(project.name);
+}
+
+/** The largest file first, or shuffled by `--seed`. */
+function placeOf({ moduleId, project }: TestSpecification): number {
+  const seed = process.env.PILEUS_TEST_SEED;
+  if (seed === undefined) return -fs.statSync(moduleId).size;
+  const path = moduleId.slice(project.config.root.length);
+  return hash('sha256', `${seed} ${path}`, 'buffer').readUInt32BE();
+}

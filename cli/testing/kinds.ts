@@ -1,0 +1,69 @@
+/** The kinds of test, and which files belong to each. */
+import { matchesGlob } from 'node:path';
+
+export const kinds = [
+  'tidy',
+  'unit',
+  'formats',
+  'sim',
+  'end-to-end',
+  'cluster',
+  'conformance',
+  'release',
+  'install',
+] as const;
+export type Kind = (typeof kinds)[number];
+
+/** These are in neither tier: they run only when `--kind` names them. */
+export const isOnRequest = (kind: Kind): boolean => kind === 'release' || kind === 'install';
+
+/** External suites, other people's images and engines, long recoveries, storms, and measurements. */
+const release = [
+  'test/conformance/{tempest,guides,hypervisors,applications}/**',
+  ...[
+    'client-options',
+    'cloud-image',
+    'dashboard-compute',
+    'dashboard-storage',
+    'days-work',
+    'demo',
+    'guest-data',
+    'openstack-server-verbs',
+    'sparse-disks',
+    'stack-kills',
+  ].map((name) => `test/conformance/${name}.test.ts`),
+  ...[
+    'database-outlives-control-plane',
+    'database-outlives-api-node',
+    'engine-upgrade',
+    'fault-storm',
+    'oversized-requests',
+    'reclaim',
+    'replaced-device',
+    'restored-ring',
+    'server-storm',
+    'volume-storm',
+  ].map((name) => `test/cluster/${name}.test.ts`),
+  'test/{external,functions,machines,regions}/**',
+  'test/install/real-kernel/**',
+  'ring/conformance/swift.test.ts',
+  'tools/guest-image/**',
+];
+
+/** The first match decides. */
+const patterns: readonly (readonly [Kind, readonly string[]])[] = [
+  ['release', release],
+  ['install', ['test/install/**']],
+  ['tidy', ['test/tidy/**']],
+  ['sim', ['test/sim/**']],
+  ['end-to-end', ['test/end-to-end/**']],
+  ['cluster', ['test/{cluster,integration}/**']],
+  ['formats', ['test/formats/**', '**/golden/**']],
+  ['conformance', ['**/conformance/**', '**/clients.test.ts', 'tools/**']],
+];
+
+/** `path` is relative to the repository's root. */
+export function kindOf(path: string): Kind {
+  const match = patterns.find(([, globs]) => globs.some((glob) => matchesGlob(path, glob)));
+  return match?.[0] ?? 'unit';
+}

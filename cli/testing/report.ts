@@ -1,0 +1,131 @@
+/** The end of the output of `pileus test`: failures, slow files, counts, and what did not run. */
+import type { Check } from './checks.ts';
+import { kinds } from './kinds.ts';
+import { needsOf } from './needs.ts';
+import { type FileOutcome, failedOf, type Outcome } from './outcome.ts';
+import { commandOf, type Request } from './selection.ts';
+import type { TestFile } from './test-files.ts';
+
+export interface Results {
+  readonly request: Request;
+  readonly checks: readonly Check[];
+  readonly outcomes: readonly Outcome[];
+  readonly leftOut: readonly TestFile[];
+  /** Release and install tests, unless the request was narrowed to something else. */
+  readonly onRequest: readonly TestFile[];
+  readonly seconds: number;
+}
+
+const slowestMax = 15;
+const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
+const filesOf = (count: number): string => `${count} test ${count === 1 ? 'file' : 'files'}`;
+
+export function totalsOf({ checks, outcomes }: Results) {
+  const files = outcomes.flatMap((outcome) => outcome.files);
+  const failedChecks = checks.filter(({ passed }) => !passed).length;
+  return {
+    passed: checks.length - failedChecks + sum(files.map(({ passed }) => passed)),
+    failed: failedChecks + sum(outcomes.map(failedOf)),
+    skipped: sum(files.map(({ skipped }) => skipped.length)),
+  };
+}
+
+export function renderReport(results: Results): string {
+  const files = results.outcomes.flatMap((outcome) => outcome.files);
+  const { passed, failed, skipped } = totalsOf(results);
+  const seconds = Math.round(results.seconds);
+  const sections = [
+    slowest(files),
+    // Repeated at the end, because logs are cut at their beginning.
+    ...failures(results),
+    files
+      .filter((file) => file.skipped.length > 0)
+      .map(({ path, skipped: [first, ...more] }) => {
+        const others = more.length === 0 ? '' : ` (and ${more.length} more)`;
+        return `skipped: ${path} > ${first}${others}`;
+      }),
+    [...table(results.checks, files), `Time: ${Math.floor(seconds / 60)} min ${seconds % 60} s`],
+    leftOut(results),
+    [`${passed} passed, ${failed} failed, ${skipped} skipped`],
+  ];
+  return sections.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])).join('\n');
+}
+
+function slowest(files: readonly FileOutcome[]): string[] {
+  if (files.length < 2 * slowestMax) return [];
+  const lines = files
+    .toSorted((a, b) => b.seconds - a.seconds)
+    .slice(0, slowestMax)
+    .map(({ path, seconds }) => `${seconds.toFixed(0).padStart(7)}  ${path}`);
+  return ['seconds  slowest files', ...lines];
+}
+
+function failures({ checks, outcomes }: Results): string[][] {
+  return [
+    ...checks
+      .filter(({ passed }) => !passed)
+      .map(({ name, output }) => [`failed: ${name}`, output.slice(-10_000)]),
+    ...outcomes
+      .flatMap(({ problems }) => problems)
+      .map(({ where, message }) => [`failed: ${where}`, message.slice(0, 5_000)]),
+  ];
+}
+
+function table(checks: readonly Check[], files: readonly FileOutcome[]): string[] {
+  const row = (name: string, cells: readonly (string | number)[]): string =>
+    name.padEnd(15) + cells.map((cell) => String(cell).padStart(9)).join('');
+  const kindRows = [...kinds, 'postgresql'].flatMap((project) => {
+    const own = files.filter((file) => file.project === project);
+    const total = (of: (file: FileOutcome) => number) => Math.round(sum(own.map(of)));
+    const counts = [
+      total(({ passed }) => passed),
+      total(({ failed }) => failed),
+      total(({ skipped }) => skipped.length),
+      total(({ seconds }) => seconds),
+    ];
+    return own.length === 0 ? [] : [row(project, [own.length, ...counts])];
+  });
+  return [
+    row('kind', ['files', 'passed', 'failed', 'skipped', 'seconds']),
+    ...checks.map(({ name, passed }) => row(name, ['-', Number(passed), Number(!passed)])),
+    ...kindRows,
+  ];
+}
+
+function leftOut({ request, leftOut: second, onRequest }: Results): string[] {
+  const lines: string[] = [];
+  if (second.length > 0) {
+    const needs = needsOf(second);
+    const rest = commandOf({ ...request, rest: true });
+    const reason =
+      needs.length <= 8 && needs.length > 0
+        ? `with these needs: ${needs.join(', ')}`
+        : 'with real clients, guests, OVN, PostgreSQL and the browser';
+    lines.push(
+      `  ${filesOf(second.length)} of the second tier, ${reason}`,
+      `    as root: ${commandOf({ ...request, all: true })}   (only these: ${rest}; add --list to see them)`,
+    );
+  }
+  const subjects = {
+    release: 'long storms, external suites and the guides',
+    install: 'packages and upgrades on a clean system',
+  } as const;
+  for (const kind of ['release', 'install'] as const) {
+    const count = onRequest.filter((file) => file.kind === kind).length;
+    if (count === 0) continue;
+    lines.push(
+      `  ${filesOf(count)} with ${subjects[kind]}`,
+      `    as root: ${commandOf({ kind, filters: request.filters })}`,
+    );
+  }
+  return lines.length === 0 ? [] : ['Left out:', ...lines];
+}
+
+/** For `--list`. */
+export const renderList = (files: readonly TestFile[]): string =>
+  files
+    .map(
+      ({ path, project, needs }) =>
+        `${project.padEnd(12)} ${path}${needs.length === 0 ? '' : `  needs ${needs.join(' ')}`}`,
+    )
+    .join('\n');

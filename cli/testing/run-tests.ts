@@ -1,0 +1,87 @@
+/** `pileus test`: selects test files, installs what they declare, runs them tier by tier, and reports. */
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { Failure } from '#common/failure';
+import { print } from '../commands/options.ts';
+import { runChecks } from './checks.ts';
+import { type Kind, kinds } from './kinds.ts';
+import { createCanRun, installNeeds, requireRoot } from './needs.ts';
+import type { Outcome } from './outcome.ts';
+import { renderList, renderReport, totalsOf } from './report.ts';
+import { runVitest } from './run-vitest.ts';
+import { commandOf, matches, type Request, select } from './selection.ts';
+import { listTestFiles, root, type TestFile } from './test-files.ts';
+
+export interface TestOptions {
+  readonly all?: boolean;
+  readonly rest?: boolean;
+  readonly kind?: string;
+  readonly name?: string;
+  readonly list?: boolean;
+  readonly skipPackages?: boolean;
+  readonly seed?: number;
+  readonly minutes?: number;
+  readonly thorough?: boolean;
+}
+
+/** Returns whether they passed. */
+export async function runTests(filters: readonly string[], options: TestOptions): Promise<boolean> {
+  const { all, rest, name, seed, minutes = Number.POSITIVE_INFINITY } = options;
+  const startedMs = performance.now();
+  const request: Request = { filters, kind: parseKind(options.kind), all, rest };
+  const files = listTestFiles();
+  const { selected, leftOut } = select(files, request, createCanRun(options.skipPackages === true));
+  if (options.list === true) {
+    print(renderList(selected));
+    return true;
+  }
+  requireRoot(selected, commandOf(request));
+  if (options.skipPackages !== true) await installNeeds(selected);
+
+  const isWhole = filters.length === 0 && request.kind === undefined && name === undefined;
+  const checking = isWhole && rest !== true ? runChecks() : [];
+  if (selected.some(startsClouds)) bundleSources();
+  const outcomes: Outcome[] = [];
+  const endMs = startedMs + minutes * 60_000;
+  for (const [tier, ofTier] of byTier(selected)) {
+    print(`── ${tier === 'on-request' ? request.kind : `${tier} tier`}: ${ofTier.length} files`);
+    const thorough = options.thorough === true;
+    outcomes.push(await runVitest(ofTier, { tier, seed, thorough, name, endMs }));
+  }
+
+  const checks = await checking;
+  const onRequest = files.filter(
+    ({ tier, path }) =>
+      tier === 'on-request' &&
+      request.kind === undefined &&
+      (filters.length === 0 || filters.some((filter) => matches(path, filter))),
+  );
+  const seconds = (performance.now() - startedMs) / 1000;
+  const results = { request, checks, outcomes, leftOut, onRequest, seconds };
+  print(renderReport(results));
+  const { passed, failed } = totalsOf(results);
+  return failed === 0 && passed > 0;
+}
+
+function parseKind(text: string | undefined): Kind | undefined {
+  const kind = kinds.find((known) => known === text);
+  if (kind !== undefined || text === undefined) return kind;
+  const message = `There is no kind of test called ${text}: ${kinds.join(', ')}`;
+  throw new Failure('invalid', 'no-such-kind', message);
+}
+
+const byTier = (files: readonly TestFile[]) =>
+  (['first', 'second', 'on-request'] as const)
+    .map((tier) => [tier, files.filter((file) => file.tier === tier)] as const)
+    .filter(([, ofTier]) => ofTier.length > 0);
+
+const startsClouds = ({ kind }: TestFile): boolean =>
+  !['tidy', 'unit', 'formats', 'sim'].includes(kind);
+
+/** Test clouds start from the bundled sources, as a user's do from the second start on. */
+function bundleSources(): void {
+  const env = { ...process.env, PILEUS_JOIN: 'now' };
+  spawnSync(join(root, 'pileus'), ['--version'], { env, stdio: ['ignore', 'ignore', 'inherit'] });
+  // The launcher then need not look for changed sources at each start.
+  process.env.PILEUS_JOIN = 'done';
+}

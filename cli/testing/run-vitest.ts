@@ -1,0 +1,61 @@
+/** Runs the selected files of one tier in one pool of vitest's processes. */
+import { spawn } from 'node:child_process';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { endOf } from './checks.ts';
+import {
+  failedOf,
+  folderVariable,
+  type Outcome,
+  readOutcome,
+  selectionFile,
+  withRunFailure,
+} from './outcome.ts';
+import { root, type TestFile, type Tier } from './test-files.ts';
+
+export interface RunOptions {
+  readonly tier: Tier;
+  readonly seed: number | undefined;
+  readonly thorough: boolean;
+  /** Only tests whose title matches. */
+  readonly name: string | undefined;
+  /** On the clock of `performance`. */
+  readonly endMs: number;
+}
+
+const environmentOf: Readonly<Record<Tier, NodeJS.ProcessEnv>> = {
+  // Even as root, the clouds of the first tier leave the system's packages alone.
+  first: { PILEUS_INSTALLS: 'no' },
+  second: {},
+  // Their figures are stated for one worker.
+  'on-request': { PILEUS_TEST_WORKERS: process.env.PILEUS_TEST_WORKERS ?? '1' },
+};
+
+export async function runVitest(files: readonly TestFile[], options: RunOptions): Promise<Outcome> {
+  const { tier, seed, thorough, name, endMs } = options;
+  const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-test-'));
+  fs.writeFileSync(selectionFile(folder), JSON.stringify(files));
+  const args = ['run', ...(name === undefined ? [] : ['--testNamePattern', name])];
+  const child = spawn(join(root, 'node_modules/.bin', 'vitest'), args, {
+    cwd: root,
+    stdio: 'inherit',
+    ...(Number.isFinite(endMs)
+      ? { timeout: Math.max(1, Math.round(endMs - performance.now())) }
+      : {}),
+    env: {
+      ...process.env,
+      ...environmentOf[tier],
+      [folderVariable]: folder,
+      ...(seed === undefined ? {} : { PILEUS_TEST_SEED: String(seed) }),
+      ...(thorough ? { PILEUS_TEST_THOROUGH: '1' } : {}),
+    },
+  });
+  const { status, description } = await endOf(child);
+  const outcome = readOutcome(folder);
+  fs.rmSync(folder, { recursive: true, force: true });
+  if (failedOf(outcome) > 0 || (status === 0 && outcome.files.length === files.length))
+    return outcome;
+  const ran = `${outcome.files.length} of ${files.length} files`;
+  return withRunFailure(outcome, `vitest ${description} after ${ran}, though no test failed`);
+}

@@ -1,0 +1,21 @@
+/** Files that share a process must leave it as they found it. This fails the one that does not, instead of a later one. */
+import { afterAll, expect, vi } from 'vitest';
+
+const stateOfProcess = () => ({
+  environment: { ...process.env },
+  folder: process.cwd(),
+  hasFakeTimers: vi.isFakeTimers(),
+  exitCode: process.exitCode,
+  globals: [
+    Date,
+    Date.now,
+    Math.random,
+    globalThis.fetch,
+    process.stdout.write,
+    process.stderr.write,
+  ],
+});
+
+const before = stateOfProcess();
+
+afterAll(() => expect(stateOfProcess(), 'the file changed its process').toEqual(before));
