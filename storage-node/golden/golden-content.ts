@@ -85,3 +85,22 @@ export async function fillGoldenSlices(device: DeviceService): Promise<void> {
   for (const row of goldenSliceRows) await device.acceptRow(row);
   await device.putBlob(goldenSliceBlob.key, [goldenSliceBlob.content], {});
 }
+
+/** From device-6 on. A fragment's ID is longer than others, so its blob file has version 2. */
+export const goldenFragment = {
+  key: { id: '00112233445566778899aabbccddeeff01040205', hash: 6 },
+  content: seededRandom(8).bytes(20_000),
+};
+export const goldenFeed = { what: 'feed', after: '', trim: '', newId: '1f', limit: 10 } as const;
+export const goldenFeedRow: RowWrite = rowOf('fed', 0, {
+  key: { table: 'object', partition: 'feed', sort: 'fed', hash: 7 },
+  version: { timeUs: 8, coordinator: 1, epoch: 0x80001002 },
+});
+
+/** Returns the feed's cursor before its one entry. */
+export async function fillGoldenFeed(device: DeviceService): Promise<string | undefined> {
+  await device.putBlob(goldenFragment.key, [goldenFragment.content], {});
+  const { feed } = await device.survey(goldenFeed);
+  await device.acceptRow(goldenFeedRow);
+  return feed?.cursor;
+}

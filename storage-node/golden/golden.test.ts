@@ -21,7 +21,10 @@ import {
   goldenDeleted,
   goldenEpochBallot,
   goldenEpochRow,
+  goldenFeed,
+  goldenFeedRow,
   goldenFence,
+  goldenFragment,
   goldenPromise,
   goldenRows,
   goldenSettings,
@@ -32,7 +35,7 @@ import {
 async function load(folder: string): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
-    if (!entry.isFile() || entry.name === 'index.json') continue;
+    if (!entry.isFile() || ['index.json', 'feed-cursor.txt'].includes(entry.name)) continue;
     const inside = entry.parentPath.slice(folder.length);
     await disk.makeDirectory(`/device${inside}`);
     const file = await disk.open(`/device${inside}/${entry.name}`, 'create');
@@ -144,6 +147,35 @@ test.each([1, 2, 4])('device-5, which has two stores, opens with %i workers', as
   await expectGoldenSlices(device);
   await expectGolden(device, 'device-5');
   await close();
+});
+
+test.each(['its index', 'no index'])('device-6 has a change feed, with %s', async (with_) => {
+  const folder = folderOf('device-6');
+  const index = with_ === 'its index' ? await loadIndex(folder) : new MemoryIndex();
+  const { views, close } = await openWithWorkers({
+    ...(await around('device-6')),
+    threads: memoryThreads(1),
+    indexOf: () => index,
+    hasPeers: false,
+  });
+  const device = views[0] ?? expect.unreachable();
+  await expectGoldenSlices(device);
+  await expectGolden(device, 'device-6');
+  expect(await device.readBlob(goldenFragment.key, 0, 30_000)).toEqual(goldenFragment.content);
+  const after = await readFile(join(folder, 'feed-cursor.txt'), 'utf8');
+  const { feed } = await device.survey({ ...goldenFeed, after, newId: '2e' });
+  const { key, version } = goldenFeedRow;
+  // The feed is not in the log, so a rebuilt index must report a gap.
+  expect(feed).toMatchObject(
+    with_ === 'its index' ? { hasGap: false, changes: [{ key, version }] } : { hasGap: true },
+  );
+  await close();
+});
+
+test('a blob file of version 2 has the whole ID of its fragment', async () => {
+  const bytes = await readFile(join(folderOf('device-6'), 'blobs/000000/0000000002.blob'));
+  expect(bytes.readUInt16LE(8)).toBe(2);
+  expect(decodeBlobHeader(bytes)).toMatchObject({ ...goldenFragment.key, length: 20_000 });
 });
 
 test('a blob file explains itself', async () => {

@@ -1,6 +1,7 @@
 /**
  * Writes the golden device of the current format version into a new folder beside this file:
- * `node storage-node/golden/write-golden.ts device-2`. Done once per version; the files are never changed after.
+ * `node storage-node/golden/write-golden.ts device-6 WORKERS`. Done once per version; the files
+ * are never changed after. Only the index of store 0 is kept.
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -15,15 +16,15 @@ import {
 } from '#common';
 import { MemoryIndex } from '../index/memory-index.ts';
 import { openWithWorkers } from '../testing/open-workers.ts';
-import { fillGolden, fillGoldenSlices, goldenSettings } from './golden-content.ts';
+import { fillGolden, fillGoldenFeed, fillGoldenSlices, goldenSettings } from './golden-content.ts';
 
-const name = process.argv[2];
+const [name, workers = '2'] = process.argv.slice(2);
 if (name === undefined || !/^device-\d+$/.test(name)) throw new Error('name a folder: device-N');
 const target = join(import.meta.dirname, name);
 const disk = new MemoryDisk();
 const index = new MemoryIndex();
 const { views, close } = await openWithWorkers({
-  threads: memoryThreads(2),
+  threads: memoryThreads(Number(workers)),
   hasPeers: false,
   folder: '/device',
   settings: goldenSettings,
@@ -38,6 +39,7 @@ const [device] = views;
 if (device === undefined) throw new Error('there is no worker');
 await fillGolden(device);
 await fillGoldenSlices(device);
+const cursor = await fillGoldenFeed(device);
 await close();
 
 async function copyOut(folder: string): Promise<void> {
@@ -59,3 +61,4 @@ await copyOut('/device');
 const page = await index.scan({ from: '', until: '\u{10ffff}', limit: 1000 });
 const text = JSON.stringify(page.entries, undefined, 2);
 await writeFile(join(target, 'index.json'), `${text}\n`, { flag: 'wx' });
+await writeFile(join(target, 'feed-cursor.txt'), cursor ?? '', { flag: 'wx' });

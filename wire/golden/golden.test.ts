@@ -1,0 +1,45 @@
+/** Frames with the fields that 88e80482 added to version 1 of the protocol, as it encodes them. */
+import { expect, test } from 'vitest';
+import { type Frame, frameKind, readFrames } from '../codec/frames.ts';
+import { readRowWrite } from '../codec/messages.ts';
+import { readGreeting } from '../codec/replies.ts';
+import { readSurvey, readSurveyReply } from '../codec/survey-messages.ts';
+import golden from './frame-extensions-1.json' with { type: 'json' };
+
+const key = { table: 'object', partition: 'p', sort: 's', hash: 1 };
+const version = { timeUs: 3, coordinator: 4, epoch: 4_096 };
+
+function contentOf(hex: string, kind: number): Frame['content'] {
+  const frames: Frame[] = [];
+  readFrames(Buffer.from(hex, 'hex'), (frame) => frames.push(frame));
+  expect(frames).toMatchObject([{ id: 12, device: 300, kind }]);
+  return frames[0]?.content ?? expect.unreachable();
+}
+
+test('a welcome that offers gRPC', () => {
+  const greeting = readGreeting(frameKind.welcome, contentOf(golden.welcome, frameKind.welcome));
+  expect(greeting).toMatchObject({ protocol: 1, devices: [1], ringEpoch: 5, offersGrpc: true });
+});
+
+test('a row write with an epoch and a fence', () => {
+  expect(readRowWrite(contentOf(golden.acceptRow, frameKind.acceptRow))).toMatchObject({
+    key: { ...key, fence: { scope: 'f', epoch: 2 } },
+    version,
+    meta: Buffer.from('m'),
+    body: Buffer.from('b'),
+  });
+});
+
+test('the requests and a page of the change feed', () => {
+  const requests = [golden.feedRequest, golden.feedStop];
+  expect(requests.map((hex) => readSurvey(contentOf(hex, frameKind.survey)))).toEqual([
+    { what: 'feed', after: 'a', trim: 't', newId: '1f', limit: 10 },
+    { what: 'feed-stop' },
+  ]);
+  expect(readSurveyReply(contentOf(golden.feedPage, frameKind.surveyed)).feed).toEqual({
+    changes: [{ key, version }],
+    cursor: 'c',
+    more: true,
+    hasGap: true,
+  });
+});
