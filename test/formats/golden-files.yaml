@@ -1,0 +1,125 @@
+# For each page in the table of docs/formats/README.md: the test that opens its golden files, and a
+# golden file of each version.
+device-log:
+  test: storage-node/golden/golden.test.ts
+  1: storage-node/golden/device-1
+  2: storage-node/golden/device-4
+device-slices:
+  test: storage-node/golden/golden.test.ts
+  1: storage-node/golden/device-5
+device-blob-file:
+  test: storage-node/golden/golden.test.ts
+  1: storage-node/golden/device-1
+  2: storage-node/golden/device-6
+device-index:
+  test: storage-node/golden/golden.test.ts
+  2: storage-node/golden/device-2
+  3: storage-node/golden/device-6
+erasure-fragment:
+  test: cluster/erasure/golden/golden.test.ts
+  1: cluster/erasure/golden/erasure-fragments-1.json
+object-row:
+  test: objects/rows/rows.test.ts
+  1: objects/rows/golden/object-row-v1-plain.bin
+  2: objects/rows/golden/object-row-v2-version.bin
+  3: objects/rows/golden/object-row-v3-coded.bin
+  4: objects/rows/golden/object-row-v4-head.bin
+replication:
+  test: objects/regions/golden/replication.test.ts
+  1: objects/regions/golden/replication-v1.json
+metrics-history:
+  test: server/overview/golden/metrics-history.test.ts
+  1: server/overview/golden/metrics-history-1.json
+import:
+  test: objects/import/golden/import.test.ts
+  1: objects/import/golden/import-v1.json
+ring-file:
+  test: ring/ring-file.test.ts
+  1: ring/golden/swift-little.ring.gz
+cluster-map:
+  test: membership/golden/folder-files.test.ts
+  1: membership/golden/cluster-map-1.json
+cluster-record:
+  test: membership/golden/cluster-record.test.ts
+  1: membership/golden/cluster-record-1
+kept-file:
+  test: membership/golden/folder-files.test.ts
+  1: membership/golden/kept-file-1
+volume-segment:
+  test: block-gateway/golden/golden.test.ts
+  1: block-gateway/golden/volume-segment-1.bin
+  2: block-gateway/golden/volume-segment-2.bin
+  3: block-gateway/golden/volume-segment-3.bin
+  4: block-gateway/golden/volume-segment-4.bin
+volume-checkpoint:
+  test: block-gateway/golden/golden.test.ts
+  1: block-gateway/golden/volume-checkpoint-1.bin
+  2: block-gateway/golden/volume-checkpoint-2.bin
+  3: block-gateway/golden/volume-checkpoint-3.bin
+volume-log:
+  test: block-gateway/golden/golden.test.ts
+  1: block-gateway/golden/volume-log-1.bin
+  2: block-gateway/golden/volume-log-2.bin
+  3: block-gateway/golden/volume-log-3.bin
+  4: block-gateway/golden/volume-log-4.bin
+volume-head:
+  test: block-gateway/golden/golden.test.ts
+  1: block-gateway/golden/volume-head-1.bin
+  2: block-gateway/golden/volume-head-2.bin
+  3: block-gateway/golden/volume-head-3.bin
+volume-pin:
+  test: block-gateway/golden/golden.test.ts
+  1: block-gateway/golden/volume-pin-1.bin
+volume-content:
+  test: block-gateway/golden/golden.test.ts
+  1: block-gateway/golden/volume-content-1.bin
+volume-backup:
+  test: block-gateway/golden/golden.test.ts
+  1: block-gateway/golden/volume-backup-1.bin
+volume-memory:
+  test: block-gateway/golden/golden.test.ts
+  1: block-gateway/golden/volume-memory-1.bin.gz
+  2: block-gateway/golden/volume-memory-2.bin.gz
+container-disk:
+  test: compute-hooks/drivers/container/golden/golden.test.ts
+  1: compute-hooks/drivers/container/golden/config.json
+secret-payload:
+  test: cloud/secret/encryption.test.ts
+  1: cloud/secret/golden/secret-payload-v1.bin
+token:
+  test: cloud/identity/tokens/claims.test.ts
+  1: cloud/identity/golden/token-v1.json
+  2: cloud/identity/golden/token-v2.json
+identity-copy:
+  test: cloud/identity/copy/golden/golden.test.ts
+  1: cloud/identity/copy/golden/identity-copy-1.bin
+control-backup:
+  test: cli/backup/golden/golden.test.ts
+  1: cli/backup/golden/control-backup-1.bin
+control-record:
+  test: server/recovery/golden/golden.test.ts
+  1: server/recovery/golden/control-records-1.json
+database-log:
+  test: server/failover/golden/golden.test.ts
+  1: server/failover/golden/database-log-1.json
+database-plan:
+  test: server/failover/golden/golden.test.ts
+  1: server/failover/golden/database-plan-1.json
+host-lease:
+  test: compute-hooks/availability/golden/golden.test.ts
+  1: compute-hooks/availability/golden/host-lease-1.bin
+region-link:
+  test: server/regions/golden/region-link.test.ts
+  1: server/regions/golden/region-link-1.json
+measure-block:
+  test: cloud/metering/store/measure-store.test.ts
+  1: cloud/metering/store/golden/measure-block-v1-packed.bin
+wire-device:
+  test: wire/codec/codec.test.ts
+  1: wire/golden/frames.json
+nbd-relay:
+  test: block-gateway/golden/nbd-relay.test.ts
+  1: block-gateway/golden/nbd-relay-1-request.bin
+bench-result:
+  test: bench/compare.test.ts
+  1: bench/golden/result-v1.json
