@@ -1,5 +1,6 @@
-/** Settings files and monitoring written for an earlier release keep working. */
+/** Settings files, monitoring and scripts written for an earlier release keep working. */
 import * as fs from 'node:fs';
+import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import {
@@ -12,9 +13,17 @@ import {
   withFormerNames,
 } from '#common';
 import { settingsOf, settingsSections } from '#server/settings';
+import { program } from '../../cli/program.ts';
 import { sources } from './sources.ts';
 
-const released: { settings: Record<string, string[]>; metrics: string[] } = parse(
+interface Released {
+  readonly settings: Record<string, string[]>;
+  readonly metrics: string[];
+  /** The options of each command. */
+  readonly commands: Record<string, string[]>;
+}
+
+const released: Released = parse(
   fs.readFileSync(new URL('released-names.yaml', import.meta.url), 'utf8'),
 );
 
@@ -27,6 +36,19 @@ test('every released setting is printed and accepted', () => {
   );
   expect(missing).toEqual([]);
   expect(settingsOf(shown)).toEqual(settingsOf({}));
+});
+
+test('every released command exists and takes its options', () => {
+  const root = program();
+  const find = (parent: Command | undefined, word: string) =>
+    parent?.commands.find((one) => [one.name(), ...one.aliases()].includes(word));
+  const missing = Object.entries(released.commands).flatMap(([words, options]) => {
+    const command = words.split(' ').reduce(find, root);
+    if (command === undefined) return [words];
+    const known = command.options.flatMap(({ short, long }) => [short, long]);
+    return options.filter((one) => !known.includes(one)).map((one) => `${words} ${one}`);
+  });
+  expect(missing).toEqual([]);
 });
 
 test('a former name sets the value, is validated, and may not contradict the current name', () => {

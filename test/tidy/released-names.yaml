@@ -1,70 +1,264 @@
-# Every setting and metric (without `pileus_`) of releases 196d9d5 and 9fb59517. Names are added at a release and never removed.
+# Every setting, metric (without `pileus_`), command and option of releases 196d9d5, 9fb59517 and
+# 88e80482. Names are added at a release and never removed.
 settings:
-  cloud: [dashboardIdleMs, devices, logLevel, partPower, replicas, waveMovesMax]
-  storage: [blobCacheMax, cachedBodyBytesMax, checkpointBytes, compactBelowFraction, compactionRestRatio, directBytesMin, diskCallsMax,
-    freeSlotBytesMax, freeSlotsMax, gatherBytes, groupBytesMax, indexBatchEntries, indexCacheBytes, indexWriteBufferBytes, logAheadBytes,
-    logFileBytes, openBlobFilesMax, ownFileBytesMin, readBufferBytes, reserveBytes, rowCacheBytes, scansMax, upkeepIdleMs, waitingBytesMax,
+  cloud: [controlPlaneStallMs, dashboardIdleMs, devices, drainAfterMs, logLevel, memberTimeoutMs,
+    nativeChecksums, partPower, processes, replicas, waveMovesMax, workers]
+  storage: [blobCacheMax, cachedBodyBytesMax, checkpointBytes, compactBelowFraction,
+    compactionRestRatio, directBytesMin, directLog, diskCallsMax, freeSlotBytesMax, freeSlotsMax,
+    gatherBytes, groupBytesMax, indexBatchEntries, indexCacheBytes, indexWriteBufferBytes,
+    logAheadBytes, logFileBytes, openBlobFilesMax, ownFileBytesMin, readBufferBytes,
+    readCacheFraction, reserveBytes, rowCacheBytes, scanPauseMsMax, scansMax, upkeepIdleMs,
+    waitingBytesMax, waitingMax]
+  cluster: [asideMs, asideMsMax, blobLagBytesMax, blobLagTotalBytesMax, blobTimeoutMs, failuresMax,
+    hedgeCeilingMs, hedgeFloorMs, inFlightBytesMax, inFlightMax, probesMax, readAttemptsMax,
+    repairsInFlightMax, repairsWaitingMax, rowTimeoutMs, stragglerWaitMs, suspendMs, suspendMsMax,
+    totalsScanRowsMax, updateAttemptsMax, updatesWaitingMax, writeAttemptsMax]
+  wire: [batchBytesMax, blobWindowBytes, blobWritersMax, callTimeoutMs, connectionsMax,
+    flowWindowBytes, handshakeMs, heartbeatMs, inFlightMax, keepaliveMs, pendingBytesMax,
+    receiveBufferBytes, reconnectMs, reconnectMsMax, transport]
+  replicator: [callTimeoutMs, copiesInFlightMax, copyBytesPerSecond, enabled, irreparableMax,
+    orphanGraceMs, passEveryMs, reclaim, reclaimCandidatesMax, reclaimEveryMs, reclaimRestRatio,
+    reclaimShareMax, refillRestRatio, restRatio, scrubBytes, scrubEveryMs, scrubPassRestRatio,
+    scrubRestRatio, settleMs, tombstoneAgeMs, tombstoneSettleMs]
+  proxy: [authCacheMax, authCacheMs, blobBytesMax, blobDeleteDelayMs, blobDeletesMax,
+    bodyBufferBytes, bodyDurationMsMax, bodyIdleMs, classPolicies, closeMs, containerCacheMax,
+    containerCacheMs, erasurePolicies, frontThreads, frontThreadsKept, headerBytesMax,
+    headerCountMax, headersTimeoutMs, httpWorkers, httpWorkersMin, inlineBytesMax, keepAliveMs,
+    objectBytesMax, partBytesMin, requestsInFlightMax, sendIdleMs, shardRequestsPerSecondMax,
+    shardRowsMax, slowRequestMs, spareBodyBytes, tokenLifeSeconds, usageInFlightMax]
+  s3: [baseDomains, clockSkewMaxS, defaultChecksum, deletesInFlightMax, documentBytesMax,
+    lifecycleDayS, lifecycleRestS, notificationTargets, notificationsMax, region, signingKeysMax,
+    storageClasses, websiteDomains]
+  swift: [accountManagement, accountRateMax, cnameDepthMax, cnameLookups, containerRates,
+    containersPerAccountMax, corsAllowOrigin, corsExposeHeaders, corsStrict, crossDomainPolicy,
+    digests, encryption, etagsQuoted, expireIntervalMs, extractContainersMax, extractFailuresMax,
+    extractFilesMax, infoAdminKey, listingRates, nameBytesMax, nameForbiddenChars,
+    nameForbiddenPattern, namesInAcls, operatorRoles, pipeline, policies, projectsInAcls,
+    rateBlocked, rateBufferSeconds, rateExempt, rateSleepMaxMs, readOnly, readOnlyDeletes,
+    readerRoles, reapIntervalMs, remapPathRoot, resellerPrefixes, resellerRoles, serviceRoles,
+    staticWebUrlBase, storageDomains, symlinkHopsMax, syncCluster, syncIntervalMs, syncRealms,
+    systemReaderRoles, tempUrlIncomingAllow, tempUrlIncomingRemove, tempUrlMethods,
+    tempUrlOutgoingAllow, tempUrlOutgoingRemove]
+  gateway: [bootLearnMs, bootSetBytes, cacheBytes, checkpointSegments, closeTimeoutMs,
+    compressReclaimed, connectionsMax, convertMemoryBytesMax, convertTimeoutMs, handshakeTimeoutMs,
+    handshakesMax, idleCloseMs, idleSealMs, importBytesMax, instantMs, iscsiPort, leaseMs,
+    listExports, logFileBytes, logFilesMax, nbdTls, openExports, openVolumesMax, readAheadBytes,
+    reclaimDeadShare, reclaimLiveShare, reclaimRestRatio, requestBytesInFlightMax,
+    requestsInFlightMax, retryMsMax, segmentBuffersIdleMs, segmentBuffersKept, segmentBuffersMax,
+    segmentBytes, snapshotsMax, storeReadsMax, takeoverMs, uploadRestRatio, volumeSegmentsMax,
+    writeBackMs, writeThrough]
+  state: [busyTimeoutMs, connectionsMax, transactionRetriesMax, transactionTimeoutMs, url,
     waitingMax]
-  cluster: [asideMs, asideMsMax, blobLagBytesMax, blobTimeoutMs, failuresMax, hedgeCeilingMs, hedgeFloorMs, inFlightBytesMax, inFlightMax, probesMax,
-    readAttemptsMax, repairsInFlightMax, repairsWaitingMax, rowTimeoutMs, totalsScanRowsMax, updateAttemptsMax, updatesWaitingMax,
-    writeAttemptsMax]
-  wire: [batchBytesMax, blobWindowBytes, blobWritersMax, callTimeoutMs, connectionsMax, flowWindowBytes, handshakeMs, inFlightMax, keepaliveMs,
-    pendingBytesMax, receiveBufferBytes, reconnectMs, reconnectMsMax, transport]
-  replicator: [callTimeoutMs, copiesInFlightMax, copyBytesPerSecond, enabled, irreparableMax, orphanGraceMs, passEveryMs, reclaim, reclaimCandidatesMax,
-    reclaimEveryMs, reclaimRestRatio, reclaimShareMax, refillRestRatio, restRatio, scrubBytes, scrubEveryMs, scrubPassRestRatio, scrubRestRatio,
-    settleMs, tombstoneAgeMs, tombstoneSettleMs]
-  proxy: [authCacheMax, authCacheMs, blobBytesMax, blobDeleteDelayMs, blobDeletesMax, bodyBufferBytes, bodyDurationMsMax, bodyIdleMs, classPolicies,
-    closeMs, containerCacheMax, containerCacheMs, erasurePolicies, frontThreads, frontThreadsKept, headerBytesMax, headerCountMax,
-    headersTimeoutMs, inlineBytesMax, keepAliveMs, objectBytesMax, partBytesMin, requestsInFlightMax, sendIdleMs, shardRowsMax, slowRequestMs,
-    spareBodyBytes, tokenLifeSeconds, usageInFlightMax]
-  s3: [baseDomains, clockSkewMaxS, defaultChecksum, deletesInFlightMax, documentBytesMax, lifecycleDayS, lifecycleRestS, notificationTargets,
-    notificationsMax, region, signingKeysMax, storageClasses, websiteDomains]
-  swift: [accountManagement, accountRateMax, cnameDepthMax, cnameLookups, containerRates, containersPerAccountMax, corsAllowOrigin, corsExposeHeaders,
-    corsStrict, crossDomainPolicy, digests, encryption, etagsQuoted, expireIntervalMs, extractContainersMax, extractFailuresMax,
-    extractFilesMax, infoAdminKey, listingRates, nameBytesMax, nameForbiddenChars, nameForbiddenPattern, namesInAcls, operatorRoles, pipeline,
-    policies, projectsInAcls, rateBlocked, rateBufferSeconds, rateExempt, rateSleepMaxMs, readOnly, readOnlyDeletes, readerRoles,
-    reapIntervalMs, remapPathRoot, resellerPrefixes, resellerRoles, serviceRoles, staticWebUrlBase, storageDomains, symlinkHopsMax, syncCluster,
-    syncIntervalMs, syncRealms, systemReaderRoles, tempUrlIncomingAllow, tempUrlIncomingRemove, tempUrlMethods, tempUrlOutgoingAllow,
-    tempUrlOutgoingRemove]
-  gateway: [bootLearnMs, bootSetBytes, cacheBytes, checkpointSegments, closeTimeoutMs, compressReclaimed, connectionsMax, convertMemoryBytesMax,
-    convertTimeoutMs, handshakeTimeoutMs, handshakesMax, idleCloseMs, idleSealMs, importBytesMax, instantMs, leaseMs, listExports, logFileBytes,
-    logFilesMax, nbdTls, openExports, openVolumesMax, readAheadBytes, reclaimDeadShare, reclaimLiveShare, reclaimRestRatio,
-    requestBytesInFlightMax, requestsInFlightMax, retryMsMax, segmentBuffersIdleMs, segmentBuffersKept, segmentBuffersMax, segmentBytes,
-    snapshotsMax, storeReadsMax, uploadRestRatio, volumeSegmentsMax, writeBackMs]
-  state: [busyTimeoutMs, connectionsMax, transactionRetriesMax, transactionTimeoutMs, url, waitingMax]
-  operations: [activeMax, inFlightMax, keepDays, leaseMs, pollMs, redisUrl, retryMs, retryMsMax]
-  api: [acmeContact, acmeDirectory, acmeNames, acmePort, acmeTrustFile, certificateFile, corsOrigins, keyFile, requestsBurstMax,
-    requestsPerSecondMax, tls]
+  operations: [activeMax, callsActiveMax, callsInFlightMax, importsInFlightMax, inFlightMax,
+    keepDays, leaseMs, pollMs, redisUrl, retryMs, retryMsMax]
+  api: [acmeContact, acmeDirectory, acmeNames, acmePort, acmeTrustFile, certificateFile,
+    corsOrigins, keyFile, proxyHeader, publicCaFile, publicDashboardUrl, publicHost, publicS3Url,
+    publicSwiftUrl, publicUrl, requestsBurstMax, requestsPerSecondMax, tls, trustedProxies]
   journal: [auditFlushMs, auditKeepDays, auditWaitingMax, eventsKeepDays]
-  identity: [allowExpiredS, contextsMax, federationAudience, followMs, inactiveDaysMax, limitModel, listMax, lockoutDurationS, lockoutFailuresMax,
-    passwordChangeOnFirstUse, passwordCostLog2, passwordExpiresDays, passwordMinimumAgeDays, passwordRegex, passwordRegexDescription,
-    passwordsInFlightMax, passwordsUniqueLast, passwordsWaitingMax, projectDepthMax, receiptLifetimeS, redelegationsMax, tokenKeyLifetimeS,
-    tokenLifetimeS, totpWindowsBefore, verifiedTokensMax]
-  image: [convertBytesMax, convertMemoryBytesMax, convertTimeoutMs, decompress, formatMatch, guest, imageBytesMax, injectExemptRoles,
-    injectProperties, limitDefault, limitMax, membersMax, projectBytesMax, projectImagesMax, projectStagedBytesMax, projectUploadsMax,
-    propertiesMax, sweepMs, tagsMax, taskLifetimeS, transferLeaseMs, uploadIdleMs, virtualBytesMax, volumes, webDownloadHosts, webDownloadPorts,
-    webDownloadTimeoutMs]
-  volume: [backupContainer, backupGigabytesPerProject, backupsPerProject, defaultType, gigabytesPerProject, groupsPerProject, messageDays, pageMax,
-    restorableMs, snapshotsPerProject, volumeGigabytesMax, volumesPerProject, zone]
-  secret: [consumersPerProject, containersPerProject, limitDefault, limitMax, membersMax, metadataMax, ordersPerProject, payloadBytesMax,
-    secretsPerProject, usersMax]
-  compute: [accelerator, consoleLogMib, consoleTokenMs, consolesMax, coresPerProject, cpuRatio, createMax, hosts, hypervisor, instancesPerProject,
-    keypairsPerUser, memoryPercent, metadataItems, pageMax, ramMibPerProject, reclaimAfterMs, reservedMemoryMib, restorableMs,
-    serverGroupMembers, serverGroupsPerProject, silentMs, stopGraceMs, zone]
-  network: [backend, bulkMax, dhcpLeaseS, dnsDomain, dnsServers, externalNetwork, externalRange, floatingIpsMax, guestPorts, limitMax, mtu, networksMax,
-    physicalNetworks, portsMax, rbacPoliciesMax, reconcileMs, routersMax, securityGroupRulesMax, securityGroupsMax, subnetPoolsMax, subnetsMax,
-    tenantNetworkType, trunksMax, tunnelCard, tunnelIdsMax, tunnelRange, vlanRanges]
-  orchestration: [deletedKeepDays, depthMax, eventsPerStack, stacksPerProject, templateHosts, timeoutMins]
-  metering: [limitMax, metricsPerAnswerMax, metricsPerProject, pointsMax, remoteWriteToken, remoteWriteUrl, remoteWriteWaitingMax, sweepSeconds]
+  identity: [allowExpiredS, contextsMax, federationAudience, followMs, inactiveDaysMax, limitModel,
+    listMax, lockoutDurationS, lockoutFailuresMax, passwordChangeOnFirstUse, passwordCostLog2,
+    passwordExpiresDays, passwordMinimumAgeDays, passwordRegex, passwordRegexDescription,
+    passwordsInFlightMax, passwordsUniqueLast, passwordsWaitingMax, projectDepthMax,
+    receiptLifetimeS, redelegationsMax, tokenKeyLifetimeS, tokenLifetimeS, totpWindowsBefore,
+    verifiedTokensMax]
+  image: [containerBytesMax, convertBytesMax, convertMemoryBytesMax, convertTimeoutMs, decompress,
+    formatMatch, guest, imageBytesMax, injectExemptRoles, injectProperties, limitDefault, limitMax,
+    membersMax, projectBytesMax, projectImagesMax, projectStagedBytesMax, projectUploadsMax,
+    propertiesMax, registries, sweepMs, tagsMax, taskLifetimeS, transferLeaseMs, uploadIdleMs,
+    virtualBytesMax, volumes, webDownloadHosts, webDownloadPorts, webDownloadTimeoutMs]
+  volume: [backupContainer, backupGigabytesPerProject, backupsPerProject, defaultType,
+    gigabytesPerProject, groupsPerProject, iscsiByInitiator, messageDays, mirrorIntervalMs, pageMax,
+    restorableMs, retiredQuotaMultiple, snapshotsPerProject, volumeGigabytesMax, volumesPerProject,
+    zone]
+  secret: [consumersPerProject, containersPerProject, limitDefault, limitMax, membersMax,
+    metadataMax, ordersPerProject, payloadBytesMax, secretsPerProject, usersMax]
+  compute: [accelerator, consoleLogMib, consoleTokenMs, consolesMax, coresPerProject, cpuMode,
+    cpuModelExtraFlags, cpuModels, cpuRatio, createMax, drivers, esxDatastore, esxPasswordFile,
+    esxPortGroups, hosts, hypervisor, instancesPerProject, keypairsPerUser, libvirtUri,
+    memoryPercent, metadataItems, pageMax, qemuProgram, ramMibPerProject, reclaimAfterMs,
+    reservedMemoryMib, restorableMs, retiredQuotaMultiple, serverGroupMembers,
+    serverGroupsPerProject, silentMs, stopGraceMs, zone]
+  network: [backend, bulkMax, datapath, dhcpLeaseS, dnsDomain, dnsServers, endpointGroupsMax,
+    externalNetwork, externalRange, firewallGroupsMax, firewallPoliciesMax, firewallRulesMax,
+    floatingIpsMax, guestPorts, ikePoliciesMax, ipsecPoliciesMax, limitMax, mtu, networksMax,
+    physicalNetworks, portsMax, rbacPoliciesMax, reconcileMs, remoteUsersMax, routersMax,
+    securityGroupRulesMax, securityGroupsMax, siteConnectionsMax, subnetPoolsMax, subnetsMax,
+    tapFlowsMax, tapServicesMax, tenantNetworkType, trunksMax, tunnelCard, tunnelIdsMax, tunnelNic,
+    tunnelPort, tunnelRange, vlanRanges, vpnServicesMax]
+  orchestration: [configsPerProject, deletedKeepDays, deploymentsPerProject, depthMax,
+    eventsPerStack, requestBytesMax, requestProcessorMs, requestValuesMax, resourcesPerStack,
+    restorableMs, stacksPerProject, templateHosts, timeoutMins]
+  metering: [limitMax, metricsPerAnswerMax, metricsPerProject, pointsMax, remoteWriteToken,
+    remoteWriteUrl, remoteWriteWaitingMax, requestBytesMax, requestProcessorMs, requestValuesMax,
+    sweepSeconds]
   alarm: [actionHosts, alarmsPerProject, delayMs, historyDays, limitMax]
-metrics: [api_request_seconds, api_requests_total, cluster_coded_reads_total, cluster_contended_total, cluster_device_failures_total,
-    cluster_handoffs_total, cluster_repairs_total, cluster_scans_total, container_rows_moved_total, containers_spreading, device_blobs,
-    device_dead_bytes, device_free_bytes, device_quarantined, device_rows, device_total_bytes, device_used_bytes, network_daemon_restarts_total,
-    network_in_sync, network_rows_mended_total, network_rows_refused, operation_step_seconds, operation_steps_total, operations_active,
-    proxy_request_seconds, proxy_requests_in_flight, proxy_requests_total, replicator_copied_blobs, replicator_copied_bytes,
-    replicator_copied_rows, replicator_forgotten_rows, replicator_found_bad, replicator_fragments_lacking, replicator_fragments_rebuilt,
-    replicator_freed_blobs, replicator_freed_bytes, replicator_handed_back, replicator_healed, replicator_irreparable, replicator_lag_seconds,
-    replicator_moved_bytes, replicator_moving_partitions, replicator_partitions, replicator_partitions_compared, replicator_rebuild_lag_seconds,
-    replicator_reclaim_due, replicator_reclaim_lag_seconds, replicator_reclaim_suspects, replicator_refilling_devices,
-    replicator_scrubbed_bytes, s3_notifications_lost_total, s3_requests_total, volume_cache_bytes, volume_cache_hits, volume_cache_misses,
-    volumes_open]
+  control: [failover]
+  balancer: [balancersPerProject]
+  baremetal: [callbackTimeoutS, syncSeconds]
+metrics: [api_request_seconds, api_requests_total, background_work_failing,
+    background_work_failing_seconds, cluster_coded_fallbacks_total, cluster_coded_reads_total,
+    cluster_contended_total, cluster_device_failures_total, cluster_handoffs_total,
+    cluster_repairs_total, cluster_scans_total, cluster_stragglers_total,
+    container_rows_moved_total, containers_spreading, control_plane_up, database_standby_lag_bytes,
+    device_blobs, device_dead_bytes, device_free_bytes, device_quarantined, device_rows,
+    device_total_bytes, device_used_bytes, failover_armed, failover_term, machine_maintenance,
+    network_daemon_restarts_total, network_functions, network_in_sync, network_rows_mended_total,
+    network_rows_refused, network_rows_repaired_total, operation_step_seconds,
+    operation_steps_total, operations_active, proxy_bytes_total, proxy_request_seconds,
+    proxy_requests_in_flight, proxy_requests_total, region_lag_seconds, region_pending_bytes,
+    region_pending_objects, region_resource_lag_seconds, region_sent_bytes_total, region_up,
+    replication_lag_seconds, replication_pending_objects, replicator_catching_up_devices,
+    replicator_copied_blobs, replicator_copied_bytes, replicator_copied_rows,
+    replicator_forgotten_rows, replicator_found_bad, replicator_fragments_lacking,
+    replicator_fragments_missing, replicator_fragments_rebuilt, replicator_freed_blobs,
+    replicator_freed_bytes, replicator_handed_back, replicator_healed, replicator_irreparable,
+    replicator_lag_seconds, replicator_moved_bytes, replicator_moving_partitions,
+    replicator_partitions, replicator_partitions_compared, replicator_rebuild_lag_seconds,
+    replicator_reclaim_due, replicator_reclaim_lag_seconds, replicator_reclaim_suspects,
+    replicator_refilling_devices, replicator_scrubbed_bytes, s3_notifications_lost_total,
+    s3_requests_total, volume_bytes_total, volume_cache_bytes, volume_cache_hits,
+    volume_cache_misses, volume_flushes_total, volume_requests_total, volume_routes_total,
+    volumes_open, worker_cpu_seconds_total]
+commands:
+  up: [--data, --device, --foreground, --host, --json, --only, --port, --port-base, --region,
+    --replicas]
+  down: [--all, --data, --timeout]
+  status: [--data, --json]
+  doctor: [--bundle, --data, --json]
+  demo: [--keep, --only, --port-base]
+  test: [--kind, --minutes, --seed, --skip-packages, --thorough]
+  bench: []
+  sim: [--days, --events, --jobs, --minutes, --only, --ring, --seed, --seeds, --without, --workers]
+  run: [--config]
+  prepare: [--host, --nodes, --port-base, --region, --replicas]
+  ring: []
+  ring plan: [--data, --drain, --json, --rate, --remove, --replicas, --weight]
+  ring apply: [--data, --drain, --json, --rate, --remove, --replicas, --wait, --weight]
+  ring add-device: [--data, --region, --zone]
+  ring status: [--data, --json]
+  ring pause: [--data, --json]
+  ring resume: [--data, --json]
+  ring undo: [--data, --json]
+  ring build: []
+  ring show: []
+  cluster: []
+  cluster up: [--devices, --disk-mib, --json, --members, --nodes, --only, --part-power, --regions,
+    --replicas, --round-trip-ms, --settings, --zones]
+  cluster start: []
+  cluster stop: []
+  cluster kill: []
+  cluster restart: []
+  cluster down: []
+  node: []
+  node add: [--data, --region, --zone]
+  node list: [--data, --json]
+  node remove: [--data]
+  node may-stop: [--data]
+  invite: [--data, --host, --json, --machines]
+  join: [--data, --device, --host, --json, --name, --no-wait, --port, --port-base, --region, --zone]
+  address: []
+  address set: [--data, --external, --json, --name]
+  address show: [--data, --json]
+  address unset: [--data]
+  maintenance: []
+  maintenance start: [--data, --json, --leave-servers, --reason, --timeout]
+  maintenance end: [--data]
+  upgrade: [--abort, --allow-downtime, --data, --json, --timeout]
+  restart: [--abort, --allow-downtime, --data, --json, --timeout]
+  region: []
+  region invite: [--address, --data, --json, --name]
+  region join: [--address, --data, --json, --name]
+  region list: [--data, --json]
+  region status: [--data, --json]
+  region wait: [--data, --json, --timeout]
+  region set: [--address, --bandwidth, --data, --force, --identity-home, --json]
+  region remove: [--data, --json, --lost]
+  policy: []
+  policy add: [--data, --json, --regions]
+  policy list: [--data, --json]
+  policy remove: [--data, --json]
+  policy apply: [--data, --json]
+  policy show: [--data, --json]
+  conflict: []
+  conflict list: [--data, --json, --prefix]
+  conflict restore: [--as, --data, --id, --json]
+  user: []
+  user create: [--data, --json, --name, --password, --password-stdin, --project, --role, --s3]
+  user list: [--data, --json]
+  user password: [--data]
+  container: []
+  container import: []
+  container import status: [--data, --json, --wait]
+  container import limit: [--data, --json]
+  container import finish: [--data, --json, --wait]
+  container import cancel: [--data, --json]
+  container import start: [--again, --bandwidth, --data, --follow, --from, --json, --wait]
+  container show: [--data, --json]
+  container split: [--data, --json, --shards, --wait]
+  container merge: [--data, --json, --shards, --wait]
+  key: []
+  key show: [--data, --json]
+  key rotate: [--data, --json]
+  volume: []
+  volume create: [--data, --durability, --encrypt, --export, --from, --json, --name, --retention,
+    --size]
+  volume list: [--data, --json]
+  volume show: [--data, --json]
+  volume delete: [--cascade, --data]
+  volume snapshot: [--data, --json, --name]
+  volume snapshots: [--data, --json]
+  volume snapshot-delete: [--data]
+  volume clone: [--data, --json, --size, --snapshot]
+  volume branch: [--at, --data, --json]
+  volume revert: [--at, --data, --json, --snapshot]
+  volume extend: [--data, --json, --reconnect]
+  volume set: [--bandwidth, --burst, --data, --durability, --iops, --json, --name, --retention,
+    --unlimited]
+  volume attach: [--data, --id, --json, --read-only]
+  volume export: [--data, --id, --iscsi, --json, --read-only]
+  volume attachments: [--data, --json]
+  volume detach: [--data, --force]
+  volume backup: [--container, --data, --full, --json, --to]
+  volume restore: [--container, --data, --from, --json]
+  image: []
+  image list: [--data, --json]
+  image create: [--data, --format, --json, --name, --public]
+  network: []
+  network status: [--data, --json]
+  stack: []
+  stack plan: [--data, --environment, --json, --parameter, --template, -e, -t]
+  stack explain: [--data, --json]
+  stack replay: [--data, --days, --environment, --json, --parameter, --template, -e, -t]
+  host: []
+  host add: [--data, --folder]
+  host list: [--data, --json]
+  host remove: [--data]
+  operation: []
+  operation list: [--data, --json, --limit, --resource, --state, --workflow]
+  operation show: [--data, --json]
+  operation cancel: [--data]
+  operations: []
+  operations list: [--data, --json, --limit, --resource, --state, --workflow]
+  operations show: [--data, --json]
+  operations cancel: [--data]
+  events: [--after, --data, --follow, --json, --limit, --type]
+  audit: [--action, --data, --failed, --json, --limit, --project, --service, --since, --user]
+  failover: []
+  failover status: [--data, --json]
+  failover switchover: [--data, --json, --to]
+  failover install: []
+  recover: [--accept-loss, --data, --json]
+  backup: [--data]
+  restore: [--data]
+  recovery: []
+  recovery list: [--data, --json]
+  recovery release: [--all, --data, --json]
+  recovery cancel: [--all, --data, --json]
+  recovery repair: [--data, --json]
+  recovery adopt: [--data, --json, --project]
+  recovery delete: [--data, --json, --missing]
+  recovery finish: [--data, --force, --json]
+  settings: []
+  settings show: [--data, --json]
+  settings reference: []
+  completion: []
