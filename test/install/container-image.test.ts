@@ -1,4 +1,5 @@
 /** The container image under runc: objects and volumes in an ordinary container, servers and networks with the devices and rights that they need. */
+// @needs root guest mmdebstrap umoci runc openssh-client
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -36,7 +37,7 @@ test('serves objects and volumes, and says in one sentence why there are no netw
   await storeAndRead(info);
   const size = ['--size', '8MiB', '--export', '--json'];
   const volume = await container.runOk('pileus', 'volume', 'create', '--name', 'disk', ...size);
-  await writeVolume((JSON.parse(volume) as { nbd: string }).nbd, scratch);
+  await writeVolume((JSON.parse(volume) as { nbd: string }).nbd);
   const status = await container.runOk('pileus', 'status');
   expect(status).toMatch(/^healthy/);
   expect(status.match(/^Unavailable: .*/gm)).toEqual([

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '#common/testing/until';
 import { type Ran, run, runOk } from '../support/cloud.ts';
 
 /** What root has in a container of Docker's or Podman's. */
@@ -60,10 +60,11 @@ export class Container {
     fs.closeSync(log);
     this.ended = once(child, 'exit');
     const said = () => fs.readFileSync(this.log, 'utf8');
-    while (!said().includes('Pileus is up.')) {
-      if (child.exitCode !== null) throw new Error(`The container ended: ${said()}`);
-      await sleep(100);
-    }
+    const isUp = (text: string) => text.includes('Pileus is up.');
+    const last = await until(said, (text) => isUp(text) || child.exitCode !== null, {
+      timeoutMs: 900_000,
+    });
+    if (!isUp(last)) throw new Error(`The container ended: ${said()}`);
   }
 
   private configure({ rights, devices, data, command }: ContainerOptions): void {

@@ -1,4 +1,5 @@
 /** The Debian package, on a Debian that has nothing else: installed, used by its own user, upgraded, removed and purged. */
+// @needs root guest mmdebstrap zsh fish groff
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -39,7 +40,7 @@ test('installs without anything beside it, serves objects and volumes, and goes'
     '--export',
     '--json',
   );
-  await writeVolume((JSON.parse(volume) as { nbd: string }).nbd, scratch);
+  await writeVolume((JSON.parse(volume) as { nbd: string }).nbd);
   // Whoever looks after the machine names no folder.
   expect(await debian.runOk('pileus', 'status')).toMatch(/^healthy/);
 

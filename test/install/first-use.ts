@@ -5,6 +5,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { until } from '#common/testing/until';
 import { type CloudInfo, run, runOk } from '../support/cloud.ts';
+import { withNbd } from '../support/nbd-client.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { AdminClient } from './admin-client.ts';
 
@@ -22,14 +23,14 @@ export async function storeAndRead(info: CloudInfo): Promise<void> {
 }
 
 /** `uri` is what `pileus volume create --export` printed. */
-export async function writeVolume(uri: string, scratch: string): Promise<void> {
-  const [written, read] = [join(scratch, 'written'), join(scratch, 'read')];
+export async function writeVolume(uri: string): Promise<void> {
   const bytes = Buffer.alloc(8 * 1024 * 1024);
   for (let at = 0; at < bytes.length; at += 4096) bytes.writeUInt32LE(at, at);
-  fs.writeFileSync(written, bytes);
-  await runOk('nbdcopy', ['--flush', written, uri]);
-  await runOk('nbdcopy', [uri, read]);
-  assert(fs.readFileSync(read).equals(bytes));
+  await withNbd(uri, async (disk) => {
+    await disk.write(0, bytes);
+    await disk.flush();
+  });
+  assert((await withNbd(uri, (disk) => disk.read(0, bytes.length))).equals(bytes));
 }
 
 /** Settings for a new cloud: with `PILEUS_ACCELERATOR=tcg` guests are emulated on a machine that has KVM, too. */

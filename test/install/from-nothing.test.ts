@@ -2,6 +2,7 @@
  * Each way of installing, on a Debian that has nothing else, as docs/operator/install.md has it: it ends with an object stored and read, a volume written, and a
  * server that answers by ssh. Says how long each took; the page has the figures of a quiet machine.
  */
+// @needs root guest mmdebstrap openssh-client
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
@@ -85,7 +86,7 @@ test.each(Object.entries(ways))(
       await timed('object', () => storeAndRead(info));
       await timed('volume', async () => {
         const create = `${program} volume create ${data} --name disk --size 8MiB --export --json`;
-        await writeVolume((JSON.parse(await type(create)) as { nbd: string }).nbd, scratch);
+        await writeVolume((JSON.parse(await type(create)) as { nbd: string }).nbd);
       });
       await timed('server', async () => expect(await serverAnswers(info, scratch)).toBe('42'));
     } finally {

@@ -1,4 +1,5 @@
 /** Storage nodes on machines of their own, as docs/operator/separate-roles.md prints it: three Debian systems with nothing else, each booted, on a network that only they are on. */
+// @needs root mmdebstrap runc iproute2 curl
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** The program installed by npm, from a packed file by root and from a git address by an ordinary user: each uses it from anywhere, where it can't be written. */
+// @needs root images
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -82,7 +83,7 @@ async function usesIt(person: Person): Promise<void> {
     await storeAndRead(JSON.parse(await person.pileus(...start)) as CloudInfo);
     const size = ['--size', '8MiB', '--export', '--json'];
     const volume = await person.pileus('volume', 'create', '--name', 'disk', ...size);
-    await writeVolume((JSON.parse(volume) as { nbd: string }).nbd, scratch);
+    await writeVolume((JSON.parse(volume) as { nbd: string }).nbd);
   } finally {
     await person.pileus('down');
   }

@@ -1,4 +1,5 @@
 /** What the operators' pages tell people to type, typed as it is printed there, on a cloud with data. Only folders, ports and other machines are others. */
+// @needs root servers networks curl
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

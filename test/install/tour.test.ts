@@ -1,4 +1,5 @@
 /** The README's examples run as they are printed: on a new cloud, and on the data folder of each release. */
+// @needs root guest networks demo python3-swiftclient awscli jq libnbd-bin procps
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

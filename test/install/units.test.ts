@@ -1,4 +1,5 @@
 /** The services of the Debian package under a running systemd, on a Debian that has nothing else. */
+// @needs root guest mmdebstrap runc
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

@@ -2,10 +2,12 @@
  * The Debian package on a Debian 13 server under QEMU: its own kernel and modules, systemd, cgroups v2, Docker's firewall settings, the installer's
  * /etc/hosts, and Debian's own Open vSwitch and OVN services running. Each test continues from the state that the previous one leaves.
  */
+// @needs root guest demo mmdebstrap iproute2 python3-swiftclient awscli jq libnbd-bin
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { until } from '#common/testing/until';
 import type { CloudStatus } from '#server/cloud-types';
 import type { Finding } from '../../../cli/doctor/findings.ts';
 import { root, scratchFolder } from '../../support/cloud.ts';
@@ -18,8 +20,7 @@ vi.setConfig({ testTimeout: 3_600_000, hookTimeout: 3_600_000 });
 
 const folder = scratchFolder('kernel');
 const machine = new Machine(folder);
-const eventually = <T>(ask: () => Promise<T>) =>
-  expect.poll(ask, { interval: 5_000, timeout: 900_000 });
+const emulated = { timeoutMs: 900_000 };
 let cwd = '';
 
 beforeAll(async () => {
@@ -63,7 +64,7 @@ async function runTour(): Promise<void> {
   expect(printed).toContain(readme);
   expect(printed).toContain('export-size: 1073741824');
   expect(printed).toContain('guest 42');
-  await eventually(() => inGuest('ls /dev/vd?')).toContain('/dev/vdb');
+  await until(async () => expect(await inGuest('ls /dev/vd?')).toContain('/dev/vdb'), emulated);
 
   const status = JSON.parse(await machine.runOk('pileus status --json')) as CloudStatus;
   expect(Object.values(status.datapaths)).toEqual(['kernel']);
@@ -83,7 +84,11 @@ test("the service starts, and the README's tour runs on the kernel datapath", as
   await machine.runOk(`echo 'network: {physicalNetworks: "physnet1:br-data"}' >/var/lib/pileus/settings.yaml
     systemctl enable --now pileus; ip link show ovs-system`);
   await prepareUser();
-  await eventually(() => asUser('openstack image list -f value')).toContain('pileus-guest active');
+  await until(
+    async () =>
+      expect(await asUser('openstack image list -f value')).toContain('pileus-guest active'),
+    emulated,
+  );
   await runTour();
 });
 
@@ -102,14 +107,25 @@ test("doctor reports the FORWARD policy; its remedy and the manual's NAT rules l
 
 test('firewall rules return after a flush, in a form that iptables can read', async () => {
   await machine.runOk('nft -f /etc/nftables.conf; iptables -P FORWARD DROP');
-  await eventually(() => machine.runOk('nft list tables')).toContain('pileus_px_');
-  await eventually(() => machine.runOk('iptables -S')).toMatch(/-i br-data -o br-data .*ACCEPT/);
+  await until(
+    async () => expect(await machine.runOk('nft list tables')).toContain('pileus_px_'),
+    emulated,
+  );
+  await until(
+    async () =>
+      expect(await machine.runOk('iptables -S')).toMatch(/-i br-data -o br-data .*ACCEPT/),
+    emulated,
+  );
 });
 
 test('after a reboot the data is there, and the tour runs again', async () => {
   await machine.reboot();
   expect(await machine.runOk('systemctl is-system-running --wait')).toBe('running');
-  await eventually(() => asUser('openstack server show web -f value -c status')).toBe('SHUTOFF');
+  await until(
+    async () =>
+      expect(await asUser('openstack server show web -f value -c status')).toBe('SHUTOFF'),
+    emulated,
+  );
   expect(await asUser('swift download first README.md -o -')).toBe(readme.trim());
   // Frees the tour's names.
   await asUser(`./pileus volume delete disk
