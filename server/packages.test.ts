@@ -2,13 +2,23 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { distribution } from '#common/system/distribution';
 import { comingPackages, installPackages } from './packages.ts';
 
 let folder: string;
 beforeEach(() => {
   folder = fs.mkdtempSync(join(tmpdir(), 'pileus-packages-'));
+  // Only the stand-ins in the folder are called, whatever this machine is.
+  vi.stubEnv('PILEUS_INSTALLS', undefined);
+  vi.stubEnv('PATH', `${folder}:${process.env.PATH}`);
+  vi.spyOn(distribution, 'installer', 'get').mockReturnValue('apt');
+  fs.writeFileSync(join(folder, 'dpkg-query'), '#!/bin/sh\n', { mode: 0o755 });
+  fs.writeFileSync(join(folder, 'systemctl'), '#!/bin/sh\n', { mode: 0o755 });
+  vi.useFakeTimers({ toFake: ['performance'] });
 });
 afterEach(() => {
+  vi.useRealTimers();
+  vi.restoreAllMocks();
   vi.unstubAllEnvs();
   fs.rmSync(folder, { recursive: true });
 });
@@ -18,10 +28,9 @@ test('who waits for packages is told which, and for how long', async () => {
   // Stands in for Debian's, which takes minutes when others use it.
   const script = `#!/bin/sh\nuntil [ -e ${goOn} ]; do sleep 0.05; done\n`;
   fs.writeFileSync(join(folder, 'apt-get'), script, { mode: 0o755 });
-  vi.stubEnv('PATH', `${folder}:${process.env.PATH}`);
-  const installed = installPackages(['ovn-central', 'ovn-host']);
+  const installed = installPackages(['one', 'other']);
   expect(comingPackages(performance.now() + 180_000)).toBe(
-    'installing packages (3 min so far): ovn-central ovn-host',
+    'installing packages (3 min so far): one other',
   );
   fs.writeFileSync(goOn, '');
   await installed;
@@ -32,7 +41,6 @@ test('two that install at the same time do so one after the other', async () => 
   const log = join(folder, 'log');
   const script = `#!/bin/sh\necho begin >>${log}; sleep 0.1; echo end >>${log}\n`;
   fs.writeFileSync(join(folder, 'apt-get'), script, { mode: 0o755 });
-  vi.stubEnv('PATH', `${folder}:${process.env.PATH}`);
-  await Promise.all([installPackages(['qemu-utils']), installPackages(['ovn-host'])]);
+  await Promise.all([installPackages(['one']), installPackages(['other'])]);
   expect(fs.readFileSync(log, 'utf8')).toBe('begin\nend\nbegin\nend\n');
 });

@@ -1,9 +1,15 @@
 /** Installs missing system packages when running as root on Debian or Ubuntu. Otherwise the error says what to install. */
 import { execFile, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
-import { promisify } from 'node:util';
 import { Failure } from '#common/failure';
-import { distribution, type Feature, hasPrograms } from '#common/system/distribution';
+import {
+  aptOptions,
+  distribution,
+  type Feature,
+  hasPrograms,
+  installCommand,
+  isProvided,
+} from '#common/system/distribution';
 import { withBackports } from './backports.ts';
 
 export const packagesFor = distribution.packages;
@@ -19,41 +25,28 @@ export function isInstalled(name: string): boolean {
   return answer.stdout?.includes('\nStatus: install ok installed\n') === true;
 }
 
+const missingAmong = (names: readonly string[]): string[] =>
+  names.filter((name) => !isProvided(name) && !isInstalled(name));
+
 /** Makes sure the packages are there; fails with the command to run when it may not install them itself. */
 export function ensurePackages(names: readonly string[], why: string): void {
   if (distribution.installer !== 'apt') return;
-  const missing = names.filter((name) => !isInstalled(name));
+  const missing = missingAmong(names);
   if (missing.length === 0) return;
-  const command = distribution.install(missing);
   if (!mayInstall()) {
     throw new Failure(
       'missing',
       'packages-missing',
-      `Packages for ${why} are missing; as root: ${command}`,
+      `Packages for ${why} are missing; as root: ${distribution.install(missing)}`,
     );
   }
   process.stderr.write(`pileus: installing packages for ${why}: ${missing.join(' ')}\n`);
-  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
-  const run = (args: readonly string[]) =>
-    spawnSync('apt-get', ['-qq', ...args], { env, stdio: ['ignore', 2, 2] }).status === 0;
-  const wanted = [
-    'install',
-    '-y',
-    '--no-install-recommends',
-    '-o',
-    'DPkg::Lock::Timeout=600',
-    ...withBackports(missing),
-  ];
-  if (!run(wanted) && !(run(['update']) && run(wanted))) {
-    throw new Failure(
-      'unreachable',
-      'packages-failed',
-      `Could not install packages; try: ${command}`,
-    );
+  const steps = installation(missing);
+  for (let step = steps.next(); !step.done; ) {
+    const [program, ...args] = step.value;
+    const { status, error, stdout, stderr } = spawnSync(program, args, commandOptions());
+    step = steps.next({ isOk: status === 0, output: error?.message ?? `${stdout}\n${stderr}` });
   }
-  const units = unitsOf(missing);
-  if (units.length > 0)
-    spawnSync('systemctl', ['disable', '--now', ...units], { stdio: ['ignore', 2, 2] });
 }
 
 /** These packages start services of their own names, which the cloud does not use: it runs its own daemons. */
@@ -64,7 +57,6 @@ const unitsOf = (packages: readonly string[]): string[] =>
       )
     : [];
 
-const execFileAsync = promisify(execFile);
 const installMsMax = 600_000;
 
 /** apt waits for the lock of its packages, and not for that of its lists: a second `update` at the same time would fail. */
@@ -89,7 +81,7 @@ export async function installPackages(
     throw new Failure(
       'missing',
       'packages-missing',
-      `Required packages are missing; as root: ${distribution.install(names)}`,
+      `Required packages are missing; as root: ${installCommand(names)}`,
     );
   const mine = { names, sinceMs: performance.now() };
   coming = mine;
@@ -120,34 +112,71 @@ export async function ensureFeature(feature: Feature, title: string): Promise<vo
 }
 
 async function install(names: readonly string[], signal: AbortSignal | undefined): Promise<void> {
-  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
-  const units = unitsOf(names).filter((name) => !isInstalled(name));
-  const options = { env, timeout: installMsMax, ...(signal === undefined ? {} : { signal }) };
-  const lock = ['-o', 'DPkg::Lock::Timeout=300'];
-  const wanted = [
-    '-qq',
-    'install',
-    '-y',
-    '--no-install-recommends',
-    ...lock,
-    ...withBackports(names),
-  ];
-  try {
-    await execFileAsync('apt-get', wanted, options);
-  } catch {
-    // A machine that never asked for the lists of packages has none.
-    try {
-      await execFileAsync('apt-get', ['-qq', 'update'], options);
-      await execFileAsync('apt-get', wanted, options);
-    } catch (error) {
-      const lines = error instanceof Error && 'stderr' in error ? String(error.stderr).trim() : '';
-      throw new Failure(
-        'unreachable',
-        'packages-failed',
-        `Could not install packages (${lines.split('\n').at(-1)}); run: ${distribution.install(names)}`,
-        { cause: error },
-      );
-    }
+  const steps = installation(missingAmong(names));
+  for (let step = steps.next(); !step.done; ) {
+    const [program, ...args] = step.value;
+    const options = { ...commandOptions(), timeout: installMsMax, signal };
+    const outcome = await new Promise<Outcome>((resolve) =>
+      execFile(program, args, options, (error, stdout, stderr) =>
+        resolve({ isOk: error === null, output: `${stdout}\n${stderr || (error?.message ?? '')}` }),
+      ),
+    );
+    step = steps.next(outcome);
   }
-  if (units.length > 0) await execFileAsync('systemctl', ['disable', '--now', ...units], options);
+}
+
+type Command = readonly [program: string, ...args: string[]];
+
+interface Outcome {
+  readonly isOk: boolean;
+  readonly output: string;
+}
+
+const commandOptions = () => ({
+  env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive', LC_ALL: 'C' },
+  encoding: 'utf8' as const,
+  maxBuffer: 64 * 1024 * 1024,
+});
+
+/** Yields each command and receives its outcome, so that callers may run them blocking or not. */
+function* installation(missing: readonly string[]): Generator<Command, void, Outcome> {
+  if (missing.length === 0) return;
+  // With -qq, apt would not list the packages that conflict.
+  const options = ['-q', ...aptOptions, '-o', 'DPkg::Lock::Timeout=600'];
+  const command: Command = ['apt-get', 'install', ...options, ...withBackports(missing)];
+  let outcome = yield command;
+  if (!outcome.isOk) {
+    // The package lists may be absent or outdated.
+    const update = yield ['apt-get', '-qq', 'update'];
+    if (update.isOk) outcome = yield command;
+    else if (conflictIn(outcome.output) === undefined) outcome = update;
+  }
+  if (!outcome.isOk) throw installFailure(missing, outcome.output);
+  const units = unitsOf(missing);
+  if (units.length === 0) return;
+  const disable: Command = ['systemctl', 'disable', '--now', ...units];
+  const { isOk, output } = yield disable;
+  if (isOk) return;
+  const message = `Could not disable the packages' services (${lastLine(output)}); run: ${disable.join(' ')}`;
+  throw new Failure('unreachable', 'packages-failed', message);
+}
+
+const lastLine = (output: string): string | undefined => output.trim().split('\n').at(-1);
+
+/** What apt would have had to remove, or the conflict that it could not resolve. */
+function conflictIn(output: string): string | undefined {
+  const removed = /^The following packages will be REMOVED:\n((?: .*\n)+)/m.exec(output)?.[1];
+  if (removed !== undefined) return `it would remove ${removed.trim().split(/\s+/).join(', ')}`;
+  if (output.includes('remove is disabled')) return 'it would remove installed packages';
+  return /^.* (?:Conflicts|Breaks): .*$/m.exec(output)?.[0].trim();
+}
+
+function installFailure(missing: readonly string[], output: string): Failure {
+  const conflict = conflictIn(output);
+  if (conflict === undefined) {
+    const message = `Could not install packages (${lastLine(output)}); run: ${distribution.install(missing)}`;
+    return new Failure('unreachable', 'packages-failed', message);
+  }
+  const message = `Cannot install ${missing.join(', ')} because of a package conflict: ${conflict}. Nothing was changed. Install these programs from another source, or remove the conflicting packages yourself`;
+  return new Failure('conflict', 'packages-conflict', message);
 }

@@ -36,6 +36,36 @@ export interface Distribution extends Family {
   readonly isTested: boolean;
 }
 
+/** Without `--no-remove`, apt resolves a conflict by uninstalling the other package. */
+export const aptOptions = ['-y', '--no-remove', '--no-install-recommends'] as const;
+
+/** The programs that Pileus uses from a package. Another source may have supplied them. */
+const programsOf = new Map<string, readonly string[]>([
+  ...['runc', 'conmon', 'socat', 'skopeo', 'umoci', 'zstd', 'ethtool'].map(sameName),
+  ...['haproxy', 'keepalived', 'suricata', 'wireguard-go'].map(sameName),
+  ['bubblewrap', ['bwrap']],
+  ['e2fsprogs', ['mke2fs', 'mkfs.ext4', 'e2fsck', 'resize2fs', 'tune2fs', 'debugfs']],
+  ['golang-github-containers-common', ['/usr/share/containers/seccomp.json']],
+  ['iproute2', ['ip', 'tc']],
+  ['iputils-ping', ['ping']],
+  ['libnbd-bin', ['nbdfuse', 'nbdcopy', 'nbdinfo']],
+  ['libvirt-clients', ['virsh']],
+  ['nftables', ['nft']],
+  ['openssh-client', ['ssh', 'ssh-keygen']],
+  ['openvswitch-switch', ['ovs-vswitchd', 'ovs-vsctl', 'ovsdb-server']],
+  ['ovn-central', ['ovn-northd']],
+  ['ovn-host', ['ovn-controller']],
+  ['qemu-system-common', ['qemu-storage-daemon']],
+  ['qemu-system-x86', ['qemu-system-x86_64']],
+  ['qemu-utils', ['qemu-img', 'qemu-io', 'qemu-nbd']],
+  ['tgt', ['tgtd', 'tgtadm']],
+  ['xz-utils', ['xz']],
+]);
+
+function sameName(name: string): [string, string[]] {
+  return [name, [name]];
+}
+
 const debian: Family = {
   installer: 'apt',
   packages: {
@@ -80,7 +110,7 @@ const debian: Family = {
     checksums: ['libisal2'],
   },
   qemu: 'qemu-system-x86_64',
-  install: (packages) => `apt-get install -y --no-install-recommends ${packages.join(' ')}`,
+  install: (packages) => `apt-get install ${aptOptions.join(' ')} ${packages.join(' ')}`,
   trustCa: (file) =>
     `cp ${file} /usr/local/share/ca-certificates/pileus.crt && update-ca-certificates`,
 };
@@ -208,9 +238,21 @@ export const distribution = distributionOf(
   read('/etc/os-release') ?? read('/usr/lib/os-release') ?? '',
 );
 
+/** Whether a package's programs are present, as `runc` is with Docker's `containerd.io`. */
+export function isProvided(name: string, path = systemPath): boolean {
+  const programs = programsOf.get(name);
+  return programs?.every((program) => findProgram(program, path) !== undefined) === true;
+}
+
+/** The command to print. It omits packages whose programs are present, since they may conflict. */
+export function installCommand(packages: readonly string[]): string {
+  const missing = packages.filter((name) => !isProvided(name));
+  return distribution.install(missing.length > 0 ? missing : packages);
+}
+
 /** The remedy for a feature whose programs are missing. */
 export const installAdvice = (feature: Feature): string =>
-  `as root: ${distribution.install(distribution.packages[feature])}`;
+  `as root: ${installCommand(distribution.packages[feature])}`;
 
 /** Where daemons and guests are started from, whatever the caller's PATH. */
 export const systemPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';

@@ -17,7 +17,7 @@ ENGINES=1
 [ "${1:-}" != --objects ] || { ENGINES=; shift; }
 [ $# -eq 1 ] || die "usage: build.sh [--objects] FOLDER"
 [ "$(id -u)" = 0 ] || die "run this as root: the image contains files of several users"
-for program in mmdebstrap umoci; do command -v $program >/dev/null || die "$program is missing: apt-get install $program"; done
+for program in mmdebstrap umoci; do command -v $program >/dev/null || die "$program is missing: apt-get install --no-remove $program"; done
 HERE=$(dirname "$(readlink -f "$0")")
 OUT=$(readlink -m "$1")
 mkdir -p "$OUT"

@@ -7,7 +7,7 @@
  *  4. has the driver apply the spec if it or the daemon is new, and observe the daemon.
  */
 import { Failure, isFailure, type Logger, messageOf, type Timer } from '#common';
-import { distribution, findProgram } from '#common/system/distribution';
+import { distribution, findProgram, installCommand } from '#common/system/distribution';
 import { run } from '../commands.ts';
 import { readCall } from '../host-shapes.ts';
 import type { HostSwitch } from '../switch.ts';
@@ -172,7 +172,7 @@ export class Instance {
     const isComplete = (): boolean => ['bwrap', ...programs].every((name) => findProgram(name));
     if (isComplete()) return true;
     const packages = ['bubblewrap', ...distribution.packages[feature]];
-    const advice = `Required packages are missing; as root: ${distribution.install(packages)}`;
+    const advice = `Required packages are missing; as root: ${installCommand(packages)}`;
     this.installing = packages.join(' ');
     void Promise.resolve(this.parts.install?.(packages))
       .then(() => {
