@@ -10,10 +10,13 @@
  *   log/             pileus.log                               openrc, clouds.yaml
  */
 import * as fs from 'node:fs';
+import { connect } from 'node:net';
 import { join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure, systemCodeOf } from '#common/failure';
 import { ifThere } from '#common/if-there';
 import { type Random, randomHex } from '#common/random';
+import { tryLockFolder, unlockFolder } from './folder-lock.ts';
 
 export interface DataFolder {
   readonly root: string;
@@ -74,7 +77,7 @@ export const guestsFolders = (folder: DataFolder): string[] =>
     .filter((name) => /^guests(-\d+)?$/.test(name))
     .map((name) => folder.path(name));
 
-/** The process id of the cloud that runs on this folder, or undefined. */
+/** The process id of the cloud that runs on this folder in this PID namespace, or undefined. */
 export function findRunning(folder: DataFolder): number | undefined {
   // The process removes it when it ends.
   const written = ifThere(() => fs.readFileSync(folder.path('run', 'pid'), 'utf8'));
@@ -93,26 +96,95 @@ export function otherRunning(folder: DataFolder, own = process.pid): number | un
   return pid === own ? undefined : pid;
 }
 
-/** `own` is this process, or its supervisor. */
-export function claimRunning(folder: DataFolder, own = process.pid): void {
-  const pid = otherRunning(folder, own);
-  if (pid !== undefined) {
-    const message =
-      'Another process runs on this folder. Stop it with `pileus down`, or use another --data';
-    throw new Failure('conflict', 'already-running', message, {
-      facts: { pid, folder: folder.root },
-    });
+/** Killed processes keep the lock until they have exited, and a start checks the folder under it. */
+const lockWaitMsMax = 20_000;
+const probeMsMax = 1_000;
+
+/** `here`: `findRunning` names it. `elsewhere`: it runs in another PID namespace. */
+export type Occupant = 'here' | 'elsewhere';
+
+/** Locks the folder unless another process runs on it. `own` is this process, or its supervisor. */
+export async function lockUnlessOccupied(
+  folder: DataFolder,
+  own = process.pid,
+): Promise<Occupant | undefined> {
+  const endMs = performance.now() + lockWaitMsMax;
+  let isElsewhere = false;
+  while (otherRunning(folder, own) === undefined) {
+    if (isElsewhere) return 'elsewhere';
+    const isLocked = tryLockFolder(folder.root);
+    // Earlier releases take no lock, but they listen.
+    const sockets = await Promise.all(
+      ['control.sock', 'wire.sock'].map((name) => probe(folder.path('run', name))),
+    );
+    const isFree = isLocked && sockets.every((state) => state === 'closed');
+    if (isFree && otherRunning(folder, own) === undefined) return undefined;
+    unlockFolder(folder.root);
+    isElsewhere = sockets.includes('answers') || performance.now() > endMs;
+    await sleep(20);
   }
+  return 'here';
+}
+
+/** A process that is paused, or was killed a moment ago, still accepts connections. */
+function probe(path: string): Promise<'answers' | 'silent' | 'closed'> {
+  return new Promise((resolve) => {
+    const socket = connect({ path, timeout: probeMsMax });
+    const end = (state: 'answers' | 'silent' | 'closed') => {
+      socket.destroy();
+      resolve(state);
+    };
+    socket.on('connect', () => {
+      if (path.endsWith('control.sock')) socket.write('POST /info HTTP/1.0\r\n\r\n');
+      else end('silent');
+    });
+    socket.on('data', () => end('answers'));
+    socket.on('timeout', () => end('silent'));
+    socket.on('end', () => end('silent'));
+    socket.on('error', (error) => end(systemCodeOf(error) === 'EAGAIN' ? 'silent' : 'closed'));
+  });
+}
+
+/** Who runs on the folder. It waits for processes that are exiting. */
+export async function findOccupant(folder: DataFolder): Promise<Occupant | undefined> {
+  const occupant = await lockUnlessOccupied(folder);
+  unlockFolder(folder.root);
+  return occupant;
+}
+
+export function occupiedFailure(folder: DataFolder): Failure {
+  const pid = findRunning(folder);
+  const message =
+    pid === undefined
+      ? 'Another process runs on this folder, in another container or PID namespace. Stop it there, or use another --data'
+      : 'Another process runs on this folder. Stop it with `pileus down`, or use another --data';
+  return new Failure('conflict', 'already-running', message, {
+    facts: { ...(pid !== undefined && { pid }), folder: folder.root },
+  });
+}
+
+/** Locks the folder and writes the PID file. `own` is this process, or its supervisor. */
+export function claimRunning(folder: DataFolder, own = process.pid): void {
+  fs.mkdirSync(folder.root, { recursive: true, mode: 0o700 });
+  if (otherRunning(folder, own) !== undefined || !tryLockFolder(folder.root))
+    throw occupiedFailure(folder);
   if (findRunning(folder) === own) return;
   fs.mkdirSync(folder.path('run'), { recursive: true, mode: 0o700 });
   writePrivate(folder.path('run', 'pid'), `${own} ${startTimeOf(own) ?? ''}\n`);
 }
 
+/** `claimRunning` for a process that has not called `lockUnlessOccupied` yet. */
+export async function claimWhenFree(folder: DataFolder): Promise<void> {
+  if ((await lockUnlessOccupied(folder)) !== undefined) throw occupiedFailure(folder);
+  claimRunning(folder);
+}
+
 /** Of this process, or of one that has ended; what another one has stays. */
 export function releaseRunning(folder: DataFolder, own = process.pid): void {
-  if (otherRunning(folder, own) !== undefined) return;
-  for (const name of ['data-plane.pid', 'control-plane.pid', 'control.sock', 'pid'])
-    fs.rmSync(folder.path('run', name), { force: true });
+  if (otherRunning(folder, own) === undefined && tryLockFolder(folder.root))
+    for (const name of ['data-plane.pid', 'control-plane.pid', 'control.sock', 'pid'])
+      fs.rmSync(folder.path('run', name), { force: true });
+  unlockFolder(folder.root);
 }
 
 /** Field 22 of /proc/PID/stat, in clock ticks since boot; undefined when there is no such process. */

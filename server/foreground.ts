@@ -1,6 +1,6 @@
-/** Runs a cloud's data plane in this process, under its supervisor, until a signal ends it. */
+/** Runs a cloud's data plane in this process, under its supervisor, until a signal ends it. The caller has claimed the folder. */
 import { dieWithParent, systemClock, systemRandom } from '#common';
-import { claimRunning, type DataFolder, releaseRunning } from '#membership/data-folder';
+import { type DataFolder, releaseRunning } from '#membership/data-folder';
 import { openCloud } from './cloud.ts';
 import type { CloudInfo, CloudStatus } from './cloud-types.ts';
 import { watchIdleMemory } from './idle-memory.ts';
@@ -24,7 +24,6 @@ export async function runCloud(
   ready: (info: CloudInfo, status: CloudStatus) => Promise<void>,
 ): Promise<void> {
   dieWithParent(supervisor.pid);
-  claimRunning(folder, supervisor.pid);
   writePidFile(folder, 'data-plane', process.pid);
   const isFirst = supervisor.restarts === 0;
   // Otherwise the supervisor starts another, and the folder stays claimed meanwhile.

@@ -5,6 +5,7 @@ import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import {
   type DataFolder,
+  findOccupant,
   findRunning,
   guestsFolders,
   releaseRunning,
@@ -58,8 +59,15 @@ async function countGuests(folder: DataFolder): Promise<number> {
   return folders.reduce((sum, path) => sum + compute.countGuests(path), 0);
 }
 
+/** A signal cannot reach a cloud in another PID namespace. */
+async function findStoppable(folder: DataFolder): Promise<number | undefined> {
+  if ((await findOccupant(folder)) !== 'elsewhere') return findRunning(folder);
+  const message = `The cloud on ${folder.root} runs in another container or PID namespace. Stop that container, or run this command in it`;
+  throw new Failure('conflict', 'running-elsewhere', message);
+}
+
 async function stopCloud(folder: DataFolder): Promise<void> {
-  const pid = findRunning(folder);
+  const pid = await findStoppable(folder);
   if (pid === undefined) return print(`No cloud runs on ${folder.root}.`);
   process.kill(pid, 'SIGTERM');
   const startedMs = performance.now();
@@ -75,7 +83,8 @@ async function stopCloud(folder: DataFolder): Promise<void> {
     }
     await sleep(50);
   }
-  releaseRunning(folder);
+  // A service manager may have started it again already.
+  if ((await findOccupant(folder)) === undefined) releaseRunning(folder);
   print('Stopped.');
 }
 

@@ -1,7 +1,7 @@
 /**
  * `pileus up`: starts the cloud of a data folder, waits until it is healthy, says how to use it.
  *
- *  1. Look at the folder and the ports; anything wrong is one sentence and nothing was started.
+ *  1. Lock the folder, and look at it and the ports; anything wrong is one sentence and nothing was started.
  *  2. Start this program again with `--foreground`, under its supervisor and detached, its output going to the log.
  *  3. Ask its control socket until it is healthy, or it has ended: then its last words are the failure.
  */
@@ -12,7 +12,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { ifThere } from '#common/if-there';
-import { type DataFolder, findRunning, otherRunning } from '#membership/data-folder';
+import {
+  claimRunning,
+  type DataFolder,
+  findRunning,
+  lockUnlessOccupied,
+  occupiedFailure,
+} from '#membership/data-folder';
+import { unlockFolder } from '#membership/folder-lock';
 import { findMemberId } from '#membership/record/member-id';
 import type { CloudInfo, CloudStatus, Only } from '#server/cloud-types';
 import { self } from '#server/command-name';
@@ -104,11 +111,15 @@ export function upCommand(): Command {
         // First of all: a bad variable is refused before anything is created.
         const show = showing(options, { ...readFirstStart(), replicas: options.replicas });
         const supervisor = takeSupervisor();
-        if (otherRunning(folder, supervisor?.pid) === undefined) {
-          const { checkStart } = await import('#server/start-check');
+        // Loaded first, so that the lock is held only briefly before the PID file is written.
+        const { checkStart } = await import('#server/start-check');
+        const occupant = await lockUnlessOccupied(folder, supervisor?.pid);
+        if (occupant === 'elsewhere') throw occupiedFailure(folder);
+        if (occupant === undefined) {
           const only = await checkStart(folder, choice);
           if (options.foreground === true) {
-            if (supervisor === undefined) becomeSupervisor(only);
+            if (supervisor === undefined) becomeSupervisor(folder.root, only);
+            claimRunning(folder, supervisor.pid);
             // Every module is loaded only in the process that runs them.
             const { runCloud } = await import('#server/foreground');
             return runCloud(
@@ -192,7 +203,8 @@ export async function startDetached(
   if (options.replicas !== undefined) args.push('--replicas', String(options.replicas));
   if (options.region !== undefined) args.push('--region', String(options.region));
   for (const path of options.device ?? []) args.push('--device', path);
-  const child = runDetached(supervised(args, only), output);
+  unlockFolder(folder.root);
+  const child = runDetached(supervised(folder.root, args, only), output);
   fs.closeSync(output);
   await waitUntilHealthy(folder, child);
 }

@@ -1,7 +1,7 @@
 /** The problems of a cloud and its machine, ordered so that causes come before their effects. */
 import * as fs from 'node:fs';
 import { isFailure, systemDisk } from '#common';
-import { type DataFolder, findRunning } from '#membership/data-folder';
+import { type DataFolder, findOccupant } from '#membership/data-folder';
 import { findMemberId } from '#membership/record/member-id';
 import { version } from '#membership/version';
 import type { CloudStatus } from '#server/cloud-types';
@@ -33,7 +33,7 @@ type Warn = (text: string, level?: 'warning' | 'note') => void;
 /** `warn` receives what works, but not as well as it could, and notes on how it works. */
 export async function findings(folder: DataFolder, warn?: Warn): Promise<Finding[]> {
   const machine = await machineFindings(folder);
-  const isRunning = findRunning(folder) !== undefined;
+  const isRunning = (await findOccupant(folder)) !== undefined;
   const role = findRoleFolder(folder);
   if (role !== undefined) return [...machine, ...(await roleFindings(folder, role, warn))];
   const own = folderFindings(folder);

@@ -17,6 +17,7 @@ export interface Koffi {
   pointer(type: unknown): unknown;
   view(pointer: unknown, bytes: number): ArrayBuffer;
   address(pointer: unknown): bigint;
+  errno(): number;
 }
 
 /** Throws where koffi has no binary for this system. */

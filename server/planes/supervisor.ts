@@ -35,16 +35,20 @@ const flagsFor = (only: Only): string[] =>
   dataPlaneFlags.filter((flag) => only === 'all' || !flag.startsWith('--min-semi-space-size'));
 
 /** The program and its arguments, for this program with `args`. */
-export function supervised(args: readonly string[], only: Only): [string, ...string[]] {
+export function supervised(
+  root: string,
+  args: readonly string[],
+  only: Only,
+): [string, ...string[]] {
   // Last, the operator's own: of two values of one flag the later counts.
   const node = [process.execPath, ...flagsFor(only), ...process.execArgv];
   const script = join(import.meta.dirname, 'supervisor.sh');
-  return ['/bin/sh', script, ...node, process.argv[1] ?? '', ...args];
+  return ['/bin/sh', script, root, ...node, process.argv[1] ?? '', ...args];
 }
 
 /** Replaces this process, so that whoever started it (systemd, a container, a shell) has the supervisor's process id. */
-export function becomeSupervisor(only: Only): never {
-  const command = supervised(process.argv.slice(2), only);
+export function becomeSupervisor(root: string, only: Only): never {
+  const command = supervised(root, process.argv.slice(2), only);
   process.execve?.(command[0], command);
   throw new Error('this Node.js cannot replace its process');
 }

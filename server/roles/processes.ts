@@ -14,7 +14,7 @@ import {
 } from '#common';
 import { ApiNodeStartup } from '#membership/api-node-startup';
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
-import { claimRunning, dataFolder, releaseRunning } from '#membership/data-folder';
+import { claimWhenFree, dataFolder, releaseRunning } from '#membership/data-folder';
 import { Membership } from '#membership/membership';
 import { openNodeCertificate, readNodeCertificate } from '#membership/node-certificate';
 import { type ClusterPort, stayLinked } from '#membership/node-link';
@@ -89,7 +89,7 @@ async function live(
   open: (opened: Undo) => Promise<void>,
 ): Promise<void> {
   const folder = dataFolder(config.data);
-  claimRunning(folder);
+  await claimWhenFree(folder);
   const stopped = firstSignal();
   const opened = new Undo();
   try {

@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { Failure } from '#common/failure';
-import { type DataFolder, dataFolder, findRunning } from '#membership/data-folder';
+import { type DataFolder, dataFolder, findOccupant } from '#membership/data-folder';
 import { self } from '#server/command-name';
 import { readPassword } from '../../password-input.ts';
 import { type DataOptions, dataOption, folderOf, print } from '../options.ts';
@@ -59,7 +59,7 @@ export function restoreCommand(): Command {
     .addOption(dataOption())
     .action(async (address: string, options: DataOptions) => {
       const folder = folderOf(options);
-      if (findRunning(folder) !== undefined)
+      if ((await findOccupant(folder)) !== undefined)
         throw new Failure(
           'conflict',
           'cloud-runs',

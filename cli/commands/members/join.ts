@@ -2,7 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError } from 'commander';
 import { Failure, isFailure } from '#common/failure';
-import { type DataFolder, findRunning } from '#membership/data-folder';
+import {
+  type DataFolder,
+  findRunning,
+  lockUnlessOccupied,
+  occupiedFailure,
+} from '#membership/data-folder';
 import { self } from '#server/command-name';
 import { call } from '#server/control/client';
 import type { Progress } from '#server/control/protocol';
@@ -122,7 +127,9 @@ async function joinAsMember(token: string, options: JoinOptions): Promise<void> 
       line.end();
     },
   );
-  if (findRunning(folder) !== undefined) await waitUntilHealthy(folder);
+  const occupant = await lockUnlessOccupied(folder);
+  if (occupant === 'elsewhere') throw occupiedFailure(folder);
+  if (occupant === 'here') await waitUntilHealthy(folder);
   else await startDetached(folder, {}, await checkStart(folder, {}));
   if (options.wait) await waitUntilJoined(folder, line).finally(line.end);
   const { name } = await call(folder, 'join-progress');

@@ -22,7 +22,7 @@ import {
   WorkHealth,
 } from '#common';
 import { hypervisorCalls } from '#compute-hooks';
-import { claimRunning, dataFolder, releaseRunning } from '#membership/data-folder';
+import { claimWhenFree, dataFolder, releaseRunning } from '#membership/data-folder';
 import { openNodeCertificate, readNodeCertificate } from '#membership/node-certificate';
 import { tlsTo } from '#membership/node-link';
 import { Outage } from '#membership/outage';
@@ -50,7 +50,7 @@ export async function runComputeHost(
   say: (line: string) => void,
 ): Promise<void> {
   const folder = dataFolder(config.data);
-  claimRunning(folder);
+  await claimWhenFree(folder);
   const stopped = firstSignal();
   const opened = new Undo();
   const host = new ComputeRole(config);
