@@ -22,6 +22,7 @@ import { type OutsideTraffic, outsideTraffic } from './outside-traffic.ts';
 import type { Drift } from './ovn/reconciler.ts';
 import { ensurePublic, hostAddress } from './resources/public-network.ts';
 import { declareQuotas } from './resources/quotas.ts';
+import { findForeignInterfaces } from './resources/routers/foreign-subnets.ts';
 import { wireguardHooks } from './resources/vpn/remote-users.ts';
 import { ipsecHooks } from './resources/vpn/tunnels.ts';
 import { type ServerPorts, serverPorts } from './servers.ts';
@@ -72,6 +73,8 @@ export interface Networks {
   ensurePublic(projectId: string, range: string): Promise<void>;
   /** The machine's own address in `public`, with its prefix length. */
   hostAddress(): Promise<string | undefined>;
+  /** Router interfaces that their project may not have; earlier releases allowed them. */
+  foreignInterfaces(portIds?: readonly string[]): ReturnType<typeof findForeignInterfaces>;
   /** Stands it on OVN: daemons of its own, started when something needs them. */
   connect(options: ConnectOptions): Promise<void>;
   /** What guests have exchanged with the outside, as each host counts it. */
@@ -132,6 +135,7 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
     },
     ensurePublic: (projectId, range) => ensurePublic(core, projectId, range),
     hostAddress: () => hostAddress(core),
+    foreignInterfaces: (portIds) => findForeignInterfaces(core, portIds),
     connect: async (connection) => {
       const { clock, log } = core;
       backend = new Backend({ ...connection, core, clock, log, up });

@@ -1,5 +1,7 @@
 /** Ports of servers, for the compute service: made or taken, bound to a host, watched until they are connected, given back. */
+
 import { Failure } from '#common';
+import { parseIp } from './addresses/ip.ts';
 import type { NetworkCore, Tx } from './core.ts';
 import { fail } from './failures.ts';
 import type { FixedIp, Network, Port } from './model/documents.ts';
@@ -152,6 +154,7 @@ async function createPort(core: NetworkCore, tx: Tx, wanted: NewServerPort): Pro
     throw fail('port-in-use', `Port ${present.id} is in use.`);
   }
   const network = await visible(core, tx, wanted.networkId, wanted.projectId);
+  if (network.project_id !== wanted.projectId) await refuseGatewayIp(core, tx, wanted);
   const groups = network.port_security_enabled ? await groupsOf(core, tx, wanted) : [];
   return await makePort(core, tx, network, {
     ...(wanted.id === undefined ? {} : { id: wanted.id }),
@@ -169,6 +172,23 @@ async function createPort(core: NetworkCore, tx: Tx, wanted: NewServerPort): Pro
       madeForServer: true,
     },
   });
+}
+
+/** A server with the gateway IP of another project's subnet would receive its neighbours' traffic. */
+async function refuseGatewayIp(core: NetworkCore, tx: Tx, wanted: NewServerPort): Promise<void> {
+  const asked = (wanted.fixedIps ?? []).flatMap(({ ipAddress }) => parseIp(ipAddress ?? '') ?? []);
+  if (asked.length === 0) return;
+  for (const subnet of await core.list(tx, 'subnet', { by: { network_id: wanted.networkId } })) {
+    const gateway = parseIp(subnet.gateway_ip ?? '');
+    const isAsked = asked.some(
+      (ip) => ip.version === gateway?.version && ip.value === gateway.value,
+    );
+    if (isAsked && subnet.project_id !== wanted.projectId)
+      throw fail(
+        'policy-not-authorized',
+        `${subnet.gateway_ip} is the gateway IP of subnet ${subnet.id}, which belongs to another project. Choose another address.`,
+      );
+  }
 }
 
 const fixedOf = ({

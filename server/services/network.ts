@@ -27,6 +27,13 @@ export const open: OpenService<'network'> = async (parts) => {
     isMeasured: settings.metering.sweepSeconds > 0,
   });
   outside.follow(opened);
+  // The API refuses new ones, so `status` only has to look at these again.
+  const foreign = await networks.foreignInterfaces();
+  for (const { portId, problem } of foreign) log.warn({ port: portId }, problem);
+  const foreignProblems = async () =>
+    (await networks.foreignInterfaces(foreign.map(({ portId }) => portId))).map(
+      ({ problem }) => problem,
+    );
   return {
     provides: { networks, outside },
     apis: { '/network': networks.service },
@@ -37,7 +44,7 @@ export const open: OpenService<'network'> = async (parts) => {
         networkBar() === undefined && refusedNetworks(networks).length > 0
           ? ['networking is required but not running']
           : [],
-      problems: networkProblems(networks),
+      problems: [...networkProblems(networks), ...(await foreignProblems())],
       datapaths: networkBar() === undefined ? await networks.hosts.datapaths() : {},
       repaired: networkRepairs(networks),
     }),

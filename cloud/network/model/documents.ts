@@ -102,6 +102,8 @@ export interface Port extends Document {
   readonly nextHost?: string | undefined;
   /** Made by the compute service for its server, and deleted with it. */
   readonly madeForServer?: boolean | undefined;
+  /** An administrator made it a router's interface, so it may be on any project's subnet. */
+  readonly approvedByAdmin?: boolean | undefined;
 }
 
 export interface GatewayInfo {

@@ -12,6 +12,7 @@ import { mayUse } from '../../model/sharing.ts';
 import { unclaim } from '../../model/store.ts';
 import { ensureDefaultGroup } from '../default-group.ts';
 import { checkQos, checkQosChange } from '../qos-choice.ts';
+import { approvePort } from '../routers/foreign-subnets.ts';
 import { networkTargets, visibleNetwork } from '../subnets.ts';
 import { refuseUsedByVpn } from '../vpn/gateways.ts';
 import { changeAddresses } from './addressing.ts';
@@ -94,7 +95,7 @@ async function createPort(core: NetworkCore, tx: Tx, values: Input, change: Chan
   await checkDevice(core, tx, given, change);
   const { mac_address, fixed_ips, device_id, device_owner, network_id, ...rest } = given;
   void network_id;
-  return await makePort(core, tx, network, {
+  const made = await makePort(core, tx, network, {
     project_id: projectId,
     mac_address,
     fixed_ips,
@@ -106,9 +107,15 @@ async function createPort(core: NetworkCore, tx: Tx, values: Input, change: Chan
       extra_dhcp_opts: (given.extra_dhcp_opts ?? []).filter((one) => one.opt_value != null),
       port_security_enabled: security,
       security_groups: groups,
+      ...(change.asker.isAdmin && isRouterPort(given) && { approvedByAdmin: true }),
     },
   });
+  if (isRouterPort(made)) await approvePort(core, tx, made, change.asker);
+  return made;
 }
+
+const isRouterPort = ({ device_owner: owner = '' }: Partial<Port>): boolean =>
+  owner.startsWith('network:router');
 
 async function checkGroups(
   core: NetworkCore,
@@ -181,8 +188,17 @@ async function updatePort(
     before,
     fixed.map((one) => one.ip_address),
   );
+  const isMoved =
+    wanted.device_id !== before.device_id ||
+    wanted.device_owner !== before.device_owner ||
+    given.fixed_ips !== undefined;
+  const approval =
+    isMoved && isRouterPort(wanted)
+      ? await approvePort(core, tx, { ...wanted, fixed_ips: fixed }, change.asker)
+      : {};
   return await core.update(tx, 'port', before, {
     ...given,
+    ...approval,
     mac_address: mac,
     fixed_ips: fixed,
     ...(given['binding:host_id'] === undefined

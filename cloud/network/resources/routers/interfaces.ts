@@ -12,6 +12,7 @@ import { makePort } from '../ports/making.ts';
 import { removePort } from '../ports/removing.ts';
 import { visibleNetwork } from '../subnets.ts';
 import { refuseRemoteRange, refuseUsedByVpn } from '../vpn/gateways.ts';
+import { approvePort, approveSubnet } from './foreign-subnets.ts';
 
 export const interfaceOwner = 'network:router_interface';
 
@@ -53,12 +54,14 @@ async function addBySubnet(
     throw notFound('subnet', subnetId);
   });
   if (subnet.gateway_ip === null) throw bad('Subnet for router interface must have a gateway IP');
+  const approval = await approveSubnet(core, tx, { network, subnet }, asker);
   await checkOverlap(core, tx, router, subnet);
   const port = await makePort(core, tx, network, {
     project_id: router.project_id,
     device_id: router.id,
     device_owner: interfaceOwner,
     fixed_ips: [{ subnet_id: subnet.id, ip_address: subnet.gateway_ip }],
+    rest: approval,
   });
   return { port, subnetIds: [subnet.id] };
 }
@@ -86,6 +89,7 @@ async function addByPort(
     throw bad('Cannot have multiple IPv4 subnets on router port');
   for (const subnet of subnets) await checkOverlap(core, tx, router, subnet);
   const taken = await core.update(tx, 'port', port, {
+    ...(await approvePort(core, tx, port, asker)),
     device_id: router.id,
     device_owner: interfaceOwner,
   });
