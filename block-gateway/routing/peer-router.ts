@@ -17,6 +17,9 @@ import { openRelay } from './nbd-relay.ts';
 import { PausingCut } from './pausing-cut.ts';
 import { Takeovers } from './takeovers.ts';
 
+/** Volume listings ask every gateway, and must not wait long for one that is down. */
+const connectedMsMax = 1_000;
+
 export class PeerRouter implements Router {
   readonly writers: MemberWriters;
   private readonly parts: RouterParts;
@@ -106,6 +109,26 @@ export class PeerRouter implements Router {
       }
     };
     await Promise.all(this.peers.others().map(tell));
+  }
+
+  async connected(volumes: readonly string[]): Promise<readonly string[]> {
+    const found = new Set(await this.parts.local.connected(volumes));
+    const ask = async (gateway: string) => {
+      try {
+        for (const id of await this.peers.callsOf(gateway).connected(volumes)) found.add(id);
+      } catch (error) {
+        // It is down, stopping, or of an earlier release. The holder checks again when it deletes.
+        if (!isFailure(error) || error.kind === 'bug') throw error;
+      }
+    };
+    const late = Promise.withResolvers<void>();
+    const timer = this.parts.context.clock.after(connectedMsMax, late.resolve);
+    try {
+      await Promise.race([Promise.all(this.peers.others().map(ask)), late.promise]);
+    } finally {
+      timer.cancel();
+    }
+    return [...found];
   }
 
   groupCut(count: number): GroupCut {

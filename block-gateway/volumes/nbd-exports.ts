@@ -120,12 +120,19 @@ class VolumeExports implements NbdExports {
         ? await this.openPoint(granted)
         : await this.openVolume(granted, options);
     if (options.client.host !== undefined) this.replace(granted);
-    const forget = this.remember(granted, options.cut);
+    let uncount = () => {};
+    // A connection that was cut no longer counts, although its requests may still be ending.
+    const forget = this.remember(granted, () => {
+      uncount();
+      options.cut();
+    });
     const release = () => {
+      uncount();
       forget();
       opened.release();
     };
     try {
+      if (options.client.host === undefined) uncount = this.volumes.connections.add(granted.volume);
       if (opened.writer !== undefined) {
         this.volumes.nbdWriters.add(opened.writer);
         await this.volumes.router.writers.admit(opened.writer);

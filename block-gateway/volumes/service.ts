@@ -185,6 +185,8 @@ export type ChangeVolume = Partial<
 export interface DeleteVolume {
   /** Even if it is in use. */
   readonly force?: boolean;
+  /** With `force`: a client that `connected` reports still prevents the deletion. */
+  readonly unlessConnected?: boolean;
   /** Its snapshots too. */
   readonly cascade?: boolean;
 }
@@ -199,10 +201,12 @@ export interface VolumeService {
     page?: { readonly marker?: string; readonly limit?: number },
   ): Promise<VolumePage>;
   /**
-   * Refused (`conflict` volume-in-use) while a client here uses it, unless forced, and (`snapshot-in-use`) while it has snapshots. Clones don't
+   * Refused (`conflict` volume-in-use) while a client uses it, unless forced, and (`snapshot-in-use`) while it has snapshots. Clones don't
    * stand in the way: what they share stays until the last of them is gone.
    */
   delete(id: string, options?: DeleteVolume): Promise<void>;
+  /** Those of the volumes that have an NBD client other than a guest, or an iSCSI target. */
+  connected(ids: readonly string[]): Promise<readonly string[]>;
   /**
    * Ends a replacement. `new` deletes the old content; `old` makes it current again if it was swapped out, and deletes the new one. A replacement that is
    * settled stays as it is.

@@ -14,6 +14,7 @@ import { ContentHeads } from './contents/content-heads.ts';
 import { currentContent, findCurrentHead, volumeIdOf } from './contents/content-row.ts';
 import { Replacements } from './contents/replacements.ts';
 import { exposeVolumes } from './gauges.ts';
+import { Connections, connectedFailure } from './holder/connections.ts';
 import { DefaultDurability } from './holder/default-durability.ts';
 import { type Ended, holderCalls } from './holder/holder-calls.ts';
 import type { HolderCall, NbdWriter, Router } from './holder/router.ts';
@@ -66,12 +67,15 @@ export async function createVolumes(options: VolumesOptions): Promise<VolumesOfG
   return volumes;
 }
 
+const sparesClients = (how: DeleteVolume) => how.force !== true || how.unlessConnected === true;
+
 type Detached = (volume: string, ended: Ended) => void;
 
 /** Public methods take the id of a volume. Heads, pins and open volumes are known by the id of a content (`contents/content-row.ts`). */
 export class VolumesOfGateway implements Volumes {
   readonly attachments: Attachments;
   readonly defaultDurability: DefaultDurability;
+  readonly connections = new Connections();
   readonly nbdWriters = new Set<NbdWriter>();
   readonly routerParts: RouterParts;
   /** Replaced when this machine becomes a cluster member. */
@@ -112,7 +116,11 @@ export class VolumesOfGateway implements Volumes {
     const parts = { context, held, points, heads: this.heads };
     const local = holderCalls({
       ...parts,
-      delete: (head, how) => this.deleteHere(head, how),
+      delete: (head, how) =>
+        sparesClients(how)
+          ? this.connections.whileUnconnected(volumeIdOf(head), () => this.deleteHere(head, how))
+          : this.deleteHere(head, how),
+      connected: async (ids) => this.connections.among(ids),
       disconnect: async (id, ended) => {
         for (const tell of this.detached) tell(id, ended);
       },
@@ -212,10 +220,17 @@ export class VolumesOfGateway implements Volumes {
       await this.replacements.forget(id);
       throw missingVolume(id);
     }
+    // Writers are at the holder, which checks again. Readers may be at any gateway.
+    if (sparesClients(options) && (await this.connected([id])).length > 0)
+      throw connectedFailure(id);
     // Deleting fences an unreachable holder by itself. A guest there still counts as a user.
     const call: HolderCall<void> = (holder, now) => holder.delete(now, options);
     const mayFence = options.force === true || head.writeBack === undefined;
     await this.router.atHolder(head, call, mayFence ? call : undefined);
+  }
+
+  connected(ids: readonly string[]): Promise<readonly string[]> {
+    return this.router.connected(ids);
   }
 
   private async deleteHere(head: VolumeHead, options: DeleteVolume): Promise<void> {
@@ -230,7 +245,10 @@ export class VolumesOfGateway implements Volumes {
         facts: { volumeId: id, snapshot: snapshot.id },
       });
     }
-    await this.heads.markDeleting(head);
+    await this.heads.markDeleting(head, (present) => {
+      // Another gateway may have opened it for a client meanwhile, and must decide then.
+      if (sparesClients(options) && present.epoch !== head.epoch) this.router.checkRouted(present);
+    });
     await this.cut(id);
     await this.replacements.deleteSpares(id);
     await this.held.end(head.id, 'unwanted');

@@ -57,8 +57,12 @@ export interface Quotas {
    * have `multiple` times its limits set aside; a holder that does not fit into that stays counted.
    */
   setAside(transaction: AnyTransaction, holder: string, multiple: number): Promise<void>;
-  /** Counts again what was set aside; fails like `reserve`, which also does this first. */
-  reinstate(transaction: AnyTransaction, holder: string): Promise<void>;
+  /** Counts again what was set aside; fails like `reserve`, which also does this first, unless `mayExceed` is set. */
+  reinstate(
+    transaction: AnyTransaction,
+    holder: string,
+    options?: { readonly mayExceed?: boolean },
+  ): Promise<void>;
   /** Name of the lock under which changes of a scope wait for one another instead of being tried again. */
   lockOf(scope: string): string;
   usage(scope: string, service?: string): Promise<Readonly<Record<string, QuotaUsage>>>;
@@ -177,17 +181,20 @@ class StoredQuotas implements Quotas {
     for (const row of rows) await count(tx, { ...row, scope: asidePrefix + row.scope }, row.amount);
   }
 
-  async reinstate(transaction: AnyTransaction, holder: string): Promise<void> {
+  async reinstate(
+    transaction: AnyTransaction,
+    holder: string,
+    { mayExceed = false } = {},
+  ): Promise<void> {
     const tx = tablesOf<QuotaTables>(transaction);
     const rows = await reservationsOf(tx, holder);
     if (!rows.some(({ scope }) => scope.startsWith(asidePrefix))) return;
     await this.release(tx, holder);
-    for (const { scope, resource, amount } of rows)
-      await this.grow(
-        tx,
-        { holder, resource, amount, scope: scope.replace(asidePrefix, '') },
-        amount,
-      );
+    for (const { scope, resource, amount } of rows) {
+      const reservation = { holder, resource, amount, scope: scope.replace(asidePrefix, '') };
+      if (mayExceed) await count(tx, reservation, amount);
+      else await this.grow(tx, reservation, amount);
+    }
   }
 
   private check(resource: string, amount: number): void {

@@ -140,8 +140,15 @@ export interface VolumeEngine {
   settleReplacement(volume: string, replacement: string, keep: 'new' | 'old'): Promise<void>;
   delete(
     id: string,
-    options?: { readonly force?: boolean; readonly cascade?: boolean },
+    options?: {
+      readonly force?: boolean;
+      /** With `force`: fails `volume-in-use` for a volume that `connected` reports. */
+      readonly unlessConnected?: boolean;
+      readonly cascade?: boolean;
+    },
   ): Promise<void>;
+  /** Those of the volumes that have an NBD client other than a guest, or an iSCSI target. */
+  connected(ids: readonly string[]): Promise<readonly string[]>;
   extend(id: string, sizeBytes: number): Promise<EngineVolume>;
   change(
     id: string,

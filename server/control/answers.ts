@@ -23,6 +23,8 @@ export interface VolumeLine {
   readonly durability?: 'local' | 'replicated';
   /** The cluster member that has it open. */
   readonly holder?: string;
+  /** It has an NBD client other than a guest, or an iSCSI target. */
+  readonly in_use?: true;
   readonly nbd?: string;
   readonly nbd_unix?: string;
 }

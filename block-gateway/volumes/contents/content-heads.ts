@@ -74,10 +74,14 @@ export class ContentHeads {
   }
 
   /** From here on nothing more can be pinned. Another attempt may do the same meanwhile: then both go on. */
-  async markDeleting({ id, state, createdUs }: VolumeHead): Promise<void> {
+  async markDeleting(
+    { id, state, createdUs }: VolumeHead,
+    check: (present: VolumeHead) => void = () => {},
+  ): Promise<void> {
     const deleting = (present: VolumeHead): VolumeHead => {
       // Who stood still since it read the head may find another volume under the id.
       if (present.createdUs !== createdUs) throw missingVolume(id);
+      check(present);
       return { ...present, state: 'deleting' };
     };
     if (!this.held.has(id) || state !== 'ready') {

@@ -33,9 +33,10 @@ export interface HolderCalls {
   /** Closes the volume for another gateway. False if it is in use, or has writes that cannot be stored now. */
   handOver(head: VolumeHead): Promise<boolean>;
   disconnect(volume: string, ended: Ended): Promise<void>;
+  connected(volumes: readonly string[]): Promise<readonly string[]>;
 }
 
-interface HolderParts extends Pick<HolderCalls, 'delete' | 'disconnect'> {
+interface HolderParts extends Pick<HolderCalls, 'delete' | 'disconnect' | 'connected'> {
   readonly context: EngineContext;
   readonly held: OpenVolumes;
   readonly heads: ContentHeads;
@@ -77,6 +78,7 @@ export function holderCalls(parts: HolderParts): HolderCalls {
       }
     },
     disconnect: parts.disconnect,
+    connected: parts.connected,
   };
 }
 

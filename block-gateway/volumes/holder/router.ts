@@ -43,6 +43,8 @@ export interface Router {
   fence(volume: string, attachment: string): Promise<void>;
   /** On every gateway that responds. */
   disconnect(volume: string, ended: Ended): Promise<void>;
+  /** Those that have a connection (`connections.ts`) at any gateway that responds. */
+  connected(volumes: readonly string[]): Promise<readonly string[]>;
   groupCut(count: number): GroupCut;
   /** Serves a writable export here, or relays it to the holder. */
   routeNbd(

@@ -36,6 +36,7 @@ export function soleRouter({ context, held, heads, local }: RouterParts): Router
     opened: async () => {},
     fence: async (volume) => await heads.fence(await currentContent(tables, volume)),
     disconnect: local.disconnect,
+    connected: local.connected,
     groupCut: (count) => new Meeting(count),
     routeNbd: (_volume, _request, attachHere) => attachHere(),
   };

@@ -11,6 +11,7 @@ export function printVolume(volume: VolumeLine, json: boolean | undefined): void
   const lines = [`id    ${volume.id}`, `name  ${volume.name}`, `size  ${renderBytes(volume.size)}`];
   if (volume.shares === true) lines.push('data  shared with the source object');
   if (volume.durability !== undefined) lines.push(`flush ${volume.durability}`);
+  if (volume.in_use === true) lines.push('state in use');
   if (volume.holder !== undefined) lines.push(`open  on ${volume.holder}`);
   if (volume.nbd !== undefined) lines.push(`nbd   ${volume.nbd}`);
   if (volume.nbd_unix !== undefined) lines.push(`      ${volume.nbd_unix}`);

@@ -117,8 +117,8 @@ function listCommand(): Command {
       const volumes = await call(folderOf(options), 'volume-list');
       if (options.json === true) print(volumes);
       else
-        for (const volume of volumes)
-          print(`${volume.id}  ${renderBytes(volume.size).padEnd(9)} ${volume.name}`);
+        for (const { id, size, name, in_use: isInUse } of volumes)
+          print(`${id}  ${renderBytes(size).padEnd(9)} ${name}${isInUse ? '  (in use)' : ''}`);
     });
 }
 

@@ -233,7 +233,7 @@ export class Receiver {
     const { id } = mirror;
     const group_id = (await findRow(core.db, 'volume', { id }))?.group_id ?? '';
     await this.store.update([mirror], { role: 'secondary', pin: null, next_pin: resetting });
-    await removeData(core, { volumeId: id, cascade: true });
+    await removeData(core, { volumeId: id, cascade: true, force: true });
     await core.change(async (transaction) => {
       await removeRows(core, transaction, id);
       await deleteRows(transaction, 'volume_mirror', { id });

@@ -6,6 +6,7 @@ import type { VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { listRows, type Page } from '../listing.ts';
+import { withConnections } from '../status/connected.ts';
 import { atLeast } from '../versions.ts';
 import { type VolumeFacts, volumeFacts } from '../volume-facts.ts';
 
@@ -19,7 +20,7 @@ export function listVolumes(core: VolumeCore, request: Request): Promise<Page<Vo
     sortKeys: [...attributes, 'updated_at', 'bootable'],
     where: columnFilters(request),
     keep: async (batch) =>
-      (await volumeFacts(core.db, batch))
+      (await withConnections(core, await volumeFacts(core.db, batch)))
         .filter(matches)
         .map((one) => ({ ...one, id: one.row.id })),
   });

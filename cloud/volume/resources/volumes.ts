@@ -6,6 +6,7 @@ import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { targetOf, visibleRow } from '../rows.ts';
+import { refuseConnected, withConnections } from '../status/connected.ts';
 import { begin } from '../status/operations.ts';
 import { relabel } from '../status/usage.ts';
 import type { VolumeRow } from '../tables.ts';
@@ -29,8 +30,12 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const target = targetOf(db, 'volume', 'volume_id');
   const theVolume = (request: Request, from: typeof db | Tx = db) =>
     visibleRow(from, request, 'volume', parameter(request, 'volume_id'));
+  const shown = async (row: VolumeRow): Promise<VolumeFacts> => {
+    const facts = await factsOf(db, row);
+    return (await withConnections(core, [facts]))[0] ?? facts;
+  };
   const detail = async (request: Request, row: VolumeRow): Promise<ApiReply> => ({
-    body: { volume: volumeDetail(core, request, await factsOf(db, row)) },
+    body: { volume: volumeDetail(core, request, await shown(row)) },
   });
   return [
     ...scoped.get('/volumes', {
@@ -80,7 +85,7 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           await updateRows(tx, 'volume', { id: row.id }, after);
           if (volume.metadata) await relabel(tx, 'volume', row.id);
         });
-        const facts = await factsOf(db, { ...row, ...after });
+        const facts = await shown({ ...row, ...after });
         return { body: { volume: volumeView(request, facts) } };
       },
     }),
@@ -95,6 +100,7 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         const asked = flagOf(request.query.get('restorable'), 'restorable');
         const retiredMs = retirementMs(request.query, (why) => volumeFailure('refused', { why }));
         const isRestorable = retiredMs !== undefined || (asked && core.settings.restorableMs > 0);
+        if (!force) await refuseConnected(core, [(await theVolume(request)).id]);
         const kept = await core.change(async (transaction) => {
           const row = await theVolume(request, transaction);
           const found = await releaseKept(transaction, row);
@@ -168,6 +174,7 @@ export async function beginDelete(
     input: {
       volumeId: row.id,
       cascade: how.cascade,
+      ...(how.force && { force: true }),
       ...(retiredMs === undefined ? {} : { retiredMs }),
     },
     projectId: row.project_id,

@@ -84,6 +84,7 @@ export function memoryEngine(): MemoryEngine {
         throw new Failure('conflict', 'snapshot-in-use', 'The volume has snapshots');
       kept.delete(id);
     },
+    connected: async () => [],
     extend: async (id, sizeBytes) => {
       check('extend');
       the(id).sizeBytes = sizeBytes;

@@ -1,19 +1,32 @@
 /** Deleting a volume: at once, or after a time in which it can be restored. */
 import Type, { type Static } from 'typebox';
-import { askAgain, declareWorkflow, type Step, type Workflow } from '#cloud/operations';
+import {
+  askAgain,
+  declareWorkflow,
+  type Operation,
+  type Step,
+  type Workflow,
+} from '#cloud/operations';
 import { deleteRows, findRows, tablesOf, updateRows } from '#cloud/state';
-import { Failure } from '#common';
+import { Failure, isFailure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
 import { releaseKey } from '../key-holders.ts';
 import { mirrorPinsOf } from '../mirrors/mirror-rules.ts';
 import { holdAgain } from '../quotas.ts';
 import { findRow, setWorked } from '../rows.ts';
+import { refuseConnected, whyConnected } from '../status/connected.ts';
+import { tell } from '../status/messages.ts';
 import { finish } from '../status/operations.ts';
 import { follow } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
 import { missingIsDone } from './missing.ts';
 
-const deletion = Type.Object({ volumeId: Type.String(), cascade: Type.Optional(Type.Boolean()) });
+const deletion = Type.Object({
+  volumeId: Type.String(),
+  cascade: Type.Optional(Type.Boolean()),
+  /** Even if a client is connected. */
+  force: Type.Optional(Type.Boolean()),
+});
 type Deletion = Static<typeof deletion>;
 const minuteMs = 60_000;
 
@@ -27,10 +40,39 @@ const removeStep = (core: VolumeCore): Step<Deletion> => ({
   retriesMax: 10,
   run: async ({ input, operation }) => {
     if (!(await claim(core, input.volumeId, operation.id))) return undefined;
-    await removeData(core, input);
+    try {
+      await removeData(core, input);
+    } catch (error) {
+      if (!isFailure(error) || error.code !== 'volume-in-use') throw error;
+      // A failure would be retried, and delete the volume as soon as its client paused.
+      return {
+        commit: (transaction) => keep(core, tablesOf(transaction), input.volumeId, operation),
+      };
+    }
     return { commit: (transaction) => removeRows(core, tablesOf(transaction), input.volumeId) };
   },
 });
+
+/** Gives up the deletion of a volume that has a client, and tells its project. */
+async function keep(
+  core: VolumeCore,
+  transaction: Tx,
+  volumeId: string,
+  operation: Operation,
+): Promise<void> {
+  const row = await findRow(transaction, 'volume', volumeId);
+  if (row === undefined) return;
+  await core.quotas.reinstate(transaction, volumeId, { mayExceed: true });
+  const free = { operation_id: null, operation_kind: null };
+  await setWorked(transaction, 'volume', volumeId, free, operation.id);
+  await tell(core, transaction, {
+    projectId: row.project_id,
+    resource: { type: 'VOLUME', id: volumeId },
+    event: 'VOLUME_VOLUME_VOLUME_DELETE',
+    text: whyConnected(volumeId),
+    requestId: operation.requestId ?? '',
+  });
+}
 
 /** From here on the volume cannot be restored. False when it was restored first, and is no longer this operation's. */
 async function claim({ db }: VolumeCore, volumeId: string, operationId: string): Promise<boolean> {
@@ -83,6 +125,7 @@ function discardWorkflow(core: VolumeCore): Workflow {
           const leftMs = Math.ceil((retiredMs ?? core.settings.restorableMs) - keptMs);
           if (leftMs > 0) return { againAfterMs: leftMs };
           if (await isBeingCopied(core, volumeId)) return askAgain(operation, core.clock);
+          if (input.force !== true) await refuseConnected(core, [volumeId]);
           await refuseOtherSnapshots(core, input);
           return undefined;
         },
@@ -91,11 +134,14 @@ function discardWorkflow(core: VolumeCore): Workflow {
     ],
     ended: async (untyped, operation, { volumeId }) => {
       const transaction = tablesOf<VolumeTables>(untyped);
-      if (operation.state !== 'cancelled')
+      const isOwn = (await findRow(transaction, 'volume', volumeId))?.operation_id === operation.id;
+      if (operation.state !== 'cancelled') {
+        // A retired volume that could not be deleted counts again, even beyond the quota.
+        if (isOwn) await core.quotas.reinstate(transaction, volumeId, { mayExceed: true });
         return finish(core, transaction, 'volume', volumeId, operation);
+      }
       // Restored: nothing has failed. A retired volume counts against its quota again, whoever cancelled.
-      if ((await findRow(transaction, 'volume', volumeId))?.operation_id === operation.id)
-        await holdAgain(core, transaction, volumeId);
+      if (isOwn) await holdAgain(core, transaction, volumeId);
       await setWorked(transaction, 'volume', volumeId, { operation_id: null }, operation.id);
     },
   });
@@ -132,14 +178,18 @@ export async function refuseOtherSnapshots(core: VolumeCore, wanted: Deletion): 
   });
 }
 
-/** Snapshots and the pins of backups go first, then the volume, then its key. Backups themselves stay where they were shipped to. */
+/** Deletes the volume with its snapshots, then its key. Unless forced, a connected client makes it fail `volume-in-use`. Backups themselves stay where they were shipped to. */
 export async function removeData(core: VolumeCore, wanted: Deletion): Promise<void> {
   const { volumeId } = wanted;
   // A mirror may be taking a pin just now.
   const cascade = wanted.cascade === true || (await mirrorPinsOf(core, volumeId)).length > 0;
-  for (const id of await snapshotsOf(core, volumeId))
-    await missingIsDone(() => core.engine.deleteSnapshot(volumeId, id));
-  await missingIsDone(() => core.engine.delete(volumeId, { force: true, cascade }));
+  // With `cascade` the gateway deletes the snapshots itself, after it has checked for clients.
+  const pins = cascade ? [] : await snapshotsOf(core, volumeId);
+  for (const id of pins) await missingIsDone(() => core.engine.deleteSnapshot(volumeId, id));
+  if (pins.length > 0) await core.change((transaction) => forgetPins(transaction, volumeId));
+  // `force` passes over what is left of guests, whose attachments are gone by now.
+  const how = { force: true, unlessConnected: wanted.force !== true, cascade };
+  await missingIsDone(() => core.engine.delete(volumeId, how));
   const row = await findRow(core.db, 'volume', volumeId);
   await releaseKey(core, row?.encryption_key_id, { kind: 'volumes', id: volumeId });
 }

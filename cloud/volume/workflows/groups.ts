@@ -4,6 +4,7 @@ import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { deleteRows, findRows, tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { setWorked } from '../rows.ts';
+import { refuseConnected } from '../status/connected.ts';
 import { failureMessage } from '../status/operation-failure.ts';
 import { finish } from '../status/operations.ts';
 import { follow } from '../status/usage.ts';
@@ -28,6 +29,7 @@ function deleteGroup(core: VolumeCore): Workflow {
         timeoutMs: 60 * minuteMs,
         retriesMax: 10,
         run: async ({ input: { volumeIds } }) => {
+          await refuseConnected(core, volumeIds);
           for (const volumeId of volumeIds) await refuseOtherSnapshots(core, { volumeId });
           return undefined;
         },

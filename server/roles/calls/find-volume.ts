@@ -41,6 +41,7 @@ export async function lineOf(parts: VolumeCallParts, info: VolumeInfo): Promise<
     created: new Date(Math.floor(info.createdUs / 1000)).toISOString(),
     durability: info.durability,
     ...(info.holder === undefined ? {} : { holder: info.holder }),
+    ...((await volumes.connected([volume])).length > 0 && { in_use: true }),
     nbd: `${parts.endpoints.nbd}/${exportName}`,
     nbd_unix: `nbd+unix:///${volume}?socket=${socketPath}`,
   };

@@ -53,8 +53,9 @@ export function volumeCalls(parts: VolumeCallParts): Handlers<'volume-'> {
           limit: listPage,
           ...(marker === undefined ? {} : { marker }),
         });
-        for (const entry of page.entries)
-          lines.push({ id: entry.id, name: entry.name, size: entry.sizeBytes });
+        const connected = new Set(await volumes.connected(page.entries.map(({ id }) => id)));
+        for (const { id, name, sizeBytes: size } of page.entries)
+          lines.push({ id, name, size, ...(connected.has(id) && { in_use: true }) });
         marker = page.entries.at(-1)?.id;
         if (page.entries.length < listPage || marker === undefined) return lines;
       }

@@ -16,7 +16,12 @@ import type { GroupRow } from '../../tables.ts';
 import { pageReply, type View } from '../../views.ts';
 import { consistentType } from '../../volume-facts.ts';
 import { copyVolumes } from './copy-group.ts';
-import { beginGroupDelete, changeGroup, createGroup } from './group-changes.ts';
+import {
+  beginGroupDelete,
+  changeGroup,
+  createGroup,
+  refuseConnectedMembers,
+} from './group-changes.ts';
 import { findGroupType } from './group-types.ts';
 
 const path = '/consistencygroups';
@@ -145,6 +150,7 @@ export function consistencyGroupRoutes(core: VolumeCore): Route<VolumeCaller>[] 
       body: deleteBody,
       handle: async (request) => {
         const withVolumes = flagOf(request.body?.consistencygroup?.force, 'force');
+        if (withVolumes) await refuseConnectedMembers(core, await theGroup(request));
         await core.change(async (transaction) => {
           const group = await theGroup(request, transaction);
           await beginGroupDelete(core, transaction, request, group, withVolumes);

@@ -1,6 +1,6 @@
 /** What is done to groups, whichever of their two APIs asks for it. */
 
-import { insertRows, sortedRows, updateRows } from '#cloud/state';
+import { findRows, insertRows, sortedRows, updateRows } from '#cloud/state';
 import { callerOf, projectOf, type Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
@@ -9,6 +9,7 @@ import { refuseMirror } from '../../mirrors/mirror-rules.ts';
 import { hold } from '../../quotas.ts';
 import { findRow, visibleRow } from '../../rows.ts';
 import { unfitSpec } from '../../specs.ts';
+import { refuseConnected } from '../../status/connected.ts';
 import { begin, take } from '../../status/operations.ts';
 import type { GroupRow, VolumeRow } from '../../tables.ts';
 import { factsOf } from '../../volume-facts.ts';
@@ -127,6 +128,14 @@ async function leave(transaction: Tx, group: GroupRow, id: string): Promise<void
     });
   refuseMirror(volume);
   await updateRows(transaction, 'volume', { id }, { group_id: null });
+}
+
+export async function refuseConnectedMembers(core: VolumeCore, group: GroupRow): Promise<void> {
+  const volumes = await findRows(core.db, 'volume', { group_id: group.id }, ['id']);
+  await refuseConnected(
+    core,
+    volumes.map(({ id }) => id),
+  );
 }
 
 export async function beginGroupDelete(

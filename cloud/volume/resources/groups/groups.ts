@@ -13,7 +13,13 @@ import type { GroupRow } from '../../tables.ts';
 import { atLeast } from '../../versions.ts';
 import { pageReply, type View } from '../../views.ts';
 import { copyVolumes } from './copy-group.ts';
-import { beginGroupDelete, changeGroup, createGroup, volumesOf } from './group-changes.ts';
+import {
+  beginGroupDelete,
+  changeGroup,
+  createGroup,
+  refuseConnectedMembers,
+  volumesOf,
+} from './group-changes.ts';
 import { groupReplicationStatus, replicationAction } from './group-replication.ts';
 
 const versions = { from: '3.13' };
@@ -155,6 +161,7 @@ async function groupAction(
   if (name === 'delete') {
     const given = Reflect.get(request.body, name) as Static<typeof actionBody> | null;
     const withVolumes = flagOf(given?.['delete-volumes'], 'delete-volumes');
+    if (withVolumes) await refuseConnectedMembers(core, group);
     await core.change((transaction) =>
       beginGroupDelete(core, transaction, request, group, withVolumes),
     );
