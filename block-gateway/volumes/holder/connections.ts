@@ -12,7 +12,7 @@ export class Connections {
 
   /** Returns the function that removes it, which may be called repeatedly. */
   add(volume: string): () => void {
-    if (this.deletions.values().some((one) => one.volume === volume)) throw missingVolume(volume);
+    if ([...this.deletions].some((one) => one.volume === volume)) throw missingVolume(volume);
     const connection = {};
     const known = this.open.get(volume) ?? new Set();
     this.open.set(volume, known.add(connection));
