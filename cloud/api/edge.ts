@@ -28,7 +28,14 @@ import { type AskNeighbour, isFromNeighbour } from './neighbour-calls.ts';
 import { OtherMethods } from './other-methods.ts';
 import type { Policy, PolicyRules, PolicyTarget } from './policy.ts';
 import type { RateLimiter } from './rate-limit.ts';
-import { addressOf, globalIdOf, headersToAskWith, letIdle, pathOf } from './request-parts.ts';
+import {
+  addressOf,
+  globalIdOf,
+  headersToAskWith,
+  letIdle,
+  pathOf,
+  untimedOnceRead,
+} from './request-parts.ts';
 import type { ApiReply, ApiRequest, Caller, Method, Route } from './routes.ts';
 import { type BodyCheck, nestsDeeper } from './schema.ts';
 import { acceptStreams, bytesOf, drain, sendStream } from './streams.ts';
@@ -211,10 +218,12 @@ export class Edge<C extends Caller> {
       const tenant = caller === undefined ? `address ${addressOf(request)}` : tenantOf(caller);
       leave = await this.admit(route, tenant);
       const api = this.requestOf(request, caller, version, this.bodyOf(route, request));
-      const answer = await asTenant(tenant, async () => {
-        await this.enforce(route, api);
-        return await this.answerOf(route, api, request);
-      });
+      const handle = () =>
+        asTenant(tenant, async () => {
+          await this.enforce(route, api);
+          return await this.answerOf(route, api, request);
+        });
+      const answer = await (route.streams ? untimedOnceRead(request, handle) : handle());
       actor = answer.actor ?? actor;
       if (answer.done !== undefined) finished(reply.raw, answer.done);
       this.head(reply, request, version);

@@ -38,3 +38,18 @@ export function globalIdOf(request: FastifyRequest): string | undefined {
 export function letIdle({ raw: { socket } }: FastifyRequest, ms: number): void {
   if (typeof socket.setTimeout === 'function') socket.setTimeout(ms);
 }
+
+/** Once `work` has read the whole body, it is the client that waits: the connection is not idle. */
+export async function untimedOnceRead<T>(
+  request: FastifyRequest,
+  work: () => Promise<T>,
+): Promise<T> {
+  const lift = () => letIdle(request, 0);
+  request.raw.once('end', lift);
+  try {
+    return await work();
+  } finally {
+    // A body that is drained later must not lift the keep-alive timeout.
+    request.raw.off('end', lift);
+  }
+}

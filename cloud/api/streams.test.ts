@@ -1,9 +1,11 @@
 import { createHash } from 'node:crypto';
-import { connect } from 'node:net';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { connect, type Socket } from 'node:net';
 import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Type from 'typebox';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { request } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import type { ApiBounds } from './bounds.ts';
@@ -158,10 +160,10 @@ describe('bodies that stream', () => {
         })(),
       ),
     );
-    while (release === undefined) await sleep(5);
+    await until(() => release !== undefined);
     await until(async () => expect((await put(url, Buffer.alloc(1))).status).toBe(503));
     expect((await send(`${url}/file`)).status).toBe(200);
-    release();
+    release?.();
     expect((await slow).status).toBe(201);
   });
 
@@ -178,6 +180,30 @@ describe('bodies that stream', () => {
     const stream = `PUT /file HTTP/1.1\r\nX-Auth-Token: good\r\nContent-Type: application/octet-stream\r\n${common}\r\n12`;
     const json = `POST /json HTTP/1.1\r\nContent-Type: application/json\r\n${common}\r\n{`;
     expect(await Promise.all([closed(stream), closed(json)])).toEqual(['closed', 'closed']);
+  });
+
+  it('limits idle time while a body arrives, and not while the handler works on it', async () => {
+    let socket: Socket | undefined;
+    const started = (message: unknown) => {
+      ({ socket } = message as { socket: Socket });
+    };
+    subscribe('http.server.request.start', started);
+    onTestFinished(() => void unsubscribe('http.server.request.start', started));
+    const reports = route({
+      method: 'PUT',
+      path: '/file',
+      policy: 'any-token',
+      body: 'stream',
+      bodyBytesMax: 100,
+      handle: async ({ body }) => {
+        const before = socket?.timeout;
+        await buffer(body);
+        return { body: { before, after: socket?.timeout } };
+      },
+    });
+    server = await startTestServer({ routes: [reports] }, { bounds: { streamIdleMs: 500_000 } });
+    const { text } = await put(server.url, Buffer.alloc(10));
+    expect(JSON.parse(text)).toEqual({ before: 500_000, after: 0 });
   });
 
   it('sends no faster than the client reads, and stops when it has gone', async () => {
