@@ -50,7 +50,7 @@ export * from './time/iso-time.ts';
 export * from './time/steady-time.ts';
 export * from './undo.ts';
 export * from './utf8.ts';
-export { Budget, type BudgetLimits, type Usage } from './work/budget.ts';
+export { Budget, type BudgetLimits, threadProcessorMs, type Usage } from './work/budget.ts';
 export { shrinkCaches, shrinkWhenIdle } from './work/idle-caches.ts';
 export { type RepeatableTask, runInlineFirst } from './work/inline-first.ts';
 export {

@@ -4,10 +4,15 @@
  */
 import { type Context, createContext, Script } from 'node:vm';
 import { RE2JS, RE2JSSyntaxException } from 're2js';
+import { threadProcessorMs } from '#common';
 import { limitExceeded, perJob, requireThread, spend } from './meter.ts';
 import { problem } from './problem.ts';
 
 const timeoutMs = 200;
+
+/** The timeout is wall time. A match that got less processor time than this was only kept waiting. */
+const starvedMs = 20;
+const attemptsMax = 5;
 
 /** What one run of JavaScript's engine costs at least: it starts a watchdog thread. */
 const slowMatchValues = 500;
@@ -69,9 +74,9 @@ function matchesSlowly(pattern: string, text: string): boolean {
   context ??= createContext();
   try {
     Object.assign(context, { pattern: translated, text });
-    return test.runInContext(context, { timeout: timeoutMs }) === true;
+    return runTest(context);
   } catch (error) {
-    if ((error as { code?: string }).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT')
+    if (isTimeout(error))
       throw limitExceeded(
         `The pattern "${pattern}" takes more than ${timeoutMs} ms to match. Simplify it.`,
       );
@@ -82,3 +87,18 @@ function matchesSlowly(pattern: string, text: string): boolean {
     context.text = '';
   }
 }
+
+function runTest(context: Context): boolean {
+  for (let attempt = 1; ; attempt++) {
+    const startedMs = threadProcessorMs();
+    try {
+      return test.runInContext(context, { timeout: timeoutMs }) === true;
+    } catch (error) {
+      const wasStarved = isTimeout(error) && threadProcessorMs() - startedMs < starvedMs;
+      if (!wasStarved || attempt === attemptsMax) throw error;
+    }
+  }
+}
+
+const isTimeout = (error: unknown): boolean =>
+  (error as { code?: string }).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT';

@@ -1,7 +1,8 @@
 /** Templates as people write them: their YAML, what is wrong with them and where, parameters, conditions, environments. */
 
+import { Script } from 'node:vm';
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { messageOf } from '#common';
 import { foresee } from '../stack-resources/properties.ts';
 import { value as valueType } from '../types/heat/values.ts';
@@ -240,6 +241,16 @@ parameters: {a: {type: string, default: "${'a'.repeat(40)}!", constraints: [{all
     expect(why(() => define(text('(a+)+')))).toContain('does not match pattern');
     // One that looks ahead is read by another engine, which has to be stopped.
     expect(why(() => define(text('(?=a)(a+)+')))).toContain('takes more than 200 ms');
+  });
+
+  test('does not refuse a pattern because the machine was busy', ({ onTestFinished }) => {
+    const run = vi.spyOn(Script.prototype, 'runInContext').mockImplementationOnce(() => {
+      throw Object.assign(new Error('timed out'), { code: 'ERR_SCRIPT_EXECUTION_TIMEOUT' });
+    });
+    onTestFinished(() => run.mockRestore());
+    define(`${head}
+parameters: {a: {type: string, default: ab, constraints: [{allowed_pattern: "(?=a)ab"}]}}`);
+    expect(run.mock.results.at(-1)).toEqual({ type: 'return', value: true });
   });
 });
 
