@@ -1,3 +1,5 @@
+/** The life cycle of servers through the compute API. */
+// @also postgresql
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Failure } from '#common';
 import { until } from '#common/testing/until';
@@ -291,35 +293,16 @@ describe('several hosts', () => {
   });
 });
 
-describe('many servers', () => {
-  // A thousand of them (PILEUS_SERVERS=1000) are what the figures in DESIGN.md are of.
-  const count = Number(process.env.PILEUS_SERVERS ?? 100);
-
-  test('are made by one request and listed whole', async () => {
-    const cloud = await startComputeCloud({
-      settings: { instancesPerProject: -1, coresPerProject: -1, ramMibPerProject: -1 },
-    });
-    const started = performance.now();
-    await cloud.call('member', 'POST', '/servers', server('many', { min_count: count }), '2.93');
-    await cloud.settled();
-    const seconds = (performance.now() - started) / 1000;
-    // The first lists of a process cost its compilation as well.
-    for (let round = 0; round < 5; round++) await cloud.call('member', 'GET', '/servers/detail');
-    const list = async (path: string) => {
-      const before = process.cpuUsage();
-      const { body } = await cloud.call('member', 'GET', path);
-      const { user, system } = process.cpuUsage(before);
-      expect(body.servers).toHaveLength(count);
-      return { servers: body.servers, cpuMs: (user + system) / 1000 };
-    };
-    const [short, detailed] = [await list('/servers'), await list('/servers/detail')];
-    expect(new Set(detailed.servers.map((one: { status: string }) => one.status))).toEqual(
-      new Set(['ACTIVE']),
-    );
-    const costs = [short, detailed].map(({ cpuMs }) => cpuMs.toFixed(0)).join(', with details ');
-    console.log(
-      `${count} servers: ${(count / seconds).toFixed(0)} made a second (bound: at least 50), listed in ${costs} ms of CPU (bound for 1,000: 100 ms)`,
-    );
-    await cloud.close();
+test('many servers are made by one request and listed whole', async () => {
+  // More than the executor runs at once.
+  const count = 30;
+  const cloud = await startComputeCloud({
+    settings: { instancesPerProject: -1, coresPerProject: -1, ramMibPerProject: -1 },
   });
+  await cloud.call('member', 'POST', '/servers', server('many', { min_count: count }), '2.93');
+  await cloud.settled();
+  const list = async (path: string) => (await cloud.call('member', 'GET', path)).body.servers;
+  expect(await list('/servers')).toHaveLength(count);
+  expect(await list('/servers/detail')).toMatchObject(Array(count).fill({ status: 'ACTIVE' }));
+  await cloud.close();
 });
