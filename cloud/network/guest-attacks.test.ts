@@ -3,11 +3,12 @@
  * by a guest with port security, from which nobody hears it, and by one without, from which its neighbour does: so it is the guard that
  * stops it. Each carries a number of its own, by which it is found in what the others heard.
  */
+// @needs root networks busybox python3 tcpdump iputils-ping
 
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import {
   arp,
   echo,
@@ -20,7 +21,7 @@ import {
   udp,
 } from './testing/frames.ts';
 import { ask, Guest } from './testing/lab.ts';
-import { addressOf, eventually, type Plugged, TwoHosts } from './testing/two-hosts.ts';
+import { addressOf, type Plugged, TwoHosts } from './testing/two-hosts.ts';
 import { admin, alice, bob, type Json } from './testing/world.ts';
 
 let cloud: TwoHosts;
@@ -144,11 +145,11 @@ async function sendLost(): Promise<void> {
     Object.entries(forged).filter(
       ([name]) => !neverHeard.includes(name) && heard.near?.(mark('open', name)) !== true,
     );
-  for (let round = 0; round < 20 && lost().length > 0; round++) {
+  await until(async () => {
     const frames = lost().map(([name, frame]) => frame(self, near, bobs) + mark('open', name));
-    await at('open').guest.forge(...frames);
-    await sleep(100);
-  }
+    if (frames.length > 0) await at('open').guest.forge(...frames);
+    expect(lost().map(([name]) => name)).toEqual([]);
+  });
 }
 
 async function sendAll(sender: string): Promise<void> {
@@ -160,7 +161,7 @@ async function sendAll(sender: string): Promise<void> {
   await at(sender).guest.forge(...frames);
   // What is honest comes after everything else, and arrives.
   const last = `a77ac4${Buffer.from(sender.slice(0, 3)).toString('hex')}ffff`;
-  await eventually(`${sender} is heard`, async () => {
+  await until(async () => {
     await at(sender).guest.forge(echo(to(self, near)) + last);
     return heard.near?.(last) === true;
   });
@@ -190,9 +191,9 @@ beforeAll(async () => {
   await sendAll('open');
   await sendLost();
   await reachOut();
-}, 300_000);
+});
 
-afterAll(() => cloud?.close(), 60_000);
+afterAll(() => cloud?.close());
 
 /** A group that lets everybody to port 80. */
 async function webGroup(): Promise<string> {
@@ -253,10 +254,7 @@ async function reachOut(): Promise<void> {
   });
   expect(led.status).toBe(200);
   const from = `ip netns exec ${at('mallory').guest.namespace}`;
-  await eventually(
-    'an open port answers',
-    async () => (await ask(from, floatingOf('shop'), 80)) !== undefined,
-  );
+  await until(async () => (await ask(from, floatingOf('shop'), 80)) !== undefined);
   await at('mallory').guest.run(`ip route add 127.0.0.1 via ${gateway.ip}; ip route flush cache`);
   await Promise.all(
     Object.entries(attempts).map(async ([name, target]) =>
@@ -301,6 +299,9 @@ describe('another project hears nothing', () => {
   });
 });
 
+const datagram = (address: string, hex: string) =>
+  `import socket,binascii; s=socket.socket(socket.AF_INET,socket.SOCK_DGRAM); s.sendto(binascii.unhexlify("${hex}"),("${address}",80))`;
+
 describe('a guest behind a router does not reach', () => {
   test.each(Object.keys(attempts))('%s', (name) => {
     expect(answers.has(name)).toBe(true);
@@ -308,13 +309,11 @@ describe('a guest behind a router does not reach', () => {
   });
 
   test('another project’s inner addresses, not even one way', async () => {
-    const text = (address: string, hex: string) =>
-      `import socket,binascii; s=socket.socket(socket.AF_INET,socket.SOCK_DGRAM); s.sendto(binascii.unhexlify("${hex}"),("${address}",80))`;
     const { guest } = at('mallory');
-    await guest.python(text(addressOf(at('shop').port), 'a77ac4cafe01'));
+    await guest.python(datagram(addressOf(at('shop').port), 'a77ac4cafe01'));
     // By its floating IP it is reached.
-    await eventually('the other way', async () => {
-      await guest.python(text(floatingOf('shop'), 'a77ac4cafe02'));
+    await until(async () => {
+      await guest.python(datagram(floatingOf('shop'), 'a77ac4cafe02'));
       return heard.shop?.('a77ac4cafe02') === true;
     });
     expect(heard.shop?.('a77ac4cafe01')).toBe(false);
@@ -342,7 +341,11 @@ describe('a guest behind a router does not reach', () => {
     const inner = `${echo(to(self, bobs))}a77ac4beef`;
     const said = geneve(network, [target, target], inner);
     expect((await at('mallory').guest.python(text(said))).ok).toBe(true);
-    await new Promise((resolve) => setTimeout(resolve, 300));
+    // A later datagram that crosses the same router and tunnel shows that they are not just late.
+    await until(async () => {
+      await at('mallory').guest.python(datagram(floatingOf('shop'), 'a77ac4cafe03'));
+      return heard.shop?.('a77ac4cafe03') === true;
+    });
     expect(heard.bobs?.('a77ac4beef')).toBe(false);
   });
 });

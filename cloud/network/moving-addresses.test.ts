@@ -1,8 +1,10 @@
 /** Addresses that guests hand to one another, tags of their own and what DHCP tells them, as real frames on real OVN with two hosts. */
+// @needs root networks busybox python3 tcpdump iputils-ping
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { arp, ethernet, tagged } from './testing/frames.ts';
 import { ask, sh } from './testing/lab.ts';
-import { eventually, type Plugged, TwoHosts } from './testing/two-hosts.ts';
+import { type Plugged, TwoHosts } from './testing/two-hosts.ts';
 import { admin, alice } from './testing/world.ts';
 
 let cloud: TwoHosts;
@@ -35,7 +37,7 @@ beforeAll(async () => {
     port_range_max: 80,
   });
 });
-afterAll(() => cloud?.close(), 60_000);
+afterAll(() => cloud?.close());
 
 const server = async (name: string, at: 0 | 1, values: object = {}): Promise<Plugged> => {
   const plugged = await cloud.server(alice, name, 'in', cloud.hosts[at], {
@@ -84,7 +86,7 @@ test('a virtual address leads to whoever has it, from inside and by its floating
       [inside, address],
       [outside, String(floating.floating_ip_address)],
     ] as const)
-      await eventually(`${to} leads to member ${at}`, async () => {
+      await until(async () => {
         await announce();
         return Boolean((await ask(from, to, 80))?.startsWith(`member${at} `));
       });
@@ -109,7 +111,7 @@ test('an address with a MAC of its own leads to whoever has both', async () => {
     sh(`ip -n ${guest.namespace} link add link eth0 name vrrp address ${groupMac} type macvlan`);
     sh(`ip -n ${guest.namespace} address add ${address}/32 dev vrrp`);
     sh(`ip -n ${guest.namespace} link set vrrp up`);
-    await eventually(`it leads to member ${at}`, async () => {
+    await until(async () => {
       await guest.forge(
         arp({ fromMac: groupMac, toMac: everyMac }, 1, { mac: groupMac, ip: address }, address),
       );
@@ -134,7 +136,7 @@ test('a network that is transparent to tags carries them between hosts; another 
     const ends = { fromMac: near.port.macAddress, toMac: far.port.macAddress };
     const frame = ethernet(ends, '0800', '45'.padEnd(100, '0'));
     const heard = await far.guest.record();
-    await eventually('the plain frame', async () => {
+    await until(async () => {
       await near.guest.forge(frame);
       return heard(frame);
     });
@@ -142,7 +144,7 @@ test('a network that is transparent to tags carries them between hosts; another 
     // What comes behind it shows that it is held back, and not late. Any frame may be lost once.
     const last = ethernet(ends, '0800', '46'.padEnd(100, '0'));
     let times = 0;
-    await eventually('the last frame', async () => {
+    await until(async () => {
       await near.guest.forge(withTag, last);
       times += 1;
       return heard(last) && (heard(withTag) || (!vlan_transparent && times > 3));

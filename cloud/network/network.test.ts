@@ -1,4 +1,5 @@
 /** What the API promises, on both engines of the state. */
+// @also postgresql
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { engines } from '../state/testing/engines.ts';
 import { admin, alice, bob, carol, type Json, openWorld, type World } from './testing/world.ts';

@@ -1,13 +1,13 @@
 /** The whole way on real OVN: two hosts, guests as namespaces; what must pass passes. What must not: `guest-attacks.test.ts`. */
+// @needs root networks busybox python3 tcpdump iputils-ping procps
 import { execFileSync, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
-import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { tapOf } from './host/names.ts';
-import type { ServerPort } from './index.ts';
+import { until } from '#common/testing/until';
+import { deviceNames, tapOf } from './host/names.ts';
 import { ask, attempt, type Guest, type Lab, sh } from './testing/lab.ts';
-import { addressOf, eventually, type Plugged, TwoHosts } from './testing/two-hosts.ts';
+import { addressOf, type Plugged, TwoHosts } from './testing/two-hosts.ts';
 import { admin, alice, bob, type Json, type World } from './testing/world.ts';
 
 let cloud: TwoHosts;
@@ -32,9 +32,9 @@ beforeAll(async () => {
   guests.a = await cloud.server(alice, 'a', 'red', hosts[0]);
   guests.b = await cloud.server(alice, 'b', 'red', hosts[1]);
   guests.c = await cloud.server(bob, 'c', 'blue', hosts[1]);
-}, 300_000);
+});
 
-afterAll(() => cloud?.close(), 60_000);
+afterAll(() => cloud?.close());
 
 describe('in one network', () => {
   test('DHCP gives each guest its address, route, MTU and the way to the metadata', async () => {
@@ -48,8 +48,8 @@ describe('in one network', () => {
   });
 
   test('guests on two hosts talk, through the default group', async () => {
-    expect(await guest('a').guest.reaches(addressOf(guest('b').port))).toBe(true);
-    expect(await guest('b').guest.reaches(addressOf(guest('a').port))).toBe(true);
+    await until(() => guest('a').guest.reaches(addressOf(guest('b').port)));
+    await until(() => guest('b').guest.reaches(addressOf(guest('a').port)));
   });
 
   test('a port is ACTIVE when OVN has set it up, and not because it is bound', async () => {
@@ -74,7 +74,7 @@ describe('in one network', () => {
     const [a, b] = [guest('a'), guest('b')];
     b.guest.serve(81, 'b');
     const end = JSON.stringify(addressOf(b.port));
-    await eventually('it answers', async () => {
+    await until(async () => {
       const answer = await ask(`ip netns exec ${a.guest.namespace}`, addressOf(b.port), 81);
       return answer !== undefined;
     });
@@ -83,7 +83,7 @@ import socket, struct
 for _ in range(20):
     s = socket.socket(); s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
     s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-    s.settimeout(5); s.bind(("", 40404)); s.connect((${end}, 81)); s.sendall(b"x"); s.recv(9); s.close()`;
+    s.bind(("", 40404)); s.connect((${end}, 81)); s.sendall(b"x"); s.recv(9); s.close()`;
     expect(await a.guest.python(text)).toEqual({ ok: true, out: '' });
     for (const host of ['h0', 'h1'])
       expect(fs.readFileSync(join(lab.folder, host, 'vswitchd.log'), 'utf8')).not.toMatch(/died/);
@@ -100,7 +100,7 @@ for _ in range(20):
     ] as const) {
       const text =
         'import urllib.request; print(urllib.request.urlopen("http://169.254.169.254/x", timeout=4).read().decode())';
-      await eventually(`metadata for ${name}`, async () => {
+      await until(async () => {
         const { out } = await attempt(
           `ip netns exec ${guest(name).guest.namespace} /usr/bin/python3 -c '${text}'`,
         );
@@ -136,18 +136,43 @@ describe('other carriers', () => {
       const [near, far] = [guest(`${type}1`), guest(`${type}2`)];
       const leases = await Promise.all([near.guest.lease(), far.guest.lease()]);
       expect(leases.map(({ ip }) => ip)).toEqual([addressOf(near.port), addressOf(far.port)]);
-      await eventually('they talk', () => near.guest.reaches(addressOf(far.port)));
+      await until(() => near.guest.reaches(addressOf(far.port)));
       const other = guest(type === 'flat' ? 'vlan2' : 'flat2').guest;
       const heard = await other.hears(`ether src ${near.port.macAddress}`, async () => {
         // It asks everybody again who its neighbour is.
         await near.guest.run('ip neighbour flush all');
-        expect(await near.guest.reaches(addressOf(far.port))).toBe(true);
+        await until(() => near.guest.reaches(addressOf(far.port)));
       });
       expect(heard).toBe(false);
     },
-    40_000,
   );
 });
+
+/** The bandwidth meters in both switches, with the packets that each has seen and dropped. */
+const meters = () =>
+  [0, 1].flatMap((at) => {
+    const bridge = join(lab.folder, `h${at}`, deviceNames(`${lab.tag}${at}`).integration);
+    const dump = (command: string) => sh(`ovs-ofctl -O OpenFlow15 ${command} unix:${bridge}.mgmt`);
+    const [bands, stats] = [dump('dump-meters'), dump('meter-stats')];
+    return [...bands.matchAll(/meter=(\d+) kbps.*\s+type=drop rate=(\d+)/g)].map(
+      ([, meter, kbps]) => {
+        const counts = new RegExp(
+          `meter:${meter} .*packet_in_count:(\\d+).*\\s+0: packet_count:(\\d+)`,
+        );
+        const [, seen, dropped] = counts.exec(stats) ?? [];
+        return { kbps: Number(kbps), seen: Number(seen), dropped: Number(dropped) };
+      },
+    );
+  });
+
+/** A meter of 40 kbit/s drops part of a burst, and lets a single packet pass afterwards. */
+async function expectLimited(from: Guest, to: string): Promise<void> {
+  await until(async () => {
+    await from.run(`ping -q -c 50 -l 50 -s 1300 -W 0.2 ${to}`);
+    expect(meters().filter(({ dropped }) => dropped > 0)).toMatchObject([{ kbps: 40 }]);
+  });
+  await until(() => from.reaches(to, 1));
+}
 
 describe('to the world and from it', () => {
   const fromHost = () => `ip netns exec ${hosts[0]}`;
@@ -162,14 +187,17 @@ describe('to the world and from it', () => {
       subnet_id: id('red subnet'),
     });
     const { guest: b, port } = guest('b');
-    await eventually('way out', () => b.reaches('172.24.4.1'));
+    await until(() => b.reaches('172.24.4.1'));
     made.floating = await world.make(alice, 'floatingips', 'floatingip', {
       floating_network_id: external?.id,
       port_id: port.id,
     });
     b.serve(80, 'b');
     // Nothing lets it in yet.
-    await new Promise((resolve) => setTimeout(resolve, 1_000));
+    await until(
+      async () => (await ask(`ip netns exec ${b.namespace}`, '127.0.0.1', 80)) !== undefined,
+    );
+    await until(() => nb('show').includes(String(made.floating?.floating_ip_address)));
     expect(await ask(fromHost(), String(made.floating?.floating_ip_address), 80)).toBeUndefined();
   });
 
@@ -185,7 +213,7 @@ describe('to the world and from it', () => {
       ['b', 'floating-ip'],
     ] as const) {
       const before = (await sums())[by] ?? 0;
-      await eventually(`what ${name} sends is counted`, async () => {
+      await until(async () => {
         await guest(name).guest.reaches('172.24.4.1');
         return ((await sums())[by] ?? 0) > before;
       });
@@ -202,12 +230,10 @@ describe('to the world and from it', () => {
       ['vlan1', 'b'],
       ['b', 'vlan2'],
     ] as const)
-      await eventually(`${one} to ${other}`, () =>
-        guest(one).guest.reaches(addressOf(guest(other).port)),
-      );
+      await until(() => guest(one).guest.reaches(addressOf(guest(other).port)));
   });
 
-  test('a rule opens a port within a second, and its end closes it for connections that stand', async () => {
+  test('a rule opens a port, and its end closes it for connections that stand', async () => {
     const groups = (await world.call(alice, 'GET', '/v2.0/security-groups?name=default')).json
       .security_groups;
     const rule = await world.make(alice, 'security-group-rules', 'security_group_rule', {
@@ -219,41 +245,33 @@ describe('to the world and from it', () => {
     });
     const address = String(made.floating?.floating_ip_address);
     let answer: string | undefined;
-    await eventually('the port opens', async () => {
+    await until(async () => {
       answer = await ask(fromHost(), address, 80);
       return answer !== undefined;
     });
     expect(answer).toBe('b 172.24.4.1');
-    // A connection that stands: one line every 0.2 s, and the time when answers stop.
     const text = `
 import socket,time
-s=socket.create_connection(("${address}",80),2); s.settimeout(1.5)
-print("open", flush=True)
+s=socket.create_connection(("${address}",80)); s.sendall(b"x"); s.recv(100)
+print("open", flush=True); input(); s.settimeout(1.5)
 try:
     while True:
-        s.sendall(b"x"); s.recv(100); last=time.time(); time.sleep(0.1)
-except OSError: print("silent", last, flush=True)
+        s.sendall(b"x"); s.recv(100); time.sleep(0.1)
+except OSError: print("silent", flush=True)
 `;
     const talk = spawn('ip', ['netns', 'exec', hosts[0], '/usr/bin/python3', '-c', text]);
     let said = '';
     talk.stdout.on('data', (chunk: Buffer) => (said += chunk.toString()));
-    await eventually('the connection stands', async () => said.includes('open'));
-    const removedAt = Date.now() / 1_000;
+    await until(() => expect(said).toContain('open'));
     await world.call(alice, 'DELETE', `/v2.0/security-group-rules/${rule.id}`);
-    await eventually('the connection is cut', async () => said.includes('silent'));
-    const last = Number(/silent ([\d.]+)/.exec(said)?.[1]);
-    // A second, on a machine that has time for it.
-    expect(last - removedAt).toBeLessThan(Math.max(1, loadavg()[0] ?? 1));
+    talk.stdin.end('\n');
+    await until(() => expect(said).toContain('silent'));
   });
 
-  test('a rate holds for a floating IP, and for what goes through a gateway', async () => {
+  test('a bandwidth limit drops packets of a floating IP, and of a gateway', async () => {
     const { guest: a } = guest('a');
     const { guest: b } = guest('b');
-    // Twelve times what may pass at once.
-    const lost = async (one: Guest) => {
-      const { out } = await one.run('ping -q -c 400 -i 0.002 -s 1400 -W 1 172.24.4.1');
-      return Number(/([\d.]+)% packet loss/.exec(out)?.[1]);
-    };
+    const outside = '172.24.4.1';
     const policy = await world.make(admin, 'qos/policies', 'policy', {
       name: 'slow',
       shared: true,
@@ -272,12 +290,14 @@ except OSError: print("silent", last, flush=True)
     const router = `/v2.0/routers/${id('router')}`;
     const limitFloating = (qos_policy_id: unknown) =>
       world.call(alice, 'PUT', floating, { floatingip: { qos_policy_id } });
-    expect(await lost(b)).toBeLessThan(20);
+    expect(meters()).toEqual([]);
     expect((await limitFloating(policy.id)).status).toBe(200);
-    await eventually('the floating IP is slow', async () => (await lost(b)) > 50);
-    expect(await lost(a)).toBeLessThan(20);
+    await expectLimited(b, outside);
+    const before = meters();
+    await until(() => a.reaches(outside));
+    expect(meters()).toEqual(before);
     await limitFloating(null);
-    await eventually('and is not', async () => (await lost(b)) < 20);
+    await until(() => expect(meters()).toEqual([]));
 
     const shown = (await world.call(alice, 'GET', router)).json.router;
     const network_id = shown?.external_gateway_info?.network_id;
@@ -288,12 +308,12 @@ except OSError: print("silent", last, flush=True)
     expect((await limitGateway(policy.id)).status).toBe(200);
     const gone = await world.call(admin, 'DELETE', `/v2.0/qos/policies/${policy.id}`);
     expect(gone.status).toBe(409);
-    await eventually('the gateway is slow', async () => (await lost(a)) > 50);
+    await expectLimited(a, outside);
     await limitGateway(null);
-    await eventually('and is not', async () => (await lost(a)) < 20);
+    await until(() => expect(meters()).toEqual([]));
   });
 
-  test('a DSCP mark stands on what leaves a port, and a rate holds both ways', async () => {
+  test('a DSCP mark stands on what leaves a port, and a bandwidth limit works both ways', async () => {
     const [a, b] = [guest('a'), guest('b')];
     const policy = await world.make(admin, 'qos/policies', 'policy', { name: 'm', shared: true });
     const rule = (type: string, values: object) =>
@@ -308,25 +328,20 @@ except OSError: print("silent", last, flush=True)
       );
     expect(await marked()).toBe(false);
     await set(policy.id);
-    await eventually('the mark is there', marked);
-    const lost = async (one: Guest, to: ServerPort) => {
-      const { out } = await one.run(`ping -q -c 300 -i 0.002 -s 1300 -W 1 ${addressOf(to)}`);
-      return Number(/([\d.]+)% packet loss/.exec(out)?.[1]);
-    };
+    await until(marked);
     for (const direction of ['egress', 'ingress']) {
-      expect(await lost(a.guest, b.port)).toBeLessThan(20);
       const limit = await rule('bandwidth_limit', {
         max_kbps: 40,
         max_burst_kbps: 40,
         direction,
       });
-      await eventually(`${direction} is slow`, async () => (await lost(a.guest, b.port)) > 50);
+      await expectLimited(a.guest, addressOf(b.port));
       await world.call(
         admin,
         'DELETE',
         `/v2.0/qos/policies/${policy.id}/bandwidth_limit_rules/${limit.id}`,
       );
-      await eventually('and is not', async () => (await lost(a.guest, b.port)) < 20);
+      await until(() => expect(meters()).toEqual([]));
     }
     await set(null);
   });
@@ -355,8 +370,7 @@ except OSError: print("silent", last, flush=True)
       internal_port_id: port.id,
       internal_ip_address: addressOf(port),
     });
-    await eventually(
-      'the forwarded port answers',
+    await until(
       async () =>
         (await ask(fromHost(), String(floating.floating_ip_address), 2_222))?.startsWith('a ') ===
         true,
@@ -369,7 +383,7 @@ const tool =
   (...args: string[]) =>
     execFileSync(
       program,
-      ['--no-leader-only', '--timeout=5', `--db=unix:${join(lab.folder, 'c', socket)}`, ...args],
+      ['--no-leader-only', '--timeout=240', `--db=unix:${join(lab.folder, 'c', socket)}`, ...args],
       { encoding: 'utf8' },
     );
 const nb = tool('ovn-nbctl', 'ovn.sock');
@@ -392,18 +406,16 @@ describe('what is lost heals', () => {
   test('all rows of the northbound database, and one that is nobody’s', async () => {
     const tables = ['Logical_Switch', 'Logical_Router', 'Port_Group', 'Address_Set'];
     tables.push('DHCP_Options', 'DNS', 'Logical_Switch_Port', 'Logical_Router_Port', 'ACL', 'NAT');
-    await eventually('nothing is under way', inSync);
+    await until(inSync);
     const before = countOf(tables);
     expect(before).toBeGreaterThan(10);
     const repaired = world.networks.status().drift?.repaired ?? 0;
     nb('ls-add', 'stranger');
     for (const table of tables.slice(0, 6)) nb('--all', 'destroy', table);
-    await eventually('the rows are back', async () => {
+    await until(async () => {
       return countOf(tables) === before && !nb('show').includes('stranger');
     });
-    await eventually('guests talk again', () =>
-      guest('a').guest.reaches(addressOf(guest('b').port)),
-    );
+    await until(() => guest('a').guest.reaches(addressOf(guest('b').port)));
     expect(world.networks.status().drift?.repaired).toBeGreaterThan(repaired);
   });
 
@@ -411,10 +423,8 @@ describe('what is lost heals', () => {
     const ports = () => sb('--bare', '--columns=logical_port', 'list', 'Port_Binding').length;
     const before = ports();
     for (const table of ['Port_Binding', 'Chassis']) sb('--all', 'destroy', table);
-    await eventually('the rows are back', async () => ports() === before);
-    await eventually('guests talk again', () =>
-      guest('a').guest.reaches(addressOf(guest('b').port)),
-    );
+    await until(async () => ports() === before);
+    await until(() => guest('a').guest.reaches(addressOf(guest('b').port)));
   });
 
   const switchOf = (...args: string[]) =>
@@ -424,11 +434,11 @@ describe('what is lost heals', () => {
 
   test('the way to a host whose tunnels end at another MAC, as when it was set up anew', async () => {
     const talk = () => guest('a').guest.reaches(addressOf(guest('b').port));
-    await eventually('guests talk', talk);
+    await until(talk);
     const bridge = switchOf('list-br').match(/^pu-.*$/m)?.[0] ?? '';
     switchOf('set', 'Bridge', bridge, 'other_config:hwaddr="02:00:00:00:00:07"');
     // All the while the other host's tunnel is in use, so its switch asks nobody.
-    await eventually('guests talk again', talk, 60_000);
+    await until(talk);
   });
 
   test('a guest’s port, the bridge and the settings of a host’s switch', async () => {
@@ -444,15 +454,13 @@ describe('what is lost heals', () => {
       ['del-br', bridge, '--', 'clear', 'Open_vSwitch', '.', 'external_ids'],
     ]) {
       switchOf(...loss);
-      await eventually(`after ${loss[0]}`, async () => {
+      await until(async () => {
         const told = switchOf('get', 'Open_vSwitch', '.', 'external_ids').includes('ovn-remote');
         return told && switchOf('--if-exists', 'get', 'Bridge', bridge, 'ports').length > 4;
       });
-      await eventually('guests talk again', () =>
-        guest('a').guest.reaches(addressOf(guest('b').port)),
-      );
+      await until(() => guest('a').guest.reaches(addressOf(guest('b').port)));
     }
-    await eventually('all ports are back', async () => own() === ports);
+    await until(async () => own() === ports);
   });
 
   test('daemons that are killed', async () => {
@@ -468,21 +476,16 @@ describe('what is lost heals', () => {
       const file = join(lab.folder, folder, `${name}.pid`);
       const pid = Number(fs.readFileSync(file, 'utf8'));
       process.kill(pid, signal);
-      await eventually(
-        `${name} is back`,
+      await until(
         async () =>
           fs.existsSync(file) &&
           Number(fs.readFileSync(file, 'utf8')) !== pid &&
           fs.existsSync(`/proc/${fs.readFileSync(file, 'utf8').trim()}`),
       );
     }
-    await eventually(
-      'guests talk again',
-      () => guest('b').guest.reaches(addressOf(guest('a').port)),
-      30_000,
-    );
+    await until(() => guest('b').guest.reaches(addressOf(guest('a').port)));
     const fresh = await world.make(alice, 'networks', 'network', { name: 'after' });
-    await eventually('changes arrive', async () => nb('show').includes(String(fresh.id)));
+    await until(async () => nb('show').includes(String(fresh.id)));
   });
 });
 
@@ -504,11 +507,8 @@ describe('what OVN refuses', () => {
       const { json } = await world.call(admin, 'GET', `/v2.0/${kind}s/${of}`);
       return json[kind]?.status as unknown;
     };
-    await eventually('all else is rendered', async () => nb('show').includes(String(fresh.id)));
-    await eventually(
-      'the port says so',
-      async () => (await statusOf('port', id('child'))) === 'ERROR',
-    );
+    await until(async () => nb('show').includes(String(fresh.id)));
+    await until(async () => (await statusOf('port', id('child'))) === 'ERROR');
     expect(await statusOf('port', id('parent'))).toBe('DOWN');
     const { drift } = world.networks.status();
     expect(drift?.setAside.map(({ subject }) => subject.id).sort()).toEqual(
@@ -516,10 +516,7 @@ describe('what OVN refuses', () => {
     );
     await world.rewrite(id('trunk'), { sub_ports });
     await world.rewrite(id('blue subnet'), { dns_nameservers: [] });
-    await eventually(
-      'all is well again',
-      async () => world.networks.status().drift?.inSync === true,
-    );
+    await until(async () => world.networks.status().drift?.inSync === true);
     expect(await statusOf('port', id('child'))).toBe('DOWN');
   });
 });

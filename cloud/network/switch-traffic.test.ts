@@ -1,21 +1,23 @@
 /**
- * Whether the switch lives through what its connection tracker has to do for floating IPs, port forwardings and SNAT. Runs for as long as it is told:
+ * Whether the switch lives through what its connection tracker has to do for floating IPs, port forwardings and SNAT. Runs for a second, or as a stress test:
  *
- *     PILEUS_SWITCH_SECONDS=3600 ./pileus test switch-traffic
+ *     PILEUS_SWITCH_SECONDS=3600 ./pileus test --all switch-traffic
  *
  * Ports are used again within seconds, half of the connections end by a reset: entries of old connections meet new ones of the same addresses.
  */
+// @needs root networks busybox python3 iputils-ping procps
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { deviceNames, tapOf } from './host/names.ts';
 import { type Guest, sh } from './testing/lab.ts';
-import { addressOf, eventually, TwoHosts } from './testing/two-hosts.ts';
+import { addressOf, TwoHosts } from './testing/two-hosts.ts';
 import { admin, alice } from './testing/world.ts';
 
-const seconds = Number(process.env.PILEUS_SWITCH_SECONDS ?? 0);
+const seconds = Number(process.env.PILEUS_SWITCH_SECONDS ?? 1);
 
 /** Some of the ways together, one group after the other: `floating,inside;forwarding`. */
 const only = process.env.PILEUS_SWITCH_WAYS ?? '';
@@ -24,7 +26,7 @@ let cloud: TwoHosts;
 /** A switch with a guest is left running. */
 let leave: (() => void) | undefined;
 beforeAll(async () => {
-  if (seconds > 0) cloud = await TwoHosts.open(`s${process.pid.toString(36)}`);
+  cloud = await TwoHosts.open(`s${process.pid.toString(36)}`);
 });
 afterAll(async () => {
   leave?.();
@@ -76,7 +78,7 @@ function outsider(): Guest {
   return guest;
 }
 
-test.runIf(seconds > 0)(
+test(
   'the switch does not crash under translated connections',
   async () => {
     const { world, hosts } = cloud;
@@ -122,7 +124,7 @@ test.runIf(seconds > 0)(
     const stranger = outsider();
     for (const { guest } of [floats, forwarded, behind]) {
       await guest.lease();
-      await eventually('way out', () => guest.reaches(outside));
+      await until(() => guest.reaches(outside));
     }
     const guests = [floats.guest, forwarded.guest, behind.guest, stranger];
     for (const { namespace } of guests)
@@ -144,7 +146,8 @@ test.runIf(seconds > 0)(
       const answers = await Promise.all(group.map(async (name) => [name, await ways[name]?.()]));
       const fresh = crashes().slice(crashed);
       crashed += fresh.length;
-      process.stdout.write(`${JSON.stringify({ seconds, fresh, answers })}\n`);
+      if (process.env.PILEUS_SWITCH_SECONDS !== undefined)
+        process.stdout.write(`${JSON.stringify({ seconds, fresh, answers })}\n`);
     }
     expect(crashes().slice(before)).toEqual([]);
   },

@@ -1,11 +1,12 @@
 /** A real switch between two guests that are namespaces; as root. */
+// @needs root networks iputils-ping
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { systemClock } from '#common';
+import { until } from '#common/testing/until';
 import { type Guest, Lab } from '../testing/lab.ts';
-import { eventually } from '../testing/two-hosts.ts';
 import { ensureAll } from './central.ts';
 import { prepareDatabase } from './databases.ts';
 import { tapOf } from './names.ts';
@@ -56,27 +57,27 @@ const talk = async () => (await guests[0]?.reaches('10.7.0.2', 1)) === true;
 
 /** So often that its monitor waits. */
 async function crashed(): Promise<void> {
-  let looksWithout = 0;
-  await eventually('it stays away', async () => {
+  const log = () => fs.readFileSync(join(folder, 'vswitchd.log'), 'utf8');
+  const before = log().length;
+  await until(() => {
     const running = vswitchd?.pid;
     if (running !== undefined) process.kill(running, 'SIGABRT');
-    looksWithout = running === undefined ? looksWithout + 1 : 0;
-    return looksWithout === 5;
+    return running === undefined && log().includes('waiting until 10 seconds', before);
   });
 }
 
 test('a switch that crashes comes back by itself, and traffic with it', async () => {
-  await eventually('guests talk', talk);
+  await until(talk);
   const before = vswitchd?.pid ?? 0;
   process.kill(before, 'SIGABRT');
-  await eventually('there is another', async () => ![before, undefined].includes(vswitchd?.pid));
-  await eventually('guests talk again', talk);
+  await until(async () => ![before, undefined].includes(vswitchd?.pid));
+  await until(talk);
 });
 
 test('after a second crash, whose monitor waits, whoever looks after it starts it', async () => {
   await crashed();
-  await eventually('it is started', async () => (await vswitchd?.ensure()) === 'started');
-  await eventually('guests talk again', talk);
+  await until(async () => (await vswitchd?.ensure()) === 'started');
+  await until(talk);
 });
 
 test('one that waits to be started again can be stopped', async () => {

@@ -1,4 +1,5 @@
 /** Databases of another version become those of the installed one, whether a server has them open or not. */
+// @needs networks
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,12 +1,13 @@
+/** Changes of the public subnet, on real OVN with one host in a namespace. */
+// @needs root networks
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Failure, systemNet } from '#common';
+import { until } from '#common/testing/until';
 import { Lab } from '../testing/lab.ts';
-import { eventually } from '../testing/two-hosts.ts';
 import { admin, openWorld, type World } from '../testing/world.ts';
 import { deviceNames } from './names.ts';
 
-/** On real OVN, on one host that is a namespace; as root. */
 const lab = new Lab(`w${process.pid.toString(36)}`);
 const [namespace] = lab.twoHosts();
 let world: World;
@@ -54,21 +55,21 @@ test('a range that is taken is refused, and another subnet is taken up without a
   const network = String(networks[0]?.id);
   // Something needs to be connected.
   await world.make(admin, 'routers', 'router', { name: 'r' });
-  await eventually('it is refused', async () => world.networks.status().state === 'missing');
+  await until(async () => world.networks.status().state === 'missing');
   const { subnets = [] } = (await world.call(admin, 'GET', '/v2.0/subnets?name=public')).json;
   await world.call(admin, 'DELETE', `/v2.0/subnets/${subnets[0]?.id}`);
-  await eventually('connected', async () => world.networks.status().state === 'ready');
+  await until(async () => world.networks.status().state === 'ready');
   const second = await subnetOf(network, '172.24.5.0/24');
-  await eventually('with a leg', async () => addresses().includes('172.24.5.1/24'));
+  await until(async () => addresses().includes('172.24.5.1/24'));
 
   // Once more, into a range that is taken: the leg stays, until that range is free.
   taken = '172.24.6.1/24';
   await world.call(admin, 'DELETE', `/v2.0/subnets/${second.id}`);
   await subnetOf(network, '172.24.6.0/24');
-  await eventually('said', async () => world.networks.status().state === 'missing');
+  await until(async () => world.networks.status().state === 'missing');
   taken = '';
   const isMoved = () =>
     addresses().includes('172.24.6.1/24') && !addresses().includes('172.24.5.1/24');
-  await eventually('the other leg alone', async () => isMoved());
+  await until(async () => isMoved());
   expect(world.networks.status().state).toBe('ready');
 });

@@ -1,3 +1,5 @@
+/** Runs the scenarios of `testing/shared-host.ts` in private namespaces. */
+// @needs root networks iputils-ping
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';

@@ -1,9 +1,10 @@
+/** Setting up a real switch in a namespace. */
+// @needs root networks
 import { afterAll, expect, test } from 'vitest';
 import { systemClock } from '#common';
 import { Lab } from '../testing/lab.ts';
 import { HostSwitch } from './switch.ts';
 
-/** On a real switch, in a namespace; as root. */
 const lab = new Lab(`s${process.pid.toString(36)}`);
 const [namespace] = lab.twoHosts();
 let external = (): string | undefined => undefined;

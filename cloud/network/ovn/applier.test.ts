@@ -1,9 +1,11 @@
 /** What a real database refuses, and that everything else is done. */
+// @needs networks
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { silentLogger, systemClock, systemNet } from '#common';
+import { until } from '#common/testing/until';
 import { run } from '../host/commands.ts';
 import { Daemon } from '../host/daemon.ts';
 import { OvsdbClient } from '../ovsdb/client.ts';
@@ -38,7 +40,7 @@ beforeAll(async () => {
     tables: followed,
     changed: () => undefined,
   });
-  while (!client.synced) await systemClock.sleep(10);
+  await until(() => client.synced);
 });
 
 beforeEach(async () => {

@@ -1,4 +1,5 @@
 /** What counts as repaired: what others did to OVN, and nothing that was meant; and what is said when OVN takes nothing up. */
+// @needs networks
 
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';

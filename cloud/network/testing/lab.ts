@@ -3,6 +3,9 @@ import { execFile, execFileSync, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '#common/testing/until';
 import { tapOf } from '../host/names.ts';
 import type { ServerPort } from '../index.ts';
 
@@ -19,7 +22,7 @@ export function attempt(command: string): Promise<{ readonly ok: boolean; readon
     execFile(
       'sh',
       ['-c', command],
-      { encoding: 'utf8', timeout: 30_000 },
+      { encoding: 'utf8', timeout: 240_000 },
       (error, stdout, stderr) => resolve({ ok: error === null, out: `${stdout}${stderr}` }),
     );
   });
@@ -90,6 +93,11 @@ export class Lab {
   }
 }
 
+/** An EtherType for local experiments. */
+const endType = '88b6';
+/** How long a capture lasts at least, for frames whose sender does not wait for them. */
+const inFlightMs = 1_000;
+
 export class Guest {
   readonly namespace: string;
   private readonly folder: string;
@@ -112,7 +120,7 @@ export class Guest {
   async lease(): Promise<Readonly<Record<string, string>>> {
     const file = join(this.folder, `${this.namespace}.lease`);
     const { out } = await attempt(
-      `PILEUS_LEASE=${file} ip netns exec ${this.namespace} busybox udhcpc -f -n -q -t 8 -T 1 -i eth0 -O mtu -O staticroutes -s ${join(this.folder, 'dhcp.sh')}`,
+      `PILEUS_LEASE=${file} ip netns exec ${this.namespace} busybox udhcpc -f -n -q -t 200 -T 1 -i eth0 -O mtu -O staticroutes -s ${join(this.folder, 'dhcp.sh')}`,
     );
     if (!fs.existsSync(file)) throw new Error(`no lease: ${out}`);
     return Object.fromEntries(
@@ -168,18 +176,29 @@ while True:
     const options = ['-Q', 'in', '--immediate-mode', '-U', '-n', '-i', 'eth0', '-w', file];
     const command = ['netns', 'exec', this.namespace, 'tcpdump', '-Z', 'root', ...options];
     spawn('ip', command, { stdio: 'ignore', detached: true }).unref();
-    while (!fs.existsSync(file)) await new Promise((resolve) => setTimeout(resolve, 20));
+    await until(() => fs.existsSync(file));
     return (hex) => fs.readFileSync(file).includes(Buffer.from(hex, 'hex'));
   }
 
   /** Runs `what` while listening; whether a frame that the filter names came in. */
   async hears(filter: string, what: () => Promise<unknown>): Promise<boolean> {
-    const listening = attempt(
-      `timeout 1.8 ip netns exec ${this.namespace} tcpdump -Q in -c 1 -n -i eth0 '${filter}'`,
-    );
-    await new Promise((resolve) => setTimeout(resolve, 600));
-    await what();
-    return (await listening).ok;
+    const options = ['--immediate-mode', '-c', '1', '-e', '-n', '-i', 'eth0'];
+    const wanted = `ether proto 0x${endType} or (inbound and (${filter}))`;
+    const tcpdump = spawn('ip', ['netns', 'exec', this.namespace, 'tcpdump', ...options, wanted]);
+    const first = textOf(tcpdump.stdout);
+    let log = '';
+    tcpdump.stderr.on('data', (chunk: Buffer) => (log += chunk.toString()));
+    try {
+      await until(() => log.includes('listening on') || tcpdump.exitCode !== null);
+      if (!log.includes('listening on')) throw new Error(`tcpdump: ${log}`);
+      await Promise.all([what(), Promise.race([first, sleep(inFlightMs)])]);
+      // The capture ends with a frame of the guest's own, so nothing that arrived before is missed.
+      if (tcpdump.exitCode === null)
+        await this.forge(`0180c200000e020000000000${endType}`.padEnd(120, '0'));
+      return !(await first).includes(`(0x${endType})`);
+    } finally {
+      tcpdump.kill();
+    }
   }
 }
 

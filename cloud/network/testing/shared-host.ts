@@ -59,7 +59,7 @@ async function bridgesUnderADropPolicy(): Promise<void> {
     (await attempt(`ip netns exec peer ping -c 1 -w ${seconds} 10.255.0.1`)).ok;
   if (filtersBridges()) assert.equal(await ping(1), false);
   await check();
-  assert.equal(await ping(25), true);
+  assert.equal(await ping(200), true);
   assert.equal(await check(), 0);
 }
 

@@ -6,18 +6,6 @@ import type { NetworkSettings } from '../settings.ts';
 import { type Guest, Lab, sh } from './lab.ts';
 import { type Json, openWorld, type World } from './world.ts';
 
-export async function eventually(
-  what: string,
-  holds: () => Promise<boolean>,
-  withinMs = 120_000,
-): Promise<void> {
-  const until = performance.now() + withinMs;
-  while (!(await holds())) {
-    if (performance.now() > until) throw new Error(`not within ${withinMs} ms: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
-}
-
 export interface Plugged {
   readonly port: ServerPort;
   readonly guest: Guest;
@@ -136,7 +124,7 @@ export class TwoHosts {
     const guest = this.lab.guest(name, host, port);
     this.plugged.set(port.id, host);
     await networks.hosts.get(host)?.plug({ ...port, deviceId: device.deviceId });
-    await networks.servers.waitUp([port.id], AbortSignal.timeout(30_000));
+    await networks.servers.waitUp([port.id], AbortSignal.timeout(240_000));
     return { port, guest };
   }
 

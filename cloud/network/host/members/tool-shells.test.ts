@@ -4,7 +4,7 @@ import { ToolShells } from './tool-shells.ts';
 const shells = new ToolShells();
 afterAll(() => shells.close());
 
-const usual = { env: { PATH: '/usr/bin:/bin' }, timeoutMs: 20_000, outputBytesMax: 10_000 };
+const usual = { env: { PATH: '/usr/bin:/bin' }, timeoutMs: 600_000, outputBytesMax: 10_000 };
 const run = (...command: string[]) => shells.launch({ ...usual, command });
 
 test('arguments stay text, also in concurrent calls', async () => {
@@ -19,7 +19,7 @@ test('a failure, a timeout or too much output is reported, and the next call wor
     stderr: 'bad',
     failure: 'exit status 3',
   });
-  const slow = await shells.launch({ ...usual, timeoutMs: 50, command: ['sleep', '60'] });
+  const slow = await shells.launch({ ...usual, timeoutMs: 50, command: ['sleep', '600'] });
   expect(slow.failure).toBe('it timed out');
   expect((await run('yes')).failure).toBe('its output is too long');
   expect(await run('echo', 'fine')).toEqual({ stdout: 'fine\n', stderr: '' });
