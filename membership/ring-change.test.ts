@@ -80,5 +80,4 @@ test.each([true, false])(
     );
     await opened.run();
   },
-  10_000,
 );

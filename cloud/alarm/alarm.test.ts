@@ -1,3 +1,5 @@
+/** The alarm service through its API. */
+// @also postgresql
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Events, journalMigrations } from '#cloud/journal';

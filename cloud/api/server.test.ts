@@ -1,11 +1,9 @@
-import { until } from '#common/testing/until';
 import 'reflect-metadata';
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import * as x509 from '@peculiar/x509';
 import Type from 'typebox';
-import { Agent, request } from 'undici';
 import { afterEach, describe, expect, it } from 'vitest';
 import {
   createMetrics,
@@ -16,6 +14,8 @@ import {
   systemClock,
   systemRandom,
 } from '#common';
+import { connectWith, request } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import type { FailureTable } from './failures.ts';
 import { Policy } from './policy.ts';
 import { type Caller, type Route, routesFor } from './routes.ts';
@@ -320,10 +320,9 @@ describe('an API server', () => {
     const pkcs8 = await crypto.subtle.exportKey('pkcs8', keys.privateKey);
     const key = x509.PemConverter.encode(pkcs8, 'PRIVATE KEY');
     const { url } = await start({ tls: new ServerTls({ key, cert }) });
-    const dispatcher = new Agent({ connect: { ca: cert } });
+    const dispatcher = connectWith({ ca: cert });
     expect(url).toMatch(/^https:/);
     expect((await get(`${url}/open`, { dispatcher })).text).toBe('{"ok":true}');
-    await dispatcher.close();
   });
 
   it('refuses a route whose rule is not there before it listens', () => {

@@ -1,3 +1,5 @@
+/** The billing service. */
+// @also postgresql
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';

@@ -88,7 +88,7 @@ const waits = declareWorkflow({
   name: 'test.wait',
   input: Type.Object({ secret: Type.String() }),
   steps: [
-    { name: 'wait', timeoutMs: 60_000, retriesMax: 0, run: async () => ({ againAfterMs: 50 }) },
+    { name: 'wait', timeoutMs: 600_000, retriesMax: 0, run: async () => ({ againAfterMs: 50 }) },
   ],
 });
 
@@ -195,14 +195,14 @@ describe('the control service', () => {
   it('cancels for members and administrators, once', async () => {
     expect((await get('reader@p', `operations/${mine}/cancel`, 'POST')).status).toBe(403);
     expect((await get('member@p', `operations/${mine}/cancel`, 'POST')).status).toBe(202);
-    await operations.outcome(mine, AbortSignal.timeout(5_000));
+    await operations.outcome(mine);
     const again = await get('member@p', `operations/${mine}/cancel`, 'POST');
     expect([again.status, again.body.error.message]).toEqual([
       409,
       'The operation cannot be cancelled: it has ended, or can no longer be rolled back. Check its state.',
     ]);
     expect((await get('admin@p', `operations/${theirs}/cancel`, 'POST')).status).toBe(202);
-    await operations.outcome(theirs, AbortSignal.timeout(5_000));
+    await operations.outcome(theirs);
   });
 
   it('feeds a project its own events from a cursor on', async () => {

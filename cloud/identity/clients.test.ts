@@ -1,4 +1,5 @@
 /** Every identity verb of the real `openstack`, and openstacksdk, against the API. */
+// @needs python3-openstackclient python3-openstacksdk
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,5 @@
 /** Trusts, access rules and OAuth 2: acting for somebody, and only so far. */
+// @also postgresql
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { engines } from '../state/testing/engines.ts';
 import { adminToken, type CallOptions, call, inProject, logIn, textAt } from './testing/client.ts';

@@ -115,7 +115,7 @@ describe('several factors', () => {
     passcodesNow(decodeBase32(secret) ?? Buffer.alloc(0), Date.parse(new Date(0).toISOString()), 0);
   // The clock is the machine's here, so the passcode of now is asked of it, too.
   const now = () => {
-    const window = Math.floor(performance.timeOrigin / 30_000 + performance.now() / 30_000);
+    const window = Math.floor(Date.now() / 30_000);
     return passcodeAt(decodeBase32(secret) ?? Buffer.alloc(0), window);
   };
   const totp = (code: string) => ({

@@ -1,4 +1,5 @@
 /** The real `openstack` and `swift` command lines against the API. */
+// @needs python3-openstackclient python3-swiftclient python3-keystoneclient
 import { execFile, spawn } from 'node:child_process';
 import { createServer, type Server } from 'node:http';
 import { promisify } from 'node:util';

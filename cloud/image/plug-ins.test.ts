@@ -30,7 +30,7 @@ async function imported(
   given: { readonly who?: string; readonly container?: string } = {},
 ) {
   const { who = ann, container = 'bare' } = given;
-  world ??= await openWorld(remains, { settings });
+  world ??= await openWorld(remains, { settings: { volumes: false, ...settings } });
   const body = { disk_format: 'qcow2', container_format: container, os_distro: 'mine' };
   const made = await world.call(who, 'POST', '/v2/images', { body });
   const { id } = made.json as Image;

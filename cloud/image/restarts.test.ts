@@ -6,6 +6,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { Readable } from 'node:stream';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Failure } from '#common';
+import { until } from '#common/testing/until';
 import { examineWorkflow } from '../operations/testing/examine.ts';
 import { newImage, patch, textOf } from './testing/client.ts';
 import { newRemains, openWorld, type Remains, removeRemains, type World } from './testing/world.ts';
@@ -112,16 +113,9 @@ describe('an upload', () => {
 const kept = ({ files, volumes }: Remains): string =>
   [...Array(files.size).fill('file'), ...Array(volumes.size).fill('volume')].join(' ');
 
-async function until(good: () => boolean | Promise<boolean>): Promise<void> {
-  for (let tries = 0; !(await good()); tries++) {
-    if (tries > 400) throw new Error('it did not come to that');
-    await new Promise((resolve) => setTimeout(resolve, 25));
-  }
-}
-
 /** As when its process stood still for longer than the lease. */
 async function outliveTransfer({ folder }: Remains): Promise<void> {
-  const database = new DatabaseSync(join(folder, 'state.sqlite'), { timeout: 10_000 });
+  const database = new DatabaseSync(join(folder, 'state.sqlite'), { timeout: 240_000 });
   database.exec('update image_transfer set lease_until_us = 0');
   await until(() => database.prepare('select 1 from image_transfer').get() === undefined);
   database.close();

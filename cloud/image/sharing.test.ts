@@ -3,8 +3,8 @@
 import { hash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { until } from '#common/testing/until';
 import { newImage, patch } from './testing/client.ts';
-import { qcow2 } from './testing/samples.ts';
 import { newRemains, openWorld, type Remains, removeRemains, type World } from './testing/world.ts';
 
 const ann = 'alpha/member,reader/ann';
@@ -26,12 +26,6 @@ const download = async (who: string, id: string, range?: string) => {
   return (await world.call(who, 'GET', `/v2/images/${id}/file`, { headers })).bytes;
 };
 
-const gone = async (what: { readonly size: number }) => {
-  for (let tries = 0; what.size > 0 && tries < 200; tries++)
-    await new Promise((resolve) => setTimeout(resolve, 25));
-  return what.size;
-};
-
 it('a raw image lives in its volume, whoever holds it, until nobody does', async () => {
   const bytes = Buffer.alloc(3_000, 'raw bytes that are no whole number of sectors ');
   const first = await newImage(world, ann, {}, bytes);
@@ -42,59 +36,11 @@ it('a raw image lives in its volume, whoever holds it, until nobody does', async
 
   const second = await newImage(world, bob, {}, bytes);
   await world.settled();
-  expect([await gone(remains.files), remains.volumes.size]).toEqual([0, 1]);
+  await until(() => expect([remains.files.size, remains.volumes.size]).toEqual([0, 1]));
   await world.call(ann, 'DELETE', `/v2/images/${first}`);
   expect((await download(bob, second)).equals(bytes)).toBe(true);
   await world.call(bob, 'DELETE', `/v2/images/${second}`);
-  expect(await gone(remains.volumes)).toBe(0);
-});
-
-it('an image of another format keeps its file, and says when it can have no volume', async () => {
-  const file = qcow2();
-  const id = await newImage(world, ann, { disk_format: 'qcow2' }, file);
-  await world.settled();
-  expect(remains.files.size).toBe(1);
-  expect((await download(ann, id)).equals(file)).toBe(true);
-  // Twelve images at once of the same bytes are one file all the same.
-  const many = Array.from({ length: 12 }, (_, at) =>
-    newImage(world, `p${at}/member,reader/u`, { disk_format: 'qcow2' }, file),
-  );
-  await Promise.all(many);
-  for (let tries = 0; remains.files.size > 1 && tries < 200; tries++)
-    await new Promise((resolve) => setTimeout(resolve, 25));
-  expect(remains.files.size).toBe(1);
-  expect((await download(ann, id)).equals(file)).toBe(true);
-});
-
-it('an image of a volume is in the format that was asked for, and boots from the clone', async () => {
-  const disk = Buffer.alloc(1024 * 1024);
-  disk.write('a disk', 70_000);
-  remains.volumes.set('volume', disk);
-  const wanted = {
-    name: 'of a disk',
-    containerFormat: 'bare',
-    visibility: 'private',
-    protected: false,
-    properties: {},
-  };
-  const id = await world.forVolumes.create({ ...wanted, diskFormat: 'qcow2' }, ann);
-  await world.forVolumes.fill(id, { volume: 'volume', snapshot: 'now' });
-  const image = (await world.call(ann, 'GET', `/v2/images/${id}`)).json;
-  expect(image).toMatchObject({
-    status: 'active',
-    disk_format: 'qcow2',
-    virtual_size: disk.length,
-  });
-  const bytes = await download(ann, id);
-  expect([bytes.subarray(0, 4).toString('latin1'), bytes.length]).toEqual(['QFI\xfb', image.size]);
-  const volumeId = await world.forVolumes.volumeOf(id);
-  expect(remains.volumes.get(volumeId ?? '')?.equals(disk)).toBe(true);
-  await expect(world.forVolumes.create({ ...wanted, diskFormat: 'iso' }, ann)).rejects.toThrow(
-    'raw, qcow2',
-  );
-  await world.call(ann, 'DELETE', `/v2/images/${id}`);
-  remains.volumes.delete('volume');
-  expect([await gone(remains.files), await gone(remains.volumes)]).toEqual([0, 0]);
+  await until(() => expect(remains.volumes.size).toBe(0));
 });
 
 it('an image of nobody is given to a project once', async () => {

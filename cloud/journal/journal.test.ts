@@ -1,3 +1,5 @@
+/** The event feed and the audit trail. */
+// @also postgresql
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { State } from '#cloud/state';
 import { defaultsOf, silentLogger, systemClock, systemRandom, VirtualClock } from '#common';
@@ -196,21 +198,4 @@ describe.each(engines)('the journal on %s', (engine) => {
     await until(async () => expect((await audit.list({ limit: 10 })).length).toBe(1));
     await keeping.stop();
   });
-});
-
-it('continues the feed after a dump from a PostgreSQL server with higher transaction IDs', async (context) => {
-  const database = new TestDatabase('postgres');
-  context.onTestFinished(() => database.remove());
-  const { db } = await database.open([journalMigrations]);
-  const row = { xid: 9e9, id: 'a', type: 'dumped', at_us: 1, payload: '{}' };
-  await db.$extendTables<{ event: typeof row }>().insertInto('event').values(row).execute();
-  const state = await database.open([journalMigrations]);
-  const events = new Events(state, systemClock, systemRandom);
-  await state.transaction((tx) => events.emit(tx, { type: 'new' }));
-  await until(async () =>
-    expect(await events.list({ limit: 9 })).toMatchObject([
-      { type: 'dumped', cursor: '9000000000.1' },
-      { type: 'new' },
-    ]),
-  );
 });

@@ -1,3 +1,5 @@
+/** The metering service through its API. */
+// @also postgresql
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Policy } from '#cloud/api';
 import { engines } from '../state/testing/engines.ts';

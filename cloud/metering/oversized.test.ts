@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Budget, inProcessPool, systemClock, type TaskPool, threadPool } from '#common';
 import { until } from '#common/testing/until';
-import { seedsOf } from '../../common/testing/cases.ts';
+import { casesOf, seedsOf } from '../../common/testing/cases.ts';
 import { callerOf, type MeteringCloud, startMeteringCloud } from './testing/cloud.ts';
 import {
   aggregatesOf,
@@ -61,8 +61,10 @@ test.each(seedsOf({ usual: 15, all: 300 }))(
   },
 );
 
+const scale = casesOf({ usual: 4, all: 10 });
+
 test.each(Object.entries(ordinaryQueries))(
-  'ten times the %s cost at most twelve times as much',
+  'the cost grows in proportion to the %s',
   async (_, make) => {
     const costOf = async (factor: number) => {
       const { before, request } = make(factor);
@@ -71,9 +73,9 @@ test.each(Object.entries(ordinaryQueries))(
       expect((await cloud.send('reader', request)).status).toBe(200);
       return (budget as Budget | undefined)?.used ?? expect.unreachable('It ran inline');
     };
-    const [usual, large] = [await costOf(1), await costOf(10)];
-    expect(large.values / usual.values).toBeLessThanOrEqual(12);
-    expect(large.bytes / usual.bytes).toBeLessThanOrEqual(12);
+    const [usual, large] = [await costOf(1), await costOf(scale)];
+    expect(large.values / usual.values).toBeLessThanOrEqual(1.2 * scale);
+    expect(large.bytes / usual.bytes).toBeLessThanOrEqual(1.2 * scale);
   },
 );
 

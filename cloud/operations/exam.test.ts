@@ -1,18 +1,19 @@
-/** The exam itself, and the sample workflow in it, on PostgreSQL: `kill-nine.test.ts` does it on SQLite, with real processes. */
+/** The exam itself, and the sample workflow in it, with simulated deaths. `kill-nine.test.ts` kills real processes. */
+// @also postgresql
 import * as fs from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { TestDatabase } from '../state/testing/engines.ts';
+import { engines, TestDatabase } from '../state/testing/engines.ts';
 import { operationMigrations } from './index.ts';
 import { examineWorkflow } from './testing/examine.ts';
 import { openSample } from './testing/sample.ts';
 
-describe('the exam of a workflow', { timeout: 240_000 }, () => {
+describe.each(engines)('the exam of a workflow on %s', (engine) => {
   it.each([
     { fails: false, state: 'succeeded', made: ['child.made', 'first.made', 'third.made'] },
     { fails: true, state: 'failed', made: [] },
   ])('is passed by the sample: $state', async ({ fails, state, made }) => {
     const { points } = await examineWorkflow(async () => {
-      const database = new TestDatabase('postgres');
+      const database = new TestDatabase(engine);
       const { folder } = database;
       const shared = await database.open([operationMigrations]);
       return {

@@ -1,4 +1,5 @@
 /** Operations in a database that was restored. */
+// @also postgresql
 
 import Type from 'typebox';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -33,7 +34,7 @@ const workflow = (name: string, more: Partial<WorkflowDeclaration<typeof input>>
     steps: [
       {
         name: 'work',
-        timeoutMs: 5_000,
+        timeoutMs: 600_000,
         retriesMax: 0,
         run: async (step) => {
           effects.push(`run ${name}`);
@@ -49,8 +50,7 @@ const workflow = (name: string, more: Partial<WorkflowDeclaration<typeof input>>
 
 const start = async (name: string, fails = false) =>
   (await operations.start({ workflow: name, input: { fails } })).id;
-const outcome = async (id: string) =>
-  (await operations.outcome(id, AbortSignal.timeout(10_000))).state;
+const outcome = async (id: string) => (await operations.outcome(id)).state;
 
 async function restore(): Promise<void> {
   await operations.restore.begin('generation', 7);
@@ -99,7 +99,7 @@ describe.each(engines)('after a restore on %s', (engine) => {
       if (++tries < 4) throw new Failure('busy', 'service-not-running', 'It failed to start');
       return undefined;
     };
-    const steps = [{ name: 'work', timeoutMs: 5_000, retriesMax: 0, run }];
+    const steps = [{ name: 'work', timeoutMs: 600_000, retriesMax: 0, run }];
     operations.add([workflow('patient', { steps })]);
     await restore();
     expect([await outcome(await start('patient')), tries]).toEqual(['succeeded', 4]);

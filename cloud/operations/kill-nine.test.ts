@@ -1,9 +1,10 @@
-/** The process that works on an operation is killed at every point where that could leave a difference. */
+/** The process that works on an operation is killed at points where that could leave a difference. */
 import { execFileSync, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { casesOf } from '#common/testing/cases';
 import { openSample } from './testing/sample.ts';
 
 // Joined with what it imports, it starts in a third of the time.
@@ -19,7 +20,11 @@ beforeAll(() => {
 });
 afterAll(() => fs.rmSync(joined, { recursive: true }));
 
-const steps = ['first', 'second', 'third', 'fourth'];
+/**
+ * `exam.test.ts` simulates a death at every point. Usually, real processes die around the step that
+ * has a child, which has every kind of point; with `--thorough` around all steps.
+ */
+const steps = ['second', 'first', 'third', 'fourth'].slice(0, casesOf({ usual: 1, all: 4 }));
 const forward = steps.flatMap((step) =>
   ['begun', 'worked', 'recorded'].map((at) => `${step}:${at}`),
 );
@@ -47,14 +52,14 @@ async function surviving(point: string, fails: boolean) {
   const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-operations-'));
   const [id = '', ended] = await die(folder, point, fails);
   const room = await openSample(folder);
-  const operation = await room.operations.outcome(id, AbortSignal.timeout(20_000));
+  const operation = await room.operations.outcome(id);
   await room.close();
   const made = fs.readdirSync(folder).filter((name) => name.endsWith('.made'));
   fs.rmSync(folder, { recursive: true });
   return { ended, state: operation.state, made: made.sort() };
 }
 
-/** Two at a time: each is a process. */
+/** Three at a time: each is a process. */
 async function each<T>(points: readonly string[], work: (point: string) => Promise<T>) {
   const results = new Map<string, T>();
   const left = [...points];
@@ -66,7 +71,7 @@ async function each<T>(points: readonly string[], work: (point: string) => Promi
   return results;
 }
 
-describe('killed at every step', { timeout: 240_000 }, () => {
+describe('killed with SIGKILL', () => {
   it('an operation goes on to its end', async () => {
     const results = await each([...forward, ...ofChild, 'ended'], (point) =>
       surviving(point, false),

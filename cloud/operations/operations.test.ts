@@ -1,3 +1,5 @@
+/** Steps, retries, undo, cancellation and leases of operations. */
+// @also postgresql
 import { setTimeout as sleep } from 'node:timers/promises';
 import Type from 'typebox';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -32,7 +34,7 @@ async function open(options: Parameters<typeof openSample>[1] = {}): Promise<Sam
 
 const nothing = Type.Object({});
 const step = (name: string, run: Step<object>['run'], more: Partial<Step<object>> = {}) =>
-  ({ name, timeoutMs: 5_000, retriesMax: 3, run, ...more }) as const;
+  ({ name, timeoutMs: 600_000, retriesMax: 3, run, ...more }) as const;
 const workflow = (name: string, steps: Step<object>[], more = {}): Workflow =>
   declareWorkflow({ name, input: nothing, steps, ...more });
 
@@ -41,8 +43,7 @@ const codeOf = (promise: Promise<unknown>) =>
     () => 'no failure',
     (error: unknown) => (isFailure(error) ? `${error.kind} ${error.code}` : String(error)),
   );
-const outcome = (room: SampleRoom, { id }: Operation) =>
-  room.operations.outcome(id, AbortSignal.timeout(10_000));
+const outcome = (room: SampleRoom, { id }: Operation) => room.operations.outcome(id);
 /** Waits until the signal is given, as a good step does. */
 const untilStopped = (signal: AbortSignal) =>
   new Promise<never>((_resolve, reject) => {
@@ -119,7 +120,7 @@ describe.each(engines)('operations on %s', (engine) => {
     const room = await open({ workflows: [child, parent] });
     const { id } = await room.operations.start({ workflow: 'parent', input: {} });
     const sleeping = async () => (await room.operations.find(id))?.state === 'waiting';
-    while (!asked.includes('asleep') || !(await sleeping())) await sleep(5);
+    await until(async () => asked.includes('asleep') && (await sleeping()));
     expect(asked).toEqual(['succeeded', 'succeeded', 'told', 'came', 'told', 'asleep']);
     await room.state.transaction((tx) => room.operations.hasten(id, tx));
     expect((await outcome(room, { id } as Operation)).state).toBe('succeeded');
@@ -253,13 +254,14 @@ describe.each(engines)('operations on %s', (engine) => {
 
   it('go on being undone when they are cancelled once more', async () => {
     let tries = 0;
+    const cancelledAgain = Promise.withResolvers<void>();
     const room = await open({
       workflows: [
         workflow('slow-undo', [
           step('a', ({ signal }) => untilStopped(signal), {
             undo: async ({ signal }) => {
               tries++;
-              await new Promise((resolve) => setTimeout(resolve, 300));
+              await cancelledAgain.promise;
               signal.throwIfAborted();
               return undefined;
             },
@@ -274,6 +276,7 @@ describe.each(engines)('operations on %s', (engine) => {
     await room.operations.cancel(started.id);
     await until(() => expect(tries).toBe(1));
     await room.operations.cancel(started.id);
+    cancelledAgain.resolve();
     expect((await outcome(room, started)).state).toBe('cancelled');
     expect(tries).toBe(1);
   });
@@ -317,8 +320,12 @@ describe.each(engines)('operations on %s', (engine) => {
         }),
       ]);
     // It looks at nothing and renews nothing while this test lasts.
-    const still = { pollMs: 60_000, leaseMs: 600_000 };
+    const still = { pollMs: 60_000 };
+    const worked = Promise.withResolvers<void>();
     const silent = await open({
+      reached: (point) => {
+        if (point === 'a:worked') worked.resolve();
+      },
       workflows: [shared('silent')],
       owner: 'silent',
       settings: still,
@@ -343,7 +350,9 @@ describe.each(engines)('operations on %s', (engine) => {
       ['silent', 'other'],
     ]);
     release();
-    await sleep(50);
+    await worked.promise;
+    // Closing waits for its attempt to record the result.
+    await silent.operations.close();
     expect((await other.operations.find(started.id))?.memory.by).toBe('other');
   });
 
@@ -363,7 +372,7 @@ describe.each(engines)('operations on %s', (engine) => {
         died.resolve();
         throw new Failure('closed', 'lease-lost', 'The process has died');
       };
-      const room = await open({ workflows, state, reached, settings: { leaseMs: 600_000 } });
+      const room = await open({ workflows, state, reached });
       if (life === 0) ({ id } = await room.operations.start({ workflow: 'deadly', input: {} }));
       await died.promise;
       await room.operations.close();
@@ -379,8 +388,10 @@ describe.each(engines)('operations on %s', (engine) => {
       begun.resolve();
       return untilStopped(signal);
     };
-    const long = workflow('long', [step('a', run, { timeoutMs: 600_000 })]);
-    const works = await open({ workflows: [long], owner: 'works' });
+    const long = workflow('long', [step('a', run)]);
+    // It hears of the cancellation when it renews its lease.
+    const settings = { leaseMs: 300 };
+    const works = await open({ workflows: [long], owner: 'works', settings });
     const asks = await open({ workflows: [], owner: 'asks', state: works.state });
     const started = await works.operations.start({ workflow: 'long', input: {} });
     await begun.promise;
@@ -422,11 +433,9 @@ describe.each(engines)('operations on %s', (engine) => {
           return undefined;
         }),
       ]);
-    // A machine that stands still for a second must not let leases run out here.
-    const settings = { leaseMs: 60_000 };
-    const one = await open({ workflows: [counted('one')], owner: 'one', settings });
+    const one = await open({ workflows: [counted('one')], owner: 'one' });
     const state = engine === 'sqlite' ? one.state : await database.open([operationMigrations]);
-    const two = await open({ workflows: [counted('two')], owner: 'two', state, settings });
+    const two = await open({ workflows: [counted('two')], owner: 'two', state });
     const started = await Promise.all(
       Array.from({ length: 60 }, () => one.operations.start({ workflow: 'counted', input: {} })),
     );

@@ -1,3 +1,5 @@
+/** Wake-ups between controllers through a real Redis. */
+// @needs redis-tools
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -20,7 +20,7 @@ test('an operation that begins during a renewal of leases keeps its own', async 
     signals.push(signal);
     return finish.promise;
   };
-  const steps = [{ name: 'wait', timeoutMs: 60_000, retriesMax: 0, run }];
+  const steps = [{ name: 'wait', timeoutMs: 600_000, retriesMax: 0, run }];
   const database = new TestDatabase('sqlite');
   const room = await openSample(database.folder, {
     workflows: [declareWorkflow({ name: 'wait', input: Type.Object({}), steps })],

@@ -1,3 +1,5 @@
+/** How projects share the executor. */
+// @also postgresql
 import Type from 'typebox';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { until } from '#common/testing/until';
@@ -61,7 +63,7 @@ describe.each(engines)('shares of operations on %s', (engine) => {
       steps: [
         {
           name: 'only',
-          timeoutMs: 20_000,
+          timeoutMs: 600_000,
           retriesMax: 0,
           run: async ({ signal }) => void (await run(signal)),
         },

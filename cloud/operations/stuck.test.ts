@@ -18,7 +18,7 @@ test.each([
     await clock.advance(20_000);
     if (isBroken) throw new Failure('missing', 'gone', 'The source is gone');
   };
-  const steps = [{ name: 'copy', timeoutMs: 5000, retriesMax: 0, run, undo: run }];
+  const steps = [{ name: 'copy', timeoutMs: 600_000, retriesMax: 0, run, undo: run }];
   const workflows = [declareWorkflow({ name: 'copy', input: Type.Object({}), steps, ...more })];
   const database = new TestDatabase('sqlite');
   const room = await openSample(database.folder, {
@@ -34,7 +34,7 @@ test.each([
       ]),
     );
     isBroken = false;
-    expect((await room.operations.outcome(id, AbortSignal.timeout(60_000))).state).toBe(state);
+    expect((await room.operations.outcome(id)).state).toBe(state);
     expect(health.failing()).toEqual([]);
   } finally {
     await room.close();

@@ -14,7 +14,7 @@ const server =
 const first = `${head}resources: {net: {type: OS::Neutron::Net}, old: {type: OS::Neutron::Net}, server: ${server}}`;
 const second = `${head}resources: {net: {type: OS::Neutron::Net, properties: {name: other}}, server: ${server.replace('image: blank', 'image: blank, config_drive: true')}}`;
 
-describe('the exam of stacks', { timeout: 240_000 }, () => {
+describe('the exam of stacks', () => {
   it.each([
     { change: 'CREATE', template: first, left: { networks: 2, servers: 1 } },
     { change: 'UPDATE', template: second, left: { networks: 1, servers: 1 } },

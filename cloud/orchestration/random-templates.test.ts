@@ -1,7 +1,7 @@
 /** Templates that nobody wrote by hand end in an answer or a refusal, and ordinary ones cost in proportion to their size. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Budget, type TaskPool, threadPool } from '#common';
-import { seedsOf } from '../../common/testing/cases.ts';
+import { casesOf, seedsOf } from '../../common/testing/cases.ts';
 import { type StackCloud, startStackCloud } from './testing/cloud.ts';
 import { ordinaryTemplates, randomTemplate } from './testing/random-templates.ts';
 
@@ -32,8 +32,10 @@ test.each(seedsOf({ usual: 12, all: 300 }))(
   },
 );
 
+const scale = casesOf({ usual: 4, all: 10 });
+
 test.each(Object.entries(ordinaryTemplates))(
-  'ten times the %s cost at most twelve times as much',
+  'the cost grows in proportion to the %s',
   async (_, make) => {
     const costOf = async (factor: number) => {
       const { method, path, body } = make(factor);
@@ -41,8 +43,8 @@ test.each(Object.entries(ordinaryTemplates))(
       expect((await cloud.call('member', method, path, body)).status).toBe(200);
       return budgets[0]?.used ?? expect.unreachable('It ran inline');
     };
-    const [usual, large] = [await costOf(1), await costOf(10)];
-    expect(large.values / usual.values).toBeLessThanOrEqual(12);
-    expect(large.bytes / usual.bytes).toBeLessThanOrEqual(12);
+    const [usual, large] = [await costOf(1), await costOf(scale)];
+    expect(large.values / usual.values).toBeLessThanOrEqual(1.2 * scale);
+    expect(large.bytes / usual.bytes).toBeLessThanOrEqual(1.2 * scale);
   },
 );

@@ -1,3 +1,5 @@
+/** Quota limits and their accounting. */
+// @also postgresql
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { State } from '#cloud/state';
 import { isFailure } from '#common';

@@ -1,4 +1,5 @@
 /** The copies of volume keys in the store. */
+// @also postgresql
 import { afterAll, describe, expect, it } from 'vitest';
 import { tablesOf } from '#cloud/state';
 import { Failure } from '#common';

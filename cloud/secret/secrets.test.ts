@@ -1,3 +1,5 @@
+/** The key manager through its API. */
+// @also postgresql
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { engines } from '../state/testing/engines.ts';
 import { projects, type SecretCloud, startSecretCloud } from './testing/cloud.ts';

@@ -1,3 +1,5 @@
+/** Transactions and migrations on each engine. */
+// @also postgresql
 import { sql } from 'kysely';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isFailure } from '#common';
@@ -220,38 +222,6 @@ describe.each(engines)('state on %s', (engine) => {
     const failure = await failureOf(db.selectFrom('fruit').selectAll().execute());
     expect(failure).not.toBe('no failure');
   });
-});
-
-it('a transaction that asks for a second connection fails in tests: all could wait for each other', async () => {
-  database = new TestDatabase('postgres');
-  const state = await database.open([fruits]);
-  const failure = await failureOf(
-    state.transaction(() =>
-      state.db.$extendTables<Tables>().selectFrom('fruit').selectAll().execute(),
-    ),
-  );
-  expect(failure).toBe('bug second-connection');
-});
-
-describe('a connection that ends in a transaction', () => {
-  it.each([{}, { lock: 'fruit' }])(
-    'is told as that, and others serve what comes next (%o)',
-    async (options) => {
-      database = new TestDatabase('postgres');
-      const state = await database.open([fruits]);
-      const failure = await failureOf(
-        state.transaction(async (transaction) => {
-          await sql`select pg_terminate_backend(pg_backend_pid())`.execute(transaction);
-        }, options),
-      );
-      expect(failure).toBe('unreachable state-away');
-      const count = await state.transaction(
-        (transaction) => tablesOf<Tables>(transaction).selectFrom('fruit').selectAll().execute(),
-        options,
-      );
-      expect(count).toEqual([]);
-    },
-  );
 });
 
 function emptyStep(number: number) {

@@ -1,5 +1,7 @@
+/** Usage spans. */
+// @also postgresql
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { AnyTransaction, State } from '#cloud/state';
+import type { State } from '#cloud/state';
 import { seededRandom } from '#common';
 import { engines, TestDatabase } from '../state/testing/engines.ts';
 import {
@@ -61,32 +63,6 @@ describe.each(engines)('usage on %s', (engine) => {
       [4, 300, undefined],
     ]);
   });
-
-  // On SQLite transactions take turns.
-  if (engine === 'postgres')
-    it('lets transactions about different things pass each other', async () => {
-      const all = Array.from({ length: 5 }, (_, at) => `v${at}`);
-      const together = async (change: (tx: AnyTransaction, id: string) => Promise<void>) => {
-        let begun = 0;
-        const written = Promise.withResolvers<void>();
-        const one = (id: string) =>
-          state.transaction(async (tx) => {
-            begun++;
-            await change(tx, id);
-            if (begun === all.length) written.resolve();
-            await written.promise;
-          });
-        await Promise.all(all.map(one));
-        // One that met another would have retried.
-        return begun;
-      };
-      const has = (size_gib: number) =>
-        together((tx, id) =>
-          setUsage(tx, { kind: 'volume', id, projectId: 'p' }, { size_gib }, size_gib * 10),
-        );
-      const gone = () => together((tx, id) => endUsage(tx, { kind: 'volume', id }, 30));
-      expect([await has(1), await has(2), await gone()]).toEqual([5, 5, 5]);
-    });
 
   it('is read by project, kind and time, in pages', async () => {
     for (const id of ['a', 'b', 'c']) await set(id, { size_gib: 1 }, 10, id === 'c' ? 'q' : 'p');

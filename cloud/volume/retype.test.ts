@@ -65,44 +65,40 @@ it.each([
     before: 'safe',
     action: { 'pileus:rotate-key': {} },
   },
-])(
-  '$what is there afterwards, once, with one key',
-  async ({ before, action }) => {
-    await examineWorkflow(async () => {
-      const remains = newRemains();
-      const made = await startVolumeCloud({}, 'sqlite', { remains });
-      const volume = await volumeOf(made, before);
-      const keysBefore = [...remains.keys];
-      await made.close();
-      let cloud: VolumeCloud;
-      return {
-        open: async (reached) => {
-          cloud = await startVolumeCloud({}, 'sqlite', { remains, reached });
-          return cloud;
-        },
-        start: async (operations) => {
-          const answer = await cloud.call('member', 'POST', `/volumes/${volume}/action`, action);
-          expect(answer.status).toBe(202);
-          const operation = await operations.findLatest({ type: 'volume', id: volume });
-          return operation?.id ?? '';
-        },
-        check: async ({ state }, diedAt) => {
-          const kept = [...remains.engine.kept.values()].map(({ id, keyId }) => ({ id, keyId }));
-          const [keyId, ...more] = remains.keys;
-          expect({ diedAt, state, kept, more }).toEqual({
-            diedAt,
-            state: 'succeeded',
-            kept: [{ id: volume, keyId }],
-            more: [],
-          });
-          expect(keysBefore).not.toContain(keyId);
-        },
-        remove: () => remains.database.remove(),
-      };
-    });
-  },
-  240_000,
-);
+])('$what is there afterwards, once, with one key', async ({ before, action }) => {
+  await examineWorkflow(async () => {
+    const remains = newRemains();
+    const made = await startVolumeCloud({}, 'sqlite', { remains });
+    const volume = await volumeOf(made, before);
+    const keysBefore = [...remains.keys];
+    await made.close();
+    let cloud: VolumeCloud;
+    return {
+      open: async (reached) => {
+        cloud = await startVolumeCloud({}, 'sqlite', { remains, reached });
+        return cloud;
+      },
+      start: async (operations) => {
+        const answer = await cloud.call('member', 'POST', `/volumes/${volume}/action`, action);
+        expect(answer.status).toBe(202);
+        const operation = await operations.findLatest({ type: 'volume', id: volume });
+        return operation?.id ?? '';
+      },
+      check: async ({ state }, diedAt) => {
+        const kept = [...remains.engine.kept.values()].map(({ id, keyId }) => ({ id, keyId }));
+        const [keyId, ...more] = remains.keys;
+        expect({ diedAt, state, kept, more }).toEqual({
+          diedAt,
+          state: 'succeeded',
+          kept: [{ id: volume, keyId }],
+          more: [],
+        });
+        expect(keysBefore).not.toContain(keyId);
+      },
+      remove: () => remains.database.remove(),
+    };
+  });
+});
 
 async function volumeOf(cloud: VolumeCloud, type: string): Promise<string> {
   const admin = async (path: string, body: object) =>

@@ -1,4 +1,5 @@
 /** A storm of random calls at once, on both engines of the state: afterwards everything is settled, counted, and nothing is left over. */
+// @also postgresql
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { casesOf } from '../../common/testing/cases.ts';
 import { engines } from '../state/testing/engines.ts';

@@ -12,7 +12,7 @@ const id = '00000000-0000-4000-8000-000000000001';
 
 test('a guest is paused at the deadline, also by the watchdog alone, and resumed by a renewal', async () => {
   const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-guard-'));
-  const guest = spawn('sleep', ['120'], { argv0: `guest=${id},` });
+  const guest = spawn('sleep', ['600'], { argv0: `guest=${id},` });
   fs.mkdirSync(join(folder, id));
   fs.writeFileSync(join(folder, id, files.pid), String(guest.pid));
   const clock = new VirtualClock();

@@ -4,12 +4,14 @@ import { get } from 'node:http';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { fetch } from '#common/testing/http';
+import { shiftedClock } from '../../cloud/identity/testing/shifted-clock.ts';
 import { type ComputeCloud, imageId, startComputeCloud } from '../testing/cloud.ts';
 
+const clock = shiftedClock();
 let cloud: ComputeCloud;
 let id: string;
 beforeAll(async () => {
-  cloud = await startComputeCloud({ settings: { consoleTokenMs: 1_000, consolesMax: 2 } });
+  cloud = await startComputeCloud({ clock, settings: { consoleTokenMs: 600_000, consolesMax: 2 } });
   const made = await cloud.call('member', 'POST', '/servers', {
     server: { name: 'seen', imageRef: imageId, flavorRef: '1' },
   });
@@ -110,7 +112,7 @@ describe('consoles', () => {
     expect(await open(base)).toBe(403);
     expect(await open(`${base}?token=00000000-0000-4000-8000-000000000000`)).toBe(403);
     expect(await open(address, { origin: 'http://evil.example' })).toBe(403);
-    await new Promise((resolve) => setTimeout(resolve, 1_100));
+    clock.skip(600);
     expect(await open(address)).toBe(403);
     const sockets: WebSocket[] = [];
     for (let n = 0; n < 2; n++) {

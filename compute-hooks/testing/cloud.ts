@@ -2,7 +2,7 @@
 import type { Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
 import { usageMigrations } from '#cloud/usage';
-import { defaultsOf, Failure, systemClock } from '#common';
+import { type Clock, defaultsOf, Failure, systemClock } from '#common';
 import {
   type Answer,
   personOf,
@@ -59,6 +59,7 @@ export interface ComputeCloud {
 export interface CloudOptions {
   readonly settings?: Partial<Record<keyof typeof computeSettings, unknown>>;
   readonly engine?: EngineName;
+  readonly clock?: Clock;
   readonly hosts?: readonly string[];
   readonly volumes?: ServerVolumes;
   readonly ports?: ServerPorts;
@@ -87,6 +88,7 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
   );
   const { state, operations, server, made, call, settled, close } = await startServiceCloud({
     ...(options.engine === undefined ? {} : { engine: options.engine }),
+    clock: options.clock ?? systemClock,
     migrations: [computeMigrations, usageMigrations],
     start: async (parts) => {
       const compute = await createCompute({

@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '#common/testing/until';
 import type { GuestDisk, GuestSpec } from '../drivers/driver.ts';
 
 export const idOf = (number: number) =>
@@ -26,7 +26,7 @@ export class Disks {
       if (!fs.existsSync(file)) fs.writeFileSync(file, Buffer.alloc(1024 * 1024));
       const args = ['-k', socketPath, '-f', 'raw', '-t', '-e', '8', '-x', 'disk', file];
       this.servers.set(number, spawn('qemu-nbd', args, { stdio: 'inherit' }));
-      while (!fs.existsSync(socketPath)) await sleep(20);
+      await until(() => fs.existsSync(socketPath));
       // Guests are other users, whom their hypervisor hands the folder.
       fs.chmodSync(socketPath, 0o666);
     }

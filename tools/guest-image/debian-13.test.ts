@@ -1,3 +1,5 @@
+/** The guest image, built from the packages of Debian 13. */
+// @needs root guest debian-archive-keyring
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,3 +1,5 @@
+/** Builds the guest image and boots it. */
+// @needs root guest openssh-client
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';

@@ -1,3 +1,5 @@
+/** How the guest image reads the metadata service. */
+// @needs root guest
 import { execFile } from 'node:child_process';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';

@@ -1,3 +1,5 @@
+/** Requests with an idempotency key. */
+// @also postgresql
 import { Type } from 'typebox';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ModuleMigrations, State } from '#cloud/state';

@@ -1,3 +1,5 @@
+/** Paging, sorting and filtering of listings. */
+// @also postgresql
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ModuleMigrations, State } from '#cloud/state';
 import { isFailure } from '#common';

@@ -21,6 +21,7 @@ import {
 } from '#common';
 import { fetch } from '#common/testing/http';
 import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
+import { ensureMigratedFile } from '../../state/testing/migrated-file.ts';
 import { type ApiServer, type ApiServerOptions, startApiServer } from '../index.ts';
 
 export const projects = { one: '1'.repeat(32), two: '2'.repeat(32) };
@@ -118,10 +119,12 @@ export async function startServiceCloud<S>(
     log: silentLogger,
   };
   const metrics: Metrics = createMetrics();
-  const state = await database.open([operationMigrations, quotaMigrations, ...options.migrations]);
+  const migrations = [operationMigrations, quotaMigrations, ...options.migrations];
+  if (database.engine === 'sqlite') await ensureMigratedFile(database.path, migrations);
+  const state = await database.open(migrations);
   const operations = createOperations({
     state,
-    settings: { ...defaultsOf(operationSettings), pollMs: 20, retryMs: 1 },
+    settings: { ...defaultsOf(operationSettings), pollMs: 200, retryMs: 1 },
     owner: 'test',
     metrics,
     ...(options.reached === undefined ? {} : { reached: options.reached }),

@@ -5,33 +5,19 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Failure, replaceWhole, systemClock } from '#common';
 import { until } from '#common/testing/until';
-import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
 import { epochsLogged } from '../facts/stored-facts.ts';
 import type { IdentityTables } from '../tables.ts';
-import { adminToken, call, textAt } from '../testing/client.ts';
+import { accepts, userIn } from '../testing/copy-users.ts';
 import { copyPath, Planes } from '../testing/planes.ts';
 import { headerBytes } from './copy-file.ts';
 
 const unavailable = { kind: 'unreachable', code: 'identity-copy-unavailable' };
 
-async function start(database?: EngineName | TestDatabase): Promise<Planes> {
-  const planes = await Planes.start(database);
+async function start(): Promise<Planes> {
+  const planes = await Planes.start();
   onTestFinished(() => planes.close());
   return planes;
 }
-
-async function userIn({ cloud: { identity } }: Planes, name: string) {
-  const made = await identity.createUser({ project: name, name, password: name, s3: true });
-  const issued = await identity.authenticatePassword(`${name}:${name}`, name);
-  const { accessKey = '', secretKey = '' } = made.s3 ?? {};
-  return { ...made, accessKey, secretKey, token: String(issued?.token) };
-}
-
-/** Whether the user's key and token are accepted. */
-const accepts = async ({ follower }: Planes, user: { accessKey: string; token: string }) => [
-  (await follower.s3Secret(user.accessKey)) !== undefined,
-  (await follower.validateToken(user.token)) !== undefined,
-];
 
 describe('without the control plane', () => {
   it('answers for keys and tokens that it has never seen, also after a restart', async () => {
@@ -256,25 +242,5 @@ describe('a lost copy', () => {
     await expect(planes.follower.isProjectOpen(ann.projectId)).rejects.toMatchObject(unavailable);
     await planes.startControl();
     expect(await accepts(planes, ann)).toEqual([true, true]);
-  });
-});
-
-describe('two API nodes on one database', () => {
-  it('accept at once what the other one made, and wait once for a frozen control plane', async () => {
-    const database = new TestDatabase('postgres');
-    const [one, two] = [await start(database), await start(database)];
-    const ann = await userIn(one, 'ann');
-    expect(await accepts(two, ann)).toEqual([true, true]);
-    await one.cloud.identity.rotateTokenKey();
-    const token = await adminToken(one.cloud);
-    expect(await two.follower.validateToken(token)).toBeDefined();
-    const body = { project: { name: 'new' } };
-    const made = await call(one.cloud, 'POST', '/v3/projects', { token, body });
-    expect(await two.follower.isProjectOpen(textAt(made, 'project.id'))).toBe(true);
-    two.link = 'frozen';
-    two.asked.length = 0;
-    expect(await accepts(two, { accessKey: 'none', token: 'none' })).toEqual([false, false]);
-    expect(await accepts(two, ann)).toEqual([true, true]);
-    expect(two.asked).toEqual(['update']);
   });
 });

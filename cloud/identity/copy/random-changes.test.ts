@@ -1,4 +1,5 @@
 /** After any changes and crashes, the copy holds what the database holds and answers as identity does. */
+// @also postgresql
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Failure, type Random, seededRandom } from '#common';
 import { casesOf, seedsOf } from '#common/testing/cases';
@@ -59,7 +60,7 @@ async function crash(planes: Planes, changes: RandomChanges, random: Random): Pr
 
 describe.each(engines)('the copy of identity on %s', (engine) => {
   it.each(seedsOf({ usual: 1, all: 10 }))('follows the changes of seed %i', async (seed) => {
-    const random = seededRandom(2 * seed + engines.indexOf(engine));
+    const random = seededRandom(2 * seed + (engine === 'sqlite' ? 0 : 1));
     const planes = await Planes.start(engine);
     onTestFinished(() => planes.close());
     const changes = new RandomChanges(planes, random);

@@ -1,4 +1,5 @@
 /** Users in a real directory: Debian's slapd, started for this test alone. */
+// @needs slapd ldap-utils openssl
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';

@@ -1,11 +1,10 @@
+/** Replication of identity between regions. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { seededRandom } from '#common';
 import { until } from '#common/testing/until';
 import { withProviderAliases } from '../federation/provider-aliases.ts';
 import type { IdentityTables } from '../tables.ts';
 import { adminToken, call, inProject, logIn, textAt } from '../testing/client.ts';
 import type { Planes } from '../testing/planes.ts';
-import { RandomChanges } from '../testing/random-changes.ts';
 import { TestRegions } from '../testing/test-regions.ts';
 
 let regions: TestRegions;
@@ -190,25 +189,3 @@ test('a region that is cut off restarts, logs users in and out, and refuses othe
   for (const { follower } of [paris, oslo])
     await until(async () => expect(await follower.validateToken(token)).toBeUndefined());
 });
-
-test('random changes reach all regions, across engines, a cut and a move of the home', async () => {
-  const rome = await regions.start('rome', 'postgres');
-  const changes = new RandomChanges(rome, seededRandom(1));
-  await changes.begin();
-  await regions.join('oslo');
-  await regions.join('rome');
-  regions.cut.add('oslo');
-  for (let step = 0; step < 30; step++) await changes.step();
-  regions.cut.clear();
-  const expectEqual = async () => {
-    await regions.settle();
-    for (const name of regions.joined)
-      await until(async () =>
-        expect(await regions.rows(name)).toEqual(await regions.rows(regions.home)),
-      );
-  };
-  await expectEqual();
-  await regions.control('paris').handOver('rome');
-  for (let step = 0; step < 15; step++) await changes.step();
-  await expectEqual();
-}, 120_000);

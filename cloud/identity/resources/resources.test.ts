@@ -1,3 +1,5 @@
+/** The resources of the identity API. */
+// @also postgresql
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { engines } from '../../state/testing/engines.ts';
 import type { IdentityEvent } from '../core.ts';

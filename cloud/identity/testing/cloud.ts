@@ -14,7 +14,8 @@ import {
   systemDisk,
   systemRandom,
 } from '#common';
-import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
+import { type EngineName, postgresServer } from '../../state/testing/engines.ts';
+import { ensureMigratedFile } from '../../state/testing/migrated-file.ts';
 import { type AdminCredentials, ensureAdminCredentials } from '../bootstrap.ts';
 import type { CoreOptions } from '../core.ts';
 import { createIdentity, type Identity } from '../identity.ts';
@@ -54,12 +55,15 @@ export async function startTestCloud(options: TestCloudOptions = {}): Promise<Te
   const clock = options.clock ?? systemClock;
   const log = options.log ?? silentLogger;
   const random = systemRandom;
+  const path = join(folder, 'state.sqlite');
+  const settings =
+    options.engine === 'postgres'
+      ? { ...defaultsOf(stateSettings), url: postgresServer().database() }
+      : (options.state ?? defaultsOf(stateSettings));
+  if (settings.url === '') await ensureMigratedFile(path, [identityMigrations]);
   const state = await openState({
-    path: join(folder, 'state.sqlite'),
-    settings:
-      options.engine === undefined
-        ? (options.state ?? defaultsOf(stateSettings))
-        : new TestDatabase(options.engine).settings,
+    path,
+    settings,
     migrations: [identityMigrations],
     disk: systemDisk,
     clock,

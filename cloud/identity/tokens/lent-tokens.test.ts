@@ -1,4 +1,5 @@
 /** Acting for a user whose request is over. */
+// @also postgresql
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { engines } from '../../state/testing/engines.ts';
 import type { Account } from '../index.ts';

@@ -27,7 +27,7 @@ afterAll(() => server.close());
 
 async function fetched(uri: string, webDownloadHosts = ''): Promise<string> {
   asked = [];
-  const got = await download({ ...settings, webDownloadHosts }, uri, AbortSignal.timeout(20_000));
+  const got = await download({ ...settings, webDownloadHosts }, uri, new AbortController().signal);
   try {
     const chunks: Uint8Array[] = [];
     for await (const chunk of got.body) chunks.push(chunk);

@@ -1,4 +1,5 @@
 /** Every format as `qemu-img` makes it: recognised, sized as it says, and converted back to the same bytes. */
+// @needs images
 
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';

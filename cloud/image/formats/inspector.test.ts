@@ -4,6 +4,7 @@ import { isFailure, seededRandom } from '#common';
 import { ova, ovf, qcow2, tar, vmdk } from '../testing/samples.ts';
 import { mismatch } from './declared.ts';
 import { ImageInspector } from './inspector.ts';
+import { casesOf } from '#common/testing/cases';
 
 const limits = { virtualBytesMax: 2 ** 44 };
 
@@ -170,7 +171,7 @@ describe('an image file', () => {
   it('is taken or refused, whatever is bent in it', () => {
     const random = seededRandom(7);
     for (const sample of [qcow2(), vmdk(), ova(), ovf()]) {
-      for (let round = 0; round < 400; round++) {
+      for (let round = 0; round < casesOf({ usual: 100, all: 400 }); round++) {
         const bent = Buffer.from(sample);
         for (let change = 0; change <= random.below(6); change++)
           bent[random.below(Math.min(bent.length, 4_096))] = random.below(256);

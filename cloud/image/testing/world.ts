@@ -20,7 +20,9 @@ import {
   systemDisk,
   systemRandom,
 } from '#common';
+import { until } from '#common/testing/until';
 import { bearerOf } from '../../api/testing/service-cloud.ts';
+import { ensureMigratedFile } from '../../state/testing/migrated-file.ts';
 import { checkUsage } from '../../usage/testing/check-usage.ts';
 import { createImages, type Images } from '../images.ts';
 import { imageMigrations } from '../migrations/index.ts';
@@ -67,10 +69,13 @@ export async function openWorld(
 ): Promise<World> {
   const hook = options.hook ?? (async () => undefined);
   const common = { clock: systemClock, log: silentLogger };
+  const path = join(remains.folder, 'state.sqlite');
+  const migrations = [imageMigrations, operationMigrations, quotaMigrations, usageMigrations];
+  await ensureMigratedFile(path, migrations);
   const state = await openState({
-    path: join(remains.folder, 'state.sqlite'),
+    path,
     settings: defaultsOf(stateSettings),
-    migrations: [imageMigrations, operationMigrations, quotaMigrations, usageMigrations],
+    migrations,
     disk: systemDisk,
     ...common,
   });
@@ -111,14 +116,11 @@ export async function openWorld(
   const settled = async () => {
     type Tables = { operation: { state: string } };
     const rows = state.db.$extendTables<Tables>().selectFrom('operation').select('state');
-    for (let tries = 0; tries < 800; tries++) {
-      const busy = await rows
-        .where('state', 'in', ['waiting', 'running', 'undoing'])
-        .executeTakeFirst();
-      if (busy === undefined) return;
-      await systemClock.sleep(25);
-    }
-    throw new Error('operations did not end');
+    const busy = rows.where('state', 'in', ['waiting', 'running', 'undoing']);
+    await until(
+      () => busy.executeTakeFirst(),
+      (row) => row === undefined,
+    );
   };
   return {
     operations,

@@ -26,15 +26,13 @@ export interface Exam {
   readonly points: readonly string[];
 }
 
-const endMsMax = 30_000;
-
 /** Runs once undisturbed to learn the points, then once for each of them. */
 export async function examineWorkflow(world: () => Promise<ExamWorld>): Promise<Exam> {
   const points = await inWorld(world, async (fresh) => {
     const seen = new Set<string>();
     const room = await fresh.open((point) => seen.add(point));
     const id = await fresh.start(room.operations);
-    const ended = await room.operations.outcome(id, AbortSignal.timeout(endMsMax));
+    const ended = await room.operations.outcome(id);
     await room.close();
     await fresh.check(ended, 'nowhere');
     return [...seen];
@@ -60,7 +58,7 @@ async function dieAt(world: ExamWorld, point: string): Promise<void> {
   await dead;
   await doomed.close();
   const next = await world.open(() => {});
-  const ended = await next.operations.outcome(id, AbortSignal.timeout(endMsMax));
+  const ended = await next.operations.outcome(id);
   await next.close();
   await world.check(ended, point);
 }

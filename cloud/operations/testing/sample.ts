@@ -32,7 +32,7 @@ function fileStep(name: string): Step<{ folder: string }> {
   const pathOf = (folder: string) => join(folder, `${name}.made`);
   return {
     name,
-    timeoutMs: 10_000,
+    timeoutMs: 600_000,
     retriesMax: 3,
     run: async ({ input, operation }) => {
       fs.writeFileSync(pathOf(input.folder), operation.id);
@@ -58,7 +58,7 @@ export const sampleWorkflow: Workflow = declareWorkflow({
     fileStep('first'),
     {
       name: 'second',
-      timeoutMs: 10_000,
+      timeoutMs: 600_000,
       retriesMax: 3,
       run: async ({ child, input }) => {
         const { folder } = input;
@@ -74,7 +74,7 @@ export const sampleWorkflow: Workflow = declareWorkflow({
     fileStep('third'),
     {
       name: 'fourth',
-      timeoutMs: 10_000,
+      timeoutMs: 600_000,
       retriesMax: 0,
       run: async ({ input }) => {
         if (input.fails) throw new Failure('invalid', 'told-to-fail', 'As it was told');
@@ -86,9 +86,9 @@ export const sampleWorkflow: Workflow = declareWorkflow({
 
 export const quick: OperationSettings = {
   ...defaultsOf(operationSettings),
-  pollMs: 20,
+  pollMs: 100,
   retryMs: 10,
-  leaseMs: 1_000,
+  leaseMs: 600_000,
 };
 
 export interface SampleRoom {

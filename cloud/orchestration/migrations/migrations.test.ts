@@ -1,3 +1,5 @@
+/** Migrations of stored stacks. */
+// @also postgresql
 import { sql } from 'kysely';
 import { expect, test } from 'vitest';
 import { engines, TestDatabase } from '../../state/testing/engines.ts';

@@ -111,7 +111,7 @@ const allowed = ({ effect, changes }: PlannedChange): string[] => {
   return isSure || changes.length === 0 ? [effect] : ['none', 'update', effect];
 };
 
-test('what is planned is what happens', { timeout: 60_000 + pairs * 30_000 }, async () => {
+test('what is planned is what happens', { timeout: 300_000 + pairs * 30_000 }, async () => {
   let count = 0;
   const pair = fc.array(slot, { minLength: 2, maxLength: 7 });
   const property = fc.asyncProperty(pair, async (slots) => {

@@ -17,7 +17,9 @@ import {
   systemRandom,
 } from '#common';
 import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
+import { ensureMigratedFile } from '../../state/testing/migrated-file.ts';
 import type { StackCaller } from '../caller.ts';
 import { type CoreOptions, type ServiceCall, StackCore } from '../core.ts';
 import { orchestrationMigrations } from '../migrations/index.ts';
@@ -54,7 +56,7 @@ export function openOrchestration(
   const common = { clock: systemClock, random: systemRandom, log: silentLogger };
   const operations = createOperations({
     state,
-    settings: { ...defaultsOf(operationSettings), pollMs: 20, retryMs: 1 },
+    settings: { ...defaultsOf(operationSettings), pollMs: 200, retryMs: 1 },
     owner: 'test',
     metrics: createMetrics(),
     ...(reached === undefined ? {} : { reached }),
@@ -67,6 +69,9 @@ export function openOrchestration(
   });
   return { operations, ...room };
 }
+
+/** Only counts refuse a request here: processor time depends on the machine. */
+export const stackSettings = { ...defaultsOf(orchestrationSettings), requestProcessorMs: 600_000 };
 
 const coreParts = (
   state: State,
@@ -94,7 +99,7 @@ const coreParts = (
   delegations: services.delegations,
   hourlyPrice: async (ids) => ({ amount: ids.length * 0.1, currency: 'EUR' }),
   loadHistory: async () => services.load,
-  settings: defaultsOf(orchestrationSettings),
+  settings: stackSettings,
   pool: inProcessPool,
   clock: systemClock,
   random: systemRandom,
@@ -112,6 +117,7 @@ export async function startStackCloud(
   own: Partial<CoreOptions> = {},
 ) {
   const database = new TestDatabase(engine);
+  if (engine === 'sqlite') await ensureMigratedFile(database.path, stackMigrations);
   const state = await database.open(stackMigrations);
   const services = memoryServices(observe);
   const { operations, service, ...room } = openOrchestration(state, services, undefined, own);
@@ -161,12 +167,12 @@ export async function startStackCloud(
     ...room,
     /** Resolves with the stack once its change has ended. */
     settled: async (name: string) => {
-      for (;;) {
-        const { location } = await call('member', 'GET', `/stacks/${name}`);
-        const { body } = await call('member', 'GET', new URL(location ?? '').pathname);
-        if (!body.stack.stack_status.endsWith('IN_PROGRESS')) return body.stack;
-        await systemClock.sleep(50);
-      }
+      const { location } = await call('member', 'GET', `/stacks/${name}`);
+      const path = new URL(location ?? '').pathname;
+      return await until(
+        async () => (await call('member', 'GET', path)).body.stack,
+        (stack) => !stack.stack_status.endsWith('IN_PROGRESS'),
+      );
     },
     close: async () => {
       await server.close();

@@ -1,4 +1,4 @@
-/** Small requests that ask for a great deal of work. Each must be answered, or refused by a limit, within 2 s and without holding up others. */
+/** Small requests that ask for a great deal of work. Each must be answered, or refused by a limit. */
 import type { Value, ValueMap } from '../template/value.ts';
 
 export interface OversizedRequest {

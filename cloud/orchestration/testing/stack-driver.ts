@@ -1,5 +1,5 @@
 /** One stack as tests use it, over any way to call the orchestration API. */
-import { systemClock } from '#common';
+import { until } from '#common/testing/until';
 
 // biome-ignore lint/suspicious/noExplicitAny: a parsed answer has whatever shape the API gave it
 export type Parsed = any;
@@ -84,12 +84,10 @@ export class StackDriver {
 
   /** When the change has ended; with its reason if it failed. */
   async status(): Promise<string> {
-    for (;;) {
-      const { stack } = await this.ask('GET', '?resolve_outputs=false');
-      const { stack_status: status, stack_status_reason: reason } = stack;
-      if (status.endsWith('COMPLETE')) return status;
-      if (status.endsWith('FAILED')) return `${status}: ${reason}`;
-      await systemClock.sleep(100);
-    }
+    const { stack_status: status, stack_status_reason: reason } = await until(
+      async () => (await this.ask('GET', '?resolve_outputs=false')).stack,
+      (stack) => /(COMPLETE|FAILED)$/.test(stack.stack_status),
+    );
+    return status.endsWith('FAILED') ? `${status}: ${reason}` : status;
   }
 }

@@ -1,3 +1,5 @@
+/** Copies of a database between SQLite and PostgreSQL. */
+// @needs postgresql
 import { sql } from 'kysely';
 import { afterEach, expect, test } from 'vitest';
 import type { State } from '../state.ts';

@@ -1,3 +1,5 @@
+/** Connections to PostgreSQL that go silent or are refused. */
+// @needs postgresql
 import { sql } from 'kysely';
 import { describe, it, type TestContext } from 'vitest';
 import { until } from '#common/testing/until';

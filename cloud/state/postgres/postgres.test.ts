@@ -1,9 +1,12 @@
+/** Behaviour of the state that only PostgreSQL has. */
+// @needs postgresql
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { sql } from 'kysely';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isFailure } from '#common';
 import { until } from '#common/testing/until';
-import { engines, postgresServer, TestDatabase } from '../testing/engines.ts';
+import { tablesOf } from '../index.ts';
+import { postgresServer, TestDatabase } from '../testing/engines.ts';
 import { fruits, rowOf, type Tables } from '../testing/fruits.ts';
 
 let database: TestDatabase;
@@ -19,10 +22,6 @@ const failureOf = (promise: Promise<unknown>) =>
   );
 
 describe('state on PostgreSQL', () => {
-  it('is among the engines that stores are tested on', () => {
-    expect(engines).toContain('postgres');
-  });
-
   it('says that the database is away, and goes on when it is back', async () => {
     const state = await database.open([fruits]);
     const db = state.db.$extendTables<Tables>();
@@ -37,8 +36,8 @@ describe('state on PostgreSQL', () => {
     expect(await read()).toEqual([{ id: 'a' }]);
   });
 
-  it('begins transactions anew that met, and ends those that take too long', async () => {
-    const state = await database.open([fruits], { settings: { transactionTimeoutMs: 300 } });
+  it('retries a transaction after a conflict', async () => {
+    const state = await database.open([fruits]);
     const db = state.db.$extendTables<Tables>();
     await db.insertInto('fruit').values(rowOf('a', 0)).execute();
     let attempts = 0;
@@ -60,9 +59,12 @@ describe('state on PostgreSQL', () => {
     });
     expect([attempts, told]).toEqual([2, [2]]);
     expect((await db.selectFrom('fruit').selectAll().executeTakeFirst())?.amount).toBe(6);
+  });
+
+  it('ends a transaction that takes too long', async () => {
+    const state = await database.open([], { settings: { transactionTimeoutMs: 300 } });
     const idle = state.transaction(async (transaction) => {
-      await transaction.$extendTables<Tables>().insertInto('fruit').values(rowOf('b')).execute();
-      await sql`select pg_sleep(2)`.execute(transaction);
+      await sql`select pg_sleep(600)`.execute(transaction);
     });
     expect(await failureOf(idle)).toBe('busy transaction-expired');
   });
@@ -77,4 +79,34 @@ describe('state on PostgreSQL', () => {
       'missing state-missing',
     );
   });
+});
+
+it('a transaction that asks for a second connection fails in tests: all could wait for each other', async () => {
+  const state = await database.open([fruits]);
+  const failure = await failureOf(
+    state.transaction(() =>
+      state.db.$extendTables<Tables>().selectFrom('fruit').selectAll().execute(),
+    ),
+  );
+  expect(failure).toBe('bug second-connection');
+});
+
+describe('a connection that ends in a transaction', () => {
+  it.each([{}, { lock: 'fruit' }])(
+    'is told as that, and others serve what comes next (%o)',
+    async (options) => {
+      const state = await database.open([fruits]);
+      const failure = await failureOf(
+        state.transaction(async (transaction) => {
+          await sql`select pg_terminate_backend(pg_backend_pid())`.execute(transaction);
+        }, options),
+      );
+      expect(failure).toBe('unreachable state-away');
+      const count = await state.transaction(
+        (transaction) => tablesOf<Tables>(transaction).selectFrom('fruit').selectAll().execute(),
+        options,
+      );
+      expect(count).toEqual([]);
+    },
+  );
 });

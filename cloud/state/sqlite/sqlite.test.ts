@@ -5,7 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { fileURLToPath } from 'node:url';
 import { sql } from 'kysely';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { isFailure, systemDisk } from '#common';
+import { isFailure, systemDisk, VirtualClock } from '#common';
 import { TestDatabase } from '../testing/engines.ts';
 import { fruits, rowOf, type Tables } from '../testing/fruits.ts';
 
@@ -53,12 +53,15 @@ describe('state on SQLite', () => {
   });
 
   it('rolls a transaction back that outlives its deadline', async () => {
-    const state = await start([fruits], { transactionTimeoutMs: 100 });
+    const clock = new VirtualClock();
+    const state = await database.open([fruits], { clock, settings: { transactionTimeoutMs: 100 } });
     const db = state.db.$extendTables<Tables>();
     const stuck = state.transaction(async (transaction) => {
       await transaction.$extendTables<Tables>().insertInto('fruit').values(rowOf('a')).execute();
       // The mistake the deadline is for: waiting for a statement outside that waits for this transaction.
-      await db.insertInto('fruit').values(rowOf('b')).execute();
+      const outside = db.insertInto('fruit').values(rowOf('b')).execute();
+      await clock.advance(100);
+      await outside;
     });
     expect(await failureOf(stuck)).toBe('busy transaction-expired');
     expect(await db.selectFrom('fruit').select('id').execute()).toEqual([{ id: 'b' }]);

@@ -1,4 +1,5 @@
 /** What a guest's process that was taken over could do: less than anybody else on the machine. */
+// @needs root servers
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { createServer } from 'node:net';

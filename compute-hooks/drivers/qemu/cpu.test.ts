@@ -1,4 +1,5 @@
 /** CPU settings and migration between different processors, with real QEMU processes. */
+// @needs root servers
 import { randomUUID } from 'node:crypto';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { type Clock, systemClock } from '#common';
 import { acceleratorProbe, kvmProblem } from './probe.ts';
 
@@ -35,7 +35,9 @@ test('a probe that timed out is repeated, and only its success is stored', async
   expect(await start()()).toBe('kvm');
 });
 
-test.runIf(process.getuid?.() === 0)('KVM is not used while only root can open it', async () => {
+test('started by root, guests do not use KVM while only root can open it', async () => {
+  const getuid = vi.spyOn(process as { getuid(): number }, 'getuid').mockReturnValue(0);
+  onTestFinished(() => getuid.mockRestore());
   const { device, setQemu, start } = setUp();
   const probe = start();
   setQemu('exit 85', 200_000);

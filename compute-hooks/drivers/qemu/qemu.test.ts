@@ -1,3 +1,5 @@
+/** The driver contract and migrations, with real QEMU processes. */
+// @needs root servers
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -46,7 +46,7 @@ test('a clone fetches a release, and keeps its commit when that is unsafe or bro
   await expect(clone.check({ kind: 'debian', id: '' }, '')).rejects.toThrow('from a git clone');
   sh('echo >>clone/pileus');
   await expect(clone.check(broken, '')).rejects.toThrow('uncommitted changes');
-}, 60_000);
+});
 
 test('an npm package is replaced in its own prefix', async () => {
   vi.stubEnv('npm_config_offline', 'true');
@@ -59,4 +59,4 @@ test('an npm package is replaced in its own prefix', async () => {
   expect(await installed.check(release, paths.file)).toBe('0.2.0');
   await installed.install(release, paths);
   expect(installed.version).toBe('0.2.0');
-}, 60_000);
+});

@@ -1,5 +1,5 @@
 import { createHash, createHmac } from 'node:crypto';
-import { sign } from 'aws4';
+import aws4 from 'aws4';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Account } from '../../accounts.ts';
 import { adminToken, call, forgedFrom, logIn } from '../../testing/client.ts';
@@ -93,7 +93,7 @@ describe('ec2tokens', () => {
       headers,
       body,
     };
-    const signed = sign(request, keys).headers ?? {};
+    const signed = aws4.sign(request, keys).headers ?? {};
     const signature = /Signature=(\w+)/.exec(String(signed.Authorization))?.[1] ?? '';
     const texts = Object.fromEntries(
       Object.entries(signed).map(([name, value]) => [name, String(value)]),

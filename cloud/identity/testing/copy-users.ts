@@ -1,0 +1,15 @@
+/** Users whose credentials are checked against the copy of identity. */
+import type { Planes } from './planes.ts';
+
+export async function userIn({ cloud: { identity } }: Planes, name: string) {
+  const made = await identity.createUser({ project: name, name, password: name, s3: true });
+  const issued = await identity.authenticatePassword(`${name}:${name}`, name);
+  const { accessKey = '', secretKey = '' } = made.s3 ?? {};
+  return { ...made, accessKey, secretKey, token: String(issued?.token) };
+}
+
+/** Whether the user's key and token are accepted. */
+export const accepts = async ({ follower }: Planes, user: { accessKey: string; token: string }) => [
+  (await follower.s3Secret(user.accessKey)) !== undefined,
+  (await follower.validateToken(user.token)) !== undefined,
+];
