@@ -14,6 +14,7 @@ import * as fs from 'node:fs';
 import type { Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { Failure, type Net } from '#common';
+import { ensureTunAccess } from '#common/system/tun-device';
 import type { GuestDisk } from '../driver.ts';
 import { guestUser } from '../guest-user.ts';
 import { files } from './arguments.ts';
@@ -24,9 +25,6 @@ const isRoot = (): boolean => process.getuid?.() === 0;
 const pathOnly = 0o10_000_000;
 /** A guest's process is told nothing of the surroundings this program was started in. */
 const environment = { PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' };
-
-const tunDevice = '/dev/net/tun';
-const forEverybody = 0o666;
 
 export function prepareFolder(folder: string, guestId: string): void {
   fs.mkdirSync(folder, { recursive: true, mode: 0o710 });
@@ -58,7 +56,7 @@ export interface Launch {
 }
 
 export function launch({ guestId, folder, enter, command, disks, accelerator }: Launch) {
-  if (enter.length > 0) openTunDevice();
+  if (enter.length > 0) ensureTunAccess();
   const said = fs.openSync(join(folder, files.said), 'w', 0o600);
   const console = fs.openSync(join(folder, files.console), 'a', 0o600);
   const sockets = fs.openSync(disks[0] === undefined ? folder : dirname(disks[0].socketPath), 'r');
@@ -84,12 +82,6 @@ function dropping(user: number, accelerator: Launch['accelerator']): string[] {
     ...['setpriv', `--reuid=${user}`, `--regid=${user}`, groups, '--no-new-privs'],
     ...['--inh-caps=-all', '--bounding-set=-all', '--'],
   ];
-}
-
-/** Whoever opens it gets only taps that are his, by the kernel's own check; where no udev runs, that is not yet so. */
-function openTunDevice(): void {
-  if (isRoot() && (fs.statSync(tunDevice).mode & forEverybody) !== forEverybody)
-    fs.chmodSync(tunDevice, forEverybody);
 }
 
 /** Connects to a socket that the guest's process made. */

@@ -1,6 +1,7 @@
 /** A function's daemon: confined by bubblewrap, and restarted by a shell loop that also works while the cloud is down. */
 import * as fs from 'node:fs';
 import { type Clock, Failure, ifThere, systemCodeOf } from '#common';
+import { ensureTunAccess, tunDevice } from '#common/system/tun-device';
 import { ensureNamespace, hasNamespace, run } from '../commands.ts';
 import { commandLine, parentOf } from '../daemon.ts';
 import type { InstanceFolder } from './instance-folder.ts';
@@ -55,6 +56,7 @@ export class ConfinedDaemon {
   async ensure(kind: FunctionKind): Promise<void> {
     if (this.supervisorPid !== undefined) return;
     if (this.folder.read('starts') !== '') await this.stop();
+    if (kind.capabilities?.includes('net_admin')) ensureTunAccess();
     const loop = ['setsid', '--fork', 'sh', '-c', supervisor, this.folder.path()];
     const daemon = ['bwrap', '--info-fd', '3', ...this.confinement(kind, 'config')];
     await this.enter(kind, [...loop, ...daemon, ...kind.command]);
@@ -107,12 +109,13 @@ export class ConfinedDaemon {
   ): string[] {
     const { folder } = this;
     const kept = ['-all', ...capabilities.map((name) => `+${name}`)].join(',');
-    const tun = '/dev/net/tun';
     return [
       ['--as-pid-1', '--unshare-pid', '--unshare-ipc'],
       ['--dir', '/etc', '--proc', '/proc', '--dev', '/dev'],
       ...['/usr', '/bin', '/sbin', '/lib', '/lib64', '/etc/ld.so.cache', ...reads].map(readOnly),
-      capabilities.includes('net_admin') ? ['--dir', '/dev/net', '--dev-bind', tun, tun] : [],
+      capabilities.includes('net_admin')
+        ? ['--dir', '/dev/net', '--dev-bind', tunDevice, tunDevice]
+        : [],
       ['--ro-bind', folder.path(files), configAt, '--bind', folder.path('run'), runFolder],
       ['--dir', '/var', '--symlink', runFolder, '/var/run', '--chdir', '/'],
       ['prlimit', `--fsize=${fileBytesMax}`, `--nproc=${threadsMax}`, '--core=0'],
