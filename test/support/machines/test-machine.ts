@@ -77,14 +77,13 @@ export class TestMachine extends SimulatedMachine {
     return runOk('nsenter', [...this.enter, this.program, ...args, '--data', this.data], options);
   }
 
+  /** Unless `settings` has `cloud.workers`, there are `testWorkers` on any number of cores. */
   writeSettings(settings: object): void {
-    // Earlier releases do not know the setting.
-    const cloud = { workers: testWorkers, ...Reflect.get(settings, 'cloud') };
+    // The former names of `httpWorkers` and `httpWorkersMin`, which every release accepts.
+    const workers = { frontThreads: testWorkers - 1, frontThreadsKept: testWorkers - 1 };
+    const proxy = { ...workers, ...Reflect.get(settings, 'proxy') };
     fs.mkdirSync(this.data, { recursive: true });
-    fs.writeFileSync(
-      join(this.data, 'settings.yaml'),
-      stringify(testWorkers === 1 ? settings : { ...settings, cloud }),
-    );
+    fs.writeFileSync(join(this.data, 'settings.yaml'), stringify({ ...settings, proxy }));
   }
 
   /** By the control socket, which is cheaper than the command. */
