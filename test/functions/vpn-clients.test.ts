@@ -1,10 +1,10 @@
 /** VPNs in a whole cloud with a real guest: the guide as printed, the `openstack` client, stacks and the dashboard. */
+// @needs root servers networks guest ipsec wireguard bubblewrap chromium curl iputils-ping jq openssl wireguard-tools python3-openstackclient python3-neutronclient
 
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { ensurePackages } from '#server/packages';
 import { Guest, sh } from '../../cloud/network/testing/lab.ts';
 import { get, of, StackDriver } from '../../cloud/orchestration/testing/stack-driver.ts';
 import { lookAt } from '../conformance/dashboard/looks.ts';
@@ -13,7 +13,7 @@ import { scriptOf } from '../conformance/guides/guide-script.ts';
 import { runOk, TestCloud } from '../support/cloud.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
 import { ProjectClient } from '../support/project-client.ts';
-import { ensureVpnPackages, VpnPeer } from './vpn-peers.ts';
+import { VpnPeer } from './vpn-peers.ts';
 
 const namespace = `office${process.pid}`;
 const serverAddress = '10.2.0.50';
@@ -43,8 +43,6 @@ function follow(section: string): Promise<string> {
 }
 
 beforeAll(async () => {
-  ensureVpnPackages();
-  ensurePackages(['jq', 'python3-neutronclient'], 'the guide to VPNs');
   cloud = await TestCloud.start(
     'vpn',
     'cloud: { partPower: 6 }\ncompute: { hosts: 1, stopGraceMs: 1000 }',

@@ -3,14 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { ensurePackages, packagesFor } from '#server/packages';
 import { attempt } from '../../cloud/network/testing/lab.ts';
-
-export function ensureVpnPackages(): void {
-  const { networks, ipsec, wireguard } = packagesFor;
-  const clients = ['wireguard-tools', 'iputils-ping', 'curl'];
-  ensurePackages([...networks, ...ipsec, ...wireguard, ...clients, 'bubblewrap'], 'VPN tests');
-}
 
 /** Both daemons have fixed names in /run, so each gets its own, and dies with its PID namespace. */
 export class VpnPeer {

@@ -1,4 +1,5 @@
 /** IPsec and WireGuard with real traffic on two hosts. The office and the laptop are namespaces on the external network. */
+// @needs root networks busybox python3 ipsec wireguard bubblewrap curl iputils-ping tcpdump wireguard-tools
 
 import * as fs from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -7,13 +8,20 @@ import { algorithms } from '../../cloud/network/resources/vpn/crypto-policies.ts
 import { ask, type Guest, sh } from '../../cloud/network/testing/lab.ts';
 import { addressOf, type Plugged, TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
 import { admin, alice, type Json } from '../../cloud/network/testing/world.ts';
-import { ensureVpnPackages, type Office, swanctlOf, VpnPeer } from './vpn-peers.ts';
+import { type Office, swanctlOf, VpnPeer } from './vpn-peers.ts';
+import {
+  type Connection,
+  callOk,
+  connectOffice,
+  expectDownload,
+  lan,
+  populate,
+} from './vpn-site.ts';
 
 const tag = `fv${process.pid % 10_000}`;
 const soon = { timeoutMs: 30_000 };
 const everyCharacter = String.fromCharCode(...Array.from({ length: 127 }, (_, at) => at + 1));
 const psk = `0x${everyCharacter}\0"\n}\ninclude other.conf\né`;
-const lan = '192.168.50.1';
 
 let site: TwoHosts;
 let server: Plugged;
@@ -25,11 +33,7 @@ let router: Json;
 const make = (path: string, member: string, body: object) =>
   site.world.make(alice, `vpn/${path}`, member, body);
 
-async function call(method: string, path: string, body?: object): Promise<Json> {
-  const { status, json } = await site.world.call(alice, method, `/v2.0/${path}`, body);
-  expect(status, JSON.stringify(json)).toBeLessThan(300);
-  return Object.values(json)[0] ?? {};
-}
+const call = (method: string, path: string, body?: object) => callOk(site, method, path, body);
 
 const askServer = (from: Guest) =>
   ask(`ip netns exec ${from.namespace}`, addressOf(server.port), 80);
@@ -62,39 +66,10 @@ const killDaemon = (kind: string, program: string) =>
     'SIGKILL',
   );
 
-async function expectDownload(): Promise<void> {
-  const url = `http://${addressOf(server.port)}:8080/large`;
-  const { out } = await office.guest.run(`curl -sS -m 60 ${url} | wc -c`);
-  expect(out.trim()).toBe('2000000');
-}
-
-describe.runIf(process.getuid?.() === 0)('VPN', { timeout: 180_000 }, () => {
+describe('VPN', { timeout: 180_000 }, () => {
   beforeAll(async () => {
-    ensureVpnPackages();
     site = await TwoHosts.open(tag);
-    site.made.public = (await call('GET', 'networks?name=public'))[0] ?? {};
-    await site.network(alice, 'a', '10.1.0.0/24', 'fd00:1::/64');
-    await site.network(alice, 'b', '10.2.0.0/24');
-    const external_gateway_info = { network_id: site.id('public') };
-    router = await site.world.make(alice, 'routers', 'router', { external_gateway_info });
-    for (const name of ['a subnet', 'a subnet6', 'b subnet'])
-      await call('PUT', `routers/${router.id}/add_router_interface`, { subnet_id: site.id(name) });
-    server = await site.server(alice, 's', 'a', site.hosts[1]);
-    other = await site.server(alice, 't', 'b', site.hosts[0]);
-    const security_group_id = (await call('GET', 'security-groups'))[0]?.id;
-    for (const ethertype of ['IPv4', 'IPv6']) {
-      const rule = { security_group_id, ethertype, direction: 'ingress' };
-      await call('POST', 'security-group-rules', { security_group_rule: rule });
-    }
-    await Promise.all([server.guest.lease(), other.guest.lease()]);
-    server.guest.serve(80, 'hello');
-    fs.writeFileSync(`${site.lab.folder}/large`, Buffer.alloc(2_000_000));
-    await server.guest.run(`busybox httpd -p 8080 -h ${site.lab.folder}`);
-    office = await site.server(admin, 'o', 'public', site.hosts[0], {
-      port_security_enabled: false,
-    });
-    for (const address of [`${addressOf(office.port)}/24`, lan, 'fd00:50::1'])
-      await office.guest.run(`ip address add ${address} dev eth0`);
+    ({ router, server, other, office } = await populate(site));
     peer = new VpnPeer(office.guest.namespace, site.lab.folder);
   });
   afterAll(async () => {
@@ -112,29 +87,10 @@ describe.runIf(process.getuid?.() === 0)('VPN', { timeout: 180_000 }, () => {
     const untilReached = (address = lan) =>
       until(async () => expect(await server.guest.reaches(address, 1)).toBe(true), soon);
 
-    async function connect({
-      ike = {},
-      esp = {},
-      subnet = 'a subnet',
-      cidr = '192.168.50.0/24',
-      more = {},
-    }) {
+    async function connect({ more, ...values }: Partial<Connection>): Promise<void> {
       if (path !== '') await call('DELETE', path);
-      const group = async (type: string, endpoint: string) =>
-        (await make('endpoint-groups', 'endpoint_group', { type, endpoints: [endpoint] })).id;
-      const { id } = await make('ipsec-site-connections', 'ipsec_site_connection', {
-        psk,
-        name: everyCharacter,
-        vpnservice_id: service.id,
-        ikepolicy_id: (await make('ikepolicies', 'ikepolicy', ike)).id,
-        ipsecpolicy_id: (await make('ipsecpolicies', 'ipsecpolicy', esp)).id,
-        local_ep_group_id: await group('subnet', site.id(subnet)),
-        peer_ep_group_id: await group('cidr', cidr),
-        peer_address: addressOf(office.port),
-        peer_id: 'office.example',
-        ...more,
-      });
-      path = `vpn/ipsec-site-connections/${id}`;
+      const named = { more: { name: everyCharacter, ...more } };
+      path = await connectOffice(site, { serviceId: service.id, office, psk, ...values, ...named });
     }
 
     /** The peer stays passive, and the connection has the default DPD interval of 30 s. */
@@ -154,7 +110,7 @@ describe.runIf(process.getuid?.() === 0)('VPN', { timeout: 180_000 }, () => {
       });
     });
 
-    test('the default policies carry traffic both ways, with any character in the key', async () => {
+    test('IKEv1 takes any character in the key, needs little memory, and recovers', async () => {
       await startPeer();
       await connect({});
       await until(
@@ -163,9 +119,6 @@ describe.runIf(process.getuid?.() === 0)('VPN', { timeout: 180_000 }, () => {
         soon,
       );
       await untilReached();
-      expect(await askServer(office.guest)).toBe(`hello ${lan}`);
-      expect(await other.guest.reaches(lan)).toBe(false);
-      await expectDownload();
       expectSmall('ipsec');
       await expectRecovery({ version: 1 });
     });
@@ -304,7 +257,7 @@ describe.runIf(process.getuid?.() === 0)('VPN', { timeout: 180_000 }, () => {
       async () => expect(await askServer(office.guest)).toBe(`hello ${user.address}`),
       soon,
     );
-    await expectDownload();
+    await expectDownload(office, server);
     await until(async () => expect(await show(user)).toMatchObject({ connected: true }), soon);
     expectSmall('wireguard');
 

@@ -1,10 +1,10 @@
 /** Network functions on three members: one WireGuard gateway on each, and clients that ping their routers through them. */
+// @needs root failover networks wireguard bubblewrap iputils-ping procps wireguard-tools
 
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/data-folder';
 import { call } from '#server/control/client';
-import { ensureVpnPackages } from '../functions/vpn-peers.ts';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
 import { CloudApi } from './guests/cloud-api.ts';
@@ -49,7 +49,6 @@ async function expectMoved(from: TestMachine, what: string): Promise<void> {
 }
 
 beforeAll(async () => {
-  ensureVpnPackages();
   machines = await TestMachines.start('functions', { disks: 1 });
   client = machines.get('m3');
   await machines.formCluster(settings);

@@ -15,8 +15,6 @@ interface Server {
   readonly 'OS-EXT-STS:task_state': string | null;
 }
 
-const patience = { timeoutMs: 90_000 };
-
 export class ContainerCloud {
   readonly cloud: TestCloud;
   readonly api: ProjectClient;
@@ -125,7 +123,6 @@ export class ContainerCloud {
     const server = await until(
       get,
       (now) => [status, 'ERROR'].includes(now.status) && now['OS-EXT-STS:task_state'] === null,
-      { timeoutMs: 90_000 },
     );
     expect(server.status, server.fault?.message).toBe(status);
     return server;
@@ -146,7 +143,7 @@ export class ContainerCloud {
 
   /** Runs a command as root on the serial console of a system container. */
   async shell(id: string, command: string): Promise<string> {
-    await until(async () => expect(await this.log(id)).toMatch(/# [^\n]*$/), patience);
+    await until(async () => expect(await this.log(id)).toMatch(/# [^\n]*$/));
     const { remote_console } = await this.api.call<{ remote_console: { url: string } }>(
       'POST',
       `${serversPath}/${id}/remote-consoles`,

@@ -1,7 +1,5 @@
 /** Small container images of each kind, built from this machine's BusyBox and Dropbear. */
 import { join } from 'node:path';
-import { findProgram } from '#common/system/distribution';
-import { ensurePackages, packagesFor } from '#server/packages';
 import { runOk } from '../../support/cloud.ts';
 
 const script = `
@@ -29,8 +27,6 @@ for kind in oci docker; do skopeo copy --quiet oci:layout:web $kind-archive:$kin
 export async function buildContainerImages(
   folder: string,
 ): Promise<Record<'system' | 'oci' | 'docker', string>> {
-  const busybox = findProgram('busybox') === undefined ? ['busybox'] : [];
-  ensurePackages([...packagesFor.containerImages, ...busybox, 'dropbear-bin'], 'container tests');
   await runOk('sh', ['-ec', script], { cwd: folder });
   return {
     system: join(folder, 'system.tar.gz'),
@@ -41,7 +37,6 @@ export async function buildContainerImages(
 
 /** A minimal system with systemd, from this machine's package sources. */
 export async function buildDebianImage(folder: string): Promise<string> {
-  ensurePackages(['mmdebstrap'], 'container tests');
   const bootstrap =
     '. /etc/os-release; mmdebstrap --variant=essential --include=systemd-sysv $VERSION_CODENAME debian.tar $(ls /etc/apt/sources.list /etc/apt/sources.list.d/$ID.sources 2>/dev/null)';
   await runOk('sh', ['-ec', bootstrap], { cwd: folder, timeoutMs: 800_000 });

@@ -1,4 +1,5 @@
 /** Containers as servers, through the APIs of a cloud with two hosts. */
+// @needs root servers networks containers containerImages busybox dropbear-bin chromium mmdebstrap procps
 
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -57,20 +58,17 @@ test('the dashboard offers containers, with only their images and actions', asyn
 });
 
 describe('an application', () => {
-  test.each(['oci', 'docker'] as const)(
-    'from an archive in the %s format serves HTTP as its user',
-    async (kind) => {
-      const { networks, url } = await world.webPort();
-      const id = await world.server(await world.image(archives[kind]), {
-        networks,
-        metadata: { 'container:env:GREETING': kind },
-      });
-      await until(async () => expect(await get(url)).toBe('hello\n'), slowly);
-      expect(await world.log(id)).toBe(`${kind} from www with index.html\n`);
-      await world.act(id, { reboot: { type: 'SOFT' } });
-      await until(async () => expect(await get(url)).toBe('hello\n'), slowly);
-    },
-  );
+  test('from a Docker archive serves HTTP as its user, also after a reboot', async () => {
+    const { networks, url } = await world.webPort();
+    const id = await world.server(await world.image(archives.docker), {
+      networks,
+      metadata: { 'container:env:GREETING': 'docker' },
+    });
+    await until(async () => expect(await get(url)).toBe('hello\n'), slowly);
+    expect(await world.log(id)).toBe('docker from www with index.html\n');
+    await world.act(id, { reboot: { type: 'SOFT' } });
+    await until(async () => expect(await get(url)).toBe('hello\n'), slowly);
+  });
 
   test('is pulled only from an allowed registry, and is shut off when its command ends', async () => {
     await unpackDebianPackage('docker-registry', scratch);

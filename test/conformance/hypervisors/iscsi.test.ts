@@ -1,30 +1,22 @@
 /** Volumes over iSCSI, with libiscsi and QEMU as initiators. */
+// @needs root iscsi guest libiscsi-bin qemu-block-extra
 
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { signalProcess } from '#common/system/tools';
-import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { runtimeFolder } from '#server/iscsi/targets';
-import { ensurePackages, packagesFor } from '#server/packages';
 import { root, run, runOk, TestCloud } from '../../support/cloud.ts';
 import { ProjectClient } from '../../support/project-client.ts';
+import { exportTarget, io } from './initiator.ts';
 
 let cloud: TestCloud;
 let uri: string;
 let runtime: string;
 const slowly = { timeoutMs: 60_000 };
 
-const exported = async (volume: string, ...more: string[]): Promise<string> =>
-  JSON.parse(await cloud.pileus(['volume', 'export', volume, '--iscsi', '--json', ...more])).uri;
-const io = (target: string, ...commands: string[]): Promise<string> =>
-  runOk(
-    'qemu-io',
-    ['-f', 'raw', '-t', 'none', ...commands.flatMap((command) => ['-c', command]), target],
-    { timeoutMs: 60_000 },
-  );
 const logsIn = async (target: string): Promise<boolean> =>
   (await run('iscsi-inq', [target])).code === 0;
 
@@ -39,11 +31,10 @@ function background(program: string, args: readonly string[]) {
 }
 
 beforeAll(async () => {
-  ensurePackages([...packagesFor.guest, 'libiscsi-bin', 'qemu-block-extra'], 'iSCSI tests');
   cloud = await TestCloud.start('iscsi', 'cloud: { partPower: 6 }', ['--only', 'storage']);
   runtime = runtimeFolder(join(cloud.data, 'iscsi'));
   await cloud.pileus(['volume', 'create', '--name', 'disk', '--size', '64MiB']);
-  uri = await exported('disk');
+  uri = await exportTarget(cloud, 'disk');
 });
 afterAll(() => cloud.remove());
 
@@ -82,32 +73,8 @@ test('iscsi-test-cu passes Unmap.ZeroBlocks, except where it reads "no limit" as
   expect(new Set(results)).toEqual(new Set(['OK']));
 });
 
-test('SYNCHRONIZE CACHE reaches the gateway as a flush, and UNMAP frees space', async () => {
-  const flushes = async () =>
-    Number(
-      /^pileus_volume_flushes_total\S* (\d+)/m.exec(
-        await (await fetch(cloud.info.endpoints.metrics)).text(),
-      )?.[1],
-    );
-  const before = await flushes();
-  await io(
-    uri,
-    'write -P 1 0 4M',
-    'flush',
-    'discard 0 2M',
-    'flush',
-    'read -P 0 0 2M',
-    'read -P 1 2M 2M',
-  );
-  expect((await flushes()) - before).toBeGreaterThanOrEqual(2);
-  const nbd = JSON.parse(await cloud.pileus(['volume', 'export', 'disk', '--json'])).uri;
-  expect(await runOk('nbdinfo', ['--map', nbd])).toMatch(/^ *0 +2097152 +3 +hole/);
-  await io(nbd, 'write -P 2 2M 1M');
-  await io(uri, 'read -P 2 2M 1M');
-});
-
 test('each target needs its own CHAP credentials, and a read-only one takes no writes', async () => {
-  const readOnly = await exported('disk', '--read-only');
+  const readOnly = await exportTarget(cloud, 'disk', '--read-only');
   const [, address] = uri.split('@');
   const refused = [
     `iscsi://${address}`,
@@ -198,7 +165,7 @@ test('QEMU boots from a target', async () => {
   const image = join(cloud.data, '../guest.qcow2');
   await runOk(join(root, 'tools/guest-image/build.sh'), [image]);
   await cloud.pileus(['volume', 'create', '--name', 'root', '--from', image]);
-  const drive = `file=${await exported('root')},format=raw,if=virtio`;
+  const drive = `file=${await exportTarget(cloud, 'root')},format=raw,if=virtio`;
   const guest = background('qemu-system-x86_64', [
     ...'-nodefaults -display none -m 256 -machine q35 -serial stdio -drive'.split(' '),
     drive,

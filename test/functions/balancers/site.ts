@@ -4,7 +4,6 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { until } from '#common/testing/until';
-import { ensurePackages, installPackages, packagesFor } from '#server/packages';
 import type { Answer } from '../../../cloud/api/testing/service-cloud.ts';
 import { startBalancers, type TestBalancers } from '../../../cloud/balancer/testing/service.ts';
 import { sh } from '../../../cloud/network/testing/lab.ts';
@@ -12,7 +11,6 @@ import { TwoHosts } from '../../../cloud/network/testing/two-hosts.ts';
 import { alice } from '../../../cloud/network/testing/world.ts';
 import { run } from '../../support/cloud.ts';
 
-export const soon = { timeoutMs: 20_000 };
 export const addresses = {
   a: '10.1.0.201',
   b: '10.2.0.202',
@@ -57,10 +55,7 @@ export class Site {
   }
 
   static async open(): Promise<Site> {
-    ensurePackages([...packagesFor.networks, 'curl'], 'the tests of load balancers');
-    const hosts = await TwoHosts.open(`lb${process.pid % 10_000}`, { reconcileMs: 10_000 }, false, {
-      install: installPackages,
-    });
+    const hosts = await TwoHosts.open(`lb${process.pid % 10_000}`, { reconcileMs: 10_000 });
     return new Site(hosts, await startBalancers(hosts.world));
   }
 
@@ -120,7 +115,6 @@ export class Site {
       await until(
         () => this.curl(addresses[name]),
         (text) => text.startsWith(name),
-        { timeoutMs: 10_000 },
       );
   }
 
@@ -165,12 +159,10 @@ export class Site {
   async settled({ id }: { id: string }): Promise<void> {
     const status = () =>
       this.api.ok('GET', `loadbalancers/${id}?fields=provisioning_status,status_reason`);
-    await until(
-      async () =>
-        expect(await status()).not.toMatchObject({
-          provisioning_status: expect.stringMatching(/^PENDING/),
-        }),
-      { timeoutMs: 200_000 },
+    await until(async () =>
+      expect(await status()).not.toMatchObject({
+        provisioning_status: expect.stringMatching(/^PENDING/),
+      }),
     );
     expect(await status()).toEqual({ provisioning_status: 'ACTIVE' });
   }

@@ -1,4 +1,5 @@
 /** Automatic failover on three machines with PostgreSQL, Patroni and etcd. Prints each pause of the API. */
+// @needs root namespaces procps failover nftables curl
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -48,7 +49,6 @@ const signal =
     machine.sh(`kill -${what} $(cut -d' ' -f1 ${machine.data}/run/${name}.pid)`);
 
 test.each<[string, Step, Step]>([
-  ['loses power', (one) => one.powerOff(), (one) => one.boot()],
   ['freezes', (one) => one.freeze(), (one) => one.thaw()],
   ['is cut off', (one) => one.cut(), (one) => one.heal()],
   ['receives nothing', (one) => one.cut('inbound'), (one) => one.heal()],

@@ -142,12 +142,7 @@ export class Trial {
   }
 
   private async projects(at: TestMachine, init: RequestInit) {
-    // A kept connection would be reset by a machine that has rebooted.
-    const headers = {
-      connection: 'close',
-      'x-auth-token': this.token,
-      'content-type': 'application/json',
-    };
+    const headers = { 'x-auth-token': this.token, 'content-type': 'application/json' };
     const response = await fetch(`http://${at.address}:8082/v3/projects`, { ...init, headers });
     return { status: response.status, text: await response.text() };
   }

@@ -1,0 +1,42 @@
+/** A volume over iSCSI, with QEMU's libiscsi driver as the initiator. */
+// @needs root iscsi qemu-block-extra
+
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
+import { runtimeFolder } from '#server/iscsi/targets';
+import { exportTarget, io } from '../conformance/hypervisors/initiator.ts';
+import { runOk, TestCloud } from '../support/cloud.ts';
+
+async function flushesOf(cloud: TestCloud): Promise<number> {
+  const metrics = await (await fetch(cloud.info.endpoints.metrics)).text();
+  return Number(/^pileus_volume_flushes_total\S* (\d+)/m.exec(metrics)?.[1]);
+}
+
+/** A target outlives its cloud. */
+async function removeTargets(cloud: TestCloud): Promise<void> {
+  const folder = join(cloud.data, 'iscsi');
+  for (const key of fs.readdirSync(folder))
+    await cloud.pileus(['volume', 'detach', ...key.split('.')]);
+  await until(() => !fs.existsSync(runtimeFolder(folder)));
+}
+
+test('an initiator writes, flushes, unmaps and reads the same blocks as an NBD client', async () => {
+  const cloud = await TestCloud.start('iscsi', 'cloud: { partPower: 6 }', ['--only', 'storage']);
+  onTestFinished(() => cloud.remove());
+  await cloud.pileus(['volume', 'create', '--name', 'disk', '--size', '64MiB']);
+  const uri = await exportTarget(cloud, 'disk');
+  onTestFinished(() => removeTargets(cloud));
+
+  const before = await flushesOf(cloud);
+  const changes = ['write -P 1 0 4M', 'flush', 'discard 0 2M', 'flush'];
+  await io(uri, ...changes, 'read -P 0 0 2M', 'read -P 1 2M 2M');
+  expect((await flushesOf(cloud)) - before).toBeGreaterThanOrEqual(2);
+
+  const nbd = JSON.parse(await cloud.pileus(['volume', 'export', 'disk', '--json'])).uri;
+  expect(await runOk('nbdinfo', ['--map', nbd])).toMatch(/^ *0 +2097152 +3 +hole/);
+  await io(nbd, 'read -P 1 2M 2M', 'write -P 2 2M 1M');
+  await io(uri, 'read -P 2 2M 1M');
+});

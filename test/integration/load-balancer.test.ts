@@ -1,0 +1,26 @@
+/** HTTP through HAProxy, on two hosts with OVN. The client and the members are network namespaces. */
+// @needs root networks balancers bubblewrap curl openssl python3
+
+import { expect, onTestFinished, test } from 'vitest';
+import { until } from '#common/testing/until';
+import { addresses, listener, Site } from '../functions/balancers/site.ts';
+
+test('requests reach both members, from each network and through a floating IP', async () => {
+  const site = await Site.open();
+  onTestFinished(() => site.close());
+  await site.populate();
+  const insert_headers = { 'X-Forwarded-For': 'true' };
+  const made = await site.create([listener('HTTP', 80, {}, { insert_headers })]);
+  const [vip, floating] = [made.vip_address, await site.float(made)];
+
+  for (const [address, from] of [
+    [vip, 'client'],
+    [vip, 'b'],
+    [floating, 'h1'],
+  ])
+    await until(async () => expect(await site.answering(address, from), from).toBe('ab'));
+  // OVN could balance the connections by itself, but only HAProxy adds a header.
+  expect(await site.run('client', 'curl', '-sS', `${vip}/headers`)).toContain(
+    `x-forwarded-for: ${addresses.client}\n`,
+  );
+});
