@@ -1,11 +1,11 @@
 /** The engine of network functions on real OVN, with a small web server as the kind. */
+// @needs root networks busybox python3 bubblewrap curl
 
 import * as fs from 'node:fs';
 import { Type } from 'typebox';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { NetworkFunction } from '#cloud/network';
 import { until } from '#common/testing/until';
-import { ensurePackages, installPackages, packagesFor } from '#server/packages';
 import type { FunctionKind, Sandbox } from '../../cloud/network/host/functions/kind.ts';
 import { type Guest, sh } from '../../cloud/network/testing/lab.ts';
 import { TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
@@ -31,7 +31,7 @@ const web: FunctionKind<typeof Spec> = {
   },
 };
 
-describe.runIf(process.getuid?.() === 0)('a network function', { timeout: 120_000 }, () => {
+describe('a network function', { timeout: 120_000 }, () => {
   const tag = `fe${process.pid % 10_000}`;
   const key = { kind: 'web', ownerId: 'site' };
   const events: unknown[] = [];
@@ -62,9 +62,8 @@ describe.runIf(process.getuid?.() === 0)('a network function', { timeout: 120_00
       .filter((name) => new RegExp(`^(pf|pileus-functions)-${tag}`).test(name));
 
   beforeAll(async () => {
-    ensurePackages([...packagesFor.networks, 'curl', 'bubblewrap'], 'the tests of functions');
     const kinds = { web: async () => web };
-    site = await TwoHosts.open(tag, {}, false, { kinds, install: installPackages });
+    site = await TwoHosts.open(tag, {}, false, { kinds });
     site.world.networks.functions.register('web', {
       events: async (_stored, more) => void events.push(...more),
     });

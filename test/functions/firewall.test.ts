@@ -1,4 +1,5 @@
 /** What firewall groups pass and block, on real OVN with two hosts. */
+// @needs root networks busybox python3 iputils-ping tcpdump
 
 import { hash } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,13 +1,12 @@
 /** Two hosts and a router with two networks: `web` and `neighbor` on one, `client` on the other. */
 import { expect } from 'vitest';
-import { installPackages } from '#server/packages';
 import { TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
 import { alice, type Json } from '../../cloud/network/testing/world.ts';
 
 export type RoutedSite = Awaited<ReturnType<typeof populate>>;
 
 export const openHosts = (prefix: string): Promise<TwoHosts> =>
-  TwoHosts.open(`${prefix}${process.pid % 10_000}`, {}, false, { install: installPackages });
+  TwoHosts.open(`${prefix}${process.pid % 10_000}`);
 
 export async function populate(site: TwoHosts) {
   const call = async (

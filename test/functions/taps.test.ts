@@ -1,9 +1,9 @@
 /** Port mirrors and Suricata with real traffic on two hosts. */
+// @needs root networks busybox python3 suricata bubblewrap curl iputils-ping tcpdump
 
 import * as fs from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { ensurePackages } from '#server/packages';
 import { tapOf } from '../../cloud/network/host/names.ts';
 import { sh } from '../../cloud/network/testing/lab.ts';
 import { addressOf, type Plugged, type TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
@@ -57,7 +57,6 @@ function suricataPid(): number {
 }
 
 beforeAll(async () => {
-  ensurePackages(['suricata', 'bubblewrap'], 'intrusion detection');
   site = await openHosts('ft');
   net = await populate(site);
   await net.web.guest.run(`busybox httpd -p 8080 -h ${site.lab.folder}`);
@@ -84,7 +83,7 @@ test('a server receives the chosen directions of local and remote ports', async 
   );
   await send(monitor, 80, 'it keeps its own traffic');
   await net.call('DELETE', `taas/tap_services/${service}`);
-  await until(async () => expect(await sh('ip netns')).not.toContain(`pf-${site.lab.tag}`), soon);
+  await until(() => expect(sh('ip netns')).not.toContain(`pf-${site.lab.tag}`), soon);
   await send(net.web, 80, 'afterwards');
   expect(saw(hex('afterwards'))).toBe(false);
 });
@@ -100,8 +99,8 @@ test('an alert names the server and the project, and ordinary traffic raises non
   await send(net.neighbor, 80, 'not mirrored: uid=0(root)');
   await get('/pileus-ids-test');
   await until(
-    async () =>
-      expect(await alerts()).toMatchObject([
+    () =>
+      expect(alerts()).toMatchObject([
         {
           projectId: 'aaaa',
           resource: { type: 'server', id: 'server-web' },
@@ -134,8 +133,8 @@ test('each built-in signature matches its sample', async () => {
     `import socket; [socket.socket().connect_ex(("${addressOf(net.web.port)}",p)) for p in [22,25]*60]`,
   );
   await until(
-    async () =>
-      expect(await new Set(signatureIds())).toEqual(
+    () =>
+      expect(new Set(signatureIds())).toEqual(
         new Set(Array.from({ length: 17 }, (_, at) => at + 1)),
       ),
     soon,
@@ -157,8 +156,7 @@ test('every character of a custom signature stays text', async () => {
   await active(detector);
   await send(net.web, 80, text);
   await until(
-    async () =>
-      expect(await alerts().map(({ payload }) => payload?.signature)).toContain(`tcp${text}`),
+    () => expect(alerts().map(({ payload }) => payload?.signature)).toContain(`tcp${text}`),
     soon,
   );
   expect(suricataPid()).toBe(pid);

@@ -2,6 +2,8 @@
  * Each of three machines in turn fails in each way, while it is the controller and runs the database guest.
  * A case takes about two minutes; `PILEUS_FAULTS='m1 frozen,m2 destroyed'` selects some.
  */
+// @needs root failover servers networks guest postgresql iputils-ping libnbd-bin nftables procps
+
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import type { TestMachines } from '../support/machines/test-machines.ts';

@@ -1,4 +1,5 @@
 /** A client whose requests alternate between members sees every change of a bucket at once, also with one machine of three off. */
+// @needs root namespaces procps
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';

@@ -1,4 +1,6 @@
 /** The trial of docs/operator/machines.md, as printed. */
+// @needs root namespaces procps
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';

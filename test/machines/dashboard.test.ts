@@ -1,4 +1,5 @@
 /** The operator's pages on three storage members that lose power. The tests run in order, on the same cluster. */
+// @needs root namespaces procps chromium
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
@@ -50,17 +51,13 @@ test("the overview has another member's traffic and the largest bucket", async (
   const { endpoints, s3: keys } = await machines.get('m3').info();
   const s3 = new S3Client(endpoints.s3, keys);
   await put(s3, '/papers');
-  await until(async () =>
-    expect(
-      await (async () => {
-        await put(s3, '/papers/a', Buffer.alloc(1024 ** 2));
-        const { series } = await call(dataFolder(machines.get('m1').data), 'history', {
-          span: 'minutes',
-        });
-        return series.received_bytes?.some((rate) => Number(rate) > 10_000);
-      })(),
-    ).toBe(true),
-  );
+  await until(async () => {
+    await put(s3, '/papers/a', Buffer.alloc(1024 ** 2));
+    const { series } = await call(dataFolder(machines.get('m1').data), 'history', {
+      span: 'minutes',
+    });
+    expect(series.received_bytes?.some((rate) => Number(rate) > 10_000)).toBe(true);
+  });
   s3.close();
   await person.show('overview');
   await person.row('papers').getByText('1 MiB').waitFor();

@@ -1,4 +1,6 @@
 /** A single machine of release 9fb59517 with objects, volumes and running servers is upgraded, grows to three under load, and is then destroyed. */
+// @needs root failover servers networks guest postgresql iputils-ping libnbd-bin nftables procps
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';

@@ -3,6 +3,8 @@
  * two guests run. First all machines lose power. Each later fault lasts from 3 to 50 s, so it also ends in the middle of a failover or an evacuation.
  * `PILEUS_STORM_SECONDS`, `PILEUS_STORM_SEED` and `PILEUS_STORM_FAULTS` are as in test/cluster/storm/DESIGN.md.
  */
+// @needs root failover servers networks guest postgresql iputils-ping libnbd-bin nftables procps
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, onTestFailed, test } from 'vitest';
 import { type Random, seededRandom } from '#common';

@@ -1,11 +1,11 @@
 /** OVN's Raft clusters with real daemons on loopback addresses: growth, a wiped member, a removed one, a lost majority, and terms. */
+// @needs root networks
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { silentLogger, systemClock, systemNet, systemRandom } from '#common';
 import { until } from '#common/testing/until';
-import { ensurePackages, packagesFor } from '#server/packages';
 import { Central } from '../../cloud/network/host/central.ts';
 import { run, succeeds } from '../../cloud/network/host/commands.ts';
 import { RaftCluster } from '../../cloud/network/host/members/raft-cluster.ts';
@@ -59,12 +59,9 @@ async function converge(self: string, term: number, voters: readonly string[]): 
     const unstarted = states.filter((state) => !state.isSupervised);
     return { all, problems: [...cluster.problems, ...unstarted], good: good.length };
   };
-  await until(look, ({ good, problems }) => good === 2 * voters.length && problems.length === 0, {
-    timeoutMs: 50_000,
-  });
+  await until(look, ({ good, problems }) => good === 2 * voters.length && problems.length === 0);
 }
 
-beforeAll(() => ensurePackages(packagesFor.networks, 'networks'));
 afterAll(async () => {
   for (const name of [...members.keys()]) await destroy(name);
   fs.rmSync(root, { recursive: true });

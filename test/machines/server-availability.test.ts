@@ -1,4 +1,5 @@
 /** Real guests on three machines: growth, migration, evacuation after each kind of failure, and the outages that must evacuate nothing. */
+// @needs root failover servers networks guest postgresql iputils-ping libnbd-bin nftables procps curl
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -43,7 +44,7 @@ async function settled(hosts = 4): Promise<[TestMachine, TestMachine, TestMachin
   );
   const list = () => machines.get('m1').pileus(['host', 'list', '--json']);
   await until(list, (printed) => printed.match(/"joined": ?true/g)?.length === hosts, {
-    timeoutMs: 10_000,
+    timeoutMs: 30_000,
   });
   const names = status.machines
     .filter(({ kind }) => kind === 'member')

@@ -1,4 +1,6 @@
 /** The faults and delays that the other tests rely on are real. */
+// @needs root namespaces procps nftables e2fsprogs iputils-ping vde2
+
 import * as fs from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TestMachines } from '../support/machines/test-machines.ts';

@@ -1,4 +1,5 @@
 /** A member that is frozen, cut off one way or behind a slow link holds up no request and no `status`. Prints the figures that it checks. */
+// @needs root namespaces procps nftables
 
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,4 +1,6 @@
 /** The dashboard of two joined regions. The tests run in order, on the same clouds. */
+// @needs root namespaces procps vde2 chromium
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { dataFolder } from '#membership/data-folder';
 import { call } from '#server/control/client';

@@ -1,4 +1,6 @@
 /** The drill of docs/regions.md as printed, on a machine of its own, followed by the other replication commands of the real clients. */
+// @needs root namespaces procps images awscli python3-openstackclient python3-cinderclient
+
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

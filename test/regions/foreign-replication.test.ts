@@ -1,4 +1,5 @@
 /** S3 bucket replication to a real MinIO, configured by an ordinary user with the aws CLI. */
+// @needs awscli
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';

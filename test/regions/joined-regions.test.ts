@@ -1,4 +1,5 @@
 /** Three regions with one identity. The tests build on each other. */
+// @needs root namespaces procps vde2 curl python3-openstackclient python3-swiftclient
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';

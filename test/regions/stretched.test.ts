@@ -1,6 +1,9 @@
 /** One cluster over three regions that are 100 ms apart. Prints the figures that it checks. */
+// @needs root namespaces procps vde2
+
 import { randomBytes } from 'node:crypto';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { TestMachines } from '../support/machines/test-machines.ts';
 import { type S3Call, S3Client } from '../support/s3-client.ts';
 
@@ -27,10 +30,7 @@ afterAll(async () => {
 
 async function untilHealthy(): Promise<void> {
   const status = () => machines.get('m1').status();
-  await vi.waitFor(async () => expect((await status()).problems).toEqual([]), {
-    timeout: 120_000,
-    interval: 500,
-  });
+  await until(async () => expect((await status()).problems).toEqual([]), { timeoutMs: 120_000 });
 }
 
 async function send(at: string, call: S3Call): Promise<{ ms: number; body: Buffer | undefined }> {

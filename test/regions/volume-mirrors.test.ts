@@ -1,9 +1,9 @@
 /** Volume mirrors between two regions 100 ms apart. Prints what it measures. */
+// @needs root namespaces procps vde2 guest fio libnbd-bin postgresql
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Agent, setGlobalDispatcher } from 'undici';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { mountDisk, unmountDisk } from '../../cli/test-cluster/disks.ts';
@@ -27,8 +27,6 @@ let oslo: TestMachine;
 let folder: string;
 
 beforeAll(async () => {
-  // A connection that is kept alive across a power cut would be reset at its next use.
-  setGlobalDispatcher(new Agent({ pipelining: 0 }));
   folder = scratchFolder('mirrored-database');
   machines = await TestMachines.start('volume-mirrors', { count: 2, regions: 2, disks: 0 });
   [paris, oslo] = [machines.get('m1'), machines.get('m2')];

@@ -1,4 +1,5 @@
 /** The life of a bare-metal node: an empty QEMU machine behind a Redfish emulator. Each test continues from the one before. */
+// @needs root servers networks guest libvirt libvirt-daemon libvirt-daemon-driver-qemu python3-libvirt python3-venv python3-ironicclient ipxe-qemu python3-openstackclient chromium
 
 import * as fs from 'node:fs';
 import { createServer } from 'node:http';
@@ -56,7 +57,7 @@ const serverIs = (name: string, status: string) =>
 /** Waits for text that the machine prints from now on. */
 async function prints(text: string): Promise<void> {
   const before = machine.console().length;
-  await until(async () => expect(await machine.console().slice(before)).toContain(text));
+  await until(() => expect(machine.console().slice(before)).toContain(text), patiently);
 }
 
 test('the guide enrolls, inspects and erases a machine', async () => {

@@ -1,4 +1,5 @@
 /** The container driver with real containers, and the builder of their disks, without a cloud. */
+// @needs root containers containerImages namespaces busybox dropbear-bin procps
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';

@@ -1,4 +1,6 @@
 /** Containers on a host in another process. */
+// @needs root servers networks containers containerImages busybox dropbear-bin
+
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { activeContainers } from '../../../compute-hooks/drivers/container/layout.ts';

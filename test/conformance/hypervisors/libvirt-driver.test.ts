@@ -1,4 +1,5 @@
 /** The libvirt driver without a cloud: with QEMU, and with a simulated ESXi host. */
+// @needs root servers namespaces libvirt libvirt-daemon libvirt-daemon-driver-qemu
 
 import { once } from 'node:events';
 import * as fs from 'node:fs';

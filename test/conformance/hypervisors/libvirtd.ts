@@ -5,7 +5,6 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { until } from '#common/testing/until';
-import { ensurePackages, packagesFor } from '#server/packages';
 import { runOk, scratchFolder } from '../../support/cloud.ts';
 
 const qemuConf = `stdio_handler = "file"
@@ -39,11 +38,6 @@ export class Libvirtd {
   private end: () => Promise<unknown> = async () => undefined;
 
   async start(): Promise<this> {
-    // These packages start no service, and define no network.
-    ensurePackages(
-      [...packagesFor.libvirt, 'libvirt-daemon', 'libvirt-daemon-driver-qemu'],
-      'the libvirt tests',
-    );
     fs.chmodSync(this.folder, 0o711);
     fs.writeFileSync(join(this.folder, 'qemu.conf'), qemuConf);
     fs.writeFileSync(

@@ -5,7 +5,6 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { until } from '#common/testing/until';
 import { hostNames } from '#server/hosts/registry';
-import { ensurePackages } from '#server/packages';
 import { ensureRamdisk } from '#server/roles/images/deploy-ramdisk';
 import { freePortBase, runOk, type TestCloud } from '../../support/cloud.ts';
 import { environmentOf } from '../../support/openstack-client.ts';
@@ -20,10 +19,6 @@ const diskBytes = 192 * 2 ** 20;
 export type RedfishMachine = Awaited<ReturnType<typeof startRedfishMachine>>;
 
 export async function startRedfishMachine(libvirtd: Libvirtd) {
-  ensurePackages(
-    ['python3-libvirt', 'python3-venv', 'python3-ironicclient', 'ipxe-qemu'],
-    'the bare-metal tests',
-  );
   const bin = join(await installPythonPackage('sushy-tools==1.3.0'), 'bin');
   const file = (name: string) => join(libvirtd.folder, name);
   const port = await freePortBase();

@@ -1,4 +1,5 @@
 /** One cloud runs the README's server tour on each kind of host. */
+// @needs root servers networks containers containerImages busybox dropbear-bin guest libvirt libvirt-daemon libvirt-daemon-driver-qemu python3-libvirt python3-venv python3-ironicclient ipxe-qemu python3-openstackclient openssh-client
 
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
@@ -82,10 +83,10 @@ test('a libvirt server survives kill -9 of the cloud, and has the capabilities o
   const { id } = await act(
     'server create --image pileus-guest --flavor libvirt.tiny --network more --use-config-drive more',
   );
-  const count = (element: string) =>
-    expect.poll(async () => (await libvirtd.virsh('dumpxml', id)).split(element).length - 1, {
-      interval: 1_000,
-    });
+  const untilCount = (element: string, count: number) =>
+    until(async () =>
+      expect((await libvirtd.virsh('dumpxml', id)).split(element).length - 1).toBe(count),
+    );
   cloud.killNine();
   await cloud.restart();
   await until(async () =>
@@ -96,14 +97,14 @@ test('a libvirt server survives kill -9 of the cloud, and has the capabilities o
     ['remove', 1],
   ] as const) {
     await act(`server ${verb} volume more more`);
-    await count("<disk type='block'").toBe(devices);
+    await untilCount("<disk type='block'", devices);
     await act(`server ${verb} port more second`);
-    await count('<interface ').toBe(devices);
+    await untilCount('<interface ', devices);
   }
   await act('server image create --name saved more');
   await client.until('image show saved', { status: 'active' });
   await act('server rescue more', 'RESCUE');
-  await count("<disk type='block'").toBe(2);
+  await untilCount("<disk type='block'", 2);
   const bridge = /bridge='(\w+)'/.exec(await libvirtd.virsh('dumpxml', id))?.[1];
   const leftovers = [`/sys/class/net/${bridge}`, runFolderOf(`${cloud.data}/guests/libvirt/${id}`)];
   expect(leftovers.filter(fs.existsSync)).toEqual(leftovers);

@@ -1,19 +1,16 @@
 /** A real guest under Debian's Xen, which itself runs in QEMU. The driver runs in dom0 (`xen/in-dom0.ts`). */
+// @needs root libvirt guest namespaces libvirt-daemon xz-utils
+
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
-import { ensurePackages, packagesFor } from '#server/packages';
 import { root, runOk } from '../../support/cloud.ts';
 import { cacheFolder } from '../../support/programs.ts';
 import { bundleCheck, xenArguments } from './xen/xen-machine.ts';
 
 test('Xen runs the guest image, and boots an HVM guest from its disk', async () => {
-  ensurePackages(
-    [...packagesFor.libvirt, ...packagesFor.guest, 'libvirt-daemon', 'iproute2'],
-    'the Xen test',
-  );
   const folder = cacheFolder('xen');
   const options = { cwd: folder, timeoutMs: 850_000 };
   await runOk(join(import.meta.dirname, 'xen/build.sh'), ['.'], options);

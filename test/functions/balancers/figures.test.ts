@@ -1,10 +1,10 @@
 /** Measures how fast load balancers react, with traffic between real guests, and then looks at one in the dashboard. */
+// @needs root servers networks guest balancers bubblewrap chromium
 
 import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { ensurePackages } from '#server/packages';
 import { Person } from '../../conformance/dashboard/person.ts';
 import { runOk, TestCloud } from '../../support/cloud.ts';
 import { addresses, Guests } from './guests.ts';
@@ -22,11 +22,10 @@ function figure(what: string, value: number | undefined, max: number): void {
   expect.soft(value, what).toBeLessThanOrEqual(max);
 }
 
-describe.runIf(process.getuid?.() === 0)('load balancers between guests', () => {
+describe('load balancers between guests', () => {
   let cloud: TestCloud;
   let guests: Guests;
   beforeAll(async () => {
-    ensurePackages(['haproxy', 'iputils-ping', 'bubblewrap'], 'the figures of load balancers');
     cloud = await TestCloud.start(
       'balancers',
       JSON.stringify({

@@ -1,7 +1,8 @@
 /** Waiting for a cluster and its probes. */
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { messageOf } from '#common';
+import { expect } from 'vitest';
+import { until } from '#common/testing/until';
 import type { TestMachine } from '../../support/machines/test-machine.ts';
 import type { Probe } from './probe.ts';
 
@@ -13,38 +14,25 @@ export function say(line: string): void {
 export const secondsSince = (beganMs: number): number =>
   Math.round((performance.now() - beganMs) / 100) / 10;
 
-/** Waits until nothing is pending, and reports what is every 20 s. */
-export async function untilNone(pending: () => Promise<readonly string[]>): Promise<void> {
-  const beganMs = performance.now();
-  for (let round = 1; ; round++) {
-    const rest = await pending().catch((error: unknown) => [messageOf(error)]);
-    if (rest.length === 0) return;
-    if (secondsSince(beganMs) > 240) throw new Error(`Still pending: ${rest.join('; ')}`);
-    if (round % 20 === 0) say(`pending: ${rest.join('; ')}`);
-    await sleep(1_000);
-  }
-}
-
 /** Each member says that the cloud is healthy and that its ring is at rest. */
 export function untilHealthy(members: readonly TestMachine[]): Promise<void> {
-  return untilNone(async () => {
+  return until(async () => {
     for (const member of members) {
       const { healthy, problems, ring } = await member.status();
-      if (!healthy) return [`${member.name}: ${problems.join('; ')}`];
-      if (ring.state === 'running') return ['the ring is changing'];
+      expect(healthy, `${member.name}: ${problems.join('; ')}`).toBe(true);
+      expect(ring.state, `the ring at ${member.name}`).not.toBe('running');
     }
-    return [];
   });
 }
 
 /** Each probe has completed a write that began after now. */
-export function untilWorking(probes: readonly Probe[]): Promise<void> {
+export async function untilWorking(probes: readonly Probe[]): Promise<void> {
   const nowMs = performance.now();
-  return untilNone(async () =>
+  const failing = () =>
     probes
       .filter((probe) => probe.worksSinceMs < nowMs)
-      .map((probe) => `${probe.name}: ${probe.failures.at(-1)}`),
-  );
+      .map((probe) => `${probe.name}: ${probe.failures.at(-1)}`);
+  await until(failing, (rest) => rest.length === 0);
 }
 
 export async function controllerOf(member: TestMachine): Promise<string | undefined> {

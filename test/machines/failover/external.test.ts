@@ -1,4 +1,6 @@
 /** Three members on an operator's PostgreSQL. */
+// @needs root namespaces procps nftables postgresql
+
 import * as fs from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { TestPostgres } from '../../../cloud/state/testing/postgres.ts';

@@ -1,10 +1,12 @@
 /** Three full members with two disks each and a shared address, two real guests, and the client probes. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { expect } from 'vitest';
+import { until } from '#common/testing/until';
 import type { TestMachine } from '../../support/machines/test-machine.ts';
 import { TestMachines } from '../../support/machines/test-machines.ts';
 import { type Guests, guestSettings, prepareGuests, startGuests } from '../guests/guests.ts';
 import { dashboardSession, startClientProbes } from './client-probes.ts';
-import { say, secondsSince, untilHealthy, untilNone, untilWorking } from './cluster-state.ts';
+import { say, secondsSince, untilHealthy, untilWorking } from './cluster-state.ts';
 import type { Probe } from './probe.ts';
 
 export async function formFullCluster(machines: TestMachines): Promise<void> {
@@ -37,7 +39,7 @@ export async function startLoad(machines: TestMachines): Promise<Load> {
 /** Returns on how many machines the guest ran when it started on another than `victim`. */
 export async function untilEvacuated({ database }: Guests, victim: TestMachine): Promise<number> {
   const isElsewhere = () => database.runningOn().some((name) => name !== victim.name);
-  await untilNone(async () => (isElsewhere() ? [] : ['the evacuation']));
+  await until(isElsewhere);
   return database.runningOn().length;
 }
 
@@ -46,11 +48,10 @@ export async function untilRecovered(machines: TestMachines, load: Load): Promis
   await sleep(1_000);
   await untilHealthy(machines.all);
   await untilWorking(load.probes);
-  await untilNone(async () =>
-    [load.database, load.small]
-      .filter((server) => server.processes().length !== 1)
-      .map((server) => `server ${server.id} has ${JSON.stringify(server.processes())}`),
-  );
+  await until(() => {
+    for (const server of [load.database, load.small])
+      expect(server.processes(), `server ${server.id}`).toHaveLength(1);
+  });
   await load.database.commitsMore();
 }
 

@@ -1,4 +1,5 @@
 /** `pileus recover` on three machines that run no database daemon. */
+// @needs root namespaces procps
 
 import { expect, test } from 'vitest';
 import { until } from '#common/testing/until';

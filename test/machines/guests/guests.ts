@@ -1,7 +1,6 @@
 /** The guest workloads of tests on several machines. They also run on a single machine. */
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ensurePackages, packagesFor } from '#server/packages';
 import { type CloudInfo, launcher, runOk } from '../../support/cloud.ts';
 import type { TestMachines } from '../../support/machines/test-machines.ts';
 import { CloudApi } from './cloud-api.ts';
@@ -18,8 +17,6 @@ export type Guests = Awaited<ReturnType<typeof startGuests>>;
 
 /** Call this before the first `up`: the machines reach no package mirror. `program` is the launcher that they will run. */
 export async function prepareGuests(program = launcher): Promise<void> {
-  const { servers, networks, guest } = packagesFor;
-  ensurePackages([...servers, ...networks, ...guest, 'iputils-ping', 'libnbd-bin'], 'guests');
   const folder = join(dirname(program), 'tools/guest-image');
   const image = join(folder, '.cache/pileus-guest.qcow2');
   if (fs.existsSync(image)) return;

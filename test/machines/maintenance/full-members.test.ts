@@ -1,4 +1,6 @@
 /** Maintenance and a rolling restart on three members with PostgreSQL and the fake hypervisor. */
+// @needs root namespaces procps failover images
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { TestMachines } from '../../support/machines/test-machines.ts';

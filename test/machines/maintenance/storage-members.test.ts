@@ -1,4 +1,5 @@
 /** Maintenance, a rolling upgrade and the automatic drain on four members with `--only storage`, under client load. */
+// @needs root namespaces procps address images
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import aws4 from 'aws4';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { version } from '#membership/version';
 import type { DrainLine } from '#server/machines/machine-types';
 import { TestMachines } from '../../support/machines/test-machines.ts';
@@ -16,7 +18,6 @@ import {
   say,
   takePauses,
   untilHealthy,
-  untilNone,
   untilWorking,
 } from '../failover/cluster-state.ts';
 import type { Probe } from '../failover/probe.ts';
@@ -48,9 +49,9 @@ const pids = (file: string) =>
   machines.all.map(({ data }) => fs.readFileSync(join(data, 'run', file), 'utf8'));
 
 const untilDrain = (name: string, state: DrainLine['state'] | undefined) =>
-  untilNone(async () => {
+  until(async () => {
     const { drain } = (await lineOf(name)) ?? {};
-    return drain?.state === state ? [] : [drain?.text ?? `no drain of ${name}`];
+    expect(drain?.state, drain?.text ?? `no drain of ${name}`).toBe(state);
   });
 
 async function s3(method: string, key: string, body?: string) {

@@ -1,4 +1,5 @@
 /** The life of a storage cluster's members: interrupted joins, faults, a storage node, replacement and removal. The tests run in order. */
+// @needs root namespaces procps nftables
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -28,6 +29,15 @@ const settled = (at: number) =>
     () => m(at).status(),
     ({ healthy, ring }) => healthy && ring.state === 'done',
   );
+
+/** The steps of a join are milliseconds apart, so `until` would notice one too late. */
+async function creationOf(path: string): Promise<void> {
+  if (fs.existsSync(path)) return;
+  await new Promise<void>((resolve) =>
+    fs.watchFile(path, { interval: 5 }, () => fs.existsSync(path) && resolve()),
+  );
+  fs.unwatchFile(path);
+}
 
 function s3(at: number, request: S3Call) {
   const client = new S3Client(`http://${m(at).address}:8081`, info.s3);
@@ -60,9 +70,7 @@ test('a join that loses power at each of its steps can be repeated with the same
   const invitation = await invite(1);
   for (const path of ['member-id', 'secrets/salt', 'pileus.json', 'state/identity.version']) {
     const joining = Promise.allSettled([machines.join(m(2), invitation)]);
-    await until(async () => expect(await fs.existsSync(folder(2).path(path))).toBe(true), {
-      timeoutMs: 120_000,
-    });
+    await creationOf(folder(2).path(path));
     await m(2).powerOff();
     await joining;
     await m(2).powerOn();

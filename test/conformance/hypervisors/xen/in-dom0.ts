@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { silentLogger, systemClock } from '#common';
+import { until } from '#common/testing/until';
 import type { GuestDisk } from '../../../../compute-hooks/drivers/driver.ts';
 import {
   LocalLibvirt,
@@ -54,9 +55,8 @@ function serve(name: string, bootIndex?: number): GuestDisk {
   };
 }
 
-async function until(isDone: () => Promise<boolean> | boolean): Promise<void> {
-  while (!(await isDone())) await systemClock.sleep(3_000);
-}
+/** Under two layers of emulation, only the test's own timeout limits a wait. */
+const patiently = { timeoutMs: Number.POSITIVE_INFINITY };
 
 async function main(): Promise<void> {
   const first = openDriver(DirectBoot);
@@ -76,7 +76,10 @@ async function main(): Promise<void> {
   const spec = { id, name: 'guest', vcpus: 1, memoryMib: 160, configDrive: undefined };
   await first.start({ ...spec, disks: [serve('root', 0)], ports: [port] }, never);
   passed('start');
-  await until(() => fs.readFileSync(`/tmp/guest-${id}.log`).includes('pileus-guest ready'));
+  await until(
+    () => fs.readFileSync(`/tmp/guest-${id}.log`).includes('pileus-guest ready'),
+    patiently,
+  );
   passed('boot');
   assert.match(sh('bridge fdb show br port0'), /fa:16:3e:00:00:01 dev vif/);
   passed('network');
@@ -91,7 +94,7 @@ async function main(): Promise<void> {
   const data = serve('data');
   await driver.plugDisk(id, data);
   // 51728 is xvdb, and state 4 means that the guest has connected.
-  await until(() => /vbd\/51728\/state = "4"/.test(sh('xenstore-ls -f /local/domain')));
+  await until(() => /vbd\/51728\/state = "4"/.test(sh('xenstore-ls -f /local/domain')), patiently);
   await driver.unplugDisk(id, data.id, never);
   passed('volume');
 
@@ -105,7 +108,7 @@ async function main(): Promise<void> {
 
   fs.writeFileSync('/tmp/sector.raw', Buffer.concat([bootSector], 2 ** 20));
   await driver.start({ ...spec, disks: [serve('sector', 0)], ports: [] }, never);
-  await until(async () => (await driver.consoleLog(id, 100)).includes('OK'));
+  await until(async () => (await driver.consoleLog(id, 100)).includes('OK'), patiently);
   await driver.remove(id);
   passed('HVM');
   await driver.close();
