@@ -23,25 +23,31 @@ test('closing lets requests in flight finish', async () => {
   const running = new Promise<void>((resolve) => {
     started = resolve;
   });
-  const server = await listen(async () => {
+  const closing = Promise.withResolvers<void>();
+  const handler: Handler = async () => {
     started?.();
-    await systemClock.sleep(200);
+    await closing.promise;
     return { status: 200, headers: {}, body: 'done' };
-  });
+  };
+  const server = await listen(handler, { closeMs: 600_000 });
   const answer = fetch(`http://127.0.0.1:${server.port}/`).then((response) => response.text());
   await running;
-  await server.close();
+  const closed = server.close();
+  await systemClock.sleep(20);
+  closing.resolve();
+  await closed;
   expect(await answer).toBe('done');
   await expect(fetch(`http://127.0.0.1:${server.port}/`)).rejects.toThrow();
 });
 
 test('closing cuts off what does not finish', async () => {
-  const server = await listen(() => new Promise(() => undefined), { closeMs: 100 });
+  const arrived = Promise.withResolvers<void>();
+  const server = await listen(() => new Promise(() => arrived.resolve()), { closeMs: 100 });
   const answer = fetch(`http://127.0.0.1:${server.port}/`).then(
     () => 'answered',
     () => 'cut',
   );
-  await systemClock.sleep(50);
+  await arrived.promise;
   await server.close();
   expect(await answer).toBe('cut');
 });

@@ -3,19 +3,18 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
 import { type ListeningServer, listenHttp } from './http-server.ts';
 import { proxySettings } from './settings.ts';
-import { exchangeRaw, statusOf } from './testing/raw-http.ts';
+import { exchangeRaw, responses, type Step, statusOf } from './testing/raw-http.ts';
 
 let server: ListeningServer;
 let seen: string[];
 
-beforeEach(async () => {
-  seen = [];
-  server = await listenHttp(
+function listen(headersTimeoutMs = 60_000): Promise<ListeningServer> {
+  return listenHttp(
     {
       clock: systemClock,
       random: seededRandom(1),
       log: silentLogger,
-      settings: { ...defaultsOf(proxySettings), headerBytesMax: 4096, headersTimeoutMs: 200 },
+      settings: { ...defaultsOf(proxySettings), headerBytesMax: 4096, headersTimeoutMs },
       isNodeOnly: true,
       handler: async ({ method, url, body, peer }) => {
         const text = (await body.whole(1_000_000)).toString();
@@ -25,22 +24,22 @@ beforeEach(async () => {
     },
     { host: '127.0.0.1', port: 0 },
   );
+}
+
+beforeEach(async () => {
+  seen = [];
+  server = await listen();
 });
 afterEach(() => server.close());
 
 function line(method: string, target: string, ...headers: readonly string[]): string {
   return [`${method} ${target} HTTP/1.1`, 'Host: x', ...headers, '', ''].join('\r\n');
 }
-const send = (...pieces: readonly (string | Buffer)[]) =>
-  exchangeRaw(server.port, pieces.map(bytes), { pauseMs: 20, silenceMs: 150 });
-/** The last of these ends the connection. */
-const sendToTheEnd = (...pieces: readonly (string | Buffer)[]) =>
-  exchangeRaw(server.port, pieces.map(bytes), { pauseMs: 20, silenceMs: 30_000 });
-const bytes = (piece: string | Buffer): Buffer => Buffer.from(piece);
+const send = (...steps: readonly Step[]) => exchangeRaw(server.port, steps, { pauseMs: 1 });
 const answers = (text: string): number => text.split('HTTP/1.1 200').length - 1;
 
 test('bytes beyond ASCII in a target are what they stand for', async () => {
-  const answer = await send(line('GET', '/v1/a/c/caf\u00e9?prefix=\u2603'));
+  const answer = await send(line('GET', '/v1/a/c/caf\u00e9?prefix=\u2603', 'Connection: close'));
   expect(statusOf(answer)).toBe(200);
   expect(answer).toContain('127.0.0.1');
   expect(seen).toEqual(['GET /v1/a/c/caf%C3%A9?prefix=%E2%98%83']);
@@ -48,15 +47,16 @@ test('bytes beyond ASCII in a target are what they stand for', async () => {
 
 test('a connection goes on after one, with more of them and with bodies', async () => {
   const big = Buffer.alloc(300_000, 'b');
-  const answer = await sendToTheEnd(
+  const requests = [
     line('GET', '/\u00e9'),
     line('GET', '/plain'),
     `${line('PUT', '/\u00e9', 'Content-Length: 5')}GET /`,
     line('GET', '/then'),
     `${line('PUT', '/\u00e8', 'Transfer-Encoding: chunked')}5\r\n\u00e9-\u00e9\r\n0\r\n\r\n`,
-    Buffer.concat([bytes(line('PUT', '/\u00ea', `Content-Length: ${big.length}`)), big]),
+    Buffer.concat([Buffer.from(line('PUT', '/\u00ea', `Content-Length: ${big.length}`)), big]),
     line('DELETE', '/\u00eb', 'Connection: close'),
-  );
+  ];
+  const answer = await send(...requests.flatMap((request, at) => [request, responses(at + 1)]));
   expect(seen).toEqual([
     'GET /%C3%A9',
     'GET /plain',
@@ -71,16 +71,28 @@ test('a connection goes on after one, with more of them and with bodies', async 
 
 test('waiting between two of them is no waiting for headers', async () => {
   const first = line('GET', '/\u00e9');
-  const pieces = [first, first].map(bytes);
-  const answer = await exchangeRaw(server.port, pieces, { pauseMs: 700, silenceMs: 1000 });
+  await server.close();
+  server = await listen(200);
+  const steps = [first, responses(1), line('GET', '/\u00e9', 'Connection: close')];
+  const answer = await exchangeRaw(server.port, steps, { pauseMs: 500 });
   expect(answers(answer)).toBe(2);
 });
 
 test('a body that reads like a line stays a body', async () => {
   const inner = line('DELETE', '/\u00e9');
   const length = Buffer.byteLength(inner);
-  await send(line('PUT', '/a', `Content-Length: ${length}`) + inner, line('GET', '/b'));
-  await send(line('PUT', '/\u00e8', `Content-Length: ${length}`) + inner, line('GET', '/d'));
+  await send(
+    line('PUT', '/a', `Content-Length: ${length}`) + inner,
+    responses(1),
+    line('GET', '/b'),
+    responses(2),
+  );
+  await send(
+    line('PUT', '/\u00e8', `Content-Length: ${length}`) + inner,
+    responses(1),
+    line('GET', '/d'),
+    responses(2),
+  );
   expect(seen).toEqual([
     `PUT /a ${inner.length}`,
     'GET /b',
@@ -90,7 +102,9 @@ test('a body that reads like a line stays a body', async () => {
 });
 
 test('the rest of a line may come later, within the bound of headers', async () => {
-  expect(answers(await send('GET /\u00e9', 'a\u00e9 HT', line('', '').slice(4)))).toBe(1);
+  expect(
+    answers(await send('GET /\u00e9', 'a\u00e9 HT', line('', '').slice(4), responses(1))),
+  ).toBe(1);
   expect(seen).toEqual(['GET /%C3%A9a%C3%A9']);
   expect(statusOf(await send('GET /\u00e9', 'a'.repeat(9000)))).toBe(431);
 });

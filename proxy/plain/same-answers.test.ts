@@ -186,7 +186,7 @@ function ask({ server }: Listening, texts: readonly string[]): Promise<string> {
 }
 
 function askInPieces({ server }: Listening, pieces: readonly string[]): Promise<string> {
-  return exchangeRaw(server.port, pieces, { pauseMs: 5, silenceMs: 30_000 });
+  return exchangeRaw(server.port, pieces, { pauseMs: 5 });
 }
 
 describe('both ways', () => {

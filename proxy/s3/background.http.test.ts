@@ -1,7 +1,8 @@
 /** What buckets have done for them: lifecycle rules (a day lasts a second here), inventories, notifications, logs, web sites. */
 import * as http from 'node:http';
 import { gunzipSync } from 'node:zlib';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { redKey, type S3World, startS3World } from './testing/s3-world.ts';
 import { type Answer, type Call, send, sendRaw, signCall, texts } from './testing/signed-client.ts';
 
@@ -50,10 +51,6 @@ async function put(path: string, body = '', headers: Record<string, string> = {}
   expect(answer.status).toBe(200);
 }
 
-/** Until it holds: background work takes its time, on a busy machine more. */
-const eventually = (check: () => Promise<void> | void) =>
-  vi.waitFor(check, { timeout: 120_000, interval: 200 });
-
 const names = async (path: string) => texts(await call('GET', path), 'Key');
 
 describe('lifecycle', () => {
@@ -70,7 +67,7 @@ describe('lifecycle', () => {
       '<And><Prefix>old/</Prefix><Tag><Key>keep</Key><Value>no</Value></Tag><ObjectSizeLessThan>5</ObjectSizeLessThan></And>';
     const document = rule(`<Filter>${filter}</Filter><Expiration><Days>1</Days></Expiration>`);
     await put('/expire?lifecycle', document);
-    await eventually(async () =>
+    await until(async () =>
       expect(await names('/expire')).toEqual(['new/tagged', 'old/a', 'old/long']),
     );
   });
@@ -88,14 +85,14 @@ describe('lifecycle', () => {
       '<Filter/><NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays><NewerNoncurrentVersions>1</NewerNoncurrentVersions></NoncurrentVersionExpiration>',
     );
     await put('/older?lifecycle', document);
-    await eventually(async () =>
+    await until(async () =>
       expect(await names('/older?versions')).toEqual(['gone', 'gone', 'o', 'o']),
     );
     const all = rule(
       '<Filter/><Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration><NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>',
     );
     await put('/older?lifecycle', all);
-    await eventually(async () => expect(await names('/older?versions')).toEqual(['o']));
+    await until(async () => expect(await names('/older?versions')).toEqual(['o']));
   });
 
   test('where versions are kept an expired object gets a marker; unfinished uploads are aborted; classes change', async () => {
@@ -116,7 +113,7 @@ describe('lifecycle', () => {
       <Rule><ID>d</ID><Status>Enabled</Status><Filter><Prefix>small/</Prefix></Filter><Transition><Days>1</Days><StorageClass>STANDARD_IA</StorageClass></Transition></Rule>
     </LifecycleConfiguration>`;
     await put('/marked?lifecycle', document);
-    await eventually(async () => {
+    await until(async () => {
       expect((await call('HEAD', '/marked/o')).headers['x-amz-delete-marker']).toBe('true');
       expect(texts(await call('GET', '/marked?uploads'), 'UploadId')).toEqual([]);
       const head = await call('HEAD', '/marked/moved/o');
@@ -140,7 +137,7 @@ test('an inventory is written when it is put, and says what is there', async () 
     <Destination><S3BucketDestination><Format>CSV</Format><Bucket>arn:aws:s3:::reports</Bucket><Prefix>inv</Prefix></S3BucketDestination></Destination>
     <OptionalFields><Field>Size</Field><Field>ETag</Field></OptionalFields></InventoryConfiguration>`;
   await put('/stock?inventory&id=all', document);
-  await eventually(async () => {
+  await until(async () => {
     const keys = await names('/reports');
     expect(keys.filter((key) => key.endsWith('manifest.json')).length).toBe(1);
   });
@@ -170,7 +167,7 @@ test('notifications reach their webhook, those that were asked for', async () =>
   await put('/events/a.jpg');
   await put('/events/a.txt');
   await call('DELETE', '/events/a.jpg');
-  await eventually(() =>
+  await until(() =>
     expect(heard).toEqual([
       { name: 'ObjectCreated:Put', key: 'a.jpg', id: 'n' },
       { name: 'ObjectRemoved:Delete', key: 'a.jpg', id: 'n' },
@@ -187,8 +184,8 @@ test('notifications of a project do not wait behind those of another', async () 
   await call('PUT', '/calm', { key: redKey });
   await call('PUT', '/calm?notification', { key: redKey, body: about('calm') });
   await call('PUT', '/calm/one', { key: redKey });
-  await eventually(() => expect([heard.at(-1)?.id, unanswered.length]).toEqual(['calm', 12]));
-  await eventually(() => {
+  await until(() => expect([heard.at(-1)?.id, unanswered.length]).toEqual(['calm', 12]));
+  await until(() => {
     for (const response of unanswered) response.end();
     expect(unanswered).toHaveLength(20);
   });

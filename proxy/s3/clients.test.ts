@@ -1,4 +1,5 @@
 /** The tools that people have, unmodified: aws cli (every one on the search path), boto3, s3cmd, rclone, curl. */
+// @needs awscli curl python3-boto3 rclone s3cmd
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';

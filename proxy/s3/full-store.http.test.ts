@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { clusterSettings, createCluster, fixedPlacement } from '#cluster';
-import { createMetrics, defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
+import { createMetrics, defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { createMemoryDevice } from '#storage-node';
@@ -17,7 +17,7 @@ let world: S3World;
 beforeAll(async () => {
   const store = createCluster({
     clock: systemClock,
-    random: systemRandom,
+    random: seededRandom(1),
     log: silentLogger,
     metrics: createMetrics(),
     ring: fixedPlacement([0, 1, 2]),

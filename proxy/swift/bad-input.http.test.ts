@@ -4,14 +4,13 @@ import * as net from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { exchangeRaw, statusOf } from '../testing/raw-http.ts';
+import { exchangeRaw, responses, statusOf } from '../testing/raw-http.ts';
 import { startSwiftServer, type TestSwiftServer } from '../testing/swift-server.ts';
 
 let door: TestSwiftServer;
 
 beforeAll(async () => {
   door = await startSwiftServer({
-    bodyIdleMs: 2_000,
     blobDeleteDelayMs: 0,
     requestsInFlightMax: 8,
     objectBytesMax: 10_000_000,
@@ -26,20 +25,21 @@ afterAll(() => door.close());
 const token = 'Host: x\r\nX-Auth-Token: token-alice\r\n';
 const head = (method: string, path: string, more = '', connection = 'close') =>
   `${method} ${path} HTTP/1.1\r\n${token}Connection: ${connection}\r\n${more}\r\n`;
+const hangUp = () => true;
 const object = '/v1/AUTH_id-demo/c/o';
 
-/** The server ends each of these connections: the limit is for one that would not. */
+/** The server ends each of these connections. */
 async function send(...pieces: (string | Buffer)[]): Promise<string> {
-  return await exchangeRaw(door.port, pieces, { silenceMs: 15_000 });
+  return await exchangeRaw(door.port, pieces);
 }
 
-async function expectNothing(): Promise<void> {
+async function expectNothing({ origin, cluster } = door): Promise<void> {
   const headers = { 'X-Auth-Token': 'token-alice' };
-  const object404 = await fetch(`${door.origin}${object}`, { headers });
+  const object404 = await fetch(`${origin}${object}`, { headers });
   expect(object404.status).toBe(404);
-  const listing = await fetch(`${door.origin}/v1/AUTH_id-demo/c`, { headers });
+  const listing = await fetch(`${origin}/v1/AUTH_id-demo/c`, { headers });
   expect(listing.status).toBe(204);
-  await until(() => expect(door.cluster.stored.size).toBe(0));
+  await until(() => expect(cluster.stored.size).toBe(0));
 }
 
 test('paths with NUL, bad UTF-8 or no account are refused', async () => {
@@ -100,8 +100,8 @@ test('a body that ends early leaves nothing, small or large', async () => {
   for (const sent of [10, 5_000_000]) {
     const answer = await exchangeRaw(
       door.port,
-      [head('PUT', object, 'Content-Length: 9000000\r\n'), 'x'.repeat(sent)],
-      { silenceMs: 100 },
+      [head('PUT', object, 'Content-Length: 9000000\r\n'), 'x'.repeat(sent), hangUp],
+      { pauseMs: 50 },
     );
     expect(answer).toBe('');
     await expectNothing();
@@ -119,15 +119,17 @@ test('a chunked body that breaks its framing leaves nothing', async () => {
 });
 
 test('a client that pauses for too long is told so, and leaves nothing', async () => {
+  const strict = await startSwiftServer({ bodyIdleMs: 100, blobDeleteDelayMs: 0 });
+  await exchangeRaw(strict.port, [head('PUT', '/v1/AUTH_id-demo/c')]);
   const slow = head('PUT', object, 'Content-Length: 1000000\r\n');
-  const answer = await exchangeRaw(door.port, [slow, 'x'.repeat(100_000)], { silenceMs: 30_000 });
-  expect(statusOf(answer)).toBe(408);
-  await expectNothing();
+  expect(statusOf(await exchangeRaw(strict.port, [slow, 'x'.repeat(100_000)]))).toBe(408);
+  await expectNothing(strict);
+  await strict.close();
 });
 
 test('a client that keeps sending, however slowly, is served', async () => {
   const pieces = [head('PUT', object, 'Content-Length: 5\r\n'), 'h', 'e', 'l', 'l', 'o'];
-  const answer = await exchangeRaw(door.port, pieces, { pauseMs: 100, silenceMs: 15_000 });
+  const answer = await exchangeRaw(door.port, pieces, { pauseMs: 10 });
   expect(statusOf(answer)).toBe(201);
   expect(statusOf(await send(head('DELETE', object)))).toBe(204);
 });
@@ -154,7 +156,7 @@ test('a body that is too large is refused before it is sent', async () => {
 
 test('an expected 100 Continue comes when the body is wanted', async () => {
   const expecting = head('PUT', object, 'Content-Length: 5\r\nExpect: 100-continue\r\n');
-  const answer = await exchangeRaw(door.port, [expecting, 'hello'], { pauseMs: 200 });
+  const answer = await exchangeRaw(door.port, [expecting, responses(1), 'hello']);
   expect(answer).toMatch(/^HTTP\/1\.1 100 Continue\r\n\r\nHTTP\/1\.1 201 Created/);
   expect(statusOf(await send(head('DELETE', object)))).toBe(204);
 });
@@ -171,12 +173,9 @@ test('a chunked body may not grow past the largest object', async () => {
 test('a project beyond its share is told to come back, and another is served', async () => {
   const busy = await startSwiftServer({ requestsInFlightMax: 8 });
   const holders = Array.from({ length: 8 }, () => net.connect(busy.port, '127.0.0.1'));
-  const status = async () =>
-    statusOf(await exchangeRaw(busy.port, [head('GET', object)], { silenceMs: 10_000 }));
+  const status = async () => statusOf(await exchangeRaw(busy.port, [head('GET', object)]));
   try {
-    const made = await exchangeRaw(busy.port, [head('PUT', '/v1/AUTH_id-demo/c')], {
-      silenceMs: 10_000,
-    });
+    const made = await exchangeRaw(busy.port, [head('PUT', '/v1/AUTH_id-demo/c')]);
     expect(statusOf(made)).toBe(201);
     for (const holder of holders) {
       holder.on('error', () => undefined);

@@ -65,9 +65,13 @@ describe('archives', () => {
   });
 
   test('with bzip2, as the program makes it', async () => {
-    const { execFileSync } = await import('node:child_process');
     const path = await client.container();
-    const body = execFileSync('bzip2', ['-c'], { input: await tar({ big: 'z'.repeat(100_000) }) });
+    // `bzip2 -c` of an archive with the file `big`, which holds 100,000 times `z`.
+    const body = Buffer.from(
+      'QlpoOTFBWSZTWedCJT8AADHbgOiARABdAAACeKAeEAgIIABoJFCYmmgAAkqeo0Bk0D01NtT5sVZCRbmp' +
+        'elnNIYP28cGiTEawRjFmbSOamOat8zu8RHasAgF+wCQINgMAEAri7kinChIc6ESn4A==',
+      'base64',
+    );
     expect(await extract(path, 'tar.bz2', body)).toMatchObject({ 'Number Files Created': 1 });
     expect((await client.ask('GET', `${path}/big`)).bytes.length).toBe(100_000);
   });

@@ -1,4 +1,5 @@
 /** The clients people have: python-swiftclient, rclone and curl, against a listening server. */
+// @needs curl python3-swiftclient rclone
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';

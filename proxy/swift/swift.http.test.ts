@@ -555,6 +555,7 @@ async function rawPut(path: string): Promise<number> {
       {
         host: '127.0.0.1',
         port: door.port,
+        agent: false,
         method: 'PUT',
         path: `/v1/AUTH_id-demo${encodeURI(path).replaceAll('%25', '%')}`,
         headers: { ...alice, 'Content-Length': 1 },

@@ -2,20 +2,12 @@
 
 import * as http from 'node:http';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { systemClock } from '#common';
+import { systemClock, VirtualClock } from '#common';
+import { until } from '#common/testing/until';
 import { SwiftClient } from '../testing/swift-client.ts';
 import { deletionSet, withDeletionNotes } from './containers/synced-writes.ts';
 import { readNote, writeNote } from './notes.ts';
 import { noteExpiry } from './objects/expirer.ts';
-
-/** Until it is so: workers have intervals of their own. */
-async function until(holds: () => Promise<boolean>): Promise<void> {
-  for (let tries = 0; tries < 500; tries++) {
-    if (await holds()) return;
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-  throw new Error('it did not come to be');
-}
 
 const account = 'AUTH_id-demo';
 
@@ -84,9 +76,16 @@ describe('container sync', () => {
       for (let at = 0; at < names.length; at += 20)
         await Promise.all(names.slice(at, at + 20).map(run));
     };
-    await each((name) => there.put(`/copy/${name}`, 'x'));
-    await each((name) => here.put(`/original/${name}`, 'x'));
-    await each((name) => here.status('DELETE', `/original/${name}`));
+    const body = Buffer.from('x');
+    const copy = await there.door.objects.containers.open(account, 'copy');
+    await each((name) => there.door.objects.objects.put({ container: copy, name, body }));
+    const { containers, objects } = withDeletionNotes({
+      objects: here.door.objects,
+      clock: systemClock,
+    });
+    const container = await containers.open(account, 'original');
+    await each((name) => objects.put({ container, name, body }));
+    await each((name) => objects.delete({ container, name }));
     await until(async () => (await there.status('HEAD', `/copy/${names.at(-1)}`)) === 404);
   });
 
@@ -121,10 +120,11 @@ describe('container sync', () => {
   );
 
   test('waits as long as Retry-After says, and one refused object holds up no other', async () => {
+    const clock = new VirtualClock();
     const heard: { name: string; atMs: number }[] = [];
     const target = http.createServer((request, response) => {
       const name = request.url?.split('/').at(-1) ?? '';
-      const isFirst = heard.push({ name, atMs: performance.now() }) === 1;
+      const isFirst = heard.push({ name, atMs: clock.monotonicMs() }) === 1;
       response.writeHead(
         isFirst ? 429 : name === 'bad' ? 400 : 201,
         isFirst ? { 'retry-after': '1' } : {},
@@ -133,16 +133,21 @@ describe('container sync', () => {
     });
     await new Promise<void>((resolve) => target.listen(0, '127.0.0.1', resolve));
     const { port } = target.address() as { port: number };
-    const source = await SwiftClient.open({
-      syncRealms: `r=k r/c=http://127.0.0.1:${port}/v1`,
-      syncIntervalMs: 30,
-    });
+    const source = await SwiftClient.open(
+      {
+        syncRealms: `r=k r/c=http://127.0.0.1:${port}/v1`,
+        syncIntervalMs: 30,
+      },
+      {},
+      clock,
+    );
+    const advanceUntil = (holds: () => boolean) => until(() => clock.advance(100), holds);
     await source.put('/c', '', { 'X-Container-Sync-To': '//r/c/a/c', 'X-Container-Sync-Key': 'k' });
     await source.put('/c/bad', 'x');
-    await until(async () => heard.length > 1);
+    await advanceUntil(() => heard.length > 1);
     expect((heard[1]?.atMs ?? 0) - (heard[0]?.atMs ?? 0)).toBeGreaterThanOrEqual(1_000);
     await source.put('/c/good', 'x');
-    await until(async () => heard.some(({ name }) => name === 'good'));
+    await advanceUntil(() => heard.some(({ name }) => name === 'good'));
     await source.close();
     target.close();
   });
@@ -180,20 +185,23 @@ describe('container sync', () => {
 
 describe('objects with a time to go', () => {
   test('go, with their bytes; those that were written again stay', async () => {
-    const client = await SwiftClient.open({ expireIntervalMs: 20 });
+    let skippedUs = 0;
+    const clock = { ...systemClock, nowUs: () => systemClock.nowUs() + skippedUs };
+    const client = await SwiftClient.open({ expireIntervalMs: 20 }, {}, clock);
     const path = await client.container();
-    const soon = { 'X-Delete-After': '1' };
+    const soon = { 'X-Delete-After': '600' };
     for (const name of ['gone', 'again', 'later', 'posted'])
       await client.put(`${path}/${name}`, 'x'.repeat(100_000), soon);
     await client.put(`${path}/again`, 'kept');
-    await client.put(`${path}/later`, 'kept', { 'X-Delete-After': '1000' });
+    await client.put(`${path}/later`, 'kept', { 'X-Delete-After': '10000' });
     await client.ask('POST', `${path}/posted`, { headers: { 'X-Object-Meta-A': 'a' } });
     const count = async () =>
       (await client.ask('HEAD', path)).headers.get('x-container-object-count');
     expect(await count()).toBe('4');
+    skippedUs = 601_000_000;
     await until(async () => (await count()) === '3');
     expect(await client.names(path)).toEqual(['again', 'later', 'posted']);
-    expect(client.door.cluster.stored.size).toBeLessThanOrEqual(2);
+    await until(() => expect(client.door.cluster.stored.size).toBeLessThanOrEqual(2));
     await client.close();
   });
 

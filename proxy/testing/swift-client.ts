@@ -1,6 +1,7 @@
 /** Requests to a Swift server in tests, as users of `swift-server.ts`. */
 
 import { createHash } from 'node:crypto';
+import type { Clock } from '#common';
 import { fetch } from '#common/testing/http';
 import { startSwiftServer, type TestSwiftServer } from './swift-server.ts';
 
@@ -28,11 +29,12 @@ export class SwiftClient {
   }
 
   static async open(
-    swift: Parameters<typeof startSwiftServer>[2] = {},
+    swift: Parameters<typeof startSwiftServer>[1] = {},
     proxy: Parameters<typeof startSwiftServer>[0] = {},
+    clock?: Clock,
   ): Promise<SwiftClient> {
     return new SwiftClient(
-      await startSwiftServer({ blobDeleteDelayMs: 0, ...proxy }, undefined, swift),
+      await startSwiftServer({ blobDeleteDelayMs: 0, ...proxy }, swift, clock),
     );
   }
 

@@ -1,12 +1,5 @@
 /** A Swift server over a cluster in memory, with two projects: for tests of the dialect over real HTTP. */
-import {
-  createMetrics,
-  defaultsOf,
-  type Logger,
-  seededRandom,
-  silentLogger,
-  systemClock,
-} from '#common';
+import { createMetrics, defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
 import { createObjectService, type ObjectService } from '#objects';
 import { createMemoryCluster, type MemoryCluster } from '../../objects/testing/memory-cluster.ts';
 import type { Authenticator, Identity } from '../authenticator.ts';
@@ -82,12 +75,12 @@ export interface TestSwiftServer {
 
 export async function startSwiftServer(
   changes: Partial<ProxySettings> = {},
-  log: Logger = silentLogger,
   swift: Partial<SwiftSettings> = {},
+  clock = systemClock,
 ): Promise<TestSwiftServer> {
   const settings = { ...defaultsOf(proxySettings), ...changes };
-  const cluster = createMemoryCluster(seededRandom(7), systemClock);
-  const shared = { clock: systemClock, random: seededRandom(8), log, settings };
+  const cluster = createMemoryCluster(seededRandom(7), clock);
+  const shared = { clock, random: seededRandom(8), log: silentLogger, settings };
   const objects = createObjectService({
     tables: cluster.tables,
     blobs: cluster.blobs,

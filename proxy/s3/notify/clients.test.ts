@@ -1,11 +1,13 @@
 /** Notifications into a stream of a real Redis; and what happens while it is away. */
+// @needs redis-tools
 import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { createServer } from 'node:net';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { type S3World, startS3World } from '../testing/s3-world.ts';
 import { send } from '../testing/signed-client.ts';
 
@@ -63,9 +65,7 @@ test('events lie in the stream in order, and one that waits for Redis comes late
   expect(configured.status).toBe(200);
   await put('first');
   await put('second');
-  const eventually = (check: () => Promise<void>) =>
-    vi.waitFor(check, { timeout: 120_000, interval: 200 });
-  await eventually(async () =>
+  await until(async () =>
     expect([...(await streamed())].sort()).toEqual([
       'ObjectCreated:Put first',
       'ObjectCreated:Put second',
@@ -76,5 +76,5 @@ test('events lie in the stream in order, and one that waits for Redis comes late
   // The request does not wait for whom it is told to.
   expect((await put('third')).status).toBe(200);
   server = startRedis();
-  await eventually(async () => expect(await streamed()).toEqual(['ObjectCreated:Put third']));
+  await until(async () => expect(await streamed()).toEqual(['ObjectCreated:Put third']));
 });

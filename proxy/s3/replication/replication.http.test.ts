@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { redKey, type S3World, startS3World, type TestKey } from '../testing/s3-world.ts';
 import { type Call, send, texts } from '../testing/signed-client.ts';
 
@@ -14,8 +15,6 @@ const versioning = (status: string) =>
   `<VersioningConfiguration><Status>${status}</Status></VersioningConfiguration>`;
 const statusOf = async (path: string) =>
   (await ask('HEAD', path)).headers['x-amz-replication-status'];
-const eventually = <T>(read: () => Promise<T>) =>
-  expect.poll(read, { timeout: 20_000, interval: 10 });
 const versionsOf = async (bucket: string) =>
   texts(await ask('GET', `/${bucket}?versions`), 'VersionId');
 
@@ -48,20 +47,22 @@ test('replicates new versions, tags and markers under their IDs, and older versi
   expect(await statusOf('/from/k')).toBeUndefined();
   const body = Buffer.alloc(100_000, 7);
   await ask('PUT', '/from/k', { body, headers: { 'x-amz-server-side-encryption': 'AES256' } });
-  await eventually(() => statusOf('/from/k')).toBe('COMPLETED');
+  await until(async () => expect(await statusOf('/from/k')).toBe('COMPLETED'));
   expect(await statusOf('/into/k')).toBe('REPLICA');
   expect((await ask('GET', '/into/k')).body.equals(body)).toBe(true);
   await ask('PUT', '/from/k?tagging', {
     body: '<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>',
   });
-  await eventually(async () => texts(await ask('GET', '/into/k?tagging'), 'Value')).toEqual(['b']);
+  await until(async () =>
+    expect(texts(await ask('GET', '/into/k?tagging'), 'Value')).toEqual(['b']),
+  );
   await ask('DELETE', '/from/k');
   const all = await versionsOf('from');
-  await eventually(() => versionsOf('into')).toEqual(all.slice(0, 2));
+  await until(async () => expect(await versionsOf('into')).toEqual(all.slice(0, 2)));
 
   const more = '<ExistingObjectReplication><Status>Enabled</Status></ExistingObjectReplication>';
   await configure('from', rule('into', { more }));
-  await eventually(() => versionsOf('into')).toEqual(all);
+  await until(async () => expect(await versionsOf('into')).toEqual(all));
   expect((await ask('GET', `/into/k?versionId=${all[2]}`)).text).toBe('existing');
   expect((await ask('GET', '/into/k')).status).toBe(404);
   expect((await ask('PUT', '/from?versioning', { body: versioning('Suspended') })).code).toBe(
@@ -87,9 +88,9 @@ test('filters select, the higher priority decides, and replicas are not replicat
     await ask('PUT', `/east/${name}`, { body: name });
   for (const name of ['p/kept', 'p/gone']) await ask('DELETE', `/east/${name}`);
   await ask('PUT', '/east/t/yes', { body: 'x', headers: { 'x-amz-tagging': 'a=b' } });
-  await eventually(() => versionsOf('west')).toHaveLength(4);
+  await until(async () => expect(await versionsOf('west')).toHaveLength(4));
   expect(texts(await ask('GET', '/west'), 'Key')).toEqual(['p/kept', 't/yes']);
-  await eventually(() => statusOf('/east/t/yes')).toBe('COMPLETED');
+  await until(async () => expect(await statusOf('/east/t/yes')).toBe('COMPLETED'));
   expect(await versionsOf('east')).toHaveLength(7);
 });
 
@@ -114,10 +115,10 @@ test("another project's bucket takes replicas only while its policy allows them"
   expect((await configure('ours', rules)).status).toBe(200);
   await ask('DELETE', '/theirs?policy', { key: redKey });
   await ask('PUT', '/ours/k', { body: 'x' });
-  await eventually(() => statusOf('/ours/k')).toBe('FAILED');
+  await until(async () => expect(await statusOf('/ours/k')).toBe('FAILED'));
   expect((await ask('GET', '/theirs/k', { key: redKey })).status).toBe(404);
   await allow();
-  await eventually(() => statusOf('/ours/k')).toBe('COMPLETED');
+  await until(async () => expect(await statusOf('/ours/k')).toBe('COMPLETED'));
   expect((await ask('GET', '/theirs/k', { key: redKey })).text).toBe('x');
 });
 
@@ -190,7 +191,7 @@ test("locks need the destination's permission, and its legal hold is never relea
     (await ask('HEAD', `/vault/${name}`, { key: redKey })).headers[`x-amz-object-lock-${part}`];
   const allAre = async (status: string) => {
     for (const name of ['held', 'retained'])
-      await eventually(() => statusOf(`/locked/${name}`)).toBe(status);
+      await until(async () => expect(await statusOf(`/locked/${name}`)).toBe(status));
   };
   await allow('s3:Replicate*');
   await configure('locked', rule('vault', { destination: '<Account>red</Account>' }));

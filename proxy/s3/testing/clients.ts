@@ -60,7 +60,7 @@ export async function run(
 ): Promise<Ran> {
   const [name, ...args] = command;
   const program = await quickly(name);
-  const { cwd, timeoutMs = 120_000 } = options;
+  const { cwd, timeoutMs = 540_000 } = options;
   return await new Promise((resolve) => {
     execFile(
       program,

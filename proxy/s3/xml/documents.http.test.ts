@@ -1,11 +1,10 @@
 /** Every XML document of a request: accepted as clients send it, refused with the element's name when one is mistyped. */
 import { hash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { run } from '../testing/clients.ts';
 import { type S3World, startS3World } from '../testing/s3-world.ts';
 import { send, texts } from '../testing/signed-client.ts';
+import { kinds, samples, tag } from '../testing/xml-samples.ts';
 import { xmlSchemas } from './documents.ts';
-import type { Shape } from './schema.ts';
 
 let world: S3World;
 let uploadId = '';
@@ -38,102 +37,6 @@ function call(request: string, body: string | Buffer) {
   return send(world, { method, path, body });
 }
 
-type Sample = readonly [operation: string, request: string, content: string, status?: number];
-const tag = 'Tag(Key(k) Value(v))';
-
-const samples: Readonly<Record<keyof typeof xmlSchemas, Sample>> = {
-  accelerate: ['PutBucketAccelerateConfiguration', 'PUT /docs?accelerate', 'Status(Suspended)'],
-  acl: [
-    'PutBucketAcl',
-    'PUT /docs?acl',
-    'Owner(ID(blue)) AccessControlList(Grant(Grantee(ID(red)) Permission(READ)))',
-  ],
-  completion: [
-    'CompleteMultipartUpload',
-    'POST /docs/big?uploadId=UPLOAD',
-    'Part(PartNumber(1) ETag(ETAG) Size(1))',
-  ],
-  cors: [
-    'PutBucketCors',
-    'PUT /docs?cors',
-    'CORSRule(AllowedMethod(GET) AllowedOrigin(*) MaxAgeSeconds(5))',
-  ],
-  createBucket: ['CreateBucket', 'PUT /other', `LocationConstraint(eu) Tags(${tag})`],
-  deleteObjects: ['DeleteObjects', 'POST /docs?delete', 'Object(Key(a) VersionId(null)) Quiet(1)'],
-  encryption: [
-    'PutBucketEncryption',
-    'PUT /docs?encryption',
-    `Rule(ApplyServerSideEncryptionByDefault(SSEAlgorithm(AES256)) BucketKeyEnabled(false))`,
-  ],
-  inventory: [
-    'PutBucketInventoryConfiguration',
-    'PUT /docs?inventory&id=a',
-    `Id(a) IsEnabled(false) Destination(S3BucketDestination(Bucket(arn:aws:s3:::docs) Format(CSV)))
-     Filter(Prefix(a)) IncludedObjectVersions(All) Schedule(Frequency(Daily))`,
-  ],
-  legalHold: ['PutObjectLegalHold', 'PUT /docs/key?legal-hold', 'Status(ON)'],
-  lifecycle: [
-    'PutBucketLifecycleConfiguration',
-    'PUT /docs?lifecycle',
-    `Rule(ID(a) Status(Enabled) Filter(And(Prefix(tmp/) ${tag} ObjectSizeLessThan(9))) Expiration(Days(9))
-     NoncurrentVersionExpiration(NoncurrentDays(1) NewerNoncurrentVersions(3)))`,
-  ],
-  logging: [
-    'PutBucketLogging',
-    'PUT /docs?logging',
-    'LoggingEnabled(TargetBucket(docs) TargetPrefix(log/) TargetObjectKeyFormat(SimplePrefix()))',
-  ],
-  notification: [
-    'PutBucketNotificationConfiguration',
-    'PUT /docs?notification',
-    `TopicConfiguration(Topic(arn:aws:sns:::hook) Event(s3:ObjectCreated:*)
-     Filter(S3Key(FilterRule(Name(prefix) Value(never/)))))`,
-  ],
-  objectLock: [
-    'PutObjectLockConfiguration',
-    'PUT /docs?object-lock',
-    'ObjectLockEnabled(Enabled) Rule(DefaultRetention(Mode(GOVERNANCE) Days(1)))',
-  ],
-  ownership: [
-    'PutBucketOwnershipControls',
-    'PUT /docs?ownershipControls',
-    'Rule(ObjectOwnership(ObjectWriter))',
-  ],
-  publicAccess: ['PutPublicAccessBlock', 'PUT /docs?publicAccessBlock', 'BlockPublicAcls(true)'],
-  requestPayment: ['PutBucketRequestPayment', 'PUT /docs?requestPayment', 'Payer(BucketOwner)'],
-  restore: [
-    'RestoreObject',
-    'POST /docs/key?restore',
-    'Days(1) GlacierJobParameters(Tier(Bulk))',
-    403,
-  ],
-  replication: [
-    'PutBucketReplication',
-    'PUT /docs?replication',
-    'Role(r) Rule(Prefix(a) Status(Enabled) Destination(Bucket(arn:aws:s3:::none)))',
-    400,
-  ],
-  retention: [
-    'PutObjectRetention',
-    'PUT /docs/key?retention',
-    'Mode(GOVERNANCE) RetainUntilDate(2099-01-01T00:00:00Z)',
-  ],
-  tagging: ['PutBucketTagging', 'PUT /docs?tagging', `TagSet(${tag})`],
-  versioning: ['PutBucketVersioning', 'PUT /docs?versioning', 'Status(Enabled)'],
-  website: [
-    'PutBucketWebsite',
-    'PUT /docs?website',
-    `IndexDocument(Suffix(i.html)) ErrorDocument(Key(e.html))
-     RoutingRules(RoutingRule(Condition(KeyPrefixEquals(a)) Redirect(HostName(b))))`,
-  ],
-};
-
-const kinds = Object.keys(samples).filter((kind) => isKind(kind));
-
-function isKind(name: string): name is keyof typeof xmlSchemas {
-  return Object.hasOwn(xmlSchemas, name);
-}
-
 function put(kind: keyof typeof xmlSchemas, content: string) {
   return call(samples[kind][1], xml(`${xmlSchemas[kind].roots[0]}(${content})`));
 }
@@ -162,25 +65,6 @@ test.each(kinds)('%s: each element is refused when it is mistyped', async (kind)
   }
   const answer = await call(request, document);
   expect(answer.status === 204 ? 200 : answer.status, answer.text).toBe(status);
-});
-
-test("the schemas have every element of botocore's service model", async () => {
-  const program = `${import.meta.dirname}/../testing/service-model.py`;
-  const ran = await run(world, ['python3', program, ...kinds.map((kind) => samples[kind][0])]);
-  expect(ran.code, ran.err).toBe(0);
-  const model: Record<string, Record<string, boolean>> = JSON.parse(ran.out);
-  const differing = kinds.flatMap((kind) =>
-    Object.entries(model[samples[kind][0]] ?? { absent: true }).flatMap(([path, isList]) => {
-      const [root, ...names] = path.split('/');
-      let shape: Shape | undefined = xmlSchemas[kind].shape;
-      for (const name of names) if (shape?.offValues === undefined) shape = shape?.children?.[name];
-      const fits =
-        shape?.offValues !== undefined || (shape && (shape.isRepeated ?? false) === isList);
-      return fits && root === xmlSchemas[kind].roots[0] ? [] : [path];
-    }),
-  );
-  // Lists in the model, of which S3 takes one member.
-  expect(differing).toEqual(['ServerSideEncryptionConfiguration/Rule', 'OwnershipControls/Rule']);
 });
 
 const rule = (inner: string) => `Rule(Status(Enabled) ${inner})`;

@@ -124,7 +124,7 @@ describe('container ACLs', () => {
 
 describe('/info for administrators', () => {
   test('is signed, for a method and a time', async () => {
-    const expires = String(Math.floor(Date.now() / 1000) + 60);
+    const expires = String(Math.floor(Date.now() / 1000) + 3600);
     const sign = (method: string, key = 'info-key', until = expires) => {
       const text = `${method}\n${until}\n/info`;
       const signature = createHmac('sha1', key).update(text).digest('hex');

@@ -1,5 +1,7 @@
 /** Quotas, rates, policies, the read-only switch: what stops a request that is otherwise allowed. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { VirtualClock } from '#common';
+import { until } from '#common/testing/until';
 import { SwiftClient } from '../../testing/swift-client.ts';
 
 let client: SwiftClient;
@@ -120,19 +122,24 @@ describe('the read-only switch', () => {
 
 describe('rates', () => {
   test('hold requests back, and refuse what would wait too long', async () => {
-    const slow = await SwiftClient.open({
-      containerRates: '0=20',
-      rateSleepMaxMs: 60,
-      rateBufferSeconds: 0,
-      rateBlocked: 'AUTH_id-other',
-    });
+    const clock = new VirtualClock();
+    const rates = { containerRates: '0=20', rateSleepMaxMs: 60, rateBufferSeconds: 0 };
+    const slow = await SwiftClient.open({ ...rates, rateBlocked: 'AUTH_id-other' }, {}, clock);
     await slow.put('/c', '');
-    const answers = await Promise.all(
-      Array.from({ length: 4 }, (_, n) => slow.status('PUT', `/c/${n}`, { body: '' })),
+    const answers: number[] = [];
+    const keep = (status: number) => answers.push(status);
+    const puts = [0, 1, 2, 3].map((n) => slow.status('PUT', `/c/${n}`, { body: '' }).then(keep));
+    await until(() => expect(answers.toSorted()).toEqual([201, 498, 498]));
+    await clock.advance(60);
+    await Promise.all(puts);
+    expect(answers.at(-1)).toBe(201);
+    const blocked = slow.status('GET', '', { as: 'bob', account: 'AUTH_id-other' }).then(keep);
+    await until(
+      () => clock.advance(1000),
+      () => answers.length === 5,
     );
-    expect(answers.filter((status) => status === 201).length).toBeGreaterThanOrEqual(1);
-    expect(answers.filter((status) => status === 498).length).toBeGreaterThanOrEqual(1);
-    expect(await slow.status('GET', '', { as: 'bob', account: 'AUTH_id-other' })).toBe(497);
+    await blocked;
+    expect(answers.at(-1)).toBe(497);
     await slow.close();
   });
 });

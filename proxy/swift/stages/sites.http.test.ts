@@ -1,5 +1,6 @@
 /** Static sites, pages of other origins, host names. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { request } from '#common/testing/http';
 import { SwiftClient } from '../../testing/swift-client.ts';
 
 let client: SwiftClient;
@@ -106,7 +107,6 @@ describe('pages of other origins', () => {
 describe('host names', () => {
   /** `fetch` sets Host itself. */
   async function at(host: string, path: string): Promise<string> {
-    const { request } = await import('undici');
     const answer = await request(`${client.door.origin}${path}`, {
       headers: { host, 'x-auth-token': 'token-alice' },
     });
