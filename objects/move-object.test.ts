@@ -1,13 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
 import { clusterSettings, codeOfId, createCluster } from '#cluster';
-import {
-  createMetrics,
-  defaultsOf,
-  seededRandom,
-  silentLogger,
-  systemClock,
-  systemRandom,
-} from '#common';
+import { createMetrics, defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
 import { until } from '#common/testing/until';
 import { buildRing, parseRingSpec } from '#ring';
 import { createMemoryDevice } from '#storage-node';
@@ -62,7 +55,7 @@ afterEach(async () => {
 
 async function start(versioning?: 'enabled') {
   const devices = [0, 1, 2].map(() => createMemoryDevice());
-  const shared = { clock: systemClock, random: systemRandom, log: silentLogger };
+  const shared = { clock: systemClock, random: seededRandom(4), log: silentLogger };
   const cluster = createCluster({
     ...shared,
     metrics: createMetrics(),

@@ -1,13 +1,6 @@
 /** The object service over the real cluster client and memory devices. */
 import { clusterSettings, createCluster, fixedPlacement } from '#cluster';
-import {
-  createMetrics,
-  defaultsOf,
-  seededRandom,
-  silentLogger,
-  systemClock,
-  systemRandom,
-} from '#common';
+import { createMetrics, defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
 import { createMemoryDevice } from '#storage-node';
 import { createObjectService } from './create-service.ts';
 import { objectServiceContract } from './object-service.contract.ts';
@@ -25,7 +18,8 @@ const settings = {
 
 objectServiceContract('over a cluster of memory devices', async () => {
   const devices = [0, 1, 2].map(() => createMemoryDevice());
-  const shared = { clock: systemClock, random: systemRandom, log: silentLogger };
+  const clock = new VirtualClock();
+  const shared = { clock, random: seededRandom(4), log: silentLogger };
   const cluster = createCluster({
     ...shared,
     metrics: createMetrics(),
@@ -43,14 +37,8 @@ objectServiceContract('over a cluster of memory devices', async () => {
   return {
     service,
     settledBlobs: async () => {
-      let before = -1;
-      let now = await countBlobs();
-      while (before !== now) {
-        before = now;
-        await systemClock.sleep(50);
-        now = await countBlobs();
-      }
-      return now;
+      await clock.advance(1000);
+      return await countBlobs();
     },
     close: async () => {
       await service.close();

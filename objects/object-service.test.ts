@@ -1,4 +1,4 @@
-import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
 import { createObjectService } from './create-service.ts';
 import { objectServiceContract } from './object-service.contract.ts';
 import { objectSettings } from './settings.ts';
@@ -15,11 +15,12 @@ export const contractSettings = {
 };
 
 objectServiceContract('over memory', async () => {
+  const clock = new VirtualClock();
   const cluster = createMemoryCluster(seededRandom(1));
   const service = createObjectService({
     tables: cluster.tables,
     blobs: cluster.blobs,
-    clock: systemClock,
+    clock,
     random: seededRandom(2),
     log: silentLogger,
     settings: contractSettings,
@@ -28,12 +29,8 @@ objectServiceContract('over memory', async () => {
   return {
     service,
     settledBlobs: async () => {
-      let before = -1;
-      while (before !== cluster.stored.size) {
-        before = cluster.stored.size;
-        await systemClock.sleep(20);
-      }
-      return before;
+      await clock.advance(1000);
+      return cluster.stored.size;
     },
     close: () => service.close(),
   };

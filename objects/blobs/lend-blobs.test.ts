@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
 import type { Container } from '../containers/container-service.ts';
 import { createObjectService } from '../create-service.ts';
 import { patterned, readAll } from '../object-service.contract.ts';
@@ -20,6 +20,7 @@ const settings = {
   blobDeleteDelayMs: 0,
 };
 
+const clock = new VirtualClock();
 let cluster: MemoryCluster;
 let service: ObjectService;
 let owned: Container;
@@ -32,7 +33,7 @@ beforeEach(async () => {
     tables: cluster.tables,
     blobs: cluster.blobs,
     settings,
-    clock: systemClock,
+    clock,
     random: seededRandom(2),
     log: silentLogger,
     soleCoordinator: true,
@@ -46,8 +47,7 @@ beforeEach(async () => {
 afterEach(() => service.close());
 
 const settled = async () => {
-  for (let before = -1; before !== cluster.stored.size; await systemClock.sleep(10))
-    before = cluster.stored.size;
+  await clock.advance(1000);
   return cluster.stored.size;
 };
 const read = async (container: Container, name: string) =>
