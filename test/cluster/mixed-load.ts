@@ -59,7 +59,7 @@ export class MixedLoad {
   constructor(session: Session, options: LoadOptions = {}) {
     this.session = session;
     this.options = { sizes: sizesByDefault, namesPerClient: 20, restMs: 20, ...options };
-    this.s3 = new S3Client(session.s3, session.keys);
+    this.s3 = new S3Client(session.s3, session.keys, { pooled: true });
   }
 
   close(): void {

@@ -1,7 +1,9 @@
 /** Mixed object load that knows, for every name, what a reader may find after the server died at any moment. */
+
 import { createHash } from 'node:crypto';
-import { Agent, request } from 'undici';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Random, seededRandom } from '#common';
+import { request } from '#common/testing/http';
 
 /** MD5 of a body, or `absent`. */
 type Content = string;
@@ -23,8 +25,9 @@ export class ObjectLoad {
   private readonly names = new Map<string, Known>();
   private readonly random: Random;
   private readonly container: string;
-  private readonly agent = new Agent({ connections: 16, pipelining: 1 });
   acknowledged = 0;
+  /** Pause after each acknowledged write, for load that only accompanies a long wait. */
+  restMs = 0;
   /** Writes that were answered 503: whoever sends them tries again, and until then either content is right. */
   refused = 0;
 
@@ -76,6 +79,7 @@ export class ObjectLoad {
       known.settled = next;
       known.possible = [];
       this.acknowledged++;
+      if (this.restMs > 0) await sleep(this.restMs);
     }
   }
 
@@ -90,7 +94,6 @@ export class ObjectLoad {
     const answer = await request(url, {
       method,
       headers,
-      dispatcher: this.agent,
       ...(body === undefined ? {} : { body }),
     });
     await answer.body.dump();
@@ -121,7 +124,6 @@ export class ObjectLoad {
     const url = `${session.url}/${this.container}/${encodeURIComponent(name)}`;
     const answer = await request(url, {
       headers: { 'x-auth-token': session.token },
-      dispatcher: this.agent,
     });
     const body = Buffer.from(await answer.body.arrayBuffer());
     if (answer.statusCode === 404) return absent;
@@ -133,7 +135,6 @@ export class ObjectLoad {
   private async list(session: { url: string; token: string }): Promise<Map<string, Content>> {
     const answer = await request(`${session.url}/${this.container}?format=json&limit=10000`, {
       headers: { 'x-auth-token': session.token },
-      dispatcher: this.agent,
     });
     const rows = (await answer.body.json()) as { name: string; hash: string }[];
     return new Map(rows.map((row) => [row.name, row.hash]));

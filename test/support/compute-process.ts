@@ -1,11 +1,12 @@
 /** A compute host in a process of its own, joined to a test's cloud. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '#common/testing/until';
+import { dataFolder } from '#membership/data-folder';
+import { call } from '#server/control/client';
 import { launcher, root, type TestCloud } from './cloud.ts';
-
-const joinTriesMax = 200;
 
 export class ComputeProcess {
   readonly name: string;
@@ -48,17 +49,9 @@ export class ComputeProcess {
   }
 
   private async untilJoined(wanted: boolean): Promise<void> {
-    for (let tries = 0; tries < joinTriesMax; tries++) {
-      if ((await this.isJoined()) === wanted) return;
-      await sleep(300);
-    }
-    throw new Error(`${this.name} is ${wanted ? 'not' : 'still'} joined`);
-  }
-
-  private async isJoined(): Promise<boolean> {
-    const hosts: unknown = JSON.parse(await this.cloud.pileus(['host', 'list', '--json']));
-    return (hosts as { name: string; joined: boolean }[]).some(
-      ({ name, joined }) => name === this.name && joined,
+    await until(
+      () => call(dataFolder(this.cloud.data), 'host-list'),
+      (hosts) => hosts.some(({ name, joined }) => name === this.name && joined) === wanted,
     );
   }
 

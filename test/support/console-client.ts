@@ -1,9 +1,9 @@
 /** A client of consoles: what a terminal or a screen would be to a guest. */
+import { until } from '#common/testing/until';
 
 export class ConsoleClient {
   private readonly socket: WebSocket;
   private heard = '';
-  private changed: (() => void) | undefined;
   /** The code that the connection ended with. */
   readonly closed: Promise<number>;
 
@@ -12,13 +12,9 @@ export class ConsoleClient {
     this.socket.binaryType = 'arraybuffer';
     this.socket.onmessage = ({ data }) => {
       this.heard += Buffer.from(data as ArrayBuffer).toString('latin1');
-      this.changed?.();
     };
     this.closed = new Promise((resolve) => {
-      this.socket.onclose = ({ code }) => {
-        resolve(code);
-        this.changed?.();
-      };
+      this.socket.onclose = ({ code }) => resolve(code);
     });
   }
 
@@ -30,26 +26,25 @@ export class ConsoleClient {
     this.socket.send(Buffer.from(what, 'latin1'));
   }
 
-  /** Waits until this was heard, and forgets everything up to its end. */
-  async hear(pattern: RegExp, withinMs = 60_000): Promise<string> {
-    const untilMs = performance.now() + withinMs;
-    for (;;) {
-      const match = pattern.exec(this.heard);
-      if (match !== null) {
-        this.heard = this.heard.slice(match.index + match[0].length);
-        return match[0];
-      }
-      const left = untilMs - performance.now();
-      if (left <= 0 || this.socket.readyState > WebSocket.OPEN)
-        throw new Error(`the console did not say ${pattern}; it said ${this.heard.slice(-500)}`);
-      await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, left);
-        this.changed = () => {
-          clearTimeout(timer);
-          resolve();
-        };
-      });
-    }
+  /** If this was heard, returns it and forgets everything up to its end. */
+  take(pattern: RegExp): string | undefined {
+    const match = pattern.exec(this.heard);
+    if (match !== null) this.heard = this.heard.slice(match.index + match[0].length);
+    return match?.[0];
+  }
+
+  /** Waits until this was heard, and takes it. */
+  async hear(pattern: RegExp): Promise<string> {
+    await until(
+      () => this.heard,
+      (heard) => pattern.test(heard) || this.socket.readyState > WebSocket.OPEN,
+    );
+    const text = this.take(pattern);
+    if (text === undefined)
+      throw new Error(
+        `The console closed before ${pattern}. It printed: ${this.heard.slice(-500)}`,
+      );
+    return text;
   }
 
   close(): void {

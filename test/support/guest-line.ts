@@ -1,10 +1,12 @@
 /** A shell on a guest's serial line, by its server's console address. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '#common/testing/until';
 import { ConsoleClient } from './console-client.ts';
 import type { ProjectClient } from './project-client.ts';
 
-const loginTriesMax = 30;
-const answerMs = 120_000;
+/** Between two attempts to log in. */
+const loginPauseMs = 2_000;
 /** The guest says on the same line what happens to it, whatever runs there. */
 const announcement = /^pileus-guest .*\n/gm;
 
@@ -23,7 +25,7 @@ export class GuestLine {
       { remote_console: { protocol: 'serial', type: 'serial' } },
     );
     const line = new ConsoleClient(remote_console.url);
-    while (!line.ready) await sleep(50);
+    await until(() => line.ready);
     const guest = new GuestLine(line);
     await guest.login(password);
     return guest;
@@ -31,24 +33,24 @@ export class GuestLine {
 
   /** A getty that is just coming up loses what it is told; a shell takes the name for a command, and is none the worse. */
   private async login(password: string): Promise<void> {
-    for (let tries = 0; ; tries++) {
+    const hasPrompt = async () => {
       this.line.say('root\n');
-      try {
-        const heard = await this.line.hear(/root@[^:\s]+:[^#\n]*# |Password: /, 5_000);
-        if (!heard.startsWith('Password')) return;
+      await sleep(loginPauseMs);
+      if (this.line.take(/Password: /) !== undefined) {
         this.line.say(`${password}\n`);
-      } catch (error) {
-        if (tries >= loginTriesMax || !this.line.ready) throw error;
+        await sleep(loginPauseMs);
       }
-    }
+      return this.line.take(/root@[^:\s]+:[^#\n]*# /) !== undefined;
+    };
+    await until(hasPrompt, (found) => found || !this.line.ready);
   }
 
   /** What a command prints; fails unless it succeeds. */
   async run(command: string): Promise<string> {
     // Split in what is typed, so that the echo of the typed line is not taken for the answer.
     this.line.say(`echo BEG''IN; ${command}; echo "EN""D $?"\n`);
-    await this.line.hear(/BEGIN\r\n/, answerMs);
-    const answer = await this.line.hear(/.*?END \d+\r\n/s, answerMs);
+    await this.line.hear(/BEGIN\r\n/);
+    const answer = await this.line.hear(/.*?END \d+\r\n/s);
     const [, printed = '', status] = /^(.*?)END (\d+)/s.exec(answer) ?? [];
     if (status !== '0') throw new Error(`${command}: status ${status}: ${printed}`);
     return printed.replaceAll('\r', '').replaceAll(announcement, '').trim();

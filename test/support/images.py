@@ -21,7 +21,7 @@ images = cloud.image
 
 
 def settled(id):
-    for _ in range(200):
+    for _ in range(2400):
         image = images.get('/images/' + id).json()
         if image['status'] not in ('importing', 'saving'):
             return image

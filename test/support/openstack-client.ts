@@ -1,9 +1,10 @@
 /** The real `openstack` client, started once for many commands, which remembers what was asked of it. */
+
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '#common/testing/until';
 import type { TestCloud } from './cloud.ts';
 
 export interface Printed {
@@ -48,9 +49,6 @@ export interface ClientOptions {
   /** Other words of its command line, such as versions of other APIs. */
   readonly more?: readonly string[];
 }
-
-/** Ends what hangs; a busy machine takes its time. */
-const patienceMs = 300_000;
 
 /** A line in, a line out. */
 class Session {
@@ -159,31 +157,26 @@ export class OpenStackClient {
   /** Looks until the answer has these fields, and returns it. */
   // biome-ignore lint/suspicious/noExplicitAny: as above
   async until(command: string, wanted: Readonly<Record<string, unknown>>): Promise<any> {
-    for (const endMs = performance.now() + patienceMs; ; await sleep(200)) {
-      const seen = await this.json(command);
-      if (Object.entries(wanted).every(([name, value]) => seen[name] === value)) return seen;
-      if (performance.now() > endMs)
-        throw new Error(`${command} stays ${JSON.stringify(seen)}, not ${JSON.stringify(wanted)}`);
-    }
+    return await until(
+      () => this.json(command),
+      (seen) => Object.entries(wanted).every(([name, value]) => seen[name] === value),
+    );
   }
 
   /** Looks until the list is empty. */
   async emptied(command: string): Promise<void> {
-    for (const endMs = performance.now() + patienceMs; ; await sleep(200)) {
-      const seen = await this.json(command);
-      if (seen.length === 0) return;
-      if (performance.now() > endMs)
-        throw new Error(`${command} still has ${JSON.stringify(seen)}`);
-    }
+    await until(
+      () => this.json(command),
+      (seen) => seen.length === 0,
+    );
   }
 
   /** Looks until there is no such thing any more. */
   async gone(command: string): Promise<void> {
-    for (const endMs = performance.now() + patienceMs; ; await sleep(200)) {
-      const { code, stdout } = await this.run(command);
-      if (code !== 0) return;
-      if (performance.now() > endMs) throw new Error(`${command} is still there: ${stdout}`);
-    }
+    await until(
+      () => this.run(command),
+      ({ code }) => code !== 0,
+    );
   }
 
   /** Commands of a group that nobody called, and options of the others that nobody gave. */

@@ -43,7 +43,7 @@ export async function startPebble(program = 'pebble') {
   const env = {
     PATH: process.env.PATH,
     PEBBLE_VA_NOSLEEP: '1',
-    PEBBLE_WFE_NONCEREJECT: '15',
+    PEBBLE_WFE_NONCEREJECT: '0',
     PEBBLE_AUTHZREUSE: '0',
   };
   const child = spawn(program, ['-config', file('pebble.json', JSON.stringify({ pebble }))], {

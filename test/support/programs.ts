@@ -67,10 +67,10 @@ export function cacheFolder(name: string): string {
 }
 
 /** Returns a virtual environment that also sees Debian's Python packages. */
-export const installPythonPackage = (name: string): Promise<string> =>
+export const installPythonPackage = (...names: readonly string[]): Promise<string> =>
   installOnce(
-    name,
-    '/usr/bin/python3 -m venv --system-site-packages "$1" && "$1/bin/pip" install --quiet --no-compile "$0"',
+    names.join(' '),
+    '/usr/bin/python3 -m venv --system-site-packages "$1" && "$1/bin/pip" install --quiet --no-compile $0',
   );
 
 /** `name` is `PACKAGE@VERSION`. Needs Go, and returns the program's path. */

@@ -1,5 +1,7 @@
 /** The OpenStack APIs of a test's cloud as its administrator, by plain HTTP; it outlives restarts of the cloud. */
+
 import { request } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import type { TestCloud } from './cloud.ts';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -41,7 +43,19 @@ export class ProjectClient {
     return (text === '' ? {} : JSON.parse(text)) as T;
   }
 
-  /** The same, or undefined where the cloud is away or refuses. */
+  /** Creates a raw image, and returns its id once it is active. */
+  async uploadImage(name: string, content: Buffer): Promise<string> {
+    const image = { name, disk_format: 'raw', container_format: 'bare' };
+    const { id } = await this.call<{ id: string }>('POST', '/image/v2/images', image);
+    await this.call('PUT', `/image/v2/images/${id}/file`, content);
+    await until(
+      () => this.call('GET', `/image/v2/images/${id}`),
+      ({ status }) => status === 'active',
+    );
+    return id;
+  }
+
+  /** Like `call`, but undefined where the cloud is away or refuses. */
   async attempt<T = Json>(...args: Parameters<ProjectClient['call']>): Promise<T | undefined> {
     try {
       return await this.call<T>(...args);

@@ -2,13 +2,11 @@
 import { connect } from 'node:net';
 
 export interface RawOptions {
-  /** Ends the connection this long after the last byte was sent, whatever came back. */
-  readonly withinMs?: number;
-  /** Destroys the connection right after sending. */
-  readonly abort?: boolean;
+  /** Closes the sending side after the last piece, as a client that breaks off does. */
+  readonly halfClose?: boolean;
 }
 
-/** Sends the pieces one after another and returns everything that came back as Latin-1. */
+/** Sends the pieces and returns, as Latin-1, all that came back until the server closed. */
 export function raw(
   port: number,
   pieces: readonly (string | Buffer)[],
@@ -17,9 +15,7 @@ export function raw(
   return new Promise((resolve) => {
     const socket = connect(port, '127.0.0.1');
     const got: Buffer[] = [];
-    let timer: NodeJS.Timeout | undefined;
     const end = () => {
-      clearTimeout(timer);
       socket.destroy();
       resolve(Buffer.concat(got).toString('latin1'));
     };
@@ -27,8 +23,7 @@ export function raw(
     socket.on('error', end);
     socket.on('close', end);
     for (const piece of pieces) socket.write(piece);
-    if (options.abort === true) socket.once('connect', () => setTimeout(end, 100));
-    else timer = setTimeout(end, options.withinMs ?? 10_000);
+    if (options.halfClose === true) socket.end();
   });
 }
 

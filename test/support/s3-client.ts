@@ -1,6 +1,8 @@
 /** A small signed S3 client for tests of a running cloud. */
-import * as http from 'node:http';
+import type { IncomingHttpHeaders } from 'node:http';
 import aws4 from 'aws4';
+import { type Dispatcher, Pool } from 'undici';
+import { connectWith } from '#common/testing/http';
 
 export interface S3Keys {
   readonly access_key: string;
@@ -9,7 +11,7 @@ export interface S3Keys {
 
 export interface S3Answer {
   readonly status: number;
-  readonly headers: http.IncomingHttpHeaders;
+  readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
 }
 
@@ -20,21 +22,30 @@ export interface S3Call {
   readonly body?: Buffer | string;
 }
 
+export interface S3Options {
+  /** Reuses connections, for a client that generates load. Otherwise each request has its own. */
+  readonly pooled?: boolean;
+}
+
 export class S3Client {
   private readonly origin: URL;
   private readonly keys: S3Keys;
-  private readonly agent = new http.Agent({ keepAlive: true, maxSockets: 64 });
+  private readonly dispatcher: Dispatcher;
 
-  constructor(endpoint: string, keys: S3Keys) {
+  constructor(endpoint: string, keys: S3Keys, { pooled = false }: S3Options = {}) {
     this.origin = new URL(endpoint);
     this.keys = keys;
+    this.dispatcher = pooled
+      ? new Pool(this.origin.origin, { connections: 64, headersTimeout: 0, bodyTimeout: 0 })
+      : connectWith();
   }
 
+  /** Closes the pool, if there is one. */
   close(): void {
-    this.agent.destroy();
+    if (this.dispatcher instanceof Pool) void this.dispatcher.destroy();
   }
 
-  send(call: S3Call): Promise<S3Answer> {
+  async send(call: S3Call): Promise<S3Answer> {
     const { method, path, body } = call;
     const signed = aws4.sign(
       {
@@ -48,27 +59,19 @@ export class S3Client {
       },
       { accessKeyId: this.keys.access_key, secretAccessKey: this.keys.secret_key },
     );
-    const { hostname: host, port } = this.origin;
-    return new Promise((resolve, reject) => {
-      const options = {
-        host,
-        port,
-        method,
-        path,
-        headers: signed.headers ?? {},
-        agent: this.agent,
-      };
-      const request = http.request(options, (response) => {
-        const pieces: Buffer[] = [];
-        response.on('data', (piece: Buffer) => pieces.push(piece));
-        response.on('error', reject);
-        response.on('end', () => {
-          const { statusCode: status = 0, headers } = response;
-          resolve({ status, headers, body: Buffer.concat(pieces) });
-        });
-      });
-      request.on('error', reject);
-      request.end(body);
+    const headers = Object.entries(signed.headers ?? {}).flatMap(([name, value]) => [
+      name,
+      String(value),
+    ]);
+    // Unlike a URL, this keeps dot segments in the path.
+    const response = await this.dispatcher.request({
+      origin: this.origin.origin,
+      method,
+      path,
+      headers,
+      body: body ?? null,
     });
+    const bytes = Buffer.from(await response.body.arrayBuffer());
+    return { status: response.statusCode, headers: response.headers, body: bytes };
   }
 }

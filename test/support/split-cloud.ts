@@ -4,9 +4,18 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { parse, stringify } from 'yaml';
 import { fetch } from '#common/testing/http';
-import { type CloudInfo, freePortBase, launcher, root, runOk, scratchFolder } from './cloud.ts';
+import {
+  type CloudInfo,
+  freePortBase,
+  launcher,
+  root,
+  runOk,
+  scratchFolder,
+  testWorkers,
+} from './cloud.ts';
+import { simulated } from './light-clouds.ts';
 
 export class SplitCloud {
   readonly folder: string;
@@ -38,9 +47,13 @@ export class SplitCloud {
       String(portBase),
     ]);
     prepared(folder);
+    for (const file of fs.globSync(join(folder, '*.yaml'))) addTestSettings(file);
     const cloud = new SplitCloud(folder, {} as CloudInfo);
-    for (let node = 1; node <= nodes; node++)
-      await cloud.startProcess(`storage-${node}`, ['storage']);
+    await Promise.all(
+      Array.from({ length: nodes }, (_, at) =>
+        cloud.startProcess(`storage-${at + 1}`, ['storage']),
+      ),
+    );
     await cloud.startProcess('front', ['proxy', 'controller', 'gateway']);
     cloud.info = await cloud.askInfo();
     return cloud;
@@ -109,19 +122,29 @@ export class SplitCloud {
   }
 
   async remove(): Promise<void> {
-    for (const child of this.processes.values()) {
+    const running = [...this.processes.values()].filter(
+      ({ exitCode, signalCode }) => exitCode === null && signalCode === null,
+    );
+    const ended = running.map((child) => once(child, 'exit'));
+    for (const child of running) {
       child.kill('SIGCONT');
       child.kill('SIGTERM');
     }
-    for (const child of this.processes.values()) {
-      for (
-        let waited = 0;
-        child.exitCode === null && child.signalCode === null && waited < 20_000;
-        waited += 50
-      )
-        await sleep(50);
-      child.kill('SIGKILL');
-    }
+    await Promise.all(ended);
     fs.rmSync(join(this.folder, '..'), { recursive: true, force: true });
   }
+}
+
+/** The API node and the first storage process have several workers, the others one. */
+function addTestSettings(file: string): void {
+  const { settings: { cloud, identity, ...others } = {}, ...node } = parse(
+    fs.readFileSync(file, 'utf8'),
+  ) as { name: string; settings?: Record<string, object> };
+  const workers = ['front', 'storage-1'].includes(node.name) ? testWorkers : 1;
+  const settings = simulated({
+    ...others,
+    cloud: { workers, ...cloud },
+    identity: { passwordCostLog2: 10, ...identity },
+  });
+  fs.writeFileSync(file, stringify({ ...node, settings }));
 }

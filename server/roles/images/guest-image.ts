@@ -102,6 +102,12 @@ export const guestAdvice =
     ? `upload another image, or run tools/guest-image/build.sh on Debian and copy the result to ${file}`
     : `as root run: ${folder}/build.sh ${file}; the next start takes it`;
 
+/** Builds the image unless it is up to date, and returns its path. */
+export async function ensureGuestImage(signal: AbortSignal): Promise<string> {
+  await build(signal);
+  return file;
+}
+
 async function build(signal: AbortSignal): Promise<undefined> {
   if (isGuestBuilt() && (isFresh() || !canBuildGuest())) return undefined;
   if (!canBuildGuest())

@@ -1,0 +1,27 @@
+/** Clouds that need neither root nor a system package, and start no more than a test uses. */
+import { dataFolder } from '#membership/data-folder';
+import type { CloudStatus } from '#server/cloud-types';
+import { call } from '#server/control/client';
+import { TestCloud } from './cloud.ts';
+
+type Sections = Readonly<Record<string, object>>;
+
+/** The given settings on top of those for a cloud without QEMU, OVN and the guest image. */
+export const simulated = ({ image, compute, network, ...others }: Sections = {}): Sections => ({
+  ...others,
+  image: { guest: false, ...image },
+  compute: { hypervisor: 'fake', ...compute },
+  network: { backend: 'none', ...network },
+});
+
+/** All services, in two processes. */
+export const startSimulated = (name: string, settings?: Sections): Promise<TestCloud> =>
+  TestCloud.start(name, JSON.stringify(simulated(settings)));
+
+/** Objects, volumes, keys and identity, in one process. */
+export const startStorage = (name: string, settings?: Sections): Promise<TestCloud> =>
+  TestCloud.start(name, JSON.stringify(simulated(settings)), ['--only', 'storage']);
+
+/** What `pileus status --json` prints, without starting a process. */
+export const cloudStatus = ({ data }: { readonly data: string }): Promise<CloudStatus> =>
+  call(dataFolder(data), 'status');
