@@ -2,15 +2,19 @@
  * Conditional requests are true: of many who create a key at once one wins, and a recorded history of conditional and plain requests has an
  * order; also while a storage process is stopped and started. PILEUS_RACES=1000 runs as many rounds as one likes.
  */
+
 import { createHash } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { casesOf } from '#common/testing/cases';
 import { findViolation, type Operation, type Value } from '../support/linearizability.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { SplitCloud } from '../support/split-cloud.ts';
 
 let cloud: SplitCloud;
 let s3: S3Client;
-const rounds = Number(process.env.PILEUS_RACES ?? 12);
+const rounds = Number(process.env.PILEUS_RACES ?? casesOf({ usual: 6, all: 12 }));
+const seed = Number(process.env.PILEUS_TEST_SEED ?? 0);
 const clients = 50;
 
 beforeAll(async () => {
@@ -66,13 +70,14 @@ test('also while a storage process is stopped and started', async () => {
 });
 
 const etagOf = (text: string) => createHash('md5').update(text).digest('hex');
+/** Only orders the requests of a history. */
 const nowMs = () => performance.now();
 
 /** A client that reads, writes, replaces and deletes one key, and writes down what it was told. */
 async function wander(key: string, client: number, steps: number): Promise<Operation[]> {
   const history: Operation[] = [];
   let seen: Value;
-  let random = client * 7919 + 17;
+  let random = client * 7919 + 17 + seed;
   const next = (below: number) => {
     random = (Math.imul(random, 1_103_515_245) + 12_345) >>> 0;
     return (random >>> 16) % below;
@@ -129,7 +134,8 @@ test('a history of conditional and plain requests has an order', async () => {
     const running = Array.from({ length: 6 }, (_, client) => wander(key, client + round * 10, 14));
     if (round % 2 === 1) {
       cloud.signal('storage-3', 'SIGSTOP');
-      setTimeout(() => cloud.signal('storage-3', 'SIGCONT'), 700);
+      await Promise.race([sleep(700), ...running]);
+      cloud.signal('storage-3', 'SIGCONT');
     }
     const history = (await Promise.all(running)).flat();
     expect(history.length).toBeGreaterThan(30);

@@ -2,6 +2,8 @@
  * A guest's database goes on while the API node, which serves its disk, is killed and started again, and it is whole in the end. `PILEUS_FRONT_KILLS=50` is the
  * long form.
  */
+// @needs root guest postgresql libnbd-bin
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest';

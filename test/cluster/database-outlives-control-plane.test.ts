@@ -1,9 +1,12 @@
 /** A guest's database and an S3 client work while the control plane is killed every ten seconds. `PILEUS_CONTROL_KILLS` sets how often. */
+// @needs root guest postgresql libnbd-bin
+
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { scratchFolder, TestCloud } from '../support/cloud.ts';
+import { scratchFolder, type TestCloud } from '../support/cloud.ts';
+import { startSimulated } from '../support/light-clouds.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { DatabaseFiles, DatabaseGuest } from './database/database-guest.ts';
 import { faultsOfDatabase } from './database/whole-database.ts';
@@ -16,7 +19,7 @@ let guest: DatabaseGuest | undefined;
 
 beforeAll(async () => {
   folder = scratchFolder('database');
-  cloud = await TestCloud.start('outlives-control');
+  cloud = await startSimulated('outlives-control');
 });
 afterAll(async () => {
   await guest?.kill();
@@ -26,7 +29,7 @@ afterAll(async () => {
 
 /** Without retries: every error counts. */
 async function writeAndRead(endpoint: string, bucket: string, stop: AbortSignal) {
-  const client = new S3Client(endpoint, cloud.info.s3);
+  const client = new S3Client(endpoint, cloud.info.s3, { pooled: true });
   const seen = { requests: 0, longestMs: 0, errors: [] as string[] };
   const send = async (method: string, path: string, body?: Buffer) => {
     const startedMs = performance.now();

@@ -1,10 +1,13 @@
 /** Disks of made-up machines, while a namespace of a process that is about to end has them mounted still. */
+// @needs root e2fsprogs
+
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { isMounted } from '#membership/mounts';
 import {
   type Disk,
@@ -47,7 +50,8 @@ test('a disk is free when the kernel has let go of it', async () => {
   const freed = unmountDisk(disk).then(() => {
     isFree = true;
   });
-  while (isMounted(disk.place)) await sleep(10);
+  await until(() => !isMounted(disk.place));
+  // Gives a wrong early return the time to happen.
   await sleep(200);
   expect(isFree).toBe(false);
   await letGo();

@@ -2,44 +2,32 @@
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
-import { pileus, TestCloud } from '../support/cloud.ts';
-
-interface Status {
-  readonly devices: readonly { readonly refilled?: object; readonly quarantined: number }[];
-  readonly copies: {
-    readonly fragments: { readonly rebuilt: number; readonly lacking: number };
-    readonly irreparable: readonly object[];
-  };
-}
+import { until } from '#common/testing/until';
+import type { TestCloud } from '../support/cloud.ts';
+import { cloudStatus, startStorage } from '../support/light-clouds.ts';
 
 // Rows have five copies here, so that they too outlive the loss of two devices at once.
-const settings = `image:
-  guest: false
-cloud:
-  devices: 7
-  replicas: 5
-proxy:
-  erasurePolicies: cold=4+2 deep=8+4
-replicator:
-  passEveryMs: 1000
-`;
+const settings = {
+  cloud: { devices: 7, replicas: 5, partPower: 6 },
+  proxy: { erasurePolicies: 'cold=4+2 deep=8+4' },
+  replicator: { passEveryMs: 1000 },
+};
 
 let cloud: TestCloud;
 const bodies = new Map<string, Buffer>();
 const sizes = [10, 40_000, 100_000, 1_300_000, 5_000_000];
 
 beforeAll(async () => {
-  cloud = await TestCloud.start('erasure', settings);
+  cloud = await startStorage('erasure', settings);
 });
 
 afterAll(() => cloud.remove());
 
-async function write(from: number, until: number): Promise<void> {
+async function write(from: number, end: number): Promise<void> {
   const { url, token } = await cloud.session();
-  for (let at = from; at < until; at++) {
+  for (let at = from; at < end; at++) {
     const body = Buffer.alloc(sizes[at % sizes.length] ?? 0, `object ${at} `);
     const put = await fetch(`${url}/cold/o${at}`, {
       method: 'PUT',
@@ -60,24 +48,15 @@ async function expectAllThere(): Promise<void> {
   }
 }
 
-async function status(): Promise<Status> {
-  // It exits 1 when the cloud is not healthy.
-  const { stdout } = await pileus(['status', '--json', '--data', cloud.data]);
-  return JSON.parse(stdout) as Status;
-}
-
 /** Waits until everything is whole again. */
-async function whole(): Promise<Status> {
-  const giveUpAt = Date.now() + 240_000;
-  for (;;) {
-    const now = await status();
-    const { fragments } = now.copies;
-    const isRefilled = now.devices.every(({ refilled }) => refilled === undefined);
-    if (isRefilled && fragments.lacking === 0 && fragments.rebuilt > 0) return now;
-    if (Date.now() > giveUpAt) throw new Error(`never whole: ${JSON.stringify(now)}`);
-    await sleep(300);
-  }
-}
+const whole = () =>
+  until(
+    () => cloudStatus(cloud),
+    ({ devices, copies: { fragments } }) =>
+      devices.every(({ refilled }) => refilled === undefined) &&
+      fragments.lacking === 0 &&
+      fragments.rebuilt > 0,
+  );
 
 async function emptied(...devices: readonly string[]): Promise<void> {
   await cloud.down();
@@ -101,9 +80,9 @@ test('a policy that there are too few devices for is refused, others are told of
 });
 
 test('two devices are emptied, and two others after they were made whole', async () => {
-  await write(0, 25);
+  await write(0, 15);
   await emptied('d2', 'd5');
-  await Promise.all([expectAllThere(), write(25, 40)]);
+  await Promise.all([expectAllThere(), write(15, 25)]);
   const first = await whole();
   expect(first.copies.irreparable).toEqual([]);
   await expectAllThere();

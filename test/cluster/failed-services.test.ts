@@ -1,4 +1,5 @@
 /** A service that fails to start is reported everywhere and stops nothing that can work without it. */
+// @needs images
 
 import * as fs from 'node:fs';
 import { createServer } from 'node:net';
@@ -7,9 +8,9 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import type { CloudStatus } from '#server/cloud-types';
 import { portOf } from '#server/ports';
-import { pileus, TestCloud } from '../support/cloud.ts';
+import { pileus, type TestCloud } from '../support/cloud.ts';
+import { cloudStatus, startSimulated } from '../support/light-clouds.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { VolumeApi } from '../support/volume-api.ts';
 
@@ -17,13 +18,6 @@ let cloud: TestCloud;
 let volumes: VolumeApi;
 let imageId: string;
 let volumeId: string;
-
-const settings = `
-image: { guest: false }
-compute: { hypervisor: fake }
-network: { backend: none }
-operations: { retryMsMax: 200 }
-`;
 
 async function api(method: string, path: string, body?: object | Buffer) {
   const isBytes = Buffer.isBuffer(body);
@@ -52,7 +46,7 @@ async function restartWith(files: Record<string, string>, meanwhile?: () => Prom
 const command = (...args: string[]) => pileus([...args, '--data', cloud.data]);
 
 async function notRunning(): Promise<Record<string, string>> {
-  const { services }: CloudStatus = JSON.parse((await command('status', '--json')).stdout);
+  const { services } = await cloudStatus(cloud);
   const lines = services.filter(({ state }) => state !== 'running');
   return Object.fromEntries(lines.map((one) => [one.name, one.waitsFor ?? one.state]));
 }
@@ -83,7 +77,7 @@ async function reimage(): Promise<{ state: string; attempts: number; error: unkn
 }
 
 beforeAll(async () => {
-  cloud = await TestCloud.start('failed-services', settings);
+  cloud = await startSimulated('failed-services', { operations: { retryMsMax: 200 } });
   volumes = await VolumeApi.open(cloud);
   const image = { name: 'disk', disk_format: 'raw', container_format: 'bare' };
   imageId = JSON.parse((await api('POST', '/image/v2/images', image)).text).id;

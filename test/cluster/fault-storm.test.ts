@@ -3,6 +3,8 @@
  * is given wrong bytes, a guest's database is whole, and once all is healed the copies are the same everywhere.
  * PILEUS_STORM_SECONDS=3600 PILEUS_STORM_FAULT_SECONDS=20 PILEUS_STORM_SEED=7 make it a long one.
  */
+// @needs root failover namespaces nftables faketime guest postgresql libnbd-bin
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest';

@@ -1,4 +1,6 @@
 /** A cluster whose nodes speak only gRPC, and a client generated from `device.proto` in Python. */
+// @needs python3-venv
+
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -6,16 +8,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { readNodeConfig } from '#server/roles/node-config';
 import { root, runOk } from '../support/cloud.ts';
-import { installPrograms } from '../support/programs.ts';
+import { installPythonPackage } from '../support/programs.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { SplitCloud } from '../support/split-cloud.ts';
 
-const settings = {
-  wire: { transport: 'grpc' },
-  image: { guest: false },
-  compute: { hypervisor: 'fake' },
-  network: { backend: 'none' },
-};
+const settings = { wire: { transport: 'grpc' } };
 
 let cloud: SplitCloud;
 beforeAll(async () => {
@@ -28,7 +25,7 @@ afterAll(() => cloud.remove());
 
 test('a generated client checks health, uses reflection, and stores and reads a blob', async () => {
   const pip = ['tools', 'health-checking', 'reflection'].map((name) => `grpcio-${name}==1.76.0`);
-  const python = join(await installPrograms({ conda: ['python=3.13', 'pip'], pip }), 'bin/python');
+  const python = join(await installPythonPackage(...pip), 'bin/python');
   const proto = join(root, 'wire/proto');
   const options = { cwd: cloud.folder, env: { PYTHONPATH: cloud.folder } };
   const outputs = ['--python_out=.', '--grpc_python_out=.'];

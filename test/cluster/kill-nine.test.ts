@@ -3,22 +3,25 @@
  * acknowledged object is there with the right bytes, every listing agrees with the objects, every flushed block is right.
  * `PILEUS_KILLS=20` is the long form.
  */
+// @needs fio python3-libnbd
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { casesOf } from '#common/testing/cases';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { root, runOk, TestCloud } from '../support/cloud.ts';
+import { root, runOk } from '../support/cloud.ts';
+import { startStorage } from '../support/light-clouds.ts';
 import { ObjectLoad } from './object-load.ts';
 
-const rounds = Number(process.env.PILEUS_KILLS ?? 5);
+const rounds = Number(process.env.PILEUS_KILLS ?? casesOf({ usual: 3, all: 5 }));
+const seed = Number(process.env.PILEUS_TEST_SEED ?? 1);
 const blocks = 2048;
 const writer = join(root, 'test/support/nbd-writer.py');
 
-function startWriter(uri: string, state: string, seed: number): ChildProcess {
-  return spawn('/usr/bin/python3', [writer, 'write', uri, String(blocks), state, String(seed)], {
+function startWriter(uri: string, state: string, round: number): ChildProcess {
+  return spawn('/usr/bin/python3', [writer, 'write', uri, String(blocks), state, String(round)], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
 }
@@ -42,7 +45,8 @@ const fio = (uri: string, more: readonly string[]) =>
   ]);
 
 test('nothing acknowledged or flushed is lost, however often', async () => {
-  const cloud = await TestCloud.start('kill-nine');
+  const cloud = await startStorage('kill-nine');
+  onTestFinished(() => cloud.remove());
   const first = await cloud.session();
   expect(
     (await fetch(`${first.url}/load`, { method: 'PUT', headers: { 'x-auth-token': first.token } }))
@@ -64,7 +68,7 @@ test('nothing acknowledged or flushed is lost, however often', async () => {
   const numbered = await volume('numbered');
   const verified = await volume('verified');
   const state = join(cloud.data, '..', 'blocks.txt');
-  const load = new ObjectLoad('load', 1);
+  const load = new ObjectLoad('load', seed);
 
   for (let round = 0; round < rounds; round++) {
     const session = await cloud.session();
@@ -75,9 +79,7 @@ test('nothing acknowledged or flushed is lost, however often', async () => {
     const stop = new AbortController();
     const before = load.acknowledged;
     const running = load.run(session, 8, stop.signal);
-    await sleep(300 + 100 * (round % 10));
-    // On a slow machine that is too soon to have much to lose.
-    await until(() => expect(load.acknowledged).toBeGreaterThan(before + 10));
+    await until(() => expect(load.acknowledged).toBeGreaterThan(before + 20 + 15 * (round % 10)));
     cloud.killNine();
     stop.abort();
     await running;
@@ -88,5 +90,4 @@ test('nothing acknowledged or flushed is lost, however often', async () => {
     await fio(verified, ['--verify_only', `--offset=${16 * (round % 4)}m`]);
   }
   expect(load.acknowledged).toBeGreaterThan(rounds * 10);
-  await cloud.remove();
 });

@@ -1,18 +1,22 @@
 /** Start, stop and start again; and everything that must stop a start before anything listens. */
+// @needs root
 
 import * as fs from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
-import { freePortBase, pileus, run, runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
+import { freePortBase, pileus, runOk, scratchFolder, type TestCloud } from '../support/cloud.ts';
+import { simulated, startSimulated } from '../support/light-clouds.ts';
+import { S3Client } from '../support/s3-client.ts';
 
 const scratch = scratchFolder('lifecycle');
 afterAll(() => fs.rmSync(scratch, { recursive: true, force: true }));
 
 /** One clear sentence on standard error, a code that is not 0 and not a crash's. */
-async function refusedStart(args: readonly string[], sentence: RegExp): Promise<void> {
-  const ran = await pileus(['up', ...args]);
+async function refusedStart(data: string, sentence: RegExp, portBase?: number): Promise<void> {
+  const port = String(portBase ?? (await freePortBase()));
+  const ran = await pileus(['up', '--data', data, '--port-base', port]);
   expect(ran.stderr).toMatch(sentence);
   expect(
     ran.stderr
@@ -38,26 +42,13 @@ function secretsOf(data: string): string[] {
 }
 
 describe('a cloud on a folder of its own', () => {
-  test('starts again when its devices are full, so that somebody can delete', async () => {
-    const cloud = await TestCloud.start('filled');
-    await cloud.down();
-    const before = `${cloud.data}-before`;
-    fs.renameSync(cloud.data, before);
-    fs.mkdirSync(cloud.data);
-    await runOk('mount', ['-t', 'tmpfs', '-o', 'size=300m', 'tmpfs', cloud.data]);
-    try {
-      await runOk('cp', ['-a', `${before}/.`, cloud.data]);
-      await cloud.restart();
-      expect((await pileus(['status', '--data', cloud.data])).stdout).toContain('d1 is full');
-    } finally {
-      await cloud.down();
-      await runOk('umount', [cloud.data]);
-      await cloud.remove();
-    }
+  let cloud: TestCloud;
+  beforeAll(async () => {
+    cloud = await startSimulated('lifecycle', { cloud: { workers: 1 } });
   });
+  afterAll(() => cloud.remove());
 
   test('starts from nothing, again, stops, and comes back with its data', async () => {
-    const cloud = await TestCloud.start('lifecycle');
     const { info } = cloud;
     expect(Object.keys(info.endpoints)).toEqual(
       expect.arrayContaining(['s3', 'swift_auth_v1', 'identity', 'nbd', 'metrics']),
@@ -88,11 +79,9 @@ describe('a cloud on a folder of its own', () => {
     const status = JSON.parse(await cloud.pileus(['status', '--json']));
     expect(status.healthy).toBe(true);
     expect(status.devices).toHaveLength(4);
-    await cloud.remove();
   });
 
   test('tells metrics and health, and makes users with keys', async () => {
-    const cloud = await TestCloud.start('users');
     expect(await (await fetch(cloud.info.endpoints.metrics)).text()).toMatch(/^# HELP /m);
     expect((await fetch(cloud.info.endpoints.health)).status).toBe(200);
     const args = [
@@ -109,26 +98,18 @@ describe('a cloud on a folder of its own', () => {
     ];
     const user = JSON.parse(await cloud.pileus(args));
     expect(user.s3.access_key).toMatch(/^[A-Za-z0-9]+$/);
-    const env = {
-      ...cloud.s3Env(),
-      AWS_ACCESS_KEY_ID: user.s3.access_key,
-      AWS_SECRET_ACCESS_KEY: user.s3.secret_key,
+    const s3 = new S3Client(cloud.info.endpoints.s3, user.s3);
+    expect((await s3.send({ method: 'PUT', path: '/of-the-team' })).status).toBe(200);
+    const containersOf = async (name: string, key: string) => {
+      const headers = { 'x-auth-user': name, 'x-auth-key': key };
+      const login = (await fetch(cloud.info.endpoints.swift_auth_v1, { headers })).headers;
+      const token = { 'x-auth-token': login.get('x-auth-token') ?? '' };
+      return await (await fetch(login.get('x-storage-url') ?? '', { headers: token })).text();
     };
-    await runOk(
-      '/usr/bin/aws',
-      ['--endpoint-url', cloud.info.endpoints.s3, 's3', 'mb', 's3://of-the-team'],
-      { env },
-    );
-    const listed = await runOk('swift', ['list'], {
-      env: { ...cloud.swiftEnv(), ST_USER: 'team:ada', ST_KEY: 'pass-word-1' },
-    });
-    expect(listed).toBe('of-the-team\n');
-    expect(await runOk('swift', ['list'], { env: cloud.swiftEnv() })).not.toContain('of-the-team');
-    const twice = await run(join(import.meta.dirname, '../../pileus'), [
-      ...args,
-      '--data',
-      cloud.data,
-    ]);
+    expect(await containersOf('team:ada', 'pass-word-1')).toBe('of-the-team\n');
+    const { project, username, password } = cloud.info.admin;
+    expect(await containersOf(`${project}:${username}`, password)).not.toContain('of-the-team');
+    const twice = await pileus([...args, '--data', cloud.data]);
     expect(twice.code).not.toBe(0);
     expect(twice.stderr).toMatch(/^pileus: .*Duplicate entry found with name ada/);
 
@@ -140,7 +121,22 @@ describe('a cloud on a folder of its own', () => {
     const secrets = [...secretsOf(cloud.data), user.s3.secret_key, 'pass-word-1'];
     expect(secrets.length).toBeGreaterThan(8);
     expect(secrets.filter((secret) => told.includes(secret))).toEqual([]);
-    await cloud.remove();
+  });
+
+  test('starts again when its devices are full, so that somebody can delete', async () => {
+    await cloud.down();
+    const before = `${cloud.data}-before`;
+    fs.renameSync(cloud.data, before);
+    fs.mkdirSync(cloud.data);
+    await runOk('mount', ['-t', 'tmpfs', '-o', 'size=300m', 'tmpfs', cloud.data]);
+    try {
+      await runOk('cp', ['-a', `${before}/.`, cloud.data]);
+      await cloud.restart();
+      expect((await pileus(['status', '--data', cloud.data])).stdout).toContain('d1 is full');
+    } finally {
+      await cloud.down();
+      await runOk('umount', [cloud.data]);
+    }
   });
 });
 
@@ -150,7 +146,7 @@ describe('a start that cannot succeed', () => {
     fs.mkdirSync(data);
     fs.writeFileSync(join(data, 'settings.yaml'), 'cloud:\n  devicess: 3\n  replicas: many\n');
     await refusedStart(
-      ['--data', data, '--port-base', String(await freePortBase())],
+      data,
       /devicess: there is no such setting \(did you mean devices\?\)[\s\S]*replicas: expected a whole number/,
     );
   });
@@ -159,9 +155,14 @@ describe('a start that cannot succeed', () => {
     const base = await freePortBase();
     const taken = createServer();
     await new Promise<void>((resolve) => taken.listen(base, '127.0.0.1', resolve));
+    const data = join(scratch, 'port');
+    fs.mkdirSync(data);
+    const settings = simulated({ cloud: { workers: 1 } });
+    fs.writeFileSync(join(data, 'settings.yaml'), JSON.stringify(settings));
     await refusedStart(
-      ['--data', join(scratch, 'port'), '--port-base', String(base)],
+      data,
       new RegExp(`port ${base} of 127.0.0.1: choose other ports with --port-base`),
+      base,
     );
     await new Promise((resolve) => taken.close(resolve));
   });
@@ -170,18 +171,18 @@ describe('a start that cannot succeed', () => {
     const data = join(scratch, 'newer');
     fs.mkdirSync(data);
     fs.writeFileSync(join(data, 'pileus.json'), JSON.stringify({ formatVersion: 99 }));
-    await refusedStart(['--data', data], /written by a newer version of Pileus/);
+    await refusedStart(data, /written by a newer version of Pileus/);
   });
 
   test('a folder with something else in it', async () => {
     const data = join(scratch, 'other');
     fs.mkdirSync(data);
     fs.writeFileSync(join(data, 'thesis.tex'), '');
-    await refusedStart(['--data', data], /is not a Pileus data folder/);
+    await refusedStart(data, /is not a Pileus data folder/);
     fs.rmSync(join(data, 'thesis.tex'));
     // Disks that hold something.
     fs.mkdirSync(join(data, 'devices/d1/photos'), { recursive: true });
-    await refusedStart(['--data', data], /is not a Pileus data folder/);
+    await refusedStart(data, /is not a Pileus data folder/);
   });
 
   test('a full disk', async () => {
@@ -189,7 +190,7 @@ describe('a start that cannot succeed', () => {
     fs.mkdirSync(data);
     await runOk('mount', ['-t', 'tmpfs', '-o', 'size=8m', 'tmpfs', data]);
     try {
-      await refusedStart(['--data', data], /disk is full/);
+      await refusedStart(data, /disk is full/);
     } finally {
       await runOk('umount', [data]);
     }

@@ -2,18 +2,25 @@
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { dataFolder } from '#membership/data-folder';
-import type { CloudStatus } from '#server/cloud-types';
-import { call } from '#server/control/client';
 import { pileus } from '../support/cloud.ts';
+import { cloudStatus } from '../support/light-clouds.ts';
 import { SplitCloud } from '../support/split-cloud.ts';
 import { ObjectLoad } from './object-load.ts';
 
+const firstSeed = Number(process.env.PILEUS_TEST_SEED ?? 1);
+
 let cloud: SplitCloud;
+
+const front = () => join(cloud.folder, 'front');
+const status = () => cloudStatus({ data: front() });
+const untilMissed = () =>
+  until(status, ({ devices }) => devices.some(({ state }) => state !== 'ok'));
+/** The next process may only leave when the last is back: of three copies two must be there. */
+const untilBack = () =>
+  until(status, ({ devices }) => devices.every(({ state }) => state === 'ok'));
 
 beforeAll(async () => {
   cloud = await SplitCloud.start('lost-device');
@@ -28,24 +35,25 @@ beforeAll(async () => {
 
 afterAll(() => cloud.remove());
 
-/** Runs load while a storage process is away; any error status in it fails the run. */
+/** Takes the steps under load, which must make progress after each. Any error status fails it. */
 async function under(
   container: string,
   seed: number,
-  away: { begin(): Promise<void>; end?(): Promise<void> },
+  ...steps: readonly (() => Promise<unknown>)[]
 ): Promise<ObjectLoad> {
-  const load = new ObjectLoad(container, seed);
+  const load = new ObjectLoad(container, firstSeed + seed);
+  load.restMs = 200;
   const stop = new AbortController();
   const running = load.run(await cloud.session(), 8, stop.signal);
-  await sleep(1000);
-  const before = load.acknowledged;
-  await away.begin();
-  // Work goes on meanwhile.
-  await until(
-    async () => load.acknowledged - before,
-    (more) => more > 20,
-  );
-  await away.end?.();
+  const writesGoOn = () => {
+    const before = load.acknowledged;
+    return until(() => load.acknowledged > before + 20);
+  };
+  await writesGoOn();
+  for (const step of steps) {
+    await step();
+    await writesGoOn();
+  }
   stop.abort();
   await running;
   expect(await load.check(await cloud.session())).toEqual([]);
@@ -53,47 +61,28 @@ async function under(
 }
 
 test('killed', async () => {
-  const load = await under('killed', 1, {
-    begin: async () => {
-      cloud.signal('storage-2', 'SIGKILL');
-      await sleep(4000);
-    },
-  });
+  const load = await under('killed', 0, () => cloud.killNine('storage-2'), untilMissed);
   await cloud.startProcess('storage-2', ['storage']);
-  // The next one may only leave when this one is asked again: of three copies two must be there.
-  const front = dataFolder(join(cloud.folder, 'front'));
-  await until(
-    async () => (await call(front, 'status')) as CloudStatus,
-    ({ devices }) => devices.every(({ state }) => state === 'ok'),
-  );
+  await untilBack();
   expect(await load.check(await cloud.session())).toEqual([]);
 });
 
 test('frozen, then thawed', async () => {
-  const load = await under('frozen', 2, {
-    begin: async () => {
-      cloud.signal('storage-3', 'SIGSTOP');
-      await sleep(8000);
-    },
-    end: async () => {
-      cloud.signal('storage-3', 'SIGCONT');
-      await sleep(1000);
-    },
-  });
-  expect(await load.check(await cloud.session())).toEqual([]);
+  const send = (signal: NodeJS.Signals) => async () => cloud.signal('storage-3', signal);
+  await under('frozen', 1, send('SIGSTOP'), untilMissed, send('SIGCONT'), untilBack);
 });
 
 test('its log is deleted: doctor names the device, and a restart refills it', async () => {
-  const front = dataFolder(join(cloud.folder, 'front'));
-  const untilHealthy = () =>
-    until(
-      async () => (await call(front, 'status')) as CloudStatus,
-      ({ healthy }) => healthy,
-    );
+  const untilHealthy = () => until(status, ({ healthy }) => healthy);
   await untilHealthy();
   const log = join(cloud.folder, 'storage-1/devices/d1/log');
-  const load = await under('emptied', 3, { begin: async () => fs.renameSync(log, `${log}.gone`) });
-  const { stdout } = await pileus(['doctor', '--data', front.root]);
+  const load = await under(
+    'emptied',
+    2,
+    async () => fs.renameSync(log, `${log}.gone`),
+    untilMissed,
+  );
+  const { stdout } = await pileus(['doctor', '--data', front()]);
   expect(stdout).toMatch(
     /device d1 is failed: .*d1\/log.* was deleted.*\n +→ mount the disk again/,
   );

@@ -1,4 +1,6 @@
 /** Clusters of made-up machines that are made on one machine at the same time. */
+// @needs root namespaces
+
 import { afterAll, expect, test } from 'vitest';
 import {
   bridgeOf,

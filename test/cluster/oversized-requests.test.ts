@@ -2,6 +2,8 @@
  * Requests that ask for too much, against a real cloud that runs the joined program. It prints what each took, and what it added to the
  * waits of another project. Times count here, so it needs a machine that does nothing else.
  */
+// @needs servers
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { oversizedMeasures, storedCounters } from '../../cloud/metering/testing/oversized.ts';

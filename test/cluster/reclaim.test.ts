@@ -2,6 +2,7 @@
  * kill -9 in the middle of load leaves blobs that no row refers to. They go, in bounded time, and nothing else does: objects, a volume, its snapshot and
  * a clone hold what they held; once those are deleted, no device has a blob left.
  */
+// @needs libnbd-bin
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -9,22 +10,18 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
+import type { CloudStatus } from '#server/cloud-types';
 import { runOk, TestCloud } from '../support/cloud.ts';
+import { cloudStatus } from '../support/light-clouds.ts';
 import { ObjectLoad } from './object-load.ts';
-
-interface Status {
-  readonly devices: readonly { readonly blobs: number }[];
-  readonly copies: {
-    readonly reclaim: {
-      readonly suspects: number;
-      readonly freedBlobs: number;
-      readonly blocked?: string;
-    };
-  };
-}
 
 const settings = `image:
   guest: false
+compute:
+  hypervisor: fake
+network:
+  backend: none
 proxy:
   bodyDurationMsMax: 5000
   blobDeleteDelayMs: 60000
@@ -44,17 +41,9 @@ beforeAll(async () => {
 });
 afterAll(() => cloud.remove());
 
-const status = async () => JSON.parse(await cloud.pileus(['status', '--json'])) as Status;
+const status = () => cloudStatus(cloud);
 
-async function until(what: string, there: (now: Status) => boolean): Promise<Status> {
-  const giveUpAt = Date.now() + 240_000;
-  for (;;) {
-    const now = await status();
-    if (there(now)) return now;
-    if (Date.now() > giveUpAt) throw new Error(`${what} did not come: ${JSON.stringify(now)}`);
-    await sleep(300);
-  }
-}
+const untilStatus = (holds: (now: CloudStatus) => boolean) => until(status, holds);
 
 async function volume(...args: readonly string[]): Promise<{ nbd: string }> {
   return JSON.parse(await cloud.pileus(['volume', ...args, '--json'])) as { nbd: string };
@@ -104,8 +93,8 @@ test('what a kill leaves behind goes, and nothing that is referred to', async ()
     left = suspects + freedBlobs > 0;
   }
   expect(await load.check(await cloud.session())).toEqual([]);
-  await until('the freeing', ({ copies }) => copies.reclaim.freedBlobs > 0);
-  const over = await until('the end of suspicion', ({ copies }) => copies.reclaim.suspects === 0);
+  await untilStatus(({ copies }) => copies.reclaim.freedBlobs > 0);
+  const over = await untilStatus(({ copies }) => copies.reclaim.suspects === 0);
   expect(over.copies.reclaim.blocked).toBe(undefined);
 
   expect(await load.check(await cloud.session())).toEqual([]);

@@ -2,22 +2,20 @@
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
-import { pileus, TestCloud } from '../support/cloud.ts';
-
-interface Status {
-  readonly devices: readonly {
-    readonly name: string;
-    readonly quarantined: number;
-    readonly refilled?: object;
-  }[];
-  readonly copies: { readonly healed: number; readonly copiedBytes: number };
-}
+import { until } from '#common/testing/until';
+import type { CloudStatus } from '#server/cloud-types';
+import { TestCloud, testWorkers } from '../support/cloud.ts';
+import { cloudStatus, simulated } from '../support/light-clouds.ts';
 
 const settings = (enabled: boolean) =>
-  `image:\n  guest: false\nreplicator:\n  enabled: ${enabled}\n  passEveryMs: 1000\n  scrubEveryMs: 1000\n`;
+  JSON.stringify(
+    simulated({
+      cloud: { workers: testWorkers },
+      replicator: { enabled, passEveryMs: 1000, scrubEveryMs: 1000 },
+    }),
+  );
 
 let cloud: TestCloud;
 const bodies = new Map<string, Buffer>();
@@ -38,21 +36,8 @@ beforeAll(async () => {
 
 afterAll(() => cloud.remove());
 
-async function status(): Promise<Status> {
-  // It exits 1 when the cloud is not healthy.
-  const { stdout } = await pileus(['status', '--json', '--data', cloud.data]);
-  return JSON.parse(stdout) as Status;
-}
-
-async function until(what: string, there: (now: Status) => boolean): Promise<Status> {
-  const giveUpAt = Date.now() + 240_000;
-  for (;;) {
-    const now = await status();
-    if (there(now)) return now;
-    if (Date.now() > giveUpAt) throw new Error(`${what} did not come: ${JSON.stringify(now)}`);
-    await sleep(300);
-  }
-}
+const status = () => cloudStatus(cloud);
+const untilStatus = (holds: (now: CloudStatus) => boolean) => until(status, holds);
 
 async function expectAllThere(): Promise<void> {
   const { url, token } = await cloud.session();
@@ -74,7 +59,7 @@ test('an emptied device is refilled, so that another may be lost', async () => {
   empty('d2');
   await cloud.restart();
   await expectAllThere();
-  const done = await until('the refill', ({ devices }) =>
+  const done = await untilStatus(({ devices }) =>
     devices.every(({ refilled }) => refilled === undefined),
   );
   expect(done.copies.copiedBytes).toBeGreaterThan(1_000_000);
@@ -88,9 +73,7 @@ test('an emptied device is refilled, so that another may be lost', async () => {
   await cloud.down();
   fs.writeFileSync(join(cloud.data, 'settings.yaml'), settings(true));
   await cloud.restart();
-  await until('the second refill', ({ devices }) =>
-    devices.every(({ refilled }) => refilled === undefined),
-  );
+  await untilStatus(({ devices }) => devices.every(({ refilled }) => refilled === undefined));
 });
 
 test('a disk that was replaced is refused when it comes back, since it has missed deletions', async () => {
@@ -102,7 +85,7 @@ test('a disk that was replaced is refused when it comes back, since it has misse
   await cloud.down();
   fs.renameSync(path('d1'), path('d1.old'));
   await cloud.restart();
-  await until('the refill', ({ devices }) => devices.every((one) => one.refilled === undefined));
+  await untilStatus(({ devices }) => devices.every((one) => one.refilled === undefined));
   const session = await cloud.session();
   const again = { headers: { 'x-auth-token': session.token } };
   const gone = `${session.url}/kept/gone`;
@@ -111,7 +94,7 @@ test('a disk that was replaced is refused when it comes back, since it has misse
   fs.renameSync(path('d1'), path('d1.new'));
   fs.renameSync(path('d1.old'), path('d1'));
   await cloud.restart();
-  const { problems } = (await status()) as Status & { readonly problems: readonly string[] };
+  const { problems } = await status();
   expect(problems.join()).toContain('This disk was replaced and its data is stale');
   await expectAllThere();
   await cloud.down();
@@ -149,8 +132,7 @@ test('a flipped byte in a log or a blob is found and mended within a minute', as
   for (const [folder, marker] of flips) {
     const { healed } = (await status()).copies;
     flipByte(folder, marker);
-    const now = await until(
-      `the mending in ${folder}`,
+    const now = await untilStatus(
       ({ copies, devices }) =>
         copies.healed > healed && devices.every(({ quarantined }) => quarantined === 0),
     );

@@ -1,15 +1,19 @@
 /** The control plane is backed up, the cloud is used, and the backup is restored. */
+// @needs images
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/data-folder';
 import type { CloudStatus } from '#server/cloud-types';
 import type { CallName } from '#server/control/call-table';
 import { call } from '#server/control/client';
 import type { ActionLine, RecoveryReport } from '#server/recovery/report';
-import { pileus, runOk, TestCloud } from '../support/cloud.ts';
+import { pileus, type TestCloud } from '../support/cloud.ts';
+import { startSimulated } from '../support/light-clouds.ts';
+import { withNbd } from '../support/nbd-client.ts';
 import { VolumeApi } from '../support/volume-api.ts';
 
 let cloud: TestCloud;
@@ -42,15 +46,19 @@ const control = async <T>(name: CallName, args = {}) =>
 const report = () => control<RecoveryReport>('recovery-list');
 const show = async (kind: string, id: string) =>
   (await api.call('GET', `/${kind}s/${id}`)).body[kind];
-const eventually = (check: () => Promise<void>) => vi.waitFor(check, { timeout: 60_000 });
 const reaches = (kind: string, id: string, status: string | undefined) =>
-  eventually(async () => expect((await show(kind, id))?.status).toBe(status));
+  until(async () => expect((await show(kind, id))?.status).toBe(status));
 const uriOf = (id: string) => `nbd+unix:///${id}?socket=${join(cloud.data, 'run', 'nbd.sock')}`;
-const io = (id: string, command: string) =>
-  runOk('qemu-io', ['-f', 'raw', '-c', command, uriOf(id)]);
-const write = (id: string) => io(id, 'write -P 7 0 64k');
-const expectData = async (id: string) =>
-  expect(await io(id, 'read -P 7 0 64k')).toMatch(/^read 65536/);
+const pattern = Buffer.alloc(65_536, 7);
+const write = (id: string) =>
+  withNbd(uriOf(id), async (disk) => {
+    await disk.write(0, pattern);
+    await disk.flush();
+  });
+const expectData = (id: string) =>
+  withNbd(uriOf(id), async (disk) =>
+    expect((await disk.read(0, pattern.length)).equals(pattern)).toBe(true),
+  );
 
 async function make(kind: string, fields: object): Promise<string> {
   const { id } = (await api.ok('POST', `/${kind}s`, { [kind]: fields }))[kind];
@@ -133,10 +141,11 @@ async function restart(): Promise<void> {
 }
 
 beforeAll(async () => {
-  cloud = await TestCloud.start(
-    'restored',
-    'image: { guest: false, volumes: false, sweepMs: 100 }\ncloud: { partPower: 6 }\ncompute: { hypervisor: fake, hosts: 1 }\n',
-  );
+  cloud = await startSimulated('restored', {
+    image: { volumes: false, sweepMs: 100 },
+    cloud: { partPower: 6 },
+    compute: { hosts: 1 },
+  });
   api = await VolumeApi.open(cloud);
   const sealed = (await api.ok('POST', '/types', { volume_type: { name: 'sealed' } })).volume_type
     .id;
@@ -155,7 +164,7 @@ beforeAll(async () => {
   const disk = { uuid: bootable, source_type: 'volume', destination_type: 'volume', boot_index: 0 };
   const server = { name: 'web', flavorRef: '1', networks: 'none', block_device_mapping_v2: [disk] };
   later.server = (await compute('POST', '/servers', { server })).server.id;
-  await eventually(async () =>
+  await until(async () =>
     expect((await compute('GET', `/servers/${later.server}`)).server.status).toBe('ACTIVE'),
   );
   const quota = (gigabytes: number) =>
@@ -189,7 +198,7 @@ beforeAll(async () => {
   await image('DELETE', `/${later.lostImage}`);
   await image('PUT', `/${await newImage()}/file`, Buffer.alloc(8192, 2));
   // Until the sweeper has deleted the image's data. Only the operator's volume is unknown then.
-  await eventually(async () => expect((await report()).differences).toHaveLength(1));
+  await until(async () => expect((await report()).differences).toHaveLength(1));
 
   await cloud.down();
   await cloud.pileus(['restore', backup], passphrase);

@@ -2,23 +2,24 @@
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/data-folder';
 import type { CloudStatus } from '#server/cloud-types';
 import { call } from '#server/control/client';
-import { TestCloud } from '../support/cloud.ts';
+import type { TestCloud } from '../support/cloud.ts';
+import { startSimulated } from '../support/light-clouds.ts';
 
 let cloud: TestCloud;
 const bodies = new Map<string, Buffer>();
 const passphrase = { input: 'the way back' };
 
 beforeAll(async () => {
-  cloud = await TestCloud.start(
-    'restored-ring',
-    'image: { guest: false }\ncloud: { partPower: 6 }\nreplicator: { passEveryMs: 1000 }\n',
-  );
+  cloud = await startSimulated('restored-ring', {
+    cloud: { partPower: 6 },
+    replicator: { passEveryMs: 1000 },
+  });
   const { url, token } = await cloud.session();
   const headers = { 'x-auth-token': token };
   await fetch(`${url}/kept`, { method: 'PUT', headers });
@@ -33,15 +34,7 @@ afterAll(() => cloud.remove());
 
 const status = async () => (await call(dataFolder(cloud.data), 'status')) as CloudStatus;
 
-async function untilHealthy(): Promise<CloudStatus> {
-  const giveUpAt = performance.now() + 240_000;
-  for (;;) {
-    const now = await status();
-    if (now.healthy) return now;
-    if (performance.now() > giveUpAt) throw new Error(now.problems.join());
-    await sleep(200);
-  }
-}
+const untilHealthy = () => until(status, ({ healthy }) => healthy);
 
 async function expectAllThere(): Promise<void> {
   const { url, token } = await cloud.session();

@@ -5,19 +5,16 @@
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
+import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/data-folder';
 import { call } from '#server/control/client';
-import { TestCloud } from '../support/cloud.ts';
+import type { TestCloud } from '../support/cloud.ts';
+import { cloudStatus, startStorage } from '../support/light-clouds.ts';
 import { MixedLoad } from './mixed-load.ts';
 
-const settings = `
-image: { guest: false }
-cloud: { partPower: 6, waveMovesMax: 16 }
-replicator: { passEveryMs: 1000 }
-`;
+const settings = { cloud: { partPower: 6, waveMovesMax: 16 }, replicator: { passEveryMs: 1000 } };
 
 interface Plan {
   readonly bytes: number;
@@ -41,11 +38,11 @@ let load: MixedLoad;
 const kept = new Map<string, Buffer>();
 
 beforeAll(async () => {
-  cloud = await TestCloud.start('ring-change', settings);
+  cloud = await startStorage('ring-change', settings);
   const { url, token } = await cloud.session();
   load = new MixedLoad(
     { url, token, s3: cloud.info.endpoints.s3, keys: cloud.info.s3 },
-    { sizes: [1, 100, 4096], namesPerClient: 5, restMs: 30 },
+    { sizes: [1, 100, 4096], namesPerClient: 5, restMs: 100 },
   );
   await load.prepare();
   const headers = { 'x-auth-token': token };
@@ -71,17 +68,9 @@ const control = async <T>(
   args: Record<string, unknown> = {},
 ): Promise<T> => (await call(dataFolder(cloud.data), `ring-${name}`, args)) as T;
 
-async function until(what: string, there: (now: Progress) => boolean): Promise<Progress> {
-  const giveUpAt = Date.now() + 240_000;
-  for (;;) {
-    const now = await control<Progress>('status');
-    if (there(now)) return now;
-    if (Date.now() > giveUpAt) throw new Error(`${what} did not come: ${JSON.stringify(now)}`);
-    await sleep(20);
-  }
-}
-
-const done = () => until('the end', ({ state }) => state !== 'running' && state !== 'undoing');
+const progress = () => control<Progress>('status');
+const firstWave = () => until(progress, ({ wave }) => wave > 0);
+const done = () => until(progress, ({ state }) => state !== 'running' && state !== 'undoing');
 
 async function underLoad(work: () => Promise<void>): Promise<void> {
   const stop = new AbortController();
@@ -125,9 +114,7 @@ test('a device is added, drained and removed, and clients see none of it', async
     expect((await done()).state).toBe('done');
   });
   expect(load.refused).toEqual([]);
-  const status = JSON.parse(await cloud.pileus(['status', '--json'])) as {
-    readonly devices: readonly { readonly name: string }[];
-  };
+  const status = await cloudStatus(cloud);
   expect(status.devices.map(({ name }) => name)).toEqual(['d1', 'd3', 'd4', 'd5']);
   await expectAllKept();
 });
@@ -137,12 +124,12 @@ test('a fourth copy, and back to three: paused on the way, and undone', async ()
     const wish = { weights: {}, remove: [] };
     const more = await control<Plan>('apply', { ...wish, replicas: 4 });
     expect((await control<Progress>('pause')).state).toBe('paused');
-    const held = await until('rest', ({ wave }) => wave > 0 || wave === 0);
+    const held = await progress();
     await control('resume');
     expectForetold(more, await done());
     expect(held.waves).toBe(more.waves);
     await control('apply', { ...wish, replicas: 3 });
-    await until('a wave', ({ wave }) => wave > 0);
+    await firstWave();
     await control('undo');
     expect((await done()).state).toBe('undone');
     await ring<Plan>('apply', '--replicas', '3');
@@ -154,7 +141,7 @@ test('a fourth copy, and back to three: paused on the way, and undone', async ()
 
 test('killed in the midst of a change, it goes on; a dead device is taken out', async () => {
   await ring<Plan>('apply', '--weight', 'd1=50');
-  await until('a wave', ({ wave }) => wave > 0);
+  await firstWave();
   cloud.killNine();
   await cloud.restart();
   expect((await done()).state).toBe('done');

@@ -2,6 +2,7 @@
  * Servers are made and deleted on two hosts while the controller, the compute host, hypervisors and ovn-controller are killed one after the
  * other: whatever became of each, it says so, and when all are deleted nothing of them is left. `STORM_SERVERS=50` is the long form.
  */
+// @needs root servers networks procps python3-openstackclient
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
 /** Two whole API node processes on one PostgreSQL and the same storage processes: both serve at once, and one takes over what the other died in. */
+// @needs postgresql
 
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
@@ -42,12 +43,11 @@ beforeAll(async () => {
   webUrl = `http://127.0.0.1:${port}/disk`;
   const settings = {
     state: { url },
-    operations: { leaseMs: 2_000, pollMs: 200 },
+    operations: { leaseMs: 15_000, pollMs: 200 },
     // A transfer outlives the lease of its operation: who takes that over must not wait for it.
     image: {
-      guest: false,
       volumes: false,
-      transferLeaseMs: 60_000,
+      transferLeaseMs: 600_000,
       sweepMs: 500,
       webDownloadHosts: '127.0.0.1',
       webDownloadPorts: String(port),

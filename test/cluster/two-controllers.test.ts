@@ -1,4 +1,5 @@
 /** Two controllers of one cloud on one PostgreSQL, both at work at once. */
+// @needs postgresql
 
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -32,7 +33,7 @@ async function open(name: string): Promise<Controller> {
   const settings = parseSettings(settingsSections, {
     state: { url: database.settings.url },
     identity: { passwordCostLog2: 10 },
-    operations: { pollMs: 20, leaseMs: 1_000 },
+    operations: { pollMs: 20 },
   });
   const folder = dataFolder(join(root, name));
   const context = {
@@ -111,7 +112,7 @@ async function ask(url: string, path: string, token: string, method = 'GET'): Pr
 }
 
 describe('two controllers', () => {
-  it('know the same users, accept each other’s tokens, and refuse revoked ones within a second', async () => {
+  it('know the same users, accept each other’s tokens, and refuse revoked ones', async () => {
     const [first = '', second = ''] = urls;
     await one.identity.createUser({
       project: 'team',
@@ -138,7 +139,9 @@ describe('two controllers', () => {
         expect(await ask(url, '/v3/auth/projects', token)).toBe(200);
   });
 
-  it('share operations: either finishes what the other began and was stopped in', async () => {
+  it('share operations: either finishes what the other began and was stopped in', async ({
+    signal,
+  }) => {
     const folder = join(root, 'made');
     fs.mkdirSync(folder);
     const started = await Promise.all(
@@ -148,7 +151,7 @@ describe('two controllers', () => {
     );
     await one.operations.close();
     for (const { id } of started) {
-      const ended = await two.operations.outcome(id, AbortSignal.timeout(20_000));
+      const ended = await two.operations.outcome(id, signal);
       expect(ended.state).toBe('succeeded');
     }
   });

@@ -8,9 +8,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { startTimeOf } from '#membership/data-folder';
-import type { CloudStatus } from '#server/cloud-types';
-import { launcher, pileus, runOk, TestCloud } from '../support/cloud.ts';
+import { launcher, type TestCloud } from '../support/cloud.ts';
 import { Keystone } from '../support/keystone.ts';
+import { cloudStatus, startSimulated } from '../support/light-clouds.ts';
+import { withNbd } from '../support/nbd-client.ts';
 import { ProjectClient } from '../support/project-client.ts';
 import { S3Client, type S3Keys } from '../support/s3-client.ts';
 
@@ -22,7 +23,7 @@ let userId: string;
 let disk: string;
 
 beforeAll(async () => {
-  cloud = await TestCloud.start('planes', 'image: {guest: false}\nnetwork: {backend: none}\n');
+  cloud = await startSimulated('planes');
   client = new ProjectClient(cloud);
   ({ token } = await Keystone.open(cloud.info));
   const headers = { 'x-auth-token': token, 'x-subject-token': token };
@@ -36,11 +37,9 @@ beforeAll(async () => {
 });
 afterAll(() => cloud.remove());
 
-const status = async (): Promise<CloudStatus | undefined> =>
-  JSON.parse((await pileus(['status', '--json', '--data', cloud.data])).stdout || 'null') ??
-  undefined;
-const states = async () => (await status())?.processes.map(({ state }) => state);
-const problems = async () => (await status())?.problems.join('\n');
+const status = () => cloudStatus(cloud);
+const states = async () => (await status()).processes.map(({ state }) => state);
+const problems = async () => (await status()).problems.join('\n');
 
 async function s3(keys: S3Keys, method: string, path: string, endpoint = cloud.info.endpoints.s3) {
   const s3Client = new S3Client(endpoint, keys);
@@ -66,7 +65,10 @@ async function expectStorageToWork(keys: S3Keys) {
   const headers = { 'x-auth-token': token };
   const swift = await fetch(`${api}/object-store/v1/AUTH_${project}/bucket/object`, { headers });
   expect(swift.status).toBe(200);
-  await runOk('qemu-io', ['-f', 'raw', '-c', 'write -P 7 0 64k', '-c', 'flush', disk]);
+  await withNbd(disk, async (volume) => {
+    await volume.write(0, Buffer.alloc(65_536, 7));
+    await volume.flush();
+  });
   expect((await fetch(health)).status).toBe(200);
 }
 
@@ -126,7 +128,7 @@ test('a killed control plane is restarted, and API requests wait for it', async 
   });
   const shown = async () => (await client.call('GET', `${volumes}/${volume.id}`)).volume;
   await until(async () => expect(await shown()).toMatchObject({ status: 'available' }));
-  expect((await status())?.processes).toMatchObject([
+  expect((await status()).processes).toMatchObject([
     { pid: dataPlane, restarts: 0 },
     { state: 'running', restarts: 1, lastEnd: 'was ended by SIGKILL' },
   ]);
@@ -143,8 +145,8 @@ test('a killed data plane is restarted, and serves while the control plane canno
   expect(await status()).toMatchObject({ healthy: false, degraded: true, pid: cloud.info.pid });
   await expectStorageToWork(keys);
   fs.rmSync(policy);
-  await until(async () => expect((await status())?.healthy).toBe(true));
-  expect((await status())?.processes[0]).toMatchObject({ restarts: 1 });
+  await until(async () => expect((await status()).healthy).toBe(true));
+  expect((await status()).processes[0]).toMatchObject({ restarts: 1 });
 });
 
 test('kill -9 of the cloud’s process id ends both planes', async () => {
@@ -158,10 +160,10 @@ test('a stalled control plane is killed in the end; Ctrl-C stops everything in o
   const args = ['up', '--foreground', '--json', '--data', cloud.data];
   const child = spawn(launcher, args, { detached: true, stdio: ['ignore', 'pipe', 'inherit'] });
   await once(child.stdout, 'data');
-  expect((await status())?.pid).toBe(child.pid);
+  expect((await status()).pid).toBe(child.pid);
   process.kill(cloud.pidOf('control-plane'), 'SIGSTOP');
   await until(async () =>
-    expect((await status())?.processes[1]).toMatchObject({
+    expect((await status()).processes[1]).toMatchObject({
       state: 'running',
       lastEnd: 'was killed because it did not respond for 10 s',
     }),

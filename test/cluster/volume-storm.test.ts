@@ -2,6 +2,8 @@
  * Three volumes are written with verification while storage processes are killed and come back; then the API node with the gateway is killed and started
  * again: fio finds no wrong block, and everything a flush had answered is there. `PILEUS_STORM_S` makes it longer.
  */
+// @needs python3-libnbd fio
+
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';

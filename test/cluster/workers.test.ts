@@ -7,8 +7,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { TestCloud } from '../support/cloud.ts';
+import type { TestCloud } from '../support/cloud.ts';
 import { Keystone } from '../support/keystone.ts';
+import { startStorage } from '../support/light-clouds.ts';
 import { type S3Call, S3Client } from '../support/s3-client.ts';
 
 const lanes = 48;
@@ -66,8 +67,8 @@ function listeners(): number {
 }
 
 beforeAll(async () => {
-  const settings = 'cloud: { workers: 1 }\nproxy: { shardRequestsPerSecondMax: 2 }\n';
-  cloud = await TestCloud.start('workers', settings, ['--only', 'storage']);
+  const settings = { cloud: { workers: 1 }, proxy: { shardRequestsPerSecondMax: 2 } };
+  cloud = await startStorage('workers', settings);
   s3 = new S3Client(cloud.info.endpoints.s3, cloud.info.s3);
   for (const path of ['/busy', '/versions', '/public'])
     expect(await statusOf({ method: 'PUT', path })).toBe(200);

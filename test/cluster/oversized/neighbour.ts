@@ -28,7 +28,7 @@ export class Neighbour {
 
   private constructor(cloud: TestCloud) {
     this.pids = familyOf(cloud.info.pid);
-    this.s3 = new S3Client(cloud.info.endpoints.s3, cloud.info.s3);
+    this.s3 = new S3Client(cloud.info.endpoints.s3, cloud.info.s3, { pooled: true });
     this.nbd = new Client(join(cloud.data, 'run', 'nbd.sock'));
   }
 

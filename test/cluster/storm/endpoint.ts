@@ -16,7 +16,7 @@ export class StormEndpoint {
 
   constructor(info: CloudInfo) {
     this.info = info;
-    this.s3 = new S3Client(info.endpoints.s3, info.s3);
+    this.s3 = new S3Client(info.endpoints.s3, info.s3, { pooled: true });
   }
 
   async close(): Promise<void> {

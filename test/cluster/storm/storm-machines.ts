@@ -1,8 +1,9 @@
 /** The machines of `pileus cluster up`, each device with a disk of its own, and what can be done to them. */
+
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '#common/testing/until';
 import { findRunning } from '#membership/data-folder';
 import type { CloudStatus } from '#server/cloud-types';
 import { call } from '#server/control/client';
@@ -85,7 +86,7 @@ export class StormMachines {
   /** What a power cut does to the process. */
   async kill(machine: Machine): Promise<void> {
     this.signal(machine, 'SIGKILL');
-    while (findRunning(dataOf(this.folder, machine)) !== undefined) await sleep(20);
+    await until(() => findRunning(dataOf(this.folder, machine)) === undefined);
   }
 
   start(machine: Machine, env: Record<string, string> = {}): Promise<void> {

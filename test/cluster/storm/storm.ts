@@ -2,9 +2,11 @@
  * One fault after the other from a seed, each kind in its turn. The next strikes when every device is well again; when it takes away what a device has, or a
  * copy of something, all copies have been compared before.
  */
+
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf, type Random } from '#common';
+import { until } from '#common/testing/until';
 import type { CloudStatus } from '#server/cloud-types';
 import { faults, losing } from './faults.ts';
 import type { Figures } from './figures.ts';
@@ -43,7 +45,7 @@ export async function storm(options: StormOptions): Promise<void> {
     await sleep(Math.max(0, everyMs / 2 - (performance.now() - beganMs)));
     await fault?.end();
     const endedMs = performance.now();
-    await until(machines, () => []);
+    await untilHealthy(machines, () => []);
     const seconds = (performance.now() - endedMs) / 1000;
     figures.addMended(kind, seconds);
     const load = loadavg()[0]?.toFixed(1);
@@ -65,31 +67,27 @@ function* kindsInTurn(wanted: readonly string[], random: Random): Generator<stri
 /** Every device is well, nothing bad waits for a good copy, and all copies were compared since. */
 export function untilWhole(machines: StormMachines): Promise<void> {
   const beganMs = performance.now();
-  return until(machines, ({ copies }) => {
+  return untilHealthy(machines, ({ copies }) => {
     const { comparedSecondsAgo = Number.POSITIVE_INFINITY } = copies;
     const isSince = 1000 * comparedSecondsAgo < performance.now() - beganMs;
     return isSince ? [] : [`compared ${comparedSecondsAgo} s ago`];
   });
 }
 
-async function until(
+async function untilHealthy(
   machines: StormMachines,
   whatLacks: (status: CloudStatus) => readonly string[],
 ): Promise<void> {
-  const beganMs = performance.now();
-  let last = '';
-  while (performance.now() - beganMs < wholeMsMax) {
+  const problems = async () => {
     machines.checkRunning();
     try {
       const status = await machines.status();
       const bad = status.devices.filter(({ quarantined }) => quarantined > 0);
       const badOnes = bad.map(({ name }) => `${name} has bad records`);
-      last = [...status.problems, ...badOnes, ...whatLacks(status)].join();
-      if (last === '') return;
+      return [...status.problems, ...badOnes, ...whatLacks(status)];
     } catch (error) {
-      last = messageOf(error);
+      return [messageOf(error)];
     }
-    await sleep(250);
-  }
-  throw new Error(`not whole again: ${last}`);
+  };
+  await until(problems, ({ length }) => length === 0, { timeoutMs: wholeMsMax });
 }
