@@ -1,4 +1,5 @@
 /** Everything that a cloud fetches from or posts to a web server, against one that goes silent, asks for a delay, or speaks HTTP/1.0. */
+// @needs images
 
 import { createServer } from 'node:http';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

@@ -1,4 +1,5 @@
 /** Imports from real MinIO and real Swift under writes on both sides. `PILEUS_TEST_IMPORT_OBJECTS` sets the size. */
+// @needs python3-swift
 
 import { hash, randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';

@@ -1,3 +1,6 @@
+/** Logins against OpenLDAP servers that freeze, refuse or go silent. */
+// @needs slapd ldap-utils
+
 import * as fs from 'node:fs';
 import { createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';

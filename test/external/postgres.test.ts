@@ -1,4 +1,6 @@
 /** Replication, TLS and PgBouncer. Silent connections and migrations are in cloud/state/postgres/outages.test.ts. */
+// @needs postgresql pgbouncer openssl
+
 import * as fs from 'node:fs';
 import { sql } from 'kysely';
 import { expect, onTestFinished, test } from 'vitest';

@@ -1,3 +1,6 @@
+/** Remote write to a real Prometheus. */
+// @needs prometheus
+
 import * as fs from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { silentLogger, systemClock } from '#common';

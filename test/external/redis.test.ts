@@ -1,3 +1,6 @@
+/** Wake-ups and notifications through a real Redis that fails. */
+// @needs redis-tools
+
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { silentLogger } from '#common';

@@ -1,4 +1,5 @@
 /** Backups to MinIO if `PILEUS_TEST_PATH` has it (Debian does not), otherwise to a second Pileus. */
+
 import { hash, randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -7,14 +8,15 @@ import { systemClock } from '#common';
 import { s3Backups } from '#server/roles/volumes/s3-backups';
 import { BucketBackup } from '../../cli/backup/bucket-backup.ts';
 import { findTestProgram } from '../../common/testing/programs.ts';
-import { freePortBase, TestCloud } from '../support/cloud.ts';
+import { freePortBase } from '../support/cloud.ts';
+import { startStorage } from '../support/light-clouds.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { daemonFolder, host, relayTo, startDaemon } from './daemon.ts';
 
 async function startStore() {
   const minio = findTestProgram('minio');
   if (minio === undefined) {
-    const cloud = await TestCloud.start('external-s3');
+    const cloud = await startStorage('external-s3');
     onTestFinished(() => cloud.remove());
     return { port: Number(new URL(cloud.info.endpoints.s3).port), keys: cloud.info.s3 };
   }
