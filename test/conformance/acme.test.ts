@@ -1,4 +1,6 @@
 /** Certificates from Debian's Pebble, also when it is silent or busy. */
+// @needs pebble
+
 import { X509Certificate } from 'node:crypto';
 import { truncateSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
@@ -61,6 +63,16 @@ test.each(['seconds', 'date'])(
     expect(await ca.client(form).find()).not.toEqual(first);
   },
 );
+
+test('a rejected nonce is replaced, and costs no order', async () => {
+  let rejections = 3;
+  ca.faults['/order-plz'] = (response) => {
+    if (--rejections === 0) delete ca.faults['/order-plz'];
+    response.writeHead(400).end('{"type":"urn:ietf:params:acme:error:badNonce"}');
+  };
+  await ca.client('nonce').find();
+  expect([ca.orders.length, rejections]).toEqual([1, 0]);
+});
 
 test('one 503 at each step costs no order', async () => {
   for (const step of [

@@ -1,8 +1,12 @@
 /** Backups shipped to another cloud over S3, and restored there without the one they came from. */
+// @needs images
+
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { run, runOk, TestCloud } from '../support/cloud.ts';
+import { until } from '#common/testing/until';
+import { run, runOk, type TestCloud } from '../support/cloud.ts';
+import { startStorage } from '../support/light-clouds.ts';
 import { VolumeApi } from '../support/volume-api.ts';
 
 const mib = 2 ** 20;
@@ -13,8 +17,10 @@ const apis = new Map<TestCloud, VolumeApi>();
 let project = '';
 
 beforeAll(async () => {
-  other = await TestCloud.start('backups-there');
-  source = await TestCloud.start('backups-here');
+  [source, other] = await Promise.all([
+    startStorage('backups-here'),
+    startStorage('backups-there'),
+  ]);
   ({ project } = await apiOf(source));
   const targets = {
     there: target(other, other.info.s3.secret_key),
@@ -142,25 +148,19 @@ async function settled(cloud: TestCloud, kind: 'volume' | 'backup', wanted: obje
   return row.id as string;
 }
 
-/** As it is when nothing more happens to it; what takes longer than a minute is wrong. */
-async function ended(cloud: TestCloud, kind: 'volume' | 'backup', id: string) {
-  for (const deadline = Date.now() + 60_000; Date.now() < deadline; ) {
-    const { [kind]: row } = await volumeApi(cloud, 'GET', `/${kind}s/${id}`);
-    if (row.status === 'available' || row.status.startsWith('error')) return row;
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
-  throw new Error(`${kind} ${id} has not settled within a minute`);
-}
+const ended = (cloud: TestCloud, kind: 'volume' | 'backup', id: string) =>
+  until(
+    async () => (await volumeApi(cloud, 'GET', `/${kind}s/${id}`))[kind],
+    ({ status }) => status === 'available' || status.startsWith('error'),
+  );
 
 async function gone(cloud: TestCloud, backup: string): Promise<void> {
-  for (const deadline = Date.now() + 60_000; Date.now() < deadline; ) {
-    const { backups } = await volumeApi(cloud, 'GET', '/backups/detail');
-    const row = backups.find(({ id }: { readonly id: string }) => id === backup);
-    if (row === undefined) return;
-    expect(row.status).toBe('deleting');
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
-  throw new Error(`backup ${backup} has not gone within a minute`);
+  const api = await apiOf(cloud);
+  const { status } = await until(
+    () => api.call('GET', `/backups/${backup}`),
+    ({ body }) => body.backup?.status !== 'deleting',
+  );
+  expect(status).toBe(404);
 }
 
 async function volumeApi(cloud: TestCloud, method: string, path: string, body?: object) {

@@ -1,8 +1,11 @@
 /** Hostile and broken input against the running product: the right error, no crash, nothing half-written to be seen. */
+
 import * as fs from 'node:fs';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { TestCloud } from '../support/cloud.ts';
+import { until } from '#common/testing/until';
+import type { TestCloud } from '../support/cloud.ts';
+import { cloudStatus, startStorage } from '../support/light-clouds.ts';
 import { raw, statusOf } from '../support/raw-http.ts';
 
 let cloud: TestCloud;
@@ -12,7 +15,7 @@ let swiftPort = 0;
 let s3Port = 0;
 
 beforeAll(async () => {
-  cloud = await TestCloud.start('bad-input');
+  cloud = await startStorage('bad-input');
   const { url, token } = await cloud.session();
   path = new URL(url).pathname;
   auth = `Host: x\r\nX-Auth-Token: ${token}\r\nConnection: close\r\n`;
@@ -35,11 +38,7 @@ async function listed(): Promise<string> {
 }
 
 const residentKiB = () =>
-  Number(
-    /VmRSS:\s+(\d+)/.exec(
-      fs.readFileSync(`/proc/${cloud.pidOf('data-plane')}/status`, 'utf8'),
-    )?.[1],
-  );
+  Number(/VmRSS:\s+(\d+)/.exec(fs.readFileSync(`/proc/${cloud.info.pid}/status`, 'utf8'))?.[1]);
 
 describe('bodies that are not what was promised', () => {
   test('shorter, then the connection ends: nothing is to be seen', async () => {
@@ -49,7 +48,7 @@ describe('bodies that are not what was promised', () => {
         `PUT ${path}/bad/short HTTP/1.1\r\n${auth}Content-Length: 100000\r\n\r\n`,
         Buffer.alloc(5000),
       ],
-      { abort: true },
+      { halfClose: true },
     );
     expect(await listed()).not.toContain('short');
   });
@@ -57,7 +56,7 @@ describe('bodies that are not what was promised', () => {
   test('a chunked body that breaks off, or is malformed', async () => {
     const head = (name: string) =>
       `PUT ${path}/bad/${name} HTTP/1.1\r\n${auth}Transfer-Encoding: chunked\r\n\r\n`;
-    await raw(swiftPort, [head('torn'), '1000\r\n', Buffer.alloc(100)], { abort: true });
+    await raw(swiftPort, [head('torn'), '1000\r\n', Buffer.alloc(100)], { halfClose: true });
     await raw(swiftPort, [head('garbled'), 'zzzz\r\nhello\r\n0\r\n\r\n']);
     expect(await listed()).not.toMatch(/torn|garbled/);
   });
@@ -143,7 +142,7 @@ describe('requests that are not requests', () => {
     '\r\n\r\n\r\n\r\n',
   ])('not HTTP: %j', async (text) => {
     expect([0, 400, 505]).toContain(
-      statusOf(await raw(swiftPort, [Buffer.from(text, 'latin1')], { withinMs: 1000 })),
+      statusOf(await raw(swiftPort, [Buffer.from(text, 'latin1')], { halfClose: true })),
     );
   });
 
@@ -225,8 +224,7 @@ describe('NBD', () => {
       const socket = connect(nbdPort(), '127.0.0.1');
       const got: Buffer[] = [];
       socket.on('data', (chunk) => got.push(chunk));
-      // Time to answer what was said, counted from the greeting: until that comes the server may just be busy.
-      socket.once('data', () => setTimeout(() => socket.destroy(), 1500));
+      socket.once('data', () => socket.end());
       socket.on('error', () => resolve(Buffer.concat(got)));
       socket.on('close', () => resolve(Buffer.concat(got)));
       socket.write(bytes);
@@ -261,7 +259,7 @@ describe('NBD', () => {
     const sockets = Array.from({ length: 300 }, () =>
       connect(nbdPort(), '127.0.0.1').on('error', () => undefined),
     );
-    await new Promise((resolve) => setTimeout(resolve, 500));
+    await until(() => sockets.every(({ connecting }) => !connecting));
     const { nbd } = JSON.parse(
       await cloud.pileus([
         'volume',
@@ -280,7 +278,7 @@ describe('NBD', () => {
 });
 
 test('after all that it is the same process, well, and no larger than it should be', async () => {
-  const status = JSON.parse(await cloud.pileus(['status', '--json']));
+  const status = await cloudStatus(cloud);
   expect(status.healthy).toBe(true);
   expect(status.pid).toBe(cloud.info.pid);
   const before = residentKiB();
@@ -291,7 +289,7 @@ test('after all that it is the same process, well, and no larger than it should 
         `PUT ${path}/bad/again HTTP/1.1\r\n${auth}Content-Length: 1000000\r\n\r\n`,
         Buffer.alloc(200_000),
       ],
-      { withinMs: 5 },
+      { halfClose: true },
     );
   }
   // 300 aborted uploads of up to 1 MB each would be 60 MB and more if their buffers stayed.

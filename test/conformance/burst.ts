@@ -2,7 +2,9 @@
  * A burst of server creations, each with a named security group and a volume of its own, while others log in and list: how long everybody waits,
  * who is refused, and what becomes of the servers. `node test/conformance/burst.ts [SERVERS]` prints it for a cloud of its own.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '#common/testing/until';
 import type { CloudInfo } from '../support/cloud.ts';
 import {
   type Call,
@@ -130,20 +132,23 @@ async function roomFor(
 }
 
 /** How many servers ended in which status. */
-async function untilMade(client: Client, token: string): Promise<Record<string, number>> {
-  for (;;) {
-    const count: Record<string, number> = {};
-    let path = `${compute}/servers/detail?limit=1000`;
-    while (path !== '') {
-      const { json } = await client.call({ method: 'GET', path, token });
-      for (const { status } of json.servers as { readonly status: string }[])
-        count[status] = (count[status] ?? 0) + 1;
-      const [next] = (json.servers_links ?? []) as { readonly href: string }[];
-      path = next === undefined ? '' : new URL(next.href).pathname + new URL(next.href).search;
-    }
-    if (count.BUILD === undefined) return count;
-    await sleep(200);
+const untilMade = (client: Client, token: string) =>
+  until(
+    () => countServers(client, token),
+    (count) => count.BUILD === undefined,
+  );
+
+async function countServers(client: Client, token: string): Promise<Record<string, number>> {
+  const count: Record<string, number> = {};
+  let path = `${compute}/servers/detail?limit=1000`;
+  while (path !== '') {
+    const { json } = await client.call({ method: 'GET', path, token });
+    for (const { status } of json.servers as { readonly status: string }[])
+      count[status] = (count[status] ?? 0) + 1;
+    const [next] = (json.servers_links ?? []) as { readonly href: string }[];
+    path = next === undefined ? '' : new URL(next.href).pathname + new URL(next.href).search;
   }
+  return count;
 }
 
 if (import.meta.main) {

@@ -2,9 +2,11 @@
  * The real `openstack` client on one cloud, with every option that its commands have, and what comes of each. It takes long, so it runs before a
  * release; what nobody tried is listed by `node test/coverage/client-options.ts`.
  */
+// @needs root networks images python3-openstackclient python3-heatclient python3-neutronclient python3-osc-placement python3-swiftclient
+
 import * as fs from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { scratchFolder, TestCloud } from '../support/cloud.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
 import { writeFiles } from './client-options/files.ts';
@@ -14,7 +16,6 @@ import { coverage, walk } from './client-options/walk.ts';
 const files = scratchFolder('client-options');
 /** What earlier answers said, by the names that steps gave it. */
 const named = new Map([['files', files]]);
-const patienceMs = 300_000;
 
 let cloud: TestCloud;
 let newest: OpenStackClient;
@@ -39,24 +40,20 @@ afterAll(async () => {
   fs.rmSync(files, { recursive: true, force: true });
 });
 
-/** Why the step is not as it should be, once it is or can no longer become so. */
-async function wrong(raw: Step): Promise<string> {
+async function expectStep(raw: Step): Promise<void> {
   const step = filled(raw, named);
   const client = step.older === true ? older : newest;
-  for (const endMs = performance.now() + patienceMs; ; await sleep(200)) {
+  const check = async () => {
     const printed = await client.run(asked(step));
-    const why = mismatch(step, printed);
     if (step.as !== undefined) named.set(step.as, foundIn(step, printed));
-    if (why === '' || step.waits !== true || performance.now() > endMs) return why;
-  }
+    expect(mismatch(step, printed)).toBe('');
+  };
+  await (step.waits === true ? until(check) : check());
 }
 
 describe.each(Object.entries(walk))('%s', (_family, steps) => {
-  test.each(steps.map((step) => ({ step, command: step.command })))(
-    '$command',
-    async ({ step }) => {
-      expect(await wrong(step)).toBe('');
-    },
+  test.each(steps.map((step) => ({ step, command: step.command })))('$command', ({ step }) =>
+    expectStep(step),
   );
 });
 

@@ -6,6 +6,7 @@
  *
  * With `PILEUS_ACCELERATOR=tcg` guests are emulated on a machine that has KVM, too.
  */
+// @needs root servers networks mmdebstrap fdisk e2fsprogs openssh-client python3-openstackclient
 
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';

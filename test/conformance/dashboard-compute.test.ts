@@ -1,4 +1,5 @@
 /** The dashboard's full forms for networks, servers and users, checked against the APIs. */
+// @needs root networks images chromium
 
 import { readFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';

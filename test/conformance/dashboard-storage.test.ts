@@ -1,4 +1,5 @@
 /** The storage console of `--only storage`, on buckets that other clients filled. */
+// @needs chromium awscli python3-boto3 rclone restic
 
 import { once } from 'node:events';
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** The dashboard: what a person does in a browser, on a real cloud. Guests that only the books know start at once, and have a screen all the same. */
+// @needs root networks images chromium python3-openstackclient
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -28,6 +29,7 @@ import { operatorTasks, type Task, userTasks } from './dashboard/tasks.ts';
 
 const settings = `image: { guest: false }
 compute: { hypervisor: fake, hosts: 2 }
+cloud: { workers: 1 }
 swift: { policies: default silver }
 `;
 
@@ -45,6 +47,7 @@ beforeAll(async () => {
   const flavor = { name: 's0', ram: 64, vcpus: 1, disk: 0 };
   await client.call('POST', '/compute/v2.1/flavors', { flavor });
   person = await Person.before(cloud);
+  await person.holdUndo();
   await person.page.goto(person.home);
   await person.page.getByLabel('User name').waitFor();
   expect(await person.broken()).toEqual([]);

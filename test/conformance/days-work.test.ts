@@ -1,11 +1,13 @@
 /** A day's work with the clients that people have: trees of oddly named files, large files, ranges. */
+// @needs awscli curl python3-swiftclient rclone
 
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
-import { runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
+import { runOk, scratchFolder, type TestCloud } from '../support/cloud.ts';
+import { startSimulated } from '../support/light-clouds.ts';
 import { digestTree, writeTree } from '../support/tree.ts';
 
 const scratch = scratchFolder('days-work');
@@ -18,7 +20,7 @@ let cloud: TestCloud;
 beforeAll(async () => {
   writeTree(tree, treeFiles, 1);
   writeTree(small, 500, 2);
-  cloud = await TestCloud.start('days-work');
+  cloud = await startSimulated('days-work');
 });
 
 afterAll(async () => {

@@ -1,4 +1,6 @@
 /** The tour runs, to its last line. */
+// @needs root guest networks demo python3-gnocchiclient python3-heatclient
+
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
 import { quickly } from '../../common/testing/python-programs.ts';

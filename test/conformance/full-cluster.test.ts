@@ -1,9 +1,11 @@
 /** A guest that writes to a full cluster: QEMU stops it, and it goes on when there is room, having noticed nothing. */
+// @needs servers
+
 import { spawn } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { until } from '#common/testing/until';
 import { type ServiceWorld, startServiceWorld } from '../../block-gateway/testing/service-world.ts';
 import { Failure, systemClock, systemNet } from '../../common/index.ts';
 import { resumeAfterNoSpace } from '../../compute-hooks/drivers/qemu/full-disks.ts';
@@ -75,15 +77,15 @@ it('stands still while the cluster is full, and goes on by itself', async () => 
     { stdio: 'inherit' },
   );
   try {
-    while (!existsSync(monitorPath)) await sleep(50);
-    const monitor = await Monitor.connect(monitorPath, { net: systemNet, clock: systemClock });
+    const parts = { net: systemNet, clock: systemClock };
+    const monitor = await until(() => Monitor.connect(monitorPath, parts));
     const status = async () =>
       ((await monitor.run('query-status')) as { readonly status: string }).status;
     resumeAfterNoSpace(monitor, systemClock);
-    while ((await status()) !== 'io-error') await sleep(100);
+    await until(status, (now) => now === 'io-error');
     expect(readFileSync(printed, 'latin1')).toBe('B');
     isFull = false;
-    while (readFileSync(printed, 'latin1') === 'B') await sleep(100);
+    await until(() => readFileSync(printed, 'latin1') !== 'B');
     expect(readFileSync(printed, 'latin1')).toBe('BW');
     expect(await status()).toBe('running');
     monitor.close();

@@ -3,6 +3,7 @@
  * were taken while it went on writing, and after its volume was swapped and it was moved to the other host in the middle of that. One guest
  * writes, another boots from an image of it; `GUEST_COPIES=all` boots a clone and a snapshot as well.
  */
+// @needs root guest networks
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { until } from '#common/testing/until';

@@ -1,4 +1,5 @@
 /** Images by the clients people have: `openstack image`, openstacksdk, python-glanceclient; on a real cloud. */
+// @needs images python3-openstackclient python3-gnocchiclient python3-heatclient python3-openstacksdk python3-glanceclient
 
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
@@ -6,10 +7,10 @@ import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
-import { dataFolder } from '#membership/data-folder';
-import type { CloudStatus } from '#server/cloud-types';
-import { call } from '#server/control/client';
-import { freePortBase, run, runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
+import { until } from '#common/testing/until';
+import { freePortBase, run, runOk, scratchFolder, type TestCloud } from '../support/cloud.ts';
+import { cloudStatus, startSimulated } from '../support/light-clouds.ts';
+import { VolumeApi } from '../support/volume-api.ts';
 
 let cloud: TestCloud;
 let folder: string;
@@ -19,8 +20,11 @@ let webUrl: string;
 beforeAll(async () => {
   folder = scratchFolder('images');
   const port = (await freePortBase()) + 17;
-  const settings = `image:\n  guest: false\n  volumes: false\n  webDownloadHosts: 127.0.0.1\n  webDownloadPorts: "${port}"\n`;
-  cloud = await TestCloud.start('images', settings);
+  cloud = await startSimulated('images', {
+    // With one replica, the number of blobs is final when a write is acknowledged.
+    cloud: { replicas: 1, devices: 1 },
+    image: { volumes: false, webDownloadHosts: '127.0.0.1', webDownloadPorts: String(port) },
+  });
   fs.writeFileSync(join(folder, 'disk.raw'), Buffer.alloc(4 << 20, 'pileus image '));
   await runOk('qemu-img', [
     'convert',
@@ -70,6 +74,73 @@ async function openstack(commands: readonly string[], extra: Record<string, stri
 
 /** A line of `-f shell` output. */
 const field = (out: string, name: string) => new RegExp(`^${name}="(.*)"$`, 'm').exec(out)?.[1];
+
+/** How many blobs lie on the devices. */
+async function used(): Promise<number> {
+  const { devices } = await cloudStatus(cloud);
+  return devices.reduce((sum, device) => sum + device.blobs, 0);
+}
+
+const untilBlobs = (count: number) => until(used, (blobs) => blobs === count);
+
+// This test and the next count all blobs, so they come before any that leaves images.
+test('the same image twice takes its room once, and none when both are gone', async () => {
+  fs.writeFileSync(join(folder, 'big.raw'), Buffer.alloc(4 << 20, 'the same bytes in two images '));
+  await openstack(['image create --disk-format raw --file big.raw first']);
+  const once = await until(used, (blobs) => blobs > 0);
+  await openstack(['image create --disk-format raw --file big.raw second']);
+  await untilBlobs(once);
+  await openstack(['image delete first']);
+  await openstack(['image save --file second.raw second', 'image delete second']);
+  expect(fs.statSync(join(folder, 'second.raw')).size).toBe(4 << 20);
+  await untilBlobs(0);
+});
+
+test('an object becomes an image without a copy, and neither needs the other', async () => {
+  const { endpoints } = cloud.info;
+  const bytes = randomBytes(3 << 20);
+  fs.writeFileSync(join(folder, 'object.raw'), bytes);
+  const { token } = await VolumeApi.open(cloud);
+  await openstack(['container create disks', 'object create disks object.raw']);
+  const send = async (method: string, path: string, body?: unknown) => {
+    const headers = { 'x-auth-token': token, 'content-type': 'application/json' };
+    const answer = await fetch(endpoints.image + path, {
+      method,
+      headers,
+      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+    });
+    return { status: answer.status, bytes: Buffer.from(await answer.arrayBuffer()) };
+  };
+  const imported = async (ask: (id: string) => Promise<{ status: number }>) => {
+    const made = await send('POST', '/v2/images', { disk_format: 'raw', container_format: 'bare' });
+    const { id } = JSON.parse(made.bytes.toString()) as { id: string };
+    expect((await ask(id)).status).toBe(202);
+    const status = async () =>
+      (JSON.parse((await send('GET', `/v2/images/${id}`)).bytes.toString()) as { status: string })
+        .status;
+    await until(status, (now) => now === 'active');
+    return id;
+  };
+  const url = 's3://disks/object.raw';
+  const before = await until(used, (blobs) => blobs > 0);
+  const first = await imported((id) => send('POST', `/v2/images/${id}/locations`, { url }));
+  const method = { name: 'web-download', uri: url };
+  const second = await imported((id) => send('POST', `/v2/images/${id}/import`, { method }));
+  expect(await used()).toBe(before);
+  // The blob of an object that is deleted last shows when reclamation has run.
+  await openstack(['object create --name marker disks disk.raw']);
+  await until(used, (blobs) => blobs > before);
+  await openstack([
+    'object delete disks object.raw',
+    `image delete ${first}`,
+    'object delete disks marker',
+  ]);
+  await until(used, (blobs) => blobs <= before);
+  const saved = await send('GET', `/v2/images/${second}/file`);
+  expect(saved.bytes.equals(bytes)).toBe(true);
+  await openstack([`image delete ${second}`]);
+  await untilBlobs(0);
+});
 
 describe('openstack image', () => {
   test('creates, shows, lists, changes, saves, shares and deletes', async () => {
@@ -172,83 +243,10 @@ describe('openstack image', () => {
   });
 });
 
-/** How many blobs lie on the devices. */
-async function used(): Promise<number> {
-  const { devices } = (await call(dataFolder(cloud.data), 'status')) as CloudStatus;
-  return devices.reduce((sum, device) => sum + device.blobs, 0);
-}
-
-test('the same image twice takes its room once, and none when both are gone', async () => {
-  fs.writeFileSync(
-    join(folder, 'big.raw'),
-    Buffer.alloc(24 << 20, 'the same bytes in two images '),
-  );
-  await openstack(['image create --disk-format raw --file big.raw first']);
-  const once = await until(used, (blobs) => blobs > 0);
-  await openstack(['image create --disk-format raw --file big.raw second']);
-  await until(used, (blobs) => blobs <= once);
-  await openstack(['image delete first']);
-  await openstack(['image save --file second.raw second', 'image delete second']);
-  expect(fs.statSync(join(folder, 'second.raw')).size).toBe(24 << 20);
-  await until(used, (blobs) => blobs < once);
-});
-
-test('an object becomes an image without a copy, and neither needs the other', async () => {
-  const { endpoints } = cloud.info;
-  const bytes = randomBytes(3 << 20);
-  fs.writeFileSync(join(folder, 'object.raw'), bytes);
-  const token = (
-    await runOk('openstack', ['token', 'issue', '-f', 'value', '-c', 'id'], { env: environment() })
-  ).trim();
-  await openstack(['container create disks', 'object create disks object.raw']);
-  const send = async (method: string, path: string, body?: unknown) => {
-    const headers = { 'x-auth-token': token, 'content-type': 'application/json' };
-    const answer = await fetch(endpoints.image + path, {
-      method,
-      headers,
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-    });
-    return { status: answer.status, bytes: Buffer.from(await answer.arrayBuffer()) };
-  };
-  const imported = async (ask: (id: string) => Promise<{ status: number }>) => {
-    const made = await send('POST', '/v2/images', { disk_format: 'raw', container_format: 'bare' });
-    const { id } = JSON.parse(made.bytes.toString()) as { id: string };
-    expect((await ask(id)).status).toBe(202);
-    const status = async () =>
-      (JSON.parse((await send('GET', `/v2/images/${id}`)).bytes.toString()) as { status: string })
-        .status;
-    await until(status, (now) => now === 'active');
-    return id;
-  };
-  const url = 's3://disks/object.raw';
-  const before = await until(used, () => true);
-  const first = await imported((id) => send('POST', `/v2/images/${id}/locations`, { url }));
-  const method = { name: 'web-download', uri: url };
-  const second = await imported((id) => send('POST', `/v2/images/${id}/import`, { method }));
-  // No more than before; fewer when what earlier images left goes just now.
-  expect(await until(used, () => true)).toBeLessThanOrEqual(before);
-  await openstack(['object delete disks object.raw', `image delete ${first}`]);
-  await new Promise((resolve) => setTimeout(resolve, 6_000));
-  const saved = await send('GET', `/v2/images/${second}/file`);
-  expect(saved.bytes.equals(bytes)).toBe(true);
-  await openstack([`image delete ${second}`]);
-  await until(used, (blobs) => blobs < before);
-});
-
-/** Asks until the answer is good and stays so for a second look, for at most a minute. */
-async function until<T>(ask: () => Promise<T>, good: (answer: T) => boolean): Promise<T> {
-  for (let tries = 0; ; tries++) {
-    const answer = await ask();
-    await new Promise((resolve) => setTimeout(resolve, 500));
-    if (good(answer) && (await ask()) === answer) return answer;
-    if (tries > 100) throw new Error(`still ${JSON.stringify(answer)}`);
-  }
-}
-
 test('openstacksdk and glanceclient stage, import, download and describe', async () => {
   const script = join(import.meta.dirname, '../support/images.py');
   const env = { ...environment(), WEB: webUrl, FOLDER: folder };
-  const ran = await run('/usr/bin/python3', [script], { env, timeoutMs: 120_000 });
+  const ran = await run('/usr/bin/python3', [script], { env });
   expect(ran.stderr).toBe('');
   expect(ran.stdout.trim().split('\n').at(-1)).toBe('all good');
 });

@@ -2,6 +2,8 @@
  * Pileus as npm puts it below `node_modules`: packed from a folder, and from a git address. Each runs from a folder that has nothing to do
  * with it, as an ordinary user to whom the program's folder is read-only.
  */
+// @needs root
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

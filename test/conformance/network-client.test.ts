@@ -1,6 +1,9 @@
 /** The `openstack` client's network commands against a whole cloud, and the way from the machine to a router of it. */
+// @needs root networks iputils-ping python3-openstackclient python3-neutronclient
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { run, TestCloud } from '../support/cloud.ts';
+import { until } from '#common/testing/until';
+import { runOk, TestCloud } from '../support/cloud.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
 import { steps } from './network-verbs.ts';
 
@@ -10,7 +13,10 @@ let client: OpenStackClient;
 const named = new Map<string, string>();
 
 beforeAll(async () => {
-  cloud = await TestCloud.start('network-client');
+  cloud = await TestCloud.start(
+    'network-client',
+    'image: { guest: false }\ncompute: { hypervisor: fake }',
+  );
   client = new OpenStackClient(cloud, { version: '3.70' });
 });
 
@@ -49,8 +55,6 @@ test('the machine reaches a router of the cloud', async () => {
   await client.ok('router set --external-gateway public out');
   const { external_gateway_info: gateway } = await client.json('router show out');
   const address = gateway.external_fixed_ips[0].ip_address;
-  let reached = false;
-  for (let attempt = 0; attempt < 60 && !reached; attempt++)
-    reached = (await run('ping', ['-c', '1', '-W', '1', address])).code === 0;
-  expect(reached).toBe(true);
+  const printed = await until(() => runOk('ping', ['-c', '1', '-W', '10', address]));
+  expect(printed).toContain(`from ${address}`);
 });

@@ -1,14 +1,17 @@
 /** One address and one certificate serve the whole cloud, to clients that trust its authority and to nobody else. */
+// @needs awscli curl python3-boto3 python3-swiftclient python3-keystoneclient python3-openstackclient python3-gnocchiclient python3-heatclient
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { run, runOk, TestCloud } from '../support/cloud.ts';
+import { run, runOk, type TestCloud } from '../support/cloud.ts';
+import { startSimulated } from '../support/light-clouds.ts';
 
 let cloud: TestCloud;
 let env: Record<string, string>;
 let api: string;
 beforeAll(async () => {
-  cloud = await TestCloud.start('one-address', 'api:\n  tls: true\n');
+  cloud = await startSimulated('one-address', { api: { tls: true } });
   ({ api = '' } = cloud.info.endpoints as Record<string, string>);
   const openrc = fs.readFileSync(join(cloud.data, 'openrc'), 'utf8');
   env = Object.fromEntries(
@@ -68,7 +71,14 @@ describe('one address', () => {
       "parts = {'Parts': [{'PartNumber': 1, 'ETag': part['ETag']}]}",
       "print(s3.complete_multipart_upload(MultipartUpload=parts, **at)['Location'])",
     ];
-    const told = await client('python3', '-W', 'ignore', '-c', script.join('\n'), `${api}/s3`);
+    const told = await client(
+      '/usr/bin/python3',
+      '-W',
+      'ignore',
+      '-c',
+      script.join('\n'),
+      `${api}/s3`,
+    );
     expect(told.trim()).toBe(`${api}/s3/second/put%20together`);
   });
 
@@ -77,12 +87,7 @@ describe('one address', () => {
       env: { CURL_CA_BUNDLE: '' },
     });
     expect(distrusting.code).toBe(60);
-    const plain = await run('curl', [
-      '-s',
-      '--max-time',
-      '5',
-      `${api.replace('https', 'http')}/identity/v3`,
-    ]);
+    const plain = await run('curl', ['-s', `${api.replace('https', 'http')}/identity/v3`]);
     expect(plain.code).not.toBe(0);
   });
 

@@ -16,6 +16,7 @@ import {
   runOk,
   scratchFolder,
   TestCloud,
+  testWorkers,
 } from '../support/cloud.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { VolumeApi } from '../support/volume-api.ts';
@@ -95,6 +96,7 @@ describe('in the foreground, with a key and buckets from the environment', () =>
   test('a first start that failed is continued; the joined program loads no other service', async () => {
     portBase = await freePortBase();
     fs.mkdirSync(data);
+    fs.writeFileSync(join(data, 'settings.yaml'), `cloud: { workers: ${testWorkers} }`);
     // It is read after the folder and the devices are made, and before the key and the buckets.
     fs.writeFileSync(join(data, 'policy.yaml'), '[]');
     const args = ['--only', 'storage', '--replicas', '1', '--port-base', String(portBase)];

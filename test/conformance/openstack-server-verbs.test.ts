@@ -2,6 +2,8 @@
  * The real `openstack` command line on servers and all that they are made of and run on: every verb that the installed client has, and what came of it.
  * A verb that nobody tried fails the last test. Servers that only the books know of are enough here; openstack-server.test.ts has real ones.
  */
+// @needs root networks images python3-openstackclient python3-heatclient python3-osc-placement
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

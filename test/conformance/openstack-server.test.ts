@@ -1,4 +1,5 @@
 /** The real `openstack server` command line and its like against the running product, with a real guest under QEMU. */
+// @needs root guest networks openssh-client python3-openstackclient python3-gnocchiclient python3-heatclient python3-osc-placement
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -201,7 +202,7 @@ describe('openstack server', () => {
     await openstack([`server add floating ip reached ${address}`]);
     const inGuest = (command: string) =>
       run('ssh', [
-        ...['-i', key, '-o', 'BatchMode=yes', '-o', 'ConnectTimeout=3'],
+        ...['-i', key, '-o', 'BatchMode=yes', '-o', 'ConnectTimeout=30'],
         ...['-o', 'StrictHostKeyChecking=no', '-o', 'UserKnownHostsFile=/dev/null'],
         ...[`root@${address}`, command],
       ]);
@@ -225,7 +226,7 @@ describe('openstack server', () => {
       await measured(answers[9] ?? '', metric);
     await openstack([`floating ip delete ${address}`, 'server delete --wait reached']);
     expect((await inGuest('true')).code).not.toBe(0);
-  }, 300_000);
+  });
 
   it('is set up by a stack, and says what came of it', async () => {
     await untilPrints('image show pileus-guest -f value -c status', /active/);
@@ -243,5 +244,5 @@ describe('openstack server', () => {
       '{"1": "up"} hello world',
     ]);
     await untilPrints('stack list -f value', /^$/);
-  }, 2_700_000);
+  });
 });

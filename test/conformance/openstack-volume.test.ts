@@ -2,6 +2,8 @@
  * The real `openstack` command line on volumes, secrets, measures, alarms and costs: every verb that the installed client has, every option that a verb documents, and what came
  * of it. A verb or an option that nobody tried fails the last test.
  */
+// @needs images python3-openstackclient python3-openstacksdk python3-aodhclient python3-barbicanclient python3-cloudkittyclient python3-gnocchiclient python3-heatclient
+
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runOk, TestCloud } from '../support/cloud.ts';
@@ -22,6 +24,8 @@ import { volumeVerbs } from './openstack-volume/volumes.ts';
 const settings = [
   'image: { guest: false }',
   'compute: { hypervisor: fake }',
+  'network: { backend: none }',
+  'cloud: { workers: 1 }',
   'volume: { volumesPerProject: 20 }',
   // What lists show is the tests' own.
   'metering: { sweepSeconds: 0 }',

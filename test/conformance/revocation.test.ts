@@ -1,4 +1,4 @@
-/** Who is disabled, or whose token is revoked, is refused at every endpoint within a second. */
+/** Who is disabled, or whose token is revoked, is refused at every endpoint from the next request on. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -6,12 +6,13 @@ import aws4 from 'aws4';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { TestCloud } from '../support/cloud.ts';
+import type { TestCloud } from '../support/cloud.ts';
+import { startSimulated } from '../support/light-clouds.ts';
 
 let cloud: TestCloud;
 let admin: string;
 beforeAll(async () => {
-  cloud = await TestCloud.start('revocation');
+  cloud = await startSimulated('revocation');
   const { username, password } = cloud.info.admin;
   admin = await tokenOf(username, password, 'admin');
 });
@@ -94,23 +95,16 @@ function listBuckets({ key }: User): Promise<Response> {
 const good = { swift: 204, image: 200, identity: 200 };
 const refused = { swift: 401, image: 401, identity: 401 };
 
-/** Asks until the answer is the wanted one; what it takes must be below a second. */
-async function withinASecond<T>(ask: () => Promise<T>, wanted: T): Promise<void> {
-  const startMs = performance.now();
-  let answer = await ask();
-  while (performance.now() - startMs < 1000 && JSON.stringify(answer) !== JSON.stringify(wanted))
-    answer = await ask();
-  expect(answer).toEqual(wanted);
-}
-
 it('S3 and Swift answer 503 while their copy of identity is missing, and then go on', async () => {
   const user = await newUser('dan');
   const account = `${cloud.info.endpoints.swift}/AUTH_${user.projectId}`;
   const listContainers = () => fetch(account, { headers: { 'x-auth-token': user.token } });
   for (const ask of [() => listBuckets(user), listContainers]) {
-    fs.rmSync(join(cloud.data, 'state', 'identity.copy'));
     const failures = new Set<string>();
     const hasRecovered = async () => {
+      // Until a request has missed it: the control plane soon writes it again.
+      if (failures.size === 0)
+        fs.rmSync(join(cloud.data, 'state', 'identity.copy'), { force: true });
       const { ok, status, headers } = await ask();
       if (!ok) failures.add(`${status}, retry after ${headers.get('retry-after')}`);
       return ok && failures.size > 0;
@@ -120,7 +114,7 @@ it('S3 and Swift answer 503 while their copy of identity is missing, and then go
   }
 });
 
-describe('within a second', () => {
+describe('from the next request on', () => {
   it('a revoked token is refused at every endpoint, and no other', async () => {
     const user = await newUser('ann');
     expect(await byToken(user)).toEqual(good);
@@ -128,7 +122,7 @@ describe('within a second', () => {
       method: 'DELETE',
       headers: { 'x-auth-token': user.token, 'x-subject-token': user.token },
     });
-    await withinASecond(() => byToken(user), refused);
+    expect(await byToken(user)).toEqual(refused);
     expect(await byKey(user)).toBe(200);
     const again = await tokenOf('ann', 's3same-word', 'demo');
     expect(await byToken({ ...user, token: again })).toEqual(good);
@@ -139,8 +133,8 @@ describe('within a second', () => {
     expect(await byToken(user)).toEqual(good);
     expect(await byKey(user)).toBe(200);
     await identity('PATCH', `/users/${user.id}`, admin, { user: { enabled: false } });
-    await withinASecond(() => byToken(user), refused);
-    await withinASecond(() => byKey(user), 403);
+    expect(await byToken(user)).toEqual(refused);
+    expect(await byKey(user)).toEqual(403);
   });
 
   it('so is a user who has lost the role, and one whose project is disabled', async () => {
@@ -148,12 +142,12 @@ describe('within a second', () => {
     const role = await idOf('/roles?name=member', 'roles');
     const grant = `/projects/${user.projectId}/users/${user.id}/roles/${role}`;
     await identity('DELETE', grant, admin);
-    await withinASecond(() => byToken(user), refused);
+    expect(await byToken(user)).toEqual(refused);
     await identity('PUT', grant, admin);
     const again = { ...user, token: await tokenOf('cat', 's3same-word', 'demo') };
     expect(await byToken(again)).toEqual(good);
     await identity('PATCH', `/projects/${user.projectId}`, admin, { project: { enabled: false } });
-    await withinASecond(() => byToken(again), refused);
-    await withinASecond(() => byKey(again), 403);
+    expect(await byToken(again)).toEqual(refused);
+    expect(await byKey(again)).toEqual(403);
   });
 });

@@ -1,10 +1,13 @@
 /** S3 tools as people have them, each through its full cycle with real data against a running cloud. */
+// @needs root awscli python3-boto3 rclone restic s3cmd s3fs
+
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type RunOptions, runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
+import { type RunOptions, runOk, scratchFolder, type TestCloud } from '../support/cloud.ts';
+import { startStorage } from '../support/light-clouds.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { digestTree } from '../support/tree.ts';
 
@@ -15,7 +18,7 @@ let endpoint: string;
 let options: RunOptions;
 
 beforeAll(async () => {
-  cloud = await TestCloud.start('s3-clients');
+  cloud = await startStorage('s3-clients');
   folder = scratchFolder('s3-clients-files');
   source = path.join(folder, 'source');
   endpoint = cloud.info.endpoints.s3;
@@ -170,7 +173,7 @@ test('boto3: bodies by every framing and under every key, many at once', async (
   const names = { S3_ENDPOINT: endpoint, MAIN_ID: '-', ALT_ID: '-', PYTHONDONTWRITEBYTECODE: '1' };
   const keys = { ALT_ACCESS_KEY: access_key, ALT_SECRET_KEY: secret_key };
   const how = { cwd: folderOf, env: { ...options.env, ...names, ...keys } };
-  await runOk('python3', ['-W', 'ignore', 'harness.py', 'bodies'], how);
+  await runOk('/usr/bin/python3', ['-W', 'ignore', 'harness.py', 'bodies'], how);
 });
 
 test("a lock file as Terraform's S3 back end takes it: one holder, until it lets go", async () => {

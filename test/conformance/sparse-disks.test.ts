@@ -1,9 +1,11 @@
 /** Work on a disk costs what its data costs. Prints the times for 20 MiB of data on disks of 1 and 20 GiB. */
+// @needs images python3-openstackclient python3-gnocchiclient python3-heatclient
+
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
 import { launcher, runOk, TestCloud } from '../support/cloud.ts';
 import { ProjectClient } from '../support/project-client.ts';
 
@@ -27,12 +29,13 @@ async function show(path: string): Promise<Resource> {
 }
 
 async function reaches(path: string, status: string): Promise<void> {
-  for (;;) {
-    const resource = await show(path);
-    expect(resource.status, JSON.stringify(resource)).not.toMatch(/error/i);
-    if (resource.status === status && !resource['OS-EXT-STS:task_state']) return;
-    await sleep(10);
-  }
+  await until(
+    () => show(path),
+    (resource) => {
+      expect(resource.status, JSON.stringify(resource)).not.toMatch(/error/i);
+      return resource.status === status && !resource['OS-EXT-STS:task_state'];
+    },
+  );
 }
 
 async function create(path: string, kind: string, fields: object, status: string): Promise<string> {

@@ -1,4 +1,5 @@
 /** Stacks keep data, with the real compute, volume, network and image services: rollbacks, retired servers and volumes, rebuilds. */
+// @needs root networks images
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
@@ -11,7 +12,6 @@ import {
   StackDriver,
 } from '../../cloud/orchestration/testing/stack-driver.ts';
 import { TestCloud } from '../support/cloud.ts';
-import { OpenStackClient } from '../support/openstack-client.ts';
 import { ProjectClient } from '../support/project-client.ts';
 
 let cloud: TestCloud;
@@ -28,10 +28,8 @@ beforeAll(async () => {
   await client.call('POST', '/compute/v2.1/flavors', { flavor });
   const quotas = { quota_set: { instances: 30, cores: 30 } };
   await client.call('PUT', `/compute/v2.1/os-quota-sets/${project}`, quotas);
-  const openstack = new OpenStackClient(cloud, { version: '3.59' });
-  for (const name of ['one', 'two'])
-    await openstack.ok(`image create --disk-format raw --file ${import.meta.filename} ${name}`);
-  openstack.close();
+  await client.uploadImage('one', Buffer.alloc(4096, 1));
+  await client.uploadImage('two', Buffer.alloc(4096, 2));
 });
 afterAll(() => cloud?.remove());
 
@@ -52,7 +50,7 @@ const addressesOf = async (id: string) =>
 
 async function restored(path: string, show: () => Promise<Parsed>, status: string): Promise<void> {
   await client.call('POST', `${path}/action`, { restore: null });
-  await until(show, (one) => one.status === status, { timeoutMs: 60_000 });
+  await until(show, (one) => one.status === status);
 }
 
 const network = (third: number) => ({

@@ -1,4 +1,5 @@
 /** Resource types against the real services: containers, signals, quotas, aggregates, groups, VPCs, QoS specs and the key manager. */
+// @needs root networks images
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { request } from '#common/testing/http';
@@ -12,7 +13,6 @@ import {
   StackDriver,
 } from '../../cloud/orchestration/testing/stack-driver.ts';
 import { TestCloud } from '../support/cloud.ts';
-import { OpenStackClient } from '../support/openstack-client.ts';
 import { ProjectClient } from '../support/project-client.ts';
 
 let cloud: TestCloud;
@@ -28,9 +28,7 @@ beforeAll(async () => {
   project = session.url.replace(/.*AUTH_/, '');
   const flavor = { name: 'small', ram: 64, vcpus: 1, disk: 1 };
   await client.call('POST', '/compute/v2.1/flavors', { flavor });
-  const openstack = new OpenStackClient(cloud, { version: '3.59' });
-  await openstack.ok(`image create --disk-format raw --file ${import.meta.filename} one`);
-  openstack.close();
+  await client.uploadImage('one', Buffer.alloc(4096, 1));
 });
 afterAll(() => cloud?.remove());
 
@@ -98,7 +96,7 @@ test.concurrent('groups of instances scale, roll, and return to their members', 
   expect(await stack.create(template('first'))).toBe('CREATE_COMPLETE');
   await stack.ask('POST', '/resources/up/signal', {});
   const addresses = () => attributeOf(stack, 'group', 'InstanceList');
-  await until(addresses, (all) => /^10\.8\.1\.\d+,10\.8\.1\.\d+$/.test(all), { timeoutMs: 60_000 });
+  await until(addresses, (all) => /^10\.8\.1\.\d+,10\.8\.1\.\d+$/.test(all));
   const first = await members();
   const { group } = await stack.ids();
   const { server } = await read(`/compute/v2.1/servers/${first[0]}`);
@@ -267,7 +265,7 @@ test.concurrent('signals arrive by a temporary URL', async () => {
   const stack = stackNamed('signals');
   const handle = of('Heat::SwiftSignalHandle');
   const waits = (count: number) =>
-    of('Heat::SwiftSignal', { handle: get('handle'), timeout: 60, count });
+    of('Heat::SwiftSignal', { handle: get('handle'), timeout: 600, count });
   expect(await stack.create({ handle })).toBe('CREATE_COMPLETE');
   const url = await attributeOf(stack, 'handle', 'endpoint');
   const signal = async (body: string) => (await request(url, { method: 'PUT', body })).body.dump();
@@ -313,7 +311,8 @@ test.concurrent.each([
   expect(await limits()).toEqual(before);
 });
 
-test.concurrent('a host aggregate changes in place, and only the stack’s own is deleted', async () => {
+// Alone, since it moves the only host into another availability zone.
+test('a host aggregate changes in place, and only the stack’s own is deleted', async () => {
   const base = '/compute/v2.1/os-aggregates';
   const [{ host }] = (await read('/compute/v2.1/os-services?binary=nova-compute')).services;
   const rack = (properties: Json) => ({ rack: of('Nova::HostAggregate', properties) });

@@ -1,27 +1,25 @@
 /** Swift's clients as people have them against a running cloud: each command of `swift`, rclone, restic, Python, curl. */
+// @needs curl python3-swiftclient python3-keystoneclient python3-openstacksdk rclone restic
 
 import { createHash, randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
-import { run, runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
+import { run, runOk, scratchFolder, type TestCloud } from '../support/cloud.ts';
+import { startStorage } from '../support/light-clouds.ts';
 
-const settings = [
-  'image:',
-  '  guest: false',
-  'swift:',
-  '  syncRealms: realm=key realm/here=http://127.0.0.1:9/v1/',
-  '  syncIntervalMs: 86400000',
-  '',
-].join('\n');
+const settings = {
+  cloud: { workers: 1 },
+  swift: { syncRealms: 'realm=key realm/here=http://127.0.0.1:9/v1/', syncIntervalMs: 86_400_000 },
+};
 
 let cloud: TestCloud;
 let folder: string;
 const big = randomBytes(3_000_000);
 
 beforeAll(async () => {
-  cloud = await TestCloud.start('swift-clients', settings);
+  cloud = await startStorage('swift-clients', settings);
   folder = scratchFolder('swift-clients-files');
   fs.mkdirSync(join(folder, 'up/sub'), { recursive: true });
   fs.writeFileSync(join(folder, 'up/a.txt'), 'hello');

@@ -1,6 +1,6 @@
 /** A compute host that was taken over asks for what belongs to servers elsewhere, by everything that its certificate opens. */
+// @needs root servers networks
 
-import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -23,23 +23,12 @@ beforeAll(async () => {
   await cloud.pileus(['host', 'add', 'taken']);
   impostor = new HostImpostor(cloud, 'taken');
   network = await makeNetwork();
-  server = await makeServer(await makeImage());
+  server = await makeServer(await client.uploadImage('blank', Buffer.alloc(1024 * 1024)));
 });
 afterAll(async () => {
   if (server !== undefined) await client.attempt('DELETE', `${servers}/${server}`);
   await cloud.remove();
 });
-
-async function makeImage(): Promise<string> {
-  const path = join(cloud.data, '..', 'disk.raw');
-  fs.writeFileSync(path, Buffer.alloc(1024 * 1024));
-  const env = { OS_CLIENT_CONFIG_FILE: `${cloud.data}/clouds.yaml`, OS_CLOUD: 'pileus' };
-  const args = ['--disk-format', 'raw', '--file', path, 'blank', '-f', 'value', '-c', 'id'];
-  return execFileSync('/usr/bin/openstack', ['image', 'create', ...args], {
-    env,
-    encoding: 'utf8',
-  }).trim();
-}
 
 async function makeNetwork(): Promise<string> {
   const made = await client.call<{ network: { id: string } }>('POST', '/network/v2.0/networks', {
@@ -52,10 +41,6 @@ async function makeNetwork(): Promise<string> {
 }
 
 async function makeServer(imageRef: string): Promise<string> {
-  await until(
-    () => client.call<{ status: string }>('GET', `/image/v2/images/${imageRef}`),
-    ({ status }) => status === 'active',
-  );
   const { flavor } = await client.call<{ flavor: { id: string } }>(
     'POST',
     '/compute/v2.1/flavors',
@@ -86,11 +71,11 @@ const shown = async (id: string) =>
 /** The secret that the guest has its disk by, out of its process's memory, which who is root at its host can read. */
 function secretOf(id: string): string {
   const pid = fs.readFileSync(join(cloud.data, 'guests', id, 'pid'), 'utf8');
-  const [, from = '', until = ''] =
+  const [, from = '', to = ''] =
     /^([0-9a-f]+)-([0-9a-f]+) .*\[heap\]$/m.exec(fs.readFileSync(`/proc/${pid}/maps`, 'utf8')) ??
     [];
   const start = Number.parseInt(from, 16);
-  const heap = Buffer.alloc(Number.parseInt(until, 16) - start);
+  const heap = Buffer.alloc(Number.parseInt(to, 16) - start);
   const memory = fs.openSync(`/proc/${pid}/mem`, 'r');
   fs.readSync(memory, heap, 0, heap.length, start);
   fs.closeSync(memory);

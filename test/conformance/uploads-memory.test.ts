@@ -1,69 +1,54 @@
 /** 256 uploads of 1 GiB in flight at once: memory stays below what proxy/DESIGN.md says, and none of them is to be seen. */
 
 import * as fs from 'node:fs';
-import { connect, type Socket } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { fetch } from '#common/testing/http';
-import { TestCloud } from '../support/cloud.ts';
+import { until } from '#common/testing/until';
+import { startStorage } from '../support/light-clouds.ts';
 
 const uploads = 256;
 const declaredBytes = 1 << 30;
-const forMs = 10_000;
+/** What each upload sends before it stalls. Together that is well above the limit. */
+const sentBytes = 4 * 1024 * 1024;
 
 /** Growth per upload in flight: the gathered body, what is on its way to three replicas, and the allocator's slack. */
 const bytesPerUpload = 1.5 * 1024 * 1024;
 /** Garbage that waits for collection, whatever the number of uploads. */
 const bytesOverall = 256 * 1024 * 1024;
 
-function residentBytes(pid: number): number {
-  const status = fs.readFileSync(`/proc/${pid}/status`, 'utf8');
-  return Number(/VmRSS:\s+(\d+) kB/.exec(status)?.[1]) * 1024;
-}
-
-/** Sends as fast as the server takes it, until destroyed. */
-function upload(port: number, head: string): Socket {
-  const piece = Buffer.alloc(65_536, 'u');
-  const socket = connect(port, '127.0.0.1');
-  const pump = () => {
-    while (!socket.destroyed && socket.write(piece));
-  };
-  socket.on('error', () => socket.destroy());
-  socket.on('drain', pump);
-  socket.once('connect', () => {
-    socket.write(head);
-    pump();
-  });
-  return socket;
+function figureOf(pid: number, file: 'status' | 'io', name: string): number {
+  const text = fs.readFileSync(`/proc/${pid}/${file}`, 'utf8');
+  return Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1]);
 }
 
 test('256 uploads of 1 GiB', async () => {
-  const cloud = await TestCloud.start('uploads');
+  const cloud = await startStorage('uploads');
   onTestFinished(() => cloud.remove());
   const { url, token } = await cloud.session();
   const headers = { 'x-auth-token': token };
   expect((await fetch(`${url}/big`, { method: 'PUT', headers })).status).toBe(201);
   const { port, pathname } = new URL(url);
-  const idle = residentBytes(cloud.pidOf('data-plane'));
-  const sockets = Array.from({ length: uploads }, (_, at) =>
-    upload(
-      Number(port),
+  const { pid } = cloud.info;
+  const readBytes = () => figureOf(pid, 'io', 'rchar');
+  const [idleKiB, readBefore] = [figureOf(pid, 'status', 'VmRSS'), readBytes()];
+  const body = Buffer.alloc(sentBytes, 'u');
+  const errors: Error[] = [];
+  const sockets = Array.from({ length: uploads }, (_, at) => {
+    const socket = connect(Number(port), '127.0.0.1').on('error', (error) => errors.push(error));
+    socket.write(
       `PUT ${pathname}/big/${at} HTTP/1.1\r\nHost: x\r\nX-Auth-Token: ${token}\r\nContent-Length: ${declaredBytes}\r\n\r\n`,
-    ),
+    );
+    socket.write(body);
+    return socket;
+  });
+  await until(() => errors.length > 0 || readBytes() - readBefore >= uploads * sentBytes);
+  expect(errors).toEqual([]);
+  const growthBytes = (figureOf(pid, 'status', 'VmHWM') - idleKiB) * 1024;
+  expect(growthBytes).toBeLessThan(uploads * bytesPerUpload + bytesOverall);
+  // The server closes its side when it has given an upload up.
+  await Promise.all(
+    sockets.map((socket) => new Promise((resolve) => socket.once('close', resolve).resume().end())),
   );
-  let peak = 0;
-  for (let waited = 0; waited < forMs; waited += 200) {
-    await sleep(200);
-    peak = Math.max(peak, residentBytes(cloud.pidOf('data-plane')));
-  }
-  const sent = sockets.reduce((sum, socket) => sum + socket.bytesWritten, 0);
-  for (const socket of sockets) socket.destroy();
-  const mebibytes = (bytes: number) => Math.round(bytes / 2 ** 20);
-  console.log(
-    `idle ${mebibytes(idle)} MiB, peak ${mebibytes(peak)} MiB, ${mebibytes(sent)} MiB sent`,
-  );
-  expect(sent).toBeGreaterThan(uploads * 65_536);
-  expect(peak - idle).toBeLessThan(uploads * bytesPerUpload + bytesOverall);
-  await sleep(500);
   expect(await (await fetch(`${url}/big`, { headers })).text()).toBe('');
 });

@@ -1,26 +1,29 @@
 /**
- * A thousand random calls of the volume API, many at once, against the running product: nothing is left in between, every quota is what is
+ * Hundreds of random calls of the volume API, many at once, against the running product: nothing is left in between, every quota is what is
  * there, and when everything has been deleted the store holds no blob more than before. PILEUS_TEST_CLONES makes as many volumes
- * of one image before that, and says how long it took.
+ * of one image before that.
  */
+// @needs images
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { casesOf } from '#common/testing/cases';
 import { fetch } from '#common/testing/http';
-import { runOk, TestCloud } from '../support/cloud.ts';
+import { until } from '#common/testing/until';
+import type { TestCloud } from '../support/cloud.ts';
+import { startSimulated } from '../support/light-clouds.ts';
+import { ProjectClient } from '../support/project-client.ts';
 import { type Answered, VolumeApi } from '../support/volume-api.ts';
 
-const calls = 1000;
+const calls = casesOf({ usual: 500, all: 1000 });
 const atOnce = 24;
 const clones = Number(process.env.PILEUS_TEST_CLONES ?? '40');
-const patienceMs = 120_000;
 const busy = /ing$/;
 
 let cloud: TestCloud;
 let api: VolumeApi;
-let seed = 1;
+let seed = Number(process.env.PILEUS_TEST_SEED ?? 1) || 1;
 beforeAll(async () => {
-  cloud = await TestCloud.start('volume-calls');
+  cloud = await startSimulated('volume-calls');
   api = await VolumeApi.open(cloud);
   const most = { volumes: -1, snapshots: -1, gigabytes: -1, per_volume_gigabytes: -1 };
   await api.ok('PUT', `/os-quota-sets/${api.project}`, { quota_set: most });
@@ -52,15 +55,6 @@ async function listed(kind: 'volumes' | 'snapshots' | 'attachments'): Promise<Li
   }
 }
 
-/** Looks until it holds; says what it saw last. */
-async function until<T>(look: () => Promise<T>, holds: (seen: T) => boolean): Promise<T> {
-  for (const endMs = performance.now() + patienceMs; ; await sleep(200)) {
-    const seen = await look();
-    if (holds(seen)) return seen;
-    if (performance.now() > endMs) throw new Error(`it stays ${JSON.stringify(seen)}`);
-  }
-}
-
 async function blobs(): Promise<number> {
   const text = await (await fetch(cloud.info.endpoints.metrics)).text();
   const counts = [...text.matchAll(/^pileus_device_blobs\{[^}]*\} (\d+)$/gm)];
@@ -71,14 +65,12 @@ async function blobs(): Promise<number> {
 it('leave nothing in between and nothing behind', async () => {
   const image = await makeImage();
   const before = await blobs();
-  const beganMs = performance.now();
   const wanted = { volume: { size: 1, imageRef: image } };
   await inBursts(clones, () => api.call('POST', '/volumes', wanted));
   await until(
     () => listed('volumes'),
     (all) => all.filter(({ status }) => status === 'available').length >= clones,
   );
-  process.stdout.write(`${clones} clones in ${Math.round(performance.now() - beganMs)} ms\n`);
   const statuses = await storm(image);
   expect([...statuses.keys()].filter((status) => status >= 500)).toEqual([]);
   expect(statuses.get(202) ?? 0).toBeGreaterThan(calls / 10);
@@ -105,24 +97,13 @@ it('leave nothing in between and nothing behind', async () => {
     (all) => all.length === 0,
   );
   await until(blobs, (count) => count <= before);
-}, 600_000);
+});
 
 async function makeImage(): Promise<string> {
-  const path = `${cloud.data}/image.raw`;
-  await runOk('qemu-img', ['create', '-q', '-f', 'raw', path, '4M']);
-  await runOk('qemu-io', ['-f', 'raw', '-c', 'write -P 7 0 4M', path]);
-  const environment = {
-    PATH: '/usr/bin:/bin',
-    OS_CLIENT_CONFIG_FILE: `${cloud.data}/clouds.yaml`,
-    OS_CLOUD: 'pileus',
-  };
-  const how = ['--disk-format', 'raw', '--file', path, '-f', 'value', '-c', 'id'];
-  const id = await runOk('/usr/bin/openstack', ['image', 'create', 'small', ...how], {
-    env: environment,
-  });
+  const id = await new ProjectClient(cloud).uploadImage('small', Buffer.alloc(4 << 20, 7));
   // Its disk is made with the first volume of it.
   const { volume } = await api.ok('POST', '/volumes', {
-    volume: { size: 1, imageRef: id.trim() },
+    volume: { size: 1, imageRef: id },
   });
   await until(
     () => listed('volumes'),
@@ -133,7 +114,7 @@ async function makeImage(): Promise<string> {
     () => listed('volumes'),
     (all) => all.length === 0,
   );
-  return id.trim();
+  return id;
 }
 
 async function inBursts(count: number, call: () => Promise<Answered>): Promise<Answered[]> {

@@ -2,17 +2,18 @@
  * A guest boots in QEMU from a clone of an image's volume by NBD; it gets a second disk, its own disk grows under it, snapshots are taken while it writes,
  * and a clone of the snapshot boots and has what the guest had synced. The guest is the project's own (`tools/guest-image`).
  */
+// @needs root guest
+
 import { type ChildProcess, spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { until } from '#common/testing/until';
+import { ensureGuestImage } from '#server/roles/images/guest-image';
 import { type ServiceWorld, startServiceWorld } from '../../block-gateway/testing/service-world.ts';
-import { runOk } from '../support/cloud.ts';
 
-const build = join(import.meta.dirname, '../../tools/guest-image/build.sh');
 const mib = 1024 * 1024;
-const patienceMs = 240_000;
 
 /** A guest with its serial console and its monitor. */
 class Guest {
@@ -45,27 +46,21 @@ class Guest {
     });
   }
 
-  async until(words: string | RegExp): Promise<void> {
-    const endMs = performance.now() + patienceMs;
-    while (performance.now() < endMs) {
-      if (typeof words === 'string' ? this.printed.includes(words) : words.test(this.printed))
-        return;
-      await sleep(100);
-    }
-    throw new Error(`The guest did not say ${words}: ${this.printed.slice(-2000)}`);
+  async hear(words: string | RegExp): Promise<void> {
+    await until(() => expect(this.printed).toMatch(words));
   }
 
   async login(): Promise<void> {
-    await this.until('login:');
+    await this.hear('login:');
     this.child.stdin?.write('root\n');
-    await this.until(/:~# /);
+    await this.hear(/:~# /);
   }
 
   /** What a command prints. */
   async run(command: string): Promise<string> {
     this.printed = '';
     this.child.stdin?.write(`${command}; echo en""d-$?\n`);
-    await this.until(/end-\d+/);
+    await this.hear(/end-\d+/);
     expect(this.printed).toContain('end-0');
     return this.printed;
   }
@@ -77,12 +72,11 @@ class Guest {
         this.answers += text.toString();
       });
       this.monitor.write('{"execute":"qmp_capabilities"}\n');
-      await sleep(300);
+      await until(() => this.answers.includes('"return"'));
     }
     this.answers = '';
     this.monitor.write(`${JSON.stringify({ execute, arguments: args })}\n`);
-    const endMs = performance.now() + patienceMs;
-    while (!/"(return|error)"/.test(this.answers) && performance.now() < endMs) await sleep(50);
+    await until(() => /"(return|error)"/.test(this.answers));
     expect(this.answers).toContain('"return"');
   }
 
@@ -104,17 +98,16 @@ describe('a guest on volumes', () => {
   };
   beforeAll(async () => {
     world = await startServiceWorld();
-    await runOk(build, [join(world.folder, 'guest.qcow2')]);
   });
   afterAll(async () => {
     for (const guest of guests) await guest.kill();
     await world.close();
   });
 
-  it('boots from a clone, takes a disk, grows, and lives on in a snapshot', async () => {
+  it('boots from a clone, takes a disk, grows, and lives on in a snapshot', async ({ signal }) => {
     const { volumes } = world;
     const project = 'p';
-    const from = { file: join(world.folder, 'guest.qcow2') };
+    const from = { file: await ensureGuestImage(signal) };
     const base = await volumes.create({ name: 'image', project, from, sealed: true });
     const disk = await volumes.create({ name: 'disk', project, from: { volume: base.id } });
     const guest = boot(disk.id, 'first');
@@ -172,7 +165,6 @@ describe('a guest on volumes', () => {
     const content = Buffer.alloc(8 * mib);
     for (let at = 0; at < content.length; at += mib) await volume.read(at, mib, content, at);
     await release();
-    const { createHash } = await import('node:crypto');
     expect(createHash('md5').update(content).digest('hex')).toBe(sum?.[1]);
   });
 });

@@ -1,24 +1,31 @@
-/** Volumes made of objects, and of what a volume was at an instant, with the commands a user types; the bytes are read by QEMU's tools. */
+/** Volumes made of objects, and of what a volume was at an instant, with the commands a user types. */
+// @needs images python3-openstackclient
 
 import { createHash, randomBytes } from 'node:crypto';
-import * as fs from 'node:fs';
-import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { runOk, TestCloud } from '../support/cloud.ts';
+import { runOk, type TestCloud } from '../support/cloud.ts';
+import { cloudStatus, startStorage } from '../support/light-clouds.ts';
+import { withNbd } from '../support/nbd-client.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
+import { S3Client } from '../support/s3-client.ts';
 import { VolumeApi } from '../support/volume-api.ts';
 
 const mib = 2 ** 20;
+/** The log of each worker grows by a MiB at a time. */
+const logGrowthMax = 4 * mib;
+// With one replica, the stored bytes are final when a write is acknowledged.
+const settings = { cloud: { replicas: 1, devices: 1 }, proxy: { blobBytesMax: 8 * mib } };
 // More than one blob, the last of which ends inside a sector.
-const disk = randomBytes(150 * mib + 100);
+const disk = randomBytes(19 * mib + 100);
 
 let cloud: TestCloud;
 let api: VolumeApi;
 let client: OpenStackClient;
 beforeAll(async () => {
-  cloud = await TestCloud.start('volume-sources');
+  cloud = await startStorage('volume-sources', settings);
   api = await VolumeApi.open(cloud);
   // With newer ones the client refuses to make snapshots without --force.
   client = new OpenStackClient(cloud, { version: '3.65' });
@@ -44,15 +51,8 @@ async function created(...args: string[]): Promise<string> {
 }
 
 /** The bytes that a guest would read from the beginning of its disk. */
-async function read(volume: string, bytes: number): Promise<Buffer> {
-  const file = join(cloud.data, '../read');
-  await runOk('qemu-img', ['convert', '-f', 'raw', '-O', 'raw', uriOf(volume), file]);
-  const handle = fs.openSync(file, 'r');
-  const content = Buffer.alloc(bytes);
-  fs.readSync(handle, content, 0, bytes, 0);
-  fs.closeSync(handle);
-  return content;
-}
+const read = (volume: string, bytes: number): Promise<Buffer> =>
+  withNbd(uriOf(volume), (client) => client.read(0, bytes));
 
 async function put(path: string, body: Buffer | string, headers = {}): Promise<void> {
   const { url, token } = await cloud.session();
@@ -64,13 +64,28 @@ async function put(path: string, body: Buffer | string, headers = {}): Promise<v
   expect(answer.status, await answer.text()).toBe(201);
 }
 
+async function uploadInParts(parts: readonly Buffer[]): Promise<void> {
+  const s3 = new S3Client(cloud.info.endpoints.s3, cloud.info.s3);
+  await s3.send({ method: 'PUT', path: '/parts' });
+  const created = await s3.send({ method: 'POST', path: '/parts/disk?uploads' });
+  const upload = `/parts/disk?uploadId=${/<UploadId>(.*?)</.exec(`${created.body}`)?.[1]}`;
+  let list = '';
+  for (const [at, body] of parts.entries()) {
+    const { headers } = await s3.send({
+      method: 'PUT',
+      path: `${upload}&partNumber=${at + 1}`,
+      body,
+    });
+    list += `<Part><PartNumber>${at + 1}</PartNumber><ETag>${headers.etag}</ETag></Part>`;
+  }
+  const body = `<CompleteMultipartUpload>${list}</CompleteMultipartUpload>`;
+  expect((await s3.send({ method: 'POST', path: upload, body })).status).toBe(200);
+}
+
 /** What lies on the devices, whoever refers to it. */
 async function storedBytes(): Promise<number> {
-  const status = JSON.parse(await cloud.pileus(['status', '--json']));
-  return status.devices.reduce(
-    (sum: number, device: { usedBytes: number }) => sum + device.usedBytes,
-    0,
-  );
+  const { devices } = await cloudStatus(cloud);
+  return devices.reduce((sum, device) => sum + device.usedBytes, 0);
 }
 
 /** The names under which blobs are kept for volumes. */
@@ -94,14 +109,14 @@ it('a volume of an object shares its bytes, and keeps them when the object goes'
     '--hint',
     'pileus:from-object=swift://disks/disk.raw',
   );
-  expect(await storedBytes()).toBeLessThan(before + 4 * mib);
+  expect(await storedBytes()).toBeLessThan(before + logGrowthMax);
   expect((await read(volume, disk.length)).equals(disk)).toBe(true);
-  await io(volume, `write -P 7 ${100 * mib} 1M`);
+  await io(volume, `write -P 7 ${12 * mib} 1M`);
   const clone = await created('--size', '1', '--source', volume);
   await openstack('object', 'delete', 'disks', 'disk.raw');
   await openstack('volume', 'delete', volume);
   const expected = Buffer.from(disk);
-  expected.fill(7, 100 * mib, 101 * mib);
+  expected.fill(7, 12 * mib, 13 * mib);
   expect((await read(clone, disk.length)).equals(expected)).toBe(true);
   expect(await holds()).toMatch(/^[0-9a-f-]+$/);
   // With the last of them goes what was kept for it.
@@ -110,7 +125,7 @@ it('a volume of an object shares its bytes, and keeps them when the object goes'
 });
 
 it('so does one of a large object in segments, and of an upload in parts', async () => {
-  const pieces = [disk.subarray(0, 70 * mib), disk.subarray(70 * mib, 80 * mib)];
+  const pieces = [disk.subarray(0, 9 * mib), disk.subarray(9 * mib, 11 * mib)];
   await put('pieces', '');
   for (const [at, piece] of pieces.entries()) await put(`pieces/${at}`, piece);
   const manifest = pieces.map((piece, at) => ({
@@ -119,18 +134,13 @@ it('so does one of a large object in segments, and of an upload in parts', async
     etag: createHash('md5').update(piece).digest('hex'),
   }));
   await put('disks/large?multipart-manifest=put', JSON.stringify(manifest));
-  const file = join(cloud.data, '../upload');
-  fs.writeFileSync(file, disk.subarray(0, 20 * mib));
-  const endpoint = ['--endpoint-url', cloud.info.endpoints.s3];
-  const env = { ...cloud.s3Env(), PATH: '/usr/bin:/bin' };
-  await runOk('aws', [...endpoint, 's3', 'mb', 's3://parts'], { env });
-  await runOk('aws', [...endpoint, 's3', 'cp', file, 's3://parts/disk'], { env });
+  await uploadInParts([disk.subarray(0, 5 * mib), disk.subarray(5 * mib, 12 * mib)]);
   const before = await storedBytes();
   const large = await created('--size', '1', '--hint', 'pileus:from-object=swift://disks/large');
   const parts = await created('--size', '1', '--hint', 'pileus:from-object=s3://parts/disk');
-  expect(await storedBytes()).toBeLessThan(before + 4 * mib);
-  expect((await read(large, 80 * mib)).equals(disk.subarray(0, 80 * mib))).toBe(true);
-  expect((await read(parts, 20 * mib)).equals(disk.subarray(0, 20 * mib))).toBe(true);
+  expect(await storedBytes()).toBeLessThan(before + logGrowthMax);
+  expect((await read(large, 11 * mib)).equals(disk.subarray(0, 11 * mib))).toBe(true);
+  expect((await read(parts, 12 * mib)).equals(disk.subarray(0, 12 * mib))).toBe(true);
 });
 
 it('what is no disk, not there, or somebody else’s is refused', async () => {
@@ -159,12 +169,11 @@ it('what is no disk, not there, or somebody else’s is refused', async () => {
 it('a volume whose type keeps its past is read and branched as of any instant of it', async () => {
   await openstack('volume', 'type', 'create', 'kept', '--property', 'pileus:retention=1h');
   const volume = await created('--size', '1', '--type', 'kept');
-  const clock = async () => (await runOk('date', ['-u', '+%Y-%m-%dT%H:%M:%S.%3NZ'])).trim();
   await io(volume, 'write -P 1 0 1M', 'flush');
   // Instants are kept a second apart.
-  await new Promise((resolve) => setTimeout(resolve, 1_500));
-  const then = await clock();
-  await new Promise((resolve) => setTimeout(resolve, 1_500));
+  await sleep(1_500);
+  const then = new Date().toISOString();
+  await sleep(1_500);
   await io(volume, 'write -P 2 0 1M', 'flush');
 
   const branch = await created('--size', '1', '--source', volume, '--hint', `pileus:as-of=${then}`);

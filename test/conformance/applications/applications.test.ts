@@ -1,10 +1,10 @@
 /** Current versions of real applications against a cloud. S3 clients are configured by `docs/user/s3-clients.md`, as printed. */
+// @needs root networks images curl restic s3cmd skopeo umoci
 
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
-import { ensurePackages } from '#server/packages';
 import { freePortBase, run, TestCloud } from '../../support/cloud.ts';
 import { installOpenTofu, installPrograms, unpackDebianPackage } from '../../support/programs.ts';
 import { scriptOf } from '../guides/guide-script.ts';
@@ -111,7 +111,6 @@ test("Terraform's AWS provider: apply, empty plan, change through S3 Control, de
 test.each(['registry.yml', 'registry-swift.yml'])(
   "Docker's registry with %s: push, collect garbage, pull",
   async (file) => {
-    ensurePackages(['skopeo', 'umoci'], 'the registry test');
     const folder = newFolder();
     await unpackDebianPackage('docker-registry', folder);
     await shell([configuration('Docker registry'), `. "$HERE/registry.sh" ${file}`], {

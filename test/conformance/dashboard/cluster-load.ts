@@ -31,7 +31,7 @@ export async function loadCluster(machine: TestMachine): Promise<void> {
 
 async function loadObjects(machine: TestMachine): Promise<void> {
   const { endpoints, s3: keys } = await machine.info();
-  const s3 = new S3Client(endpoints.s3, keys);
+  const s3 = new S3Client(endpoints.s3, keys, { pooled: true });
   const get = (key: string) => s3.send({ method: 'GET', path: `/media/launch/${key}` });
   const startedMs = performance.now();
   for (let at = 0; performance.now() - startedMs < seconds * 1_000; at++) {

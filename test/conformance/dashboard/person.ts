@@ -140,6 +140,14 @@ export class Person {
     return download.path();
   }
 
+  /** From the next page on, the undo delay of 9 s does not run out, however slow the test is. */
+  async holdUndo(): Promise<void> {
+    await this.page.addInitScript(`{
+      const set = setTimeout;
+      globalThis.setTimeout = (run, ms, ...args) => set(run, ms === 9000 ? 3600000 : ms, ...args);
+    }`);
+  }
+
   /** Ends the undo delay, as closing the page does. */
   async skipUndo(): Promise<void> {
     await this.button('Undo').waitFor();

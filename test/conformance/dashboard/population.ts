@@ -1,7 +1,9 @@
 /** A cloud with one thing of each kind, and answers that make more of them: 2,000, with names as nobody would wish them. */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Route } from 'playwright-core';
+import { until } from '#common/testing/until';
 import type { TestCloud } from '../../support/cloud.ts';
 import type { ProjectClient } from '../../support/project-client.ts';
 
@@ -71,7 +73,7 @@ export async function fill(cloud: TestCloud, client: ProjectClient): Promise<rea
   const stateOf = async () =>
     (await client.call<{ volume: { status: string } }>('GET', `${volumes}/volumes/${volume.id}`))
       .volume.status;
-  while ((await stateOf()) === 'creating') await new Promise((resolve) => setTimeout(resolve, 200));
+  await until(stateOf, (state) => state !== 'creating');
   await post(`${volumes}/snapshots`, { snapshot: { name: 'monday', volume_id: volume.id } });
 
   const { stack } = await post<{ stack: One }>(`/orchestration/v1/${project}/stacks`, {

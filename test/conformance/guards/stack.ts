@@ -1,4 +1,5 @@
 /** A team's stack, with secrets in every place where a stack keeps values. */
+import { until } from '#common/testing/until';
 import type { Ids, Json, World } from './world.ts';
 
 /** Given to the cloud only as a secret: no reader, audit record, log or page may have it. */
@@ -46,12 +47,12 @@ export async function stackOf(
   const id = String((made.stack as Json).id);
   const own = `/stacks/${name}/${id}`;
   const settled = async () => {
-    for (;;) {
-      const stack = (await ask('GET', own)).stack as Json;
-      if (String(stack.stack_status).endsWith('COMPLETE')) return stack;
-      if (String(stack.stack_status).endsWith('FAILED')) throw new Error(JSON.stringify(stack));
-      await new Promise((resolve) => setTimeout(resolve, 100));
-    }
+    const stack = await until(
+      async () => (await ask('GET', own)).stack as Json,
+      ({ stack_status }) => /(COMPLETE|FAILED)$/.test(String(stack_status)),
+    );
+    if (String(stack.stack_status).endsWith('FAILED')) throw new Error(JSON.stringify(stack));
+    return stack;
   };
   await settled();
   const snapshot = await ask('POST', `${own}/snapshots`, {});

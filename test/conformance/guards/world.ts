@@ -1,5 +1,7 @@
 /** A cloud with two teams, strangers around them, and one of everything that a team can have. */
+
 import { Pool } from 'undici';
+import { until } from '#common/testing/until';
 import type { CloudInfo } from '../../support/cloud.ts';
 import { things } from './fixtures.ts';
 import { stackOf } from './stack.ts';
@@ -211,14 +213,13 @@ export class World {
 
   /** Waits until something is no longer being made. */
   private async settled(path: string, member: string, token: string): Promise<void> {
-    for (let tries = 0; tries < 600; tries++) {
-      const { json } = await this.make({ method: 'GET', path, token });
-      const status = String((json[member] as Json | undefined)?.status).toLowerCase();
-      if (status === 'error') throw new Error(`${path}: ${JSON.stringify(json)}`);
-      if (['active', 'available'].includes(status)) return;
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
-    throw new Error(`${path} is still being made`);
+    const statusIn = ({ json }: Answer) =>
+      String((json[member] as Json | undefined)?.status).toLowerCase();
+    const answer = await until(
+      () => this.make({ method: 'GET', path, token }),
+      (one) => ['active', 'available', 'error'].includes(statusIn(one)),
+    );
+    if (statusIn(answer) === 'error') throw new Error(`${path}: ${answer.text}`);
   }
 }
 

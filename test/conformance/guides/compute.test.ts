@@ -1,4 +1,6 @@
 /** The guides to servers, compute hosts and billing. */
+// @needs root guest networks curl jq openssh-client python3-openstackclient python3-aodhclient python3-cloudkittyclient
+
 import { testGuides, waitForGuestImage } from './run-guides.ts';
 
 testGuides(

@@ -1,7 +1,8 @@
 /** The guides to containers and iSCSI. */
+// @needs root servers networks containers containerImages iscsi libiscsi-bin busybox dropbear-bin curl jq python3-openstackclient
+
 import * as fs from 'node:fs';
 import { onTestFinished } from 'vitest';
-import { ensurePackages } from '#server/packages';
 import { scratchFolder } from '../../support/cloud.ts';
 import { buildContainerImages } from '../hypervisors/container-images.ts';
 import { testGuides } from './run-guides.ts';
@@ -17,10 +18,7 @@ testGuides({
     prints: [/^hello$/m, 'hi from www', 'hello from www'],
   },
   'user/iscsi.md': {
-    before: async () => {
-      ensurePackages(['libiscsi-bin'], 'the iSCSI guide');
-      return 'qemu-img create -f vhdx disk.vhdx 16M';
-    },
+    before: 'qemu-img create -f vhdx disk.vhdx 16M',
     after:
       'until openstack volume show imported -f value -c status | grep -E "available|error"; do sleep 1; done',
     prints: ['Vendor:PILEUS', 'target_iqn', /^available$/m],

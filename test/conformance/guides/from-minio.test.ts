@@ -1,4 +1,6 @@
 /** The migration guide, from a real MinIO. */
+// @needs servers awscli curl rclone
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';

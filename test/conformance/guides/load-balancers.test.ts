@@ -1,14 +1,12 @@
 /** The guide to load balancers. */
-import { ensurePackages } from '#server/packages';
+// @needs root guest networks balancers curl openssl python3-openstackclient python3-barbicanclient python3-octaviaclient
+
 import { testGuides, waitForGuestImage } from './run-guides.ts';
 
 testGuides(
   {
     'user/load-balancers.md': {
-      before: async () => {
-        ensurePackages(['python3-octaviaclient'], 'the guide to load balancers');
-        return waitForGuestImage;
-      },
+      before: waitForGuestImage,
       prints: ['total_connections', /302 Found.*HTTP\/2 200.*hostname=shop1/s],
     },
   },

@@ -1,3 +1,6 @@
+/** The guides to API requests and stacks. */
+// @needs root guest networks curl jq python3-openstackclient python3-heatclient
+
 import { testGuides, waitForGuestImage } from './run-guides.ts';
 
 testGuides(

@@ -1,4 +1,6 @@
 /** The guides to objects, volumes, images and quotas. */
+// @needs root guest awscli curl jq libnbd-bin openssl python3-boto3 python3-swiftclient rclone python3-openstackclient
+
 import { testGuides, waitForGuestImage } from './run-guides.ts';
 
 const statusOf = (url: string) => `curl -s -o /dev/null -w 'status %{http_code}' ${url}`;

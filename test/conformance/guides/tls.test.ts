@@ -1,12 +1,13 @@
 /** ACME with a current Pebble, which has renewal information, and with a whole cloud. */
+// @needs images curl python3-swiftclient
 
 import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { Agent, request } from 'undici';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
 import { systemClock, systemRandom } from '#common';
+import { connectWith, request } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { writePair } from '#membership/certificates';
 import { dataFolder } from '#membership/data-folder';
@@ -31,8 +32,7 @@ beforeAll(async () => {
 afterAll(() => ca.close());
 
 async function manage(path: string, body?: object): Promise<string> {
-  const dispatcher = new Agent({ connect: { ca: fs.readFileSync(ca.settings.acmeTrustFile) } });
-  onTestFinished(() => dispatcher.close());
+  const dispatcher = connectWith({ ca: fs.readFileSync(ca.settings.acmeTrustFile) });
   const post = body && { method: 'POST', body: JSON.stringify(body) };
   const response = await request(`https://127.0.0.1:${ca.port + 1}${path}`, {
     dispatcher,

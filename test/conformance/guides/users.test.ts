@@ -1,3 +1,6 @@
+/** The guide to users. */
+// @needs servers python3-openstackclient
+
 import { testGuides } from './run-guides.ts';
 
 testGuides({

@@ -2,6 +2,8 @@
  * Tempest's tests of servers over the driver that only keeps the books: a selection that takes few servers, all of them with
  * PILEUS_TEST_TEMPEST=all. None may fail but what is named here.
  */
+// @needs root networks images tempest python3-openstackclient
+
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';

@@ -1,10 +1,10 @@
 /** The six load balancer tests of Heat's Tempest plugin (Debian package `heat-tempest-plugin`), with real guests. */
+// @needs root guest networks balancers tempest python3-openstackclient python3-gabbi python3-gnocchiclient python3-heatclient python3-zaqarclient
 
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { until } from '#common/testing/until';
-import { ensurePackages } from '#server/packages';
 import { TestCloud } from '../../support/cloud.ts';
 import { OpenStackClient } from '../../support/openstack-client.ts';
 import { unpackDebianPackage } from '../../support/programs.ts';
@@ -32,7 +32,6 @@ const changes = [
 
 let cloud: TestCloud;
 beforeAll(async () => {
-  ensurePackages(['python3-gabbi', 'python3-zaqarclient'], 'the tests of Heat');
   cloud = await TestCloud.start('heat-balancers', guestSettings);
 });
 afterAll(() => cloud.remove());

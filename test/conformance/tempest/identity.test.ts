@@ -2,6 +2,8 @@
  * Tempest's tests of identity v3, without the file that mostly waits (for lockouts and for seconds to pass); that one as
  * well, all 138, with PILEUS_TEST_TEMPEST=all. None may fail.
  */
+// @needs root servers networks tempest
+
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { TestCloud } from '../../support/cloud.ts';
 import { runTempest, tempestSettings } from './tempest.ts';

@@ -2,6 +2,8 @@
  * Tempest's tests of images as users make them; those of administrators (metadata definitions among them) as well with
  * PILEUS_TEST_TEMPEST=all. None may fail. What is skipped asks for a second store, a second cloud, a cache or open locations.
  */
+// @needs root servers networks tempest
+
 import { createServer, type Server } from 'node:http';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { freePortBase, TestCloud } from '../../support/cloud.ts';

@@ -2,10 +2,10 @@
  * The API tests of Octavia's Tempest plugin (Debian package `octavia-tempest-plugin`), on real OVN and HAProxy. By default pools, members
  * and monitors are tested with one algorithm; PILEUS_TEST_TEMPEST=all runs all four, and any other value is a pattern of test names.
  */
+// @needs root networks balancers tempest python3-httpx python3-tenacity
 
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { ensurePackages } from '#server/packages';
 import { providers, topologyCapability } from '../../../cloud/balancer/resources/discovery.ts';
 import { TestCloud } from '../../support/cloud.ts';
 import { unpackDebianPackage } from '../../support/programs.ts';
@@ -26,7 +26,6 @@ const secondsMax = 3_600;
 
 let cloud: TestCloud;
 beforeAll(async () => {
-  ensurePackages(['python3-tenacity', 'python3-httpx'], 'the tests of Octavia');
   const settings = {
     image: { guest: false },
     compute: { hypervisor: 'fake' },

@@ -3,6 +3,7 @@
  * PILEUS_TEST_TEMPEST=all (about ten minutes). None may fail. What is skipped asks for extensions that `GET /v2.0/extensions` does not
  * name (agents' schedulers, metering, DVR), or for servers.
  */
+// @needs root servers networks tempest
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { fetch } from '#common/testing/http';

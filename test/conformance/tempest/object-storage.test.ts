@@ -2,6 +2,8 @@
  * Tempest's tests of object storage: what stages do, container sync with its worker included; with PILEUS_TEST_TEMPEST=all every
  * one of them (about a minute and a half). None may fail: Swift's own gate fails the one that needs a running sync.
  */
+// @needs root servers networks tempest
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
