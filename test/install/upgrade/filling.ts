@@ -1,9 +1,8 @@
 /** Something of every kind that a cloud stores, made by the APIs and commands of the first release. */
 
-import * as fs from 'node:fs';
-import { join } from 'node:path';
 import { until } from '#common/testing/until';
-import { type CloudInfo, runOk } from '../../support/cloud.ts';
+import type { CloudInfo } from '../../support/cloud.ts';
+import { withNbd } from '../../support/nbd-client.ts';
 import { S3Client } from '../../support/s3-client.ts';
 import { AdminClient } from '../admin-client.ts';
 import type { ReleasedProgram } from './released.ts';
@@ -149,11 +148,12 @@ async function fillS3(info: CloudInfo): Promise<Filled['upload']> {
 /** Each with a pattern of its own in its first MiB; `kept` has another since its snapshot. */
 async function fillVolumes(program: ReleasedProgram, data: string): Promise<Filled['volumes']> {
   const at = ['--data', data];
-  const scratch = join(data, '..', 'pattern');
   const write = async (name: string, seed: number) => {
     const { nbd } = (await program.json(['volume', 'show', name, ...at])) as { nbd: string };
-    fs.writeFileSync(scratch, Buffer.alloc(1024 * 1024, seed));
-    await runOk('nbdcopy', ['--flush', scratch, nbd]);
+    await withNbd(nbd, async (disk) => {
+      await disk.write(0, Buffer.alloc(1024 * 1024, seed));
+      await disk.flush();
+    });
   };
   const create = (...args: string[]) =>
     program.json(['volume', 'create', ...args, '--size', '1MiB', '--export', ...at]);

@@ -1,8 +1,10 @@
 /** A release of this program, out of the repository's history; it runs on the packages that are installed here. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { type DataFolder, findRunning } from '#membership/data-folder';
 import {
   type CloudInfo,
+  launcher,
   type Ran,
   type RunOptions,
   root,
@@ -10,12 +12,19 @@ import {
   runOk,
 } from '../../support/cloud.ts';
 
-export const releases = ['196d9d5', '9fb59517'] as const;
+export const releasesFolder = join(root, '.cache', 'released');
+export const releases = ['196d9d5', '9fb59517', '88e80482'] as const;
+export type Release = (typeof releases)[number];
 
-export async function releasedProgram(
-  release: (typeof releases)[number],
-): Promise<ReleasedProgram> {
-  const folder = join(root, '.cache', 'released', release);
+/** The `formatVersion` that each release writes to `pileus.json`. */
+export const dataFormats: Readonly<Record<Release, number>> = {
+  '196d9d5': 1,
+  '9fb59517': 2,
+  '88e80482': 3,
+};
+
+export async function releasedProgram(release: Release): Promise<ReleasedProgram> {
+  const folder = join(releasesFolder, release);
   if (!fs.existsSync(folder)) {
     const draft = `${folder}.new`;
     fs.rmSync(draft, { recursive: true, force: true });
@@ -27,6 +36,10 @@ export async function releasedProgram(
   return new ReleasedProgram(folder);
 }
 
+/** Whether a release, and not the working tree, runs the cloud in this folder. */
+export const runsRelease = (folder: DataFolder): boolean =>
+  fs.readFileSync(`/proc/${findRunning(folder)}/cmdline`, 'utf8').includes(releasesFolder);
+
 export class ReleasedProgram {
   readonly folder: string;
 
@@ -34,9 +47,12 @@ export class ReleasedProgram {
     this.folder = folder;
   }
 
-  run(args: readonly string[], options?: RunOptions): Promise<Ran> {
+  /** The launcher is the working tree's, as if that had been installed over the running release. */
+  run(args: readonly string[], options: RunOptions = {}): Promise<Ran> {
     const main = join(this.folder, 'cli/main.ts');
-    return run(process.execPath, ['--disable-warning=ExperimentalWarning', main, ...args], options);
+    const env = { PILEUS_LAUNCHER: launcher, ...options.env };
+    const words = ['--disable-warning=ExperimentalWarning', main, ...args];
+    return run(process.execPath, words, { ...options, env });
   }
 
   async json(args: readonly string[], options?: RunOptions): Promise<unknown> {

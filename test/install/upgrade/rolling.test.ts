@@ -1,14 +1,15 @@
 /** A cluster of several machines that runs the first release becomes today's, machine after machine, while clients write. */
+// @needs root git images
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
-import { findRunning } from '#membership/data-folder';
+import { until } from '#common/testing/until';
 import { dataOf, readCluster } from '../../../cli/test-cluster/test-cluster.ts';
 import { ObjectLoad } from '../../cluster/object-load.ts';
 import { type CloudInfo, launcher, runOk, scratchFolder } from '../../support/cloud.ts';
-import { type ReleasedProgram, releasedProgram } from './released.ts';
+import { type ReleasedProgram, releasedProgram, runsRelease } from './released.ts';
 
 const scratch = scratchFolder('rolling');
 const folder = join(scratch, 'cluster');
@@ -45,10 +46,7 @@ async function sessionOf({ admin, endpoints }: CloudInfo): Promise<{ url: string
 
 /** Of each machine, whether the first release runs on it. */
 const areReleased = (): boolean[] =>
-  readCluster(folder).machines.map((machine) => {
-    const pid = findRunning(dataOf(folder, machine));
-    return fs.readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('/released/');
-  });
+  readCluster(folder).machines.map((machine) => runsRelease(dataOf(folder, machine)));
 
 test('clients write on meanwhile, and nothing is lost', async () => {
   expect(areReleased()).toEqual([true, true, true, true]);
@@ -61,6 +59,7 @@ test('clients write on meanwhile, and nothing is lost', async () => {
   // It ends with the front, whose turn is last.
   const running = load.run(before, 3, ended.signal);
   try {
+    await until(() => load.acknowledged > 50);
     await runOk(launcher, ['cluster', 'restart', folder], patience);
   } finally {
     ended.abort();
@@ -68,7 +67,6 @@ test('clients write on meanwhile, and nothing is lost', async () => {
   await running;
   process.stdout.write(`${load.acknowledged} writes, ${load.refused} refused\n`);
   expect(areReleased()).toEqual([false, false, false, false]);
-  expect(load.acknowledged).toBeGreaterThan(50);
 
   const info = await runOk(launcher, ['up', '--json', '--data', front]);
   const after = await sessionOf(JSON.parse(info) as CloudInfo);

@@ -1,9 +1,14 @@
-/** What each release stored opens whole with today's program, and goes on; the release then refuses the folder before it touches anything. */
+/**
+ * The working tree opens everything that each release stored on a single machine. A release with
+ * an older data format then refuses the folder before it changes anything.
+ */
+// @needs git images
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
+import { dataFormatVersion } from '#server/cluster-file';
 import {
   type CloudInfo,
   freePortBase,
@@ -12,10 +17,17 @@ import {
   runOk,
   scratchFolder,
 } from '../../support/cloud.ts';
+import { withNbd } from '../../support/nbd-client.ts';
 import { S3Client } from '../../support/s3-client.ts';
 import { type Filled, fill, settings } from './filling.ts';
 import { changes, inventoryOf } from './inventory.ts';
-import { type ReleasedProgram, releasedProgram, releases } from './released.ts';
+import {
+  dataFormats,
+  type ReleasedProgram,
+  releasedProgram,
+  releases,
+  releasesFolder,
+} from './released.ts';
 
 interface Made extends Filled {
   readonly inventory: Record<string, unknown>;
@@ -48,7 +60,7 @@ describe.each(releases)('a data folder of %s', (release) => {
       fs.readFileSync(join(import.meta.dirname, name)),
     );
     const version = createHash('sha256').update(Buffer.concat(makers)).digest('hex').slice(0, 12);
-    const archive = join(root, '.cache/released', `${release}-${version}.tar.gz`);
+    const archive = join(releasesFolder, `${release}-${version}.tar.gz`);
     if (!fs.existsSync(archive)) await makeData(archive);
     fs.mkdirSync(data);
     await runOk('tar', ['xzf', archive, '-C', data]);
@@ -73,10 +85,8 @@ describe.each(releases)('a data folder of %s', (release) => {
       '--data',
       data,
     ]);
-    const path = join(scratch, 'volume');
-    fs.rmSync(path, { force: true });
-    await runOk('nbdcopy', [(JSON.parse(shown) as { nbd: string }).nbd, path]);
-    return fs.readFileSync(path);
+    const { nbd } = JSON.parse(shown) as { nbd: string };
+    return await withNbd(nbd, (disk) => disk.read(0, disk.sizeBytes));
   }
 
   test('everything is there as it was, and what was begun is ended', async () => {
@@ -128,17 +138,25 @@ describe.each(releases)('a data folder of %s', (release) => {
     await runOk(join(root, 'pileus'), ['settings', 'show', '--data', folder]);
   });
 
-  test('the release refuses the folder in one sentence and changes nothing in it', async () => {
-    await runOk(join(root, 'pileus'), ['down', '--data', data]);
-    // But for the copies that it keeps of small files.
-    const files = [data, '-type', 'f', '-not', '-path', '*/kept/*', '-printf', '%p %s %T@\n'];
-    const listed = () => runOk('find', files);
-    const before = await listed();
-    const refused = await program.run(['up', '--data', data]);
-    expect(refused.stderr).toMatch(
-      /^pileus: The data folder was written by a newer version of Pileus/,
-    );
-    expect(refused.code).toBe(3);
-    expect(await listed()).toBe(before);
-  });
+  // A change that the release cannot read, such as a migration, must raise `dataFormatVersion`.
+  if (dataFormats[release] === dataFormatVersion)
+    test('the release, whose data format is still current, opens the folder again', async () => {
+      const inventory = await inventoryOf(await up());
+      await runOk(join(root, 'pileus'), ['down', '--data', data]);
+      expect(changes(inventory, await inventoryOf(await program.up(data)))).toEqual([]);
+    });
+  else
+    test('the release refuses the folder in one sentence and changes nothing in it', async () => {
+      await runOk(join(root, 'pileus'), ['down', '--data', data]);
+      // But for the copies that it keeps of small files.
+      const files = [data, '-type', 'f', '-not', '-path', '*/kept/*', '-printf', '%p %s %T@\n'];
+      const listed = () => runOk('find', files);
+      const before = await listed();
+      const refused = await program.run(['up', '--data', data]);
+      expect(refused.stderr).toMatch(
+        /^pileus: The data folder was written by a newer version of Pileus/,
+      );
+      expect(refused.code).toBe(3);
+      expect(await listed()).toBe(before);
+    });
 });
