@@ -8,12 +8,20 @@ import { until } from '#common/testing/until';
 import { loadMap } from '#membership/cluster-map';
 import { TestCloud } from '../support/cloud.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
+import { withNbd } from '../support/nbd-client.ts';
+import type { S3Keys } from '../support/s3-client.ts';
+import { amazonS3, readObject } from './amazon-sdk.ts';
+import { bytesOf, md5, mib } from './test-data.ts';
 
 let cloud: TestCloud;
 let a: LoopbackMember;
 let b: LoopbackMember;
 let c: LoopbackMember;
 let written = 0;
+let revokedKeys: S3Keys;
+/** Written while the third member is down. */
+const missed = bytesOf(mib);
+const missedObject = { Bucket: 'papers', Key: 'missed' };
 
 beforeAll(async () => {
   const settings = 'cloud: {partPower: 4, memberTimeoutMs: 60000}\nreplicator: {settleMs: 50}';
@@ -80,24 +88,38 @@ test('a command brings its file to the controller, and the key that it makes rea
   expect(c.read('secrets/volume-key-later')).toMatch(/^[0-9a-f]{64}/);
 });
 
-test('without the controller, a member that was down refuses a revoked key and serves all objects', async () => {
+test('with one member killed, objects and volumes are written, and a key is revoked', async () => {
   const user = { project: 'p', name: 'u', password: 'a long password', role: 'member', s3: true };
   const { id, s3: keys = cloud.info.s3 } = await b.call('user-create', user);
+  revokedKeys = keys;
   expect((await c.s3(keys, { method: 'GET', path: '/' })).status).toBe(200);
   const { token } = await cloud.session();
-  await c.kill();
+  const { uri } = await a.call('volume-export', { volume: 'disk' });
+  await withNbd(uri, async (disk) => {
+    await disk.write(0, missed.subarray(0, 4096));
+    await c.kill();
+    await disk.write(4096, missed.subarray(4096));
+    await disk.flush();
+    expect(md5(await disk.read(0, mib))).toBe(md5(missed));
+  });
+  await amazonS3(b.url('s3'), cloud.info.s3).putObject({ ...missedObject, Body: missed });
   const deletion = { method: 'DELETE', headers: { 'x-auth-token': token } };
   expect((await fetch(b.url('identity', `/v3/users/${id}`), deletion)).status).toBe(204);
+});
+
+test('without the controller, the member that was down refuses the revoked key and serves all objects', async () => {
   await a.kill();
   const health = async () => (await fetch(b.url('admin', '/health'))).status;
   await until(async () => expect(await health()).toBe(503));
   await c.pileus('up');
-  expect((await c.s3(keys, { method: 'GET', path: '/' })).status).toBe(403);
+  expect((await c.s3(revokedKeys, { method: 'GET', path: '/' })).status).toBe(403);
   await until(async () => expect(await health()).toBe(200));
   for (let at = 0; at < written; at++)
     expect(`${(await c.s3(cloud.info.s3, { method: 'GET', path: `/papers/${at}` })).body}`).toBe(
       `${at}`,
     );
+  const served = await readObject(amazonS3(c.url('s3'), cloud.info.s3), missedObject);
+  expect(md5(served)).toBe(md5(missed));
   const headers = { 'x-auth-user': 'admin:admin', 'x-auth-key': cloud.info.admin.password };
   expect((await fetch(b.url('swift', '/auth/v1.0'), { headers })).status).toBe(200);
 });

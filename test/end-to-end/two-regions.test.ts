@@ -1,0 +1,117 @@
+/** Two joined regions on the loopback, one of them with a single worker. The tests run in order. */
+import type { S3 } from '@aws-sdk/client-s3';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
+import { TestCloud } from '../support/cloud.ts';
+import { LoopbackMember } from '../support/loopback-member.ts';
+import { withNbd } from '../support/nbd-client.ts';
+import { VolumeApi } from '../support/volume-api.ts';
+import { amazonS3, readObject } from './amazon-sdk.ts';
+import { bytesOf, md5, mib } from './test-data.ts';
+
+interface Region {
+  readonly cloud: TestCloud;
+  readonly machine: LoopbackMember;
+}
+
+const Bucket = 'shared';
+const clouds: TestCloud[] = [];
+let paris: Region;
+let oslo: Region;
+let parisS3: S3;
+let osloS3: S3;
+
+async function startRegion(name: string, settings: object): Promise<Region> {
+  const text = JSON.stringify({
+    cloud: { partPower: 4, ...settings },
+    volume: { mirrorIntervalMs: 1000 },
+  });
+  const cloud = await TestCloud.start(name, text, ['--only', 'storage']);
+  clouds.push(cloud);
+  return { cloud, machine: new LoopbackMember(cloud) };
+}
+
+const replicate = ({ machine }: Region) => machine.call('region-wait', { timeoutS: 240 });
+
+beforeAll(async () => {
+  [paris, oslo] = await Promise.all([
+    startRegion('paris', {}),
+    startRegion('oslo', { workers: 1 }),
+  ]);
+  const { token } = await paris.machine.call('region-invite', { name: 'paris' });
+  await oslo.cloud.pileus(['region', 'join', token, '--name', 'oslo']);
+  await paris.machine.call('policy-add', { name: 'both', regions: ['paris', 'oslo'] });
+});
+afterAll(() => Promise.all(clouds.map((cloud) => cloud.remove())));
+
+test('a key that is created in one region works in both', async () => {
+  const user = {
+    project: 'shop',
+    name: 'ann',
+    password: 'a long password',
+    role: 'member',
+    s3: true,
+  };
+  const { s3: keys = { access_key: '', secret_key: '' } } = await oslo.machine.call(
+    'user-create',
+    user,
+  );
+  await replicate(paris);
+  parisS3 = amazonS3(paris.cloud.info.endpoints.s3, keys);
+  osloS3 = amazonS3(oslo.cloud.info.endpoints.s3, keys);
+  for (const s3 of [parisS3, osloS3]) expect((await s3.listBuckets({})).Buckets ?? []).toEqual([]);
+});
+
+test('writes and deletions in a replicated bucket reach the other region', async () => {
+  // The SDK's type lists only Amazon's regions.
+  await parisS3.createBucket({
+    Bucket,
+    CreateBucketConfiguration: { LocationConstraint: 'both' as never },
+  });
+  const large = bytesOf(2 * mib);
+  await parisS3.putObject({ Bucket, Key: 'large', Body: large });
+  await parisS3.putObject({ Bucket, Key: 'small', Body: 'from paris' });
+  await replicate(paris);
+  expect(md5(await readObject(osloS3, { Bucket, Key: 'large' }))).toBe(md5(large));
+  await osloS3.putObject({ Bucket, Key: 'small', Body: 'from oslo' });
+  await osloS3.deleteObject({ Bucket, Key: 'large' });
+  await replicate(oslo);
+  expect((await parisS3.listObjectsV2({ Bucket })).Contents).toMatchObject([{ Key: 'small' }]);
+  expect(String(await readObject(parisS3, { Bucket, Key: 'small' }))).toBe('from oslo');
+});
+
+test('a volume is mirrored in the other region', async () => {
+  const api = await VolumeApi.open(paris.cloud);
+  const extra_specs = { replication_enabled: '<is> True' };
+  await api.ok('POST', '/types', { volume_type: { name: 'mirrored', extra_specs } });
+  const { id } = (
+    await api.ok('POST', '/volumes', { volume: { size: 1, volume_type: 'mirrored' } })
+  ).volume;
+  await until(
+    () => api.ok('GET', `/volumes/${id}`),
+    ({ volume }) => volume.status === 'available' && volume.replication_status === 'enabled',
+  );
+  const data = bytesOf(mib);
+  const uriAt = ({ machine }: Region) =>
+    `nbd+unix:///${id}?socket=${machine.folder.path('run', 'nbd.sock')}`;
+  await withNbd(uriAt(paris), async (disk) => {
+    await disk.write(mib, data);
+    await disk.flush();
+  });
+  await replicate(paris);
+  expect(md5(await withNbd(uriAt(oslo), (disk) => disk.read(mib, mib)))).toBe(md5(data));
+});
+
+test('a region serves while the other is down, which catches up when it returns', async () => {
+  oslo.cloud.killNine();
+  await parisS3.putObject({ Bucket, Key: 'meanwhile', Body: 'accepted' });
+  await until(async () =>
+    expect(await paris.machine.call('region-status')).toMatchObject([
+      { name: 'paris' },
+      { name: 'oslo', state: 'unreachable' },
+    ]),
+  );
+  await oslo.cloud.restart();
+  await replicate(paris);
+  expect(String(await readObject(osloS3, { Bucket, Key: 'meanwhile' }))).toBe('accepted');
+});
