@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** The slowest files of the second tier come first, so that no single one runs alone at the end. */
-const longest = [
+export const longest = [
   'test/conformance/dashboard.test.ts',
   'test/conformance/openstack-server.test.ts',
   'test/integration/controller-failover.test.ts',

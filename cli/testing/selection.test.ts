@@ -1,0 +1,93 @@
+import { describe, expect, test } from 'vitest';
+import { packagesOf } from './needs.ts';
+import { renderReport } from './report.ts';
+import { matches, type Request, select } from './selection.ts';
+import { root, runsOf, type TestFile } from './test-files.ts';
+
+const files = Object.entries({
+  'ring/spec.test.ts': '',
+  'cloud/metering/store.test.ts': '/** A store. */\n// @also postgresql\n',
+  'cloud/network/ovn.test.ts': '// @needs root networks\n',
+  'test/cluster/disks.test.ts': '',
+  'test/machines/growth.test.ts': '// @needs root\n',
+}).flatMap(([path, text]) => runsOf(path, text));
+
+const namesOf = (list: readonly TestFile[]) =>
+  list.map(({ project, path }) => `${project} ${path.split('/').at(-1)?.split('.')[0]}`);
+
+const asRoot = () => true;
+const asUser = ({ needs }: TestFile) => needs.length === 0;
+
+function chosen(request: Partial<Request>, canRun: (file: TestFile) => boolean) {
+  const { selected, leftOut } = select(files, { filters: [], ...request }, canRun);
+  return [namesOf(selected), namesOf(leftOut)];
+}
+
+describe('selection', () => {
+  const first = ['unit spec', 'unit store'];
+  const second = ['postgresql store', 'unit ovn', 'cluster disks'];
+
+  test('without arguments the first tier runs, for root too', () => {
+    expect(chosen({}, asRoot)).toEqual([first, second]);
+    expect(chosen({}, asUser)).toEqual([first, second]);
+  });
+
+  test('--all is the first tier and --rest together', () => {
+    expect(chosen({ all: true }, asUser)).toEqual([[...first, ...second], []]);
+    expect(chosen({ rest: true }, asUser)).toEqual([second, []]);
+  });
+
+  test('a kind runs what the user can run, and names the rest', () => {
+    expect(chosen({ kind: 'unit' }, asRoot)).toEqual([[...first, ...second.slice(0, 2)], []]);
+    expect(chosen({ kind: 'unit' }, asUser)).toEqual([first, second.slice(0, 2)]);
+    expect(chosen({ kind: 'release' }, asRoot)).toEqual([['release growth'], []]);
+  });
+
+  test('when nothing could run, the files stay selected, so that their needs are reported', () =>
+    expect(chosen({ filters: ['ovn'] }, asUser)).toEqual([['unit ovn'], []]));
+
+  test('a filter that selects nothing is an error with a remedy', () => {
+    expect(() => chosen({ filters: ['ring/', 'growth'] }, asRoot)).toThrow(
+      './pileus test --kind release growth',
+    );
+    expect(() => chosen({ filters: ['meter'] }, asRoot)).toThrow(
+      'as in: cloud/metering/store.test.ts',
+    );
+  });
+});
+
+test.each([
+  ['ring/', 'ring/spec.test.ts', true],
+  ['ring/', 'cloud/metering/store.test.ts', false],
+  ['ring', 'cloud/metering/store.test.ts', false],
+  ['ring', 'test/sim/ring-change.test.ts', false],
+  ['ring/', 'cluster/ring.test.ts', false],
+  ['ring', 'cluster/ring.test.ts', true],
+  ['metering/store', 'cloud/metering/store.test.ts', true],
+  ['store.test', 'cloud/metering/store.test.ts', true],
+  ['./ring/spec.test.ts', 'ring/spec.test.ts', true],
+  [`${root}/ring/spec.test.ts`, 'ring/spec.test.ts', true],
+])('the filter %s on %s: %s', (filter, path, expected) =>
+  expect(matches(path, filter)).toBe(expected),
+);
+
+test('a need is a privilege, a feature or a package', () =>
+  expect(packagesOf(['root', 'failover', 'wrk', 'wrk'])).toEqual(['wrk']));
+
+test('the report names skipped tests, what was left out, and the command for each', () => {
+  const file = { path: 'ring/spec.test.ts', project: 'unit', passed: 2, failed: 0, seconds: 1 };
+  const report = renderReport({
+    request: { filters: [] },
+    checks: [],
+    outcomes: [{ files: [{ ...file, skipped: ['a ring'] }], failedOutside: 0, problems: [] }],
+    leftOut: files.filter(({ tier }) => tier === 'second'),
+    onRequest: files.filter(({ tier }) => tier === 'on-request'),
+    seconds: 61,
+  });
+  expect(report).toContain('skipped: ring/spec.test.ts > a ring');
+  expect(report).toMatch(
+    /Left out:\n {2}3 test files of the second tier.*\n.*\.\/pileus test --all/,
+  );
+  expect(report).toContain('./pileus test --kind release');
+  expect(report.split('\n').at(-1)).toBe('2 passed, 0 failed, 1 skipped');
+});
