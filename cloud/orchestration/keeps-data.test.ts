@@ -20,11 +20,15 @@ beforeAll(async () => {
 afterAll(() => cloud.close());
 
 const stackNamed = (name: string) =>
-  new StackDriver(async (method, path, body) => {
-    const answer = await cloud.call('member', method, path, body);
-    if (answer.status >= 400) throw new Error(answer.body.error.message);
-    return answer.body;
-  }, name);
+  new StackDriver(
+    async (method, path, body) => {
+      const answer = await cloud.call('member', method, path, body);
+      if (answer.status >= 400) throw new Error(answer.body.error.message);
+      return answer.body;
+    },
+    name,
+    cloud.ended,
+  );
 
 const exists = (id: string) =>
   [...cloud.services.things.keys()].some((path) => path.endsWith(`/${id.split('/').at(-1)}`));

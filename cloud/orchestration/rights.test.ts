@@ -18,11 +18,15 @@ let count = 0;
 /** One stack, which `by(user)` drives as that user. */
 function newStack() {
   let user = '';
-  const driver = new StackDriver(async (method, path, body) => {
-    const answer = await cloud.call(user, method, path, body);
-    expect(answer.status, JSON.stringify(answer.body)).toBeLessThan(300);
-    return answer.body;
-  }, `stack-${++count}`);
+  const driver = new StackDriver(
+    async (method, path, body) => {
+      const answer = await cloud.call(user, method, path, body);
+      expect(answer.status, JSON.stringify(answer.body)).toBeLessThan(300);
+      return answer.body;
+    },
+    `stack-${++count}`,
+    cloud.ended,
+  );
   return (name: string) => {
     user = name;
     return driver;

@@ -20,7 +20,7 @@ async function ask(user: string, method: string, path: string, body?: Json) {
 let count = 0;
 async function created(resources: Json, sections: Json = {}, more: Json = {}) {
   const name = `stack-${++count}`;
-  const stack = new StackDriver((...request) => ask('member', ...request), name);
+  const stack = new StackDriver((...request) => ask('member', ...request), name, cloud.ended);
   const status = await stack.create({}, { template: { ...hot(resources), ...sections }, ...more });
   const path = `/stacks/${name}/${(await stack.ask('GET', '')).stack.id}`;
   return { stack, status, path, name };

@@ -1,5 +1,6 @@
 /** The orchestration service on a scratch state, beside services in memory. */
 
+import { basename } from 'node:path';
 import { startApiServer } from '#cloud/api';
 import {
   createOperations,
@@ -26,6 +27,8 @@ import { orchestrationMigrations } from '../migrations/index.ts';
 import { createOrchestration } from '../orchestration.ts';
 import { orchestrationSettings } from '../settings.ts';
 import { nestedStacks } from '../stack-resources/nested.ts';
+import { statusOf } from '../stacks/status.ts';
+import type { StackRow } from '../tables.ts';
 import { type MemoryServices, memoryServices } from './memory-services.ts';
 
 const project = 'p'.repeat(32);
@@ -159,9 +162,19 @@ export async function startStackCloud(
       location: response.headers.get('location'),
     };
   };
+  /** Waits for the end of a stack's change by its row, which costs far less than a request. */
+  const ended = async (id: string): Promise<void> => {
+    const stacks = state.db.$extendTables<{ stack: StackRow }>().selectFrom('stack').selectAll();
+    const query = stacks.where('id', '=', id).compile();
+    await until(
+      async () => (await state.db.executeQuery(query)).rows[0],
+      (row) => row === undefined || statusOf(row) !== 'IN_PROGRESS',
+    );
+  };
   return {
     services,
     call,
+    ended,
     state,
     operations,
     ...room,
@@ -169,6 +182,7 @@ export async function startStackCloud(
     settled: async (name: string) => {
       const { location } = await call('member', 'GET', `/stacks/${name}`);
       const path = new URL(location ?? '').pathname;
+      await ended(basename(path));
       return await until(
         async () => (await call('member', 'GET', path)).body.stack,
         (stack) => !stack.stack_status.endsWith('IN_PROGRESS'),

@@ -1,4 +1,6 @@
 /** One stack as tests use it, over any way to call the orchestration API. */
+
+import { basename } from 'node:path';
 import { until } from '#common/testing/until';
 
 // biome-ignore lint/suspicious/noExplicitAny: a parsed answer has whatever shape the API gave it
@@ -29,9 +31,12 @@ export const failing = (resources: Json): Json => ({
 export class StackDriver {
   private readonly call: CallStacks;
   private readonly name: string;
+  private readonly ended: ((id: string) => Promise<void>) | undefined;
   private path = '';
 
-  constructor(call: CallStacks, name: string) {
+  /** `ended` is a cheaper way to wait for a change, where the test has the database. */
+  constructor(call: CallStacks, name: string, ended?: (id: string) => Promise<void>) {
+    this.ended = ended;
     this.call = call;
     this.name = name;
   }
@@ -84,6 +89,7 @@ export class StackDriver {
 
   /** When the change has ended; with its reason if it failed. */
   async status(): Promise<string> {
+    await this.ended?.(basename(this.path));
     const { stack_status: status, stack_status_reason: reason } = await until(
       async () => (await this.ask('GET', '?resolve_outputs=false')).stack,
       (stack) => /(COMPLETE|FAILED)$/.test(stack.stack_status),
