@@ -38,7 +38,11 @@ async function listed(): Promise<string> {
 }
 
 const residentKiB = () =>
-  Number(/VmRSS:\s+(\d+)/.exec(fs.readFileSync(`/proc/${cloud.info.pid}/status`, 'utf8'))?.[1]);
+  Number(
+    /VmRSS:\s+(\d+)/.exec(
+      fs.readFileSync(`/proc/${cloud.pidOf('data-plane')}/status`, 'utf8'),
+    )?.[1],
+  );
 
 describe('bodies that are not what was promised', () => {
   test('shorter, then the connection ends: nothing is to be seen', async () => {

@@ -29,7 +29,7 @@ test('256 uploads of 1 GiB', async () => {
   const headers = { 'x-auth-token': token };
   expect((await fetch(`${url}/big`, { method: 'PUT', headers })).status).toBe(201);
   const { port, pathname } = new URL(url);
-  const { pid } = cloud.info;
+  const pid = cloud.pidOf('data-plane');
   const readBytes = () => figureOf(pid, 'io', 'rchar');
   const [idleKiB, readBefore] = [figureOf(pid, 'status', 'VmRSS'), readBytes()];
   const body = Buffer.alloc(sentBytes, 'u');

@@ -14,11 +14,11 @@ export const simulated = ({ image, compute, network, ...others }: Sections = {})
   network: { backend: 'none', ...network },
 });
 
-/** All services, in two processes. */
+/** All services. */
 export const startSimulated = (name: string, settings?: Sections): Promise<TestCloud> =>
   TestCloud.start(name, JSON.stringify(simulated(settings)));
 
-/** Objects, volumes, keys and identity, in one process. */
+/** Objects, volumes, keys and identity, without a control plane process. */
 export const startStorage = (name: string, settings?: Sections): Promise<TestCloud> =>
   TestCloud.start(name, JSON.stringify(simulated(settings)), ['--only', 'storage']);
 
