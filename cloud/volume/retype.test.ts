@@ -66,19 +66,23 @@ it.each([
     action: { 'pileus:rotate-key': {} },
   },
 ])('$what is there afterwards, once, with one key', async ({ before, action }) => {
-  await examineWorkflow(async () => {
+  const { points } = await examineWorkflow(async () => {
     const remains = newRemains();
-    const made = await startVolumeCloud({}, 'sqlite', { remains });
-    const volume = await volumeOf(made, before);
-    const keysBefore = [...remains.keys];
-    await made.close();
+    let volume = '';
+    let keysBefore: string[] = [];
     let cloud: VolumeCloud;
     return {
       open: async (reached) => {
-        cloud = await startVolumeCloud({}, 'sqlite', { remains, reached });
+        cloud = await startVolumeCloud({}, 'sqlite', {
+          remains,
+          // The creation of the volume is not examined.
+          reached: (point) => (volume === '' ? undefined : reached(point)),
+        });
         return cloud;
       },
       start: async (operations) => {
+        volume = await volumeOf(cloud, before);
+        keysBefore = [...remains.keys];
         const answer = await cloud.call('member', 'POST', `/volumes/${volume}/action`, action);
         expect(answer.status).toBe(202);
         const operation = await operations.findLatest({ type: 'volume', id: volume });
@@ -98,6 +102,7 @@ it.each([
       remove: () => remains.database.remove(),
     };
   });
+  expect(points.length).toBeGreaterThanOrEqual(7);
 });
 
 async function volumeOf(cloud: VolumeCloud, type: string): Promise<string> {
