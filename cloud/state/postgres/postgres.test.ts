@@ -62,8 +62,11 @@ describe('state on PostgreSQL', () => {
   });
 
   it('ends a transaction that takes too long', async () => {
-    const state = await database.open([], { settings: { transactionTimeoutMs: 300 } });
+    const state = await database.open([], { settings: { transactionTimeoutMs: 123_000 } });
+    const { rows } = await sql`show statement_timeout`.execute(state.db);
+    expect(rows).toEqual([{ statement_timeout: '123s' }]);
     const idle = state.transaction(async (transaction) => {
+      await sql`set local statement_timeout = 1`.execute(transaction);
       await sql`select pg_sleep(600)`.execute(transaction);
     });
     expect(await failureOf(idle)).toBe('busy transaction-expired');
