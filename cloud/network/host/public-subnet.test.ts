@@ -38,7 +38,7 @@ beforeAll(async () => {
   });
 });
 afterAll(async () => {
-  await world.networks.close();
+  await world.close();
   lab.close();
 });
 
