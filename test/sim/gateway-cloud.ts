@@ -5,21 +5,23 @@ import type { VolumeEngine } from '#cloud/volume';
 import { createMetrics, MemoryDisk, silentLogger, systemClock, systemRandom } from '#common';
 import { snapshotBytes } from '#server/roles/volumes/volume-bytes';
 import type { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
-import { smallSettings } from '../../block-gateway/testing/world.ts';
+import { compressInTurn, smallSettings } from '../../block-gateway/testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from '../../block-gateway/volumes/volumes.ts';
 
 /** A gateway, and the same as the volume service is given it. */
 export async function gatewayOver(
   store: MemoryStore,
   keys?: KeyStore,
+  { clock, random } = { clock: systemClock, random: systemRandom },
 ): Promise<{ readonly volumes: VolumesOfGateway; readonly gateway: VolumeEngine }> {
   const volumes = await createVolumes({
     tables: store.tables,
     blobs: store.blobs,
     disk: new MemoryDisk(),
     folder: '/log',
-    clock: systemClock,
-    random: systemRandom,
+    clock,
+    random,
+    compress: compressInTurn,
     log: silentLogger,
     metrics: createMetrics(),
     settings: smallSettings,

@@ -1,28 +1,31 @@
 /**
- * A thousand random calls of the volume API at once, over the real gateway: volumes are made, cloned, written, snapshotted, attached, detached, grown and
+ * Hundreds of random calls of the volume API at once, over the real gateway: volumes are made, cloned, written, snapshotted, attached, detached, grown and
  * deleted in each other's way. Afterwards nothing is in between, every blob belongs to something, and when all volumes are deleted none is left.
  * `PILEUS_TEST_SEED` and `PILEUS_TEST_CALLS` make another storm of it.
  */
 import { expect, it } from 'vitest';
-import { isFailure, systemRandom } from '#common';
+import { isFailure, type Random } from '#common';
+import { casesOf } from '#common/testing/cases';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import { orphansOf } from '../../block-gateway/testing/reclaim.ts';
 import type { VolumesOfGateway } from '../../block-gateway/volumes/volumes.ts';
-import { projects, startVolumeCloud } from '../../cloud/volume/testing/cloud.ts';
+import { newRemains, projects } from '../../cloud/volume/testing/cloud.ts';
 import { settledRows, storm } from '../../cloud/volume/testing/storm.ts';
 import { gatewayOver } from './gateway-cloud.ts';
+import { Scheduler } from './volume-service/scheduler.ts';
+import { startSimulatedCloud } from './volume-service/simulated-cloud.ts';
 
 const seed = Number(process.env.PILEUS_TEST_SEED ?? 1);
-const calls = Number(process.env.PILEUS_TEST_CALLS ?? 1000);
+const calls = Number(process.env.PILEUS_TEST_CALLS ?? casesOf({ usual: 250, all: 1000 }));
 const statusOf = { missing: 404, conflict: 409, denied: 409, closed: 409 } as const;
 
 /** As a guest would, who may lose its disk at any time. */
-async function write(volumes: VolumesOfGateway, id: string): Promise<number> {
+async function write(volumes: VolumesOfGateway, id: string, random: Random): Promise<number> {
   try {
     const { volume, release } = await volumes.open(id);
     try {
-      const data = systemRandom.bytes(4096 * (1 + systemRandom.below(16)));
-      await volume.write(systemRandom.below(1000) * 4096, data, 0, data.length);
+      const data = random.bytes(4096 * (1 + random.below(16)));
+      await volume.write(random.below(1000) * 4096, data, 0, data.length);
       await volume.flush();
     } finally {
       release();
@@ -35,21 +38,22 @@ async function write(volumes: VolumesOfGateway, id: string): Promise<number> {
   }
 }
 
-it(`a storm of ${calls} calls leaves nothing in between and no blob behind (seed ${seed})`, async () => {
+/** Returns what happened, as far as it shows in the end. */
+async function runStorm(scheduler: Scheduler, how: { seed: number; calls: number }) {
   const store = new MemoryStore();
-  const { volumes, gateway } = await gatewayOver(store);
-  const limits = { volumesPerProject: 1000, snapshotsPerProject: 1000 };
-  const cloud = await startVolumeCloud(limits, 'sqlite', { gateway });
+  const { volumes, gateway } = await gatewayOver(store, undefined, scheduler);
+  const remains = newRemains();
+  const settings = { volumesPerProject: 1000, snapshotsPerProject: 1000 };
+  const cloud = await startSimulatedCloud(scheduler, { settings, remains, gateway });
   const statuses = await storm(cloud, {
-    seed,
-    calls,
+    ...how,
     atOnce: 50,
-    also: (id) => write(volumes, id),
+    also: (id) => write(volumes, id, scheduler.random),
   });
   const rows = await settledRows(cloud);
   const listed = (await volumes.list(projects.one)).entries.map(({ id }) => id);
   expect(listed.sort()).toEqual(rows.volumes.map(({ id }) => id).sort());
-  const blobs = store.contents.size;
+  const blobs = [...store.contents.keys()];
   expect(await orphansOf(store)).toEqual(new Set());
 
   const drop = (path: string) => cloud.call('member', 'DELETE', path, undefined, '3.70');
@@ -58,8 +62,16 @@ it(`a storm of ${calls} calls leaves nothing in between and no blob behind (seed
   await cloud.settled();
   expect((await settledRows(cloud)).volumes).toEqual([]);
   expect([...store.contents.keys()]).toEqual([]);
-  const figures = { ...Object.fromEntries(statuses), volumes: rows.volumes.length, blobs };
-  process.stdout.write(`storm of volumes: ${JSON.stringify(figures)}\n`);
   await cloud.close();
   await volumes.close();
+  await scheduler.paused(() => remains.database.remove());
+  return { statuses, rows, blobs, endMs: scheduler.clock.monotonicMs() };
+}
+
+it(`a storm of ${calls} calls leaves nothing in between and no blob behind (seed ${seed})`, () =>
+  Scheduler.run(seed, (scheduler) => runStorm(scheduler, { seed, calls })));
+
+it('a seed replays exactly', async () => {
+  const run = () => Scheduler.run(1, (scheduler) => runStorm(scheduler, { seed: 1, calls: 100 }));
+  expect(await run()).toEqual(await run());
 });

@@ -6,25 +6,36 @@ import { Failure } from '#common';
 import { invoke, remoteCalls } from '#server/regions/link/remote-calls';
 import { MemoryStore } from '../../../block-gateway/testing/memory-store.ts';
 import { testKeys } from '../../../block-gateway/testing/service-world.ts';
-import {
-  type Answer,
-  newRemains,
-  startVolumeCloud,
-  type VolumeCloud,
-} from '../../../cloud/volume/testing/cloud.ts';
+import { type Answer, newRemains, type VolumeCloud } from '../../../cloud/volume/testing/cloud.ts';
 import { gatewayOver } from '../gateway-cloud.ts';
+import type { Scheduler } from '../volume-service/scheduler.ts';
+import { startSimulatedCloud } from '../volume-service/simulated-cloud.ts';
+
+const pollMs = 50;
+const reachMsMax = 20_000;
 
 export class MirrorNetwork {
+  readonly scheduler: Scheduler;
   readonly regions = new Map<string, MirrorRegion>();
   isCut = false;
   /** Data bytes of all batches. */
   sentBytes = 0;
   /** Asked before a call arrives, and before its answer does. */
   loses: (method: string) => boolean = () => false;
-}
 
-export const eventually = <T>(ask: () => Promise<T> | T) =>
-  expect.poll(ask, { timeout: 60_000, interval: 20 });
+  constructor(scheduler: Scheduler) {
+    this.scheduler = scheduler;
+  }
+
+  /** Lets virtual time pass until `read` returns what `holds` accepts; returns its last result. */
+  async reach<T>(read: () => Promise<T> | T, holds: (value: T) => boolean): Promise<T> {
+    for (let waitedMs = 0; ; waitedMs += pollMs) {
+      const value = await read();
+      if (holds(value) || waitedMs >= reachMsMax) return value;
+      await this.scheduler.clock.sleep(pollMs);
+    }
+  }
+}
 
 export class MirrorRegion {
   readonly name: string;
@@ -51,7 +62,7 @@ export class MirrorRegion {
     const store = new MemoryStore();
     const region = new MirrorRegion(name, network, {
       store,
-      ...(await gatewayOver(store, testKeys)),
+      ...(await gatewayOver(store, testKeys, network.scheduler)),
     });
     await region.restart();
     network.regions.set(name, region);
@@ -65,8 +76,12 @@ export class MirrorRegion {
 
   async restart(): Promise<void> {
     await this.stop();
+    const { scheduler } = this.network;
     const life = { gateway: this.gateway, remains: this.remains, regions: this.link() };
-    this.running = await startVolumeCloud({ mirrorIntervalMs: 100 }, 'sqlite', life);
+    this.running = await startSimulatedCloud(scheduler, {
+      ...life,
+      settings: { mirrorIntervalMs: 100 },
+    });
     await this.running.mirrors();
   }
 
@@ -123,7 +138,20 @@ export class MirrorRegion {
   }
 
   async synced(): Promise<void> {
-    await eventually(() => this.syncedUntilUs()).toBeGreaterThan(Date.now() * 1000);
+    const nowUs = this.network.scheduler.clock.nowUs();
+    const syncedUs = await this.network.reach(
+      () => this.syncedUntilUs(),
+      (atUs) => atUs > nowUs,
+    );
+    expect(syncedUs).toBeGreaterThan(nowUs);
+  }
+
+  async reaches(id: string, ...states: string[]): Promise<void> {
+    const state = await this.network.reach(
+      () => this.stateOf(id),
+      (now) => states.includes(now),
+    );
+    expect(states).toContain(state);
   }
 
   async stop(): Promise<void> {
@@ -135,7 +163,7 @@ export class MirrorRegion {
   async remove(): Promise<void> {
     await this.stop();
     await this.volumes.close();
-    await this.remains.database.remove();
+    await this.network.scheduler.paused(() => this.remains.database.remove());
   }
 
   private link(): MirrorLink {

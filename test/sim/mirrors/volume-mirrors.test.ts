@@ -1,11 +1,12 @@
-/** Volume mirrors between two regions. `PILEUS_TEST_SEED` and `PILEUS_TEST_ROUNDS` vary the random failovers. */
-import { setTimeout as sleep } from 'node:timers/promises';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+/** Volume mirrors between two regions. `PILEUS_TEST_SEED` varies the order of events, and `PILEUS_TEST_ROUNDS` the number of random failovers. */
+import { expect, test } from 'vitest';
 import { Failure, seededRandom } from '#common';
-import { eventually, MirrorNetwork, MirrorRegion } from './mirror-region.ts';
+import { casesOf } from '#common/testing/cases';
+import { Scheduler } from '../volume-service/scheduler.ts';
+import { MirrorNetwork, MirrorRegion } from './mirror-region.ts';
 
 const seed = Number(process.env.PILEUS_TEST_SEED ?? 1);
-const rounds = Number(process.env.PILEUS_TEST_ROUNDS ?? 4);
+const rounds = Number(process.env.PILEUS_TEST_ROUNDS ?? casesOf({ usual: 2, all: 4 }));
 const [mib, gib] = [2 ** 20, 2 ** 30];
 
 let network: MirrorNetwork;
@@ -13,19 +14,25 @@ let paris: MirrorRegion;
 let oslo: MirrorRegion;
 let typeId: string;
 
-beforeEach(async () => {
-  network = new MirrorNetwork();
-  [paris, oslo] = await Promise.all([
-    MirrorRegion.start('paris', network),
-    MirrorRegion.start('oslo', network),
-  ]);
-  const volume_type = { name: 'mirrored', extra_specs: { replication_enabled: '<is> True' } };
-  typeId = (await paris.ok('POST', '/types', { volume_type })).volume_type.id;
-});
-afterEach(async () => {
-  network.isCut = true;
-  await Promise.all([paris.remove(), oslo.remove()]);
-});
+/** A test with two new regions, on virtual time. */
+function scenario(title: string, run: () => Promise<void>): void {
+  test(title, () =>
+    Scheduler.run(seed, async (scheduler) => {
+      network = new MirrorNetwork(scheduler);
+      paris = await MirrorRegion.start('paris', network);
+      oslo = await MirrorRegion.start('oslo', network);
+      try {
+        const extra_specs = { replication_enabled: '<is> True' };
+        const volume_type = { name: 'mirrored', extra_specs };
+        typeId = (await paris.ok('POST', '/types', { volume_type })).volume_type.id;
+        await run();
+      } finally {
+        network.isCut = true;
+        for (const region of [paris, oslo]) await region.remove();
+      }
+    }),
+  );
+}
 
 const filled = (word: number, bytes = 4096) =>
   Buffer.from(new Uint32Array(bytes / 4).fill(word).buffer);
@@ -37,84 +44,93 @@ const failOver = (at: MirrorRegion, backend_id: string | null) =>
 const usedGib = async (at: MirrorRegion) =>
   (await at.ok('GET', '/limits')).limits.absolute.totalGigabytesUsed;
 
-test('an encrypted volume is mirrored, extended, handed over without loss, and deleted in both regions', async () => {
-  const encryption = { provider: 'luks', control_location: 'back-end' };
-  await paris.ok('POST', `/types/${typeId}/encryption`, { encryption });
-  const id = await create();
-  await paris.write(id, 0, filled(1));
-  await paris.synced();
-  expect([await paris.stateOf(id), await oslo.stateOf(id)]).toEqual([
-    'available enabled',
-    'maintenance enabled',
-  ]);
-  for (const refused of [
-    await oslo.call('DELETE', `/volumes/${id}?force=true`),
-    await oslo.call('POST', '/attachments', { attachment: { volume_uuid: id } }),
-    await oslo.call('POST', '/snapshots', { snapshot: { volume_id: id, force: true } }),
-    await oslo.call('POST', '/backups', { backup: { volume_id: id, force: true } }),
-    await oslo.call('POST', `/volumes/${id}/action`, { 'os-extend': { new_size: 3 } }),
-    await failOver(oslo, 'rome'),
-  ])
-    expect(refused.status, refused.text).toBe(400);
+scenario(
+  'an encrypted volume is mirrored, extended, handed over without loss, and deleted in both regions',
+  async () => {
+    const encryption = { provider: 'luks', control_location: 'back-end' };
+    await paris.ok('POST', `/types/${typeId}/encryption`, { encryption });
+    const id = await create();
+    await paris.write(id, 0, filled(1));
+    await paris.synced();
+    expect([await paris.stateOf(id), await oslo.stateOf(id)]).toEqual([
+      'available enabled',
+      'maintenance enabled',
+    ]);
+    for (const refused of [
+      await oslo.call('DELETE', `/volumes/${id}?force=true`),
+      await oslo.call('POST', '/attachments', { attachment: { volume_uuid: id } }),
+      await oslo.call('POST', '/snapshots', { snapshot: { volume_id: id, force: true } }),
+      await oslo.call('POST', '/backups', { backup: { volume_id: id, force: true } }),
+      await oslo.call('POST', `/volumes/${id}/action`, { 'os-extend': { new_size: 3 } }),
+      await failOver(oslo, 'rome'),
+    ])
+      expect(refused.status, refused.text).toBe(400);
 
-  await paris.ok('POST', `/volumes/${id}/action`, { 'os-extend': { new_size: 2 } });
-  await paris.write(id, gib + mib, filled(2));
-  await failOver(paris, 'oslo');
-  await eventually(() => paris.stateOf(id)).toBe('maintenance failed-over');
-  expect(await oslo.stateOf(id)).toBe('available failed-over');
-  expect(await oslo.read(id, [0, gib + mib])).toEqual([1, 2]);
-  expect([...oslo.remains.keys]).toEqual([(await oslo.volumes.get(id)).encryption?.keyId]);
-  expect(await usedGib(oslo)).toBe(2);
+    await paris.ok('POST', `/volumes/${id}/action`, { 'os-extend': { new_size: 2 } });
+    await paris.write(id, gib + mib, filled(2));
+    await failOver(paris, 'oslo');
+    await paris.reaches(id, 'maintenance failed-over');
+    expect(await oslo.stateOf(id)).toBe('available failed-over');
+    expect(await oslo.read(id, [0, gib + mib])).toEqual([1, 2]);
+    expect([...oslo.remains.keys]).toEqual([(await oslo.volumes.get(id)).encryption?.keyId]);
+    expect(await usedGib(oslo)).toBe(2);
 
-  await oslo.ok('DELETE', `/volumes/${id}`);
-  await eventually(() => paris.stateOf(id)).toBe('missing');
-  for (const region of [paris, oslo]) {
-    expect([await usedGib(region), region.remains.keys.size]).toEqual([0, 0]);
-    await eventually(() => region.store.contents.size).toBe(0);
-  }
-});
+    await oslo.ok('DELETE', `/volumes/${id}`);
+    await paris.reaches(id, 'missing');
+    for (const region of [paris, oslo]) {
+      expect([await usedGib(region), region.remains.keys.size]).toEqual([0, 0]);
+      const blobs = await network.reach(
+        () => region.store.contents.size,
+        (count) => count === 0,
+      );
+      expect(blobs).toBe(0);
+    }
+  },
+);
 
-test('a forced failover keeps the divergent writes, and the failback sends only the difference', async () => {
-  const id = await create();
-  await paris.write(id, 0, filled(1, mib));
-  await paris.synced();
-  await paris.ok('POST', '/attachments', {
-    attachment: { volume_uuid: id, connector: { host: 'h' } },
-  });
-  network.isCut = true;
-  await paris.write(id, 0, filled(2));
-  expect((await failOver(paris, 'oslo')).status).toBe(503);
-  expect((await failOver(oslo, null)).status).toBe(202);
-  await oslo.write(id, 8192, filled(3));
+scenario(
+  'a forced failover keeps the divergent writes, and the failback sends only the difference',
+  async () => {
+    const id = await create();
+    await paris.write(id, 0, filled(1, mib));
+    await paris.synced();
+    await paris.ok('POST', '/attachments', {
+      attachment: { volume_uuid: id, connector: { host: 'h' } },
+    });
+    network.isCut = true;
+    await paris.write(id, 0, filled(2));
+    expect((await failOver(paris, 'oslo')).status).toBe(503);
+    expect((await failOver(oslo, null)).status).toBe(202);
+    await oslo.write(id, 8192, filled(3));
 
-  [network.isCut, network.sentBytes] = [false, 0];
-  await failOver(paris, 'default');
-  await eventually(() => oslo.stateOf(id)).toBe('maintenance enabled');
-  expect(await paris.stateOf(id)).toBe('available enabled');
-  expect(await paris.volumes.listAttachments(id)).toEqual([]);
-  expect([await paris.read(id, [0, 8192]), network.sentBytes]).toEqual([[1, 3], 4096]);
-  const { snapshots } = await paris.ok('GET', '/snapshots');
-  expect(snapshots).toMatchObject([
-    { status: 'available', name: expect.stringMatching(/^diverged/) },
-  ]);
-  expect(await paris.read(id, [0, 8192], snapshots[0].id)).toEqual([2, 1]);
-  expect((await oslo.ok('GET', '/snapshots')).snapshots).toEqual([]);
+    [network.isCut, network.sentBytes] = [false, 0];
+    await failOver(paris, 'default');
+    await oslo.reaches(id, 'maintenance enabled');
+    expect(await paris.stateOf(id)).toBe('available enabled');
+    expect(await paris.volumes.listAttachments(id)).toEqual([]);
+    expect([await paris.read(id, [0, 8192]), network.sentBytes]).toEqual([[1, 3], 4096]);
+    const { snapshots } = await paris.ok('GET', '/snapshots');
+    expect(snapshots).toMatchObject([
+      { status: 'available', name: expect.stringMatching(/^diverged/) },
+    ]);
+    expect(await paris.read(id, [0, 8192], snapshots[0].id)).toEqual([2, 1]);
+    expect((await oslo.ok('GET', '/snapshots')).snapshots).toEqual([]);
 
-  // A copy with snapshots outlives its primary.
-  await failOver(oslo, 'oslo');
-  await eventually(() => paris.stateOf(id)).toBe('maintenance failed-over');
-  await oslo.ok('POST', `/volumes/${id}/action`, { 'os-retype': { new_type: '__DEFAULT__' } });
-  for (const region of [paris, oslo])
-    await eventually(() => region.stateOf(id)).toBe('available disabled');
-});
+    // A copy with snapshots outlives its primary.
+    await failOver(oslo, 'oslo');
+    await paris.reaches(id, 'maintenance failed-over');
+    await oslo.ok('POST', `/volumes/${id}/action`, { 'os-retype': { new_type: '__DEFAULT__' } });
+    for (const region of [paris, oslo]) await region.reaches(id, 'available disabled');
+  },
+);
 
-test('only the primary is writable, also for clients without an attachment', async () => {
+scenario('only the primary is writable, also for clients without an attachment', async () => {
   const id = await create();
   await paris.synced();
   const writer = await paris.connect(id);
   expect([writer.readOnly, (await oslo.connect(id)).readOnly]).toEqual([false, true]);
   await failOver(paris, 'oslo');
-  await eventually(() => paris.stateOf(id)).toBe('maintenance failed-over');
+  await paris.reaches(id, 'maintenance failed-over');
   expect(writer.isCut).toBe(true);
   expect([(await paris.connect(id)).readOnly, (await oslo.connect(id)).readOnly]).toEqual([
     true,
@@ -129,7 +145,7 @@ test('only the primary is writable, also for clients without an attachment', asy
   expect((await oslo.connect(id)).readOnly).toBe(false);
 });
 
-test('a failover is not forced because the primary was busy for a moment', async () => {
+scenario('a failover is not forced because the primary was busy for a moment', async () => {
   const id = await create();
   await paris.synced();
   let requests = 0;
@@ -139,23 +155,26 @@ test('a failover is not forced because the primary was busy for a moment', async
   };
   await paris.write(id, 0, filled(1));
   await failOver(oslo, 'oslo');
-  await eventually(() => oslo.stateOf(id)).toBe('available failed-over');
+  await oslo.reaches(id, 'available failed-over');
   expect(await oslo.read(id, [0])).toEqual([1]);
 });
 
-test('a volume that is deleted after a forced failover does not return with the old primary', async () => {
-  const id = await create();
-  await paris.synced();
-  network.isCut = true;
-  await paris.write(id, 0, filled(1));
-  await failOver(oslo, 'oslo');
-  await oslo.ok('DELETE', `/volumes/${id}`);
-  network.isCut = false;
-  await eventually(() => paris.stateOf(id)).toBe('available disabled');
-  expect([await oslo.stateOf(id), await paris.read(id, [0])]).toEqual(['missing', [1]]);
-});
+scenario(
+  'a volume that is deleted after a forced failover does not return with the old primary',
+  async () => {
+    const id = await create();
+    await paris.synced();
+    network.isCut = true;
+    await paris.write(id, 0, filled(1));
+    await failOver(oslo, 'oslo');
+    await oslo.ok('DELETE', `/volumes/${id}`);
+    network.isCut = false;
+    await paris.reaches(id, 'available disabled');
+    expect([await oslo.stateOf(id), await paris.read(id, [0])]).toEqual(['missing', [1]]);
+  },
+);
 
-test('a mirror that was deleted in the gateway is copied again', async () => {
+scenario('a mirror that was deleted in the gateway is copied again', async () => {
   const id = await create();
   await paris.write(id, 0, filled(1));
   await paris.synced();
@@ -166,83 +185,93 @@ test('a mirror that was deleted in the gateway is copied again', async () => {
   expect(await oslo.read(id, [0])).toEqual([1]);
 });
 
-test('a revert and a restore reach the mirror, and an incomplete first copy never fails over', async () => {
-  network.loses = (method) => method === 'commit' || method === 'handOver';
-  const id = await create();
-  await paris.write(id, 0, filled(1));
-  await eventually(() => oslo.stateOf(id)).toBe('maintenance enabling');
-  await failOver(oslo, 'oslo');
-  expect(await oslo.stateOf(id)).toMatch(/^maintenance/);
-  network.loses = () => false;
+scenario(
+  'a revert and a restore reach the mirror, and an incomplete first copy never fails over',
+  async () => {
+    network.loses = (method) => method === 'commit' || method === 'handOver';
+    const id = await create();
+    await paris.write(id, 0, filled(1));
+    await oslo.reaches(id, 'maintenance enabling');
+    await failOver(oslo, 'oslo');
+    expect(await oslo.stateOf(id)).toMatch(/^maintenance/);
+    network.loses = () => false;
 
-  const { backup } = await paris.ok('POST', '/backups', { backup: { volume_id: id } });
-  const { snapshot } = await paris.ok('POST', '/snapshots', { snapshot: { volume_id: id } });
-  const undoings = [
-    async () => {
-      await paris.ok('POST', `/volumes/${id}/action`, { revert: { snapshot_id: snapshot.id } });
-      await paris.ok('DELETE', `/snapshots/${snapshot.id}`);
-    },
-    () => paris.ok('POST', `/backups/${backup.id}/restore`, { restore: { volume_id: id } }),
-  ];
-  for (const undo of undoings) {
-    await paris.write(id, 0, filled(2, 8192));
-    await paris.synced();
-    expect(await oslo.read(id, [0, 4096])).toEqual([2, 2]);
-    await undo();
-    await paris.synced();
-    expect(await oslo.read(id, [0, 4096])).toEqual([1, 0]);
-  }
-  expect((await oslo.ok('GET', '/snapshots')).snapshots).toEqual([]);
-});
-
-test(`a group fails over to a prefix of its writes that includes what the lag promised (seed ${seed})`, async () => {
-  const random = seededRandom(seed);
-  const group_type = {
-    name: 'together',
-    group_specs: { consistent_group_replication_enabled: '<is> True' },
-  };
-  await paris.ok('POST', '/group_types', { group_type });
-  const { group } = await paris.ok('POST', '/groups', {
-    group: { group_type: 'together', volume_types: ['mirrored'] },
-  });
-  const act = (at: MirrorRegion, body: object) => at.ok('POST', `/groups/${group.id}/action`, body);
-  const ids = [await create({ group_id: group.id }), await create({ group_id: group.id })];
-  await act(paris, { enable_replication: {} });
-  expect(await act(paris, { list_replication_targets: {} })).toEqual({
-    replication_targets: [{ backend_id: 'oslo' }],
-  });
-
-  const offsets = [0, mib, 9 * mib, 100 * mib];
-  const contentAt = async (at: MirrorRegion) =>
-    (await Promise.all(ids.map((id) => at.read(id, offsets)))).flat();
-  let [primary, secondary] = [paris, oslo];
-  for (let round = 0, word = 0; round < rounds; round++) {
-    await primary.synced();
-    let content = await contentAt(primary);
-    const history = [{ content, atUs: 0 }];
-    network.loses = () => random.below(12) === 0;
-    for (let step = 20 + random.below(30); step > 0; step--) {
-      const slot = random.below(content.length);
-      await primary.write(ids[slot >> 2] ?? '', offsets[slot & 3] ?? 0, filled(++word));
-      content = content.with(slot, word);
-      history.push({ content, atUs: Date.now() * 1000 });
-      await sleep(4);
+    const { backup } = await paris.ok('POST', '/backups', { backup: { volume_id: id } });
+    const { snapshot } = await paris.ok('POST', '/snapshots', { snapshot: { volume_id: id } });
+    const undoings = [
+      async () => {
+        await paris.ok('POST', `/volumes/${id}/action`, { revert: { snapshot_id: snapshot.id } });
+        await paris.ok('DELETE', `/snapshots/${snapshot.id}`);
+      },
+      () => paris.ok('POST', `/backups/${backup.id}/restore`, { restore: { volume_id: id } }),
+    ];
+    for (const undo of undoings) {
+      await paris.write(id, 0, filled(2, 8192));
+      await paris.synced();
+      expect(await oslo.read(id, [0, 4096])).toEqual([2, 2]);
+      await undo();
+      await paris.synced();
+      expect(await oslo.read(id, [0, 4096])).toEqual([1, 0]);
     }
-    // The link breaks in the middle of a round.
-    let calls = 1 + random.below(10);
-    network.loses = () => (network.isCut ||= --calls === 0);
-    await eventually(() => network.isCut).toBe(true);
-    const promisedUs = await primary.syncedUntilUs();
-    if (round % 2 === 1) await primary.restart();
-    await act(secondary, { failover_replication: { secondary_backend_id: secondary.name } });
-    const allowed = history.slice(history.findLastIndex(({ atUs }) => atUs < promisedUs));
-    expect(allowed.map((state) => state.content)).toContainEqual(await contentAt(secondary));
+    expect((await oslo.ok('GET', '/snapshots')).snapshots).toEqual([]);
+  },
+);
 
-    [primary, secondary, network.isCut, network.sentBytes] = [secondary, primary, false, 0];
-    await primary.synced();
-    expect([await contentAt(secondary), network.sentBytes]).toEqual([await contentAt(primary), 0]);
-  }
-  await act(primary, { disable_replication: {} });
-  for (const id of ids)
-    await eventually(() => secondary.stateOf(id)).toMatch(/missing|available disabled/);
-}, 600_000);
+scenario(
+  `a group fails over to a prefix of its writes that includes what the lag promised (seed ${seed})`,
+  async () => {
+    const random = seededRandom(seed);
+    const { clock } = network.scheduler;
+    const group_type = {
+      name: 'together',
+      group_specs: { consistent_group_replication_enabled: '<is> True' },
+    };
+    await paris.ok('POST', '/group_types', { group_type });
+    const { group } = await paris.ok('POST', '/groups', {
+      group: { group_type: 'together', volume_types: ['mirrored'] },
+    });
+    const act = (at: MirrorRegion, body: object) =>
+      at.ok('POST', `/groups/${group.id}/action`, body);
+    const ids = [await create({ group_id: group.id }), await create({ group_id: group.id })];
+    await act(paris, { enable_replication: {} });
+    expect(await act(paris, { list_replication_targets: {} })).toEqual({
+      replication_targets: [{ backend_id: 'oslo' }],
+    });
+
+    const offsets = [0, mib, 9 * mib, 100 * mib];
+    const contentAt = async (at: MirrorRegion) =>
+      (await Promise.all(ids.map((id) => at.read(id, offsets)))).flat();
+    let [primary, secondary] = [paris, oslo];
+    for (let round = 0, word = 0; round < rounds; round++) {
+      await primary.synced();
+      let content = await contentAt(primary);
+      const history = [{ content, atUs: 0 }];
+      network.loses = () => random.below(12) === 0;
+      for (let step = 20 + random.below(30); step > 0; step--) {
+        const slot = random.below(content.length);
+        await primary.write(ids[slot >> 2] ?? '', offsets[slot & 3] ?? 0, filled(++word));
+        content = content.with(slot, word);
+        history.push({ content, atUs: clock.nowUs() });
+        await clock.sleep(4);
+      }
+      // The link breaks in the middle of a round.
+      let calls = 1 + random.below(10);
+      network.loses = () => (network.isCut ||= --calls === 0);
+      expect(await network.reach(() => network.isCut, Boolean)).toBe(true);
+      const promisedUs = await primary.syncedUntilUs();
+      if (round % 2 === 1) await primary.restart();
+      await act(secondary, { failover_replication: { secondary_backend_id: secondary.name } });
+      const allowed = history.slice(history.findLastIndex(({ atUs }) => atUs < promisedUs));
+      expect(allowed.map((state) => state.content)).toContainEqual(await contentAt(secondary));
+
+      [primary, secondary, network.isCut, network.sentBytes] = [secondary, primary, false, 0];
+      await primary.synced();
+      expect([await contentAt(secondary), network.sentBytes]).toEqual([
+        await contentAt(primary),
+        0,
+      ]);
+    }
+    await act(primary, { disable_replication: {} });
+    for (const id of ids) await secondary.reaches(id, 'missing', 'available disabled');
+  },
+);

@@ -1,0 +1,137 @@
+/** The volume API on a scheduler's clock and random numbers. Requests reach it within the process, since sockets deliver in an order of their own. */
+import { type ClientRequest, startApiServer } from '#cloud/api';
+import { createOperations, operationMigrations, operationSettings } from '#cloud/operations';
+import { createQuotas, quotaMigrations } from '#cloud/quotas';
+import { usageMigrations } from '#cloud/usage';
+import type { MirrorLink, VolumeEngine } from '#cloud/volume';
+import { createMetrics, defaultsOf, Failure, silentLogger } from '#common';
+import { personOf } from '../../../cloud/api/testing/service-cloud.ts';
+import { ensureMigratedFile } from '../../../cloud/state/testing/migrated-file.ts';
+import { checkUsage } from '../../../cloud/usage/testing/check-usage.ts';
+import { volumeMigrations } from '../../../cloud/volume/migrations/index.ts';
+import { volumeSettings } from '../../../cloud/volume/settings.ts';
+import { volumesNow } from '../../../cloud/volume/status/usage.ts';
+import type { Remains, VolumeCloud } from '../../../cloud/volume/testing/cloud.ts';
+import { createBlockStorage } from '../../../cloud/volume/volume-service.ts';
+import type { Scheduler } from './scheduler.ts';
+
+export interface SimulatedCloudOptions {
+  readonly settings: Partial<Parameters<typeof createBlockStorage>[0]['settings']>;
+  readonly remains: Remains;
+  readonly gateway: VolumeEngine;
+  readonly regions?: MirrorLink;
+}
+
+const migrations = [operationMigrations, quotaMigrations, volumeMigrations, usageMigrations];
+
+export async function startSimulatedCloud(
+  scheduler: Scheduler,
+  { settings, remains, gateway, regions }: SimulatedCloudOptions,
+): Promise<VolumeCloud> {
+  const { clock, random } = scheduler;
+  const common = { clock, random, log: silentLogger, metrics: createMetrics() };
+  const state = await scheduler.paused(async () => {
+    await ensureMigratedFile(remains.database.path, migrations);
+    return await remains.database.open(migrations, { clock });
+  });
+  const operations = createOperations({
+    ...common,
+    state,
+    settings: { ...defaultsOf(operationSettings), pollMs: 200, retryMs: 1 },
+    owner: 'test',
+  });
+  const storage = await createBlockStorage({
+    ...common,
+    ...neighboursOver(remains),
+    state,
+    operations,
+    quotas: createQuotas(state),
+    regions,
+    engine: gateway,
+    settings: { ...defaultsOf(volumeSettings), ...settings },
+    host: 'here',
+    nbd: { host: '127.0.0.1', port: 10_809, socketPath: '/run/nbd.sock' },
+    space: async () => ({ totalBytes: 2 ** 40, freeBytes: 2 ** 39 }),
+    authenticate: async (token) => personOf(token),
+  });
+  await operations.open();
+  const server = await scheduler.paused(() =>
+    startApiServer({ ...common, services: { '': storage.service }, host: '127.0.0.1', port: 0 }),
+  );
+  return {
+    ...remains,
+    state,
+    operations,
+    filled: new Map(),
+    forServers: storage.forServers,
+    mirrors: storage.mirrors,
+    call: async (token, method, path, body, version = '3.0') => {
+      const { status, text } = await server.askFor({
+        from: '127.0.0.1',
+        method: method as ClientRequest['method'],
+        path: `/v3${path}`,
+        headers: {
+          'x-auth-token': token,
+          'openstack-api-version': `volume ${version}`,
+          ...(body !== undefined && { 'content-type': 'application/json' }),
+        },
+        ...(body !== undefined && { body: JSON.stringify(body) }),
+      });
+      return { status, text, headers: new Headers(), body: text === '' ? {} : JSON.parse(text) };
+    },
+    settled: async () => {
+      const open = await state.db
+        .$extendTables<{ operation: { id: string; ended_at_us: number | null } }>()
+        .selectFrom('operation')
+        .select('id')
+        .where('ended_at_us', 'is', null)
+        .execute();
+      for (const { id } of open) await operations.outcome(id);
+    },
+    close: async () => {
+      await storage.close();
+      await scheduler.paused(() => server.close());
+      await operations.close();
+      for (const kind of ['volume', 'snapshot', 'backup'] as const)
+        await checkUsage(state, kind, volumesNow(kind));
+    },
+  };
+}
+
+type Neighbours = Pick<
+  Parameters<typeof createBlockStorage>[0],
+  'images' | 'keys' | 'objects' | 'backups' | 'projects'
+>;
+
+/** Keys and backups are kept in memory. There are no images and no objects. */
+function neighboursOver({ keys, objects }: Remains): Neighbours {
+  const missing = async () => {
+    throw new Failure('missing', 'not-there', 'There is no such resource');
+  };
+  return {
+    images: { find: missing, volumeOf: missing, create: missing, fill: missing, abandon: missing },
+    objects: {
+      find: async () => undefined,
+      head: missing,
+      bytes: ({ sizeBytes }) => ({ sizeBytes, hold: missing, async *read() {} }),
+    },
+    projects: { exists: async () => true },
+    keys: {
+      ensure: async ({ id }) => void keys.add(id),
+      hold: async () => {},
+      release: async (id) => void keys.delete(id),
+      owned: async (id) => keys.has(id),
+      heldByOthers: async () => false,
+      move: async () => {},
+    },
+    backups: {
+      check: () => {},
+      open: () => ({
+        put: async (name, chunks) => void objects.set(name, Buffer.concat(chunks)),
+        get: async (name) => objects.get(name) ?? missing(),
+        has: async (name) => objects.has(name),
+        delete: async (name) => void objects.delete(name),
+      }),
+    },
+  };
+}
