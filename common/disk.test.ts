@@ -20,12 +20,13 @@ diskContract('system', async () => {
 /** ext4, XFS and Btrfs; others may refuse to read without waiting. */
 const readsCached = [0xef53, 0x58465342, 0x9123683e].includes(fs.statfsSync(scratch).type);
 
-test.runIf(readsCached)('what was just written is read from the page cache', async () => {
+test('what was just written is read from the page cache', async () => {
   const file = await systemDisk.open(join(scratch, 'cached'), 'create');
   await file.write([Buffer.alloc(100_000, 'cached')], 0);
   const target = Buffer.alloc(90_000);
-  expect(file.readCached(target, 6)).toBe(90_000);
-  expect(target.equals(Buffer.alloc(90_000, 'cached'))).toBe(true);
+  const count = file.readCached(target, 6);
+  expect(readsCached ? [90_000] : [0, 90_000]).toContain(count);
+  expect(target.subarray(0, count).equals(Buffer.alloc(count, 'cached'))).toBe(true);
   await file.close();
 });
 

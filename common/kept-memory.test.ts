@@ -1,4 +1,4 @@
-import { spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -54,7 +54,7 @@ test('what others put beside it is in nobody’s way', async () => {
   fs.symlinkSync('/', join(place, 'pileus-link'));
   fs.mkdirSync(join(place, 'pileus-pipe'));
   // To open a pipe waits for its other end.
-  spawnSync('mkfifo', [join(place, 'pileus-pipe/holder')]);
+  execFileSync('mkfifo', [join(place, 'pileus-pipe/holder')]);
   fs.mkdirSync(join(place, 'pileus-empty'));
   const memory = await open();
   expect(memory.make('one', 4096)).toHaveLength(4096);

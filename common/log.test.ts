@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { createLogger } from './log.ts';
+import { until } from './testing/until.ts';
 
 test('a log file is bounded, and the lines are kept in order', async () => {
   const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-log-'));
@@ -13,7 +14,7 @@ test('a log file is bounded, and the lines are kept in order', async () => {
       fs.existsSync(file) && fs.readFileSync(file, 'utf8').includes(`"at":${at},`);
     for (let round = 0; round < 50; round++) {
       for (let line = 0; line < 10; line++) log.info({ at: round * 10 + line }, 'x'.repeat(100));
-      while (!written(round * 10 + 9)) await new Promise((resolve) => setTimeout(resolve, 1));
+      await until(() => written(round * 10 + 9));
     }
     expect(fs.readdirSync(folder).sort()).toEqual(['a.log', 'a.log.1']);
     const text = ['a.log.1', 'a.log']

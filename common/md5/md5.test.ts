@@ -1,95 +1,11 @@
 import { hash } from 'node:crypto';
-import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { lendFor } from '../lent-buffers.ts';
-import { builtChecksums } from '../testing/built-checksums.ts';
-import { casesOf } from '../testing/cases.ts';
 import { portableMd5 } from './lanes.ts';
+import { bytesOf, md5Contract } from './md5.contract.ts';
 import { Md5 } from './md5.ts';
 import type { Md5Code } from './md5-code.ts';
 
-const { md5: nativeMd5 } = await builtChecksums();
-const codes = [portableMd5, nativeMd5 ?? []].flat();
-
-/** Different for each seed, and without a short period. */
-function bytesOf(seed: number, length: number): Buffer {
-  const bytes = Buffer.alloc(length);
-  let state = seed * 2_654_435_761 + 1;
-  for (let at = 0; at < length; at++) {
-    state = (Math.imul(state, 1_103_515_245) + 12_345) >>> 0;
-    bytes[at] = state >>> 16;
-  }
-  return bytes;
-}
-
-/** Around the ends of a block, of what is worthwhile, of a lane, and of what one body may have waiting. */
-const length = fc.oneof(
-  fc.integer({ min: 0, max: 200 }),
-  fc.integer({ min: 8_100, max: 8_300 }),
-  fc.integer({ min: 16_300, max: 16_500 }),
-  fc.integer({ min: 0, max: 300_000 }),
-  fc.integer({ min: 1_040_000, max: 1_060_000 }),
-);
-
-interface Step {
-  readonly body: number;
-  readonly piece: number;
-  /** Its memory is used for something else: after, or as soon as it comes back. */
-  readonly memory: 'kept' | 'reused' | 'released';
-}
-
-const step: fc.Arbitrary<Step> = fc.record({
-  body: fc.nat({ max: 19 }),
-  piece: fc.oneof(fc.integer({ min: 1, max: 130 }), fc.integer({ min: 1, max: 90_000 })),
-  memory: fc.constantFrom('kept', 'reused', 'released'),
-});
-
-test.each(codes)(
-  '$name: bodies of any length, in any pieces and any order, have the sums that they have alone',
-  (code) => {
-    fc.assert(
-      fc.property(
-        fc.array(length, { minLength: 1, maxLength: 20, size: 'max' }),
-        fc.array(step, { maxLength: 60, size: 'max' }),
-        (lengths, steps) => {
-          const bodies = lengths.map((bytes, seed) => bytesOf(seed, bytes));
-          const sums = bodies.map(() => new Md5(code));
-          const taken = bodies.map(() => 0);
-          let lent = 0;
-          const lender = {
-            keep: (back: Buffer) => {
-              back.fill(0);
-              lent -= 1;
-            },
-          };
-          const give = (at: number, bytes: number): Buffer => {
-            const from = taken[at] ?? 0;
-            const copy = Buffer.from(bodies[at]?.subarray(from, from + bytes) ?? '');
-            const piece = lendFor(lender, copy, 0, copy.length);
-            taken[at] = from + piece.length;
-            sums[at]?.update(piece);
-            return piece;
-          };
-          for (const { body, piece, memory } of steps) {
-            const at = body % bodies.length;
-            const given = give(at, piece);
-            if (memory === 'released') {
-              lent += 1;
-              sums[at]?.release(given);
-            }
-            if (memory !== 'reused') continue;
-            sums[at]?.settle();
-            given.fill(0);
-          }
-          for (const at of bodies.keys()) give(at, 1_100_000);
-          expect(sums.map((sum) => sum.digest())).toEqual(bodies.map((body) => hash('md5', body)));
-          expect(lent).toBe(0);
-        },
-      ),
-      { numRuns: casesOf({ usual: 15, all: 300 }) },
-    );
-  },
-);
+md5Contract(portableMd5);
 
 test('a body that nobody wants any more is in nobody’s way', () => {
   const body = bytesOf(1, 100_000);
@@ -99,24 +15,6 @@ test('a body that nobody wants any more is in nobody’s way', () => {
   const one = new Md5();
   one.update(body);
   expect(one.digest()).toBe(hash('md5', body));
-});
-
-test.each(codes)('$name: memory that was taken away too early is noticed', (code) => {
-  const sum = new Md5(code);
-  const piece = Buffer.alloc(70_000, 1);
-  sum.update(piece);
-  structuredClone(piece.buffer, { transfer: [piece.buffer] });
-  expect(() => sum.digest()).toThrow('released before');
-  sum.drop();
-});
-
-test.each(codes)('$name: a body in thousands of tiny pieces', (code) => {
-  const body = bytesOf(2, 30_000);
-  const sums = Array.from({ length: 3 }, () => new Md5(code));
-  for (const [at, sum] of sums.entries())
-    for (let from = 0; from < body.length; from += at + 1)
-      sum.update(body.subarray(from, from + at + 1));
-  expect(sums.map((sum) => sum.digest())).toEqual(sums.map(() => hash('md5', body)));
 });
 
 test('a lone body is hashed early, unless the last one had company', () => {

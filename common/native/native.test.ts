@@ -1,13 +1,10 @@
-import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { Worker } from 'node:worker_threads';
 import { afterAll, describe, expect, test } from 'vitest';
 import { portableCrcs } from '../crc/portable.ts';
 import { portableMd5 } from '../md5/lanes.ts';
 import type { Md5Code } from '../md5/md5-code.ts';
-import { builtChecksums, builtChecksumsFile } from '../testing/built-checksums.ts';
 import { buildNative, isBuilt, nativeFileIn } from './build.ts';
 import { checksumImplementations, chooseImplementations } from './implementations.ts';
 import { offerNativeChecksums } from './shared-library.ts';
@@ -48,9 +45,8 @@ describe('the build', () => {
 describe('the choice', () => {
   const portable = { crc32c: portableCrcs, crc64nvme: portableCrcs, md5: portableMd5 };
 
-  test('is WebAssembly without libraries, or without the instructions', async () => {
+  test('is WebAssembly without libraries', () => {
     expect(chooseImplementations(noIsal)).toEqual(portable);
-    expect(chooseImplementations(noIsal, await builtChecksums(0))).toEqual(portable);
   });
 
   test('passes over an implementation that fails its self-test', () => {
@@ -65,33 +61,8 @@ describe('the choice', () => {
   test('stays when the file is not a library', () => {
     const file = join(scratch, 'text.so');
     fs.writeFileSync(file, 'text');
+    const before = checksumImplementations();
     expect(offerNativeChecksums(file)).toThrow();
-    expect(checksumImplementations().md5).toBe('WebAssembly');
-  });
-
-  test.runIf(process.arch === 'x64')('changes in a running thread, within a sum', async () => {
-    const use = offerNativeChecksums(await builtChecksumsFile());
-    const script = `
-      import { hash } from 'node:crypto';
-      import { once } from 'node:events';
-      import { parentPort } from 'node:worker_threads';
-      import { Md5 } from '${new URL('../md5/md5.ts', import.meta.url)}';
-      import { checksumImplementations } from '${new URL('./implementations.ts', import.meta.url)}';
-      const body = Buffer.alloc(100_000, 'body');
-      const sums = [new Md5(), new Md5(), new Md5()];
-      for (const sum of sums) sum.update(body.subarray(0, 50_001));
-      sums[0].settle();
-      parentPort.postMessage(checksumImplementations().md5);
-      await once(parentPort, 'message');
-      for (const sum of sums) sum.update(body.subarray(50_001));
-      const isRight = sums.every((sum) => sum.digest() === hash('md5', body));
-      parentPort.postMessage([checksumImplementations().md5, isRight]);`;
-    const thread = new Worker(new URL(`data:text/javascript,${encodeURIComponent(script)}`));
-    expect(await once(thread, 'message')).toEqual(['WebAssembly']);
-    use();
-    thread.postMessage('built');
-    const { md5 = portableMd5 } = await builtChecksums();
-    expect(await once(thread, 'message')).toEqual([[md5.name, true]]);
-    await thread.terminate();
+    expect(checksumImplementations()).toEqual(before);
   });
 });

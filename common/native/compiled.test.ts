@@ -1,0 +1,44 @@
+/** The choice of checksums with the library that the real compiler builds. */
+// @needs gcc libc6-dev
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
+import { describe, expect, test } from 'vitest';
+import { portableCrcs } from '../crc/portable.ts';
+import { portableMd5 } from '../md5/lanes.ts';
+import { builtChecksums, builtChecksumsFile } from '../testing/built-checksums.ts';
+import { chooseImplementations } from './implementations.ts';
+import { offerNativeChecksums } from './shared-library.ts';
+
+describe('the choice', () => {
+  test('is WebAssembly without the instructions', async () => {
+    const noIsal = { crc32c: undefined, crc64: undefined };
+    const portable = { crc32c: portableCrcs, crc64nvme: portableCrcs, md5: portableMd5 };
+    expect(chooseImplementations(noIsal, await builtChecksums(0))).toEqual(portable);
+  });
+
+  test.runIf(process.arch === 'x64')('changes in a running thread, within a sum', async () => {
+    const use = offerNativeChecksums(await builtChecksumsFile());
+    const script = `
+      import { hash } from 'node:crypto';
+      import { once } from 'node:events';
+      import { parentPort } from 'node:worker_threads';
+      import { Md5 } from '${new URL('../md5/md5.ts', import.meta.url)}';
+      import { checksumImplementations } from '${new URL('./implementations.ts', import.meta.url)}';
+      const body = Buffer.alloc(100_000, 'body');
+      const sums = [new Md5(), new Md5(), new Md5()];
+      for (const sum of sums) sum.update(body.subarray(0, 50_001));
+      sums[0].settle();
+      parentPort.postMessage(checksumImplementations().md5);
+      await once(parentPort, 'message');
+      for (const sum of sums) sum.update(body.subarray(50_001));
+      const isRight = sums.every((sum) => sum.digest() === hash('md5', body));
+      parentPort.postMessage([checksumImplementations().md5, isRight]);`;
+    const thread = new Worker(new URL(`data:text/javascript,${encodeURIComponent(script)}`));
+    expect(await once(thread, 'message')).toEqual(['WebAssembly']);
+    use();
+    thread.postMessage('built');
+    const { md5 = portableMd5 } = await builtChecksums();
+    expect(await once(thread, 'message')).toEqual([[md5.name, true]]);
+    await thread.terminate();
+  });
+});
