@@ -1,6 +1,7 @@
 import * as grpc from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { defaultsOf, type Logger, silentLogger, systemClock, systemRandom } from '#common';
+import { defaultsOf, type Logger, seededRandom, silentLogger, VirtualClock } from '#common';
+import { until } from '#common/testing/until';
 import { Encoder } from './codec/encoder.ts';
 import { exchangePath, frameKind, writeEmpty, writeFrame } from './codec/frames.ts';
 import { writeHello } from './codec/replies.ts';
@@ -8,11 +9,19 @@ import type { RowKey } from './device-service.ts';
 import { widenWindow } from './grpc/http2-window.ts';
 import { serveDevices } from './server/serve-devices.ts';
 import { wireSettings } from './settings.ts';
-import { common, deviceNumber, identities, type NodePair, nodePair } from './testing/node-pair.ts';
+import {
+  common,
+  deviceNumber,
+  identities,
+  type NodePair,
+  nodePair,
+  patientSettings,
+} from './testing/node-pair.ts';
 
 const key: RowKey = { table: 't', partition: 'p', sort: 's', hash: 1 };
 const transports = ['framed', 'grpc'] as const;
 const overGrpc = { settings: { transport: 'grpc' } } as const;
+const random = seededRandom(Number(process.env.PILEUS_TEST_SEED ?? 1));
 const loopback = { host: '127.0.0.1', port: 0 };
 
 async function within<T>(
@@ -32,10 +41,6 @@ function failureOf(work: Promise<unknown>): Promise<unknown> {
     () => undefined,
     (error: unknown) => error,
   );
-}
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await systemClock.sleep(5);
 }
 
 describe('choosing a transport', () => {
@@ -187,7 +192,7 @@ describe('over gRPC bad input ends its stream with a clear status, and no other'
   it('random bytes after a good greeting', () =>
     within(nodePair(overGrpc), async (pair) => {
       for (let round = 0; round < 50; round++) {
-        const noise = systemRandom.bytes(1 + systemRandom.below(200));
+        const noise = random.bytes(1 + random.below(200));
         // A first byte of 0x0a makes it look like a batch with frames.
         noise[0] = 0x0a;
         noise[1] = Math.max(0, noise.length - 2) & 0x7f;
@@ -201,18 +206,19 @@ describe('over gRPC bad input ends its stream with a clear status, and no other'
 describe.each(transports)('a connection over %s', (transport) => {
   it('fails what is in flight when it breaks, refuses while it is away, and comes back', async () => {
     let hang = true;
+    const arrived = Promise.withResolvers<void>();
     const settings = { transport, reconnectMs: 10, reconnectMsMax: 20 };
     const service = (memory: NodePair['memory']) =>
       new Proxy(memory, {
         get: (target, name) =>
           name === 'readRow' && hang
-            ? () => new Promise(() => undefined)
+            ? () => new Promise(() => arrived.resolve())
             : Reflect.get(target, name).bind(target),
       });
     await within(nodePair({ settings, service }), async (pair) => {
       await pair.device.status();
       const inFlight = failureOf(pair.device.readRow(key, { body: false }));
-      await systemClock.sleep(20);
+      await arrived.promise;
       await pair.server.close();
       expect(await inFlight).toMatchObject({ kind: 'unreachable', code: 'connection-lost' });
       await until(() => !pair.client.connected);
@@ -222,7 +228,7 @@ describe.each(transports)('a connection over %s', (transport) => {
         devices: new Map([[deviceNumber, pair.memory]]),
         address: pair.server.address,
         tls: 'plaintext',
-        settings: { ...defaultsOf(wireSettings), transport },
+        settings: { ...defaultsOf(wireSettings), ...patientSettings, transport },
       });
       await until(() => pair.client.connected);
       expect(pair.device.connections).toBe(2);
@@ -231,9 +237,11 @@ describe.each(transports)('a connection over %s', (transport) => {
     });
   });
 
-  it('ends a call at its deadline and goes on with others', () =>
-    within(
+  it('ends a call at its deadline and goes on with others', () => {
+    const clock = new VirtualClock();
+    return within(
       nodePair({
+        clock,
         settings: { transport, callTimeoutMs: 100 },
         service: (memory) =>
           new Proxy(memory, {
@@ -244,11 +252,14 @@ describe.each(transports)('a connection over %s', (transport) => {
           }),
       }),
       async ({ device }) => {
-        const late = await failureOf(device.aggregate('t', 'p', 1));
-        expect(late).toMatchObject({ kind: 'unreachable', code: 'deadline-passed' });
+        await device.status();
+        const late = failureOf(device.aggregate('t', 'p', 1));
+        await clock.advance(1000);
+        expect(await late).toMatchObject({ kind: 'unreachable', code: 'deadline-passed' });
         expect((await device.status()).state).toBe('ok');
       },
-    ));
+    );
+  });
 
   it('answers busy when too much is in flight', () =>
     within(nodePair({ settings: { transport, inFlightMax: 10 } }), async ({ device }) => {
@@ -266,7 +277,7 @@ describe.each(transports)('a connection over %s', (transport) => {
       const writer = await pair.device.openBlob({ id: '1'.repeat(32), hash: 1 }, {});
       await writer.append([Buffer.alloc(1000)]);
       await pair.client.close();
-      await systemClock.sleep(30);
+      await pair.server.close();
       expect((await pair.memory.status()).blobs).toBe(0);
     }));
 
@@ -285,7 +296,7 @@ describe.each(transports)('a connection over %s', (transport) => {
   it('carries blobs and listings larger than a message', () =>
     within(nodePair({ settings: { transport } }), async ({ device }) => {
       const blob = { id: '2'.repeat(32), hash: 2 };
-      const data = systemRandom.bytes(3_000_001);
+      const data = random.bytes(3_000_001);
       await device.putBlob(blob, [data.subarray(0, 5), data.subarray(5)], {});
       const parts: Buffer[] = [];
       for (let at = 0; at < data.length; at += 1_048_576)

@@ -1,10 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { Failure, giveBack, isAligned, isLent, lendFor, systemClock, systemRandom } from '#common';
+import { Failure, giveBack, isAligned, isLent, lendFor, seededRandom } from '#common';
+import { until } from '#common/testing/until';
 import type { DeviceService, RowWrite } from './device-service.ts';
 import { type NodePairOptions, nodePair, tlsPair } from './testing/node-pair.ts';
 
 const key = { table: 't', partition: 'p', sort: 's', hash: 1 };
 const blobOf = (hash: number) => ({ id: String(hash).padStart(32, '0'), hash });
+const random = seededRandom(1);
 const meta = Buffer.from('metadata');
 
 const rowOf = (body: Buffer): RowWrite => ({
@@ -26,10 +28,6 @@ function replacing(replace: (device: DeviceService) => Partial<DeviceService>): 
       return new Proxy<DeviceService>(device, { get });
     },
   };
-}
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await systemClock.sleep(2);
 }
 
 describe.each([
@@ -55,7 +53,7 @@ describe.each([
         },
       })),
     );
-    const bytes = systemRandom.bytes(1_000_001);
+    const bytes = random.bytes(1_000_001);
     await pair.device.acceptRow(rowOf(bytes.subarray(0, 40_000)));
     await pair.device.putBlob(blobOf(1), [bytes.subarray(0, 7), bytes.subarray(7)], {});
     await expect(pair.device.putBlob(blobOf(9), [bytes], {})).rejects.toThrow('Refused');
@@ -88,13 +86,13 @@ test.each(['framed', 'grpc'] as const)(
     }));
     const pair = await nodePair({ ...lending, settings: { transport } });
     for (const length of [100, 20_000, 600_000]) {
-      const bytes = systemRandom.bytes(length);
+      const bytes = random.bytes(length);
       await pair.memory.putBlob(blobOf(length), [bytes], {});
       expect((await pair.device.readBlob(blobOf(length), 0, length)).equals(bytes)).toBe(true);
     }
     const rows = [];
     for (const [timeUs, length] of [100, 20_000, 65_536, 65_536].entries()) {
-      const bytes = systemRandom.bytes(length);
+      const bytes = random.bytes(length);
       const version = { timeUs: timeUs + 1, coordinator: 1 };
       await pair.memory.acceptRow({ ...rowOf(bytes), version, meta: Buffer.from(`${timeUs}`) });
       const row = await pair.device.readRow(key, { body: true });

@@ -1,16 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { defaultsOf, isFailure, systemClock } from '#common';
+import { defaultsOf, isFailure } from '#common';
+import { until } from '#common/testing/until';
 import { createMemoryDevice } from '#storage-node';
 import { connectNode } from './client/node-client.ts';
 import { serveDevices } from './server/serve-devices.ts';
 import { wireSettings } from './settings.ts';
-import { common } from './testing/node-pair.ts';
+import { common, patientSettings } from './testing/node-pair.ts';
 
-const settings = { ...defaultsOf(wireSettings), reconnectMs: 10, reconnectMsMax: 20 };
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await systemClock.sleep(5);
-}
+const settings = {
+  ...defaultsOf(wireSettings),
+  ...patientSettings,
+  reconnectMs: 10,
+  reconnectMsMax: 20,
+};
 
 describe('rings have epochs', () => {
   it('a client of an older ring than may be is sent away, until it goes by a newer one', async () => {
@@ -38,14 +40,15 @@ describe('rings have epochs', () => {
     server.endStale();
     await until(() => !stale.connected);
     expect((await current.device(3).status()).state).toBe('ok');
-    // It tries again and again, and is refused each time.
-    await systemClock.sleep(60);
-    const refused = await stale
-      .device(3)
-      .status()
-      .catch((error: unknown) => error);
-    expect(isFailure(refused, 'unreachable')).toBe(true);
-    expect(String(refused)).toMatch(/A storage node refused the connection/);
+    // Its next attempt to connect is refused.
+    await until(async () => {
+      const refused = await stale
+        .device(3)
+        .status()
+        .catch((error: unknown) => error);
+      expect(isFailure(refused, 'unreachable')).toBe(true);
+      expect(String(refused)).toMatch(/A storage node refused the connection/);
+    });
     await stale.announce(5);
     await until(() => stale.connected);
     // On a connection that lasts, a second greeting does it.

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { systemRandom } from '#common';
+import { seededRandom } from '#common';
 import { Proof } from './proof.ts';
 
 const golden: Record<'secret' | 'serverHello' | 'clientHello' | 'serverProof', string> = JSON.parse(
@@ -49,7 +49,7 @@ describe('the greeting of a socket', () => {
     );
     const client = endOf('client');
     client.proof.push(Buffer.from(golden.serverHello, 'hex'));
-    expect(() => client.proof.push(systemRandom.bytes(32))).toThrow('the cluster secret');
+    expect(() => client.proof.push(seededRandom(1).bytes(32))).toThrow('the cluster secret');
   });
 
   it('cannot be answered with what was heard before', () => {

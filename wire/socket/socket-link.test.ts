@@ -2,13 +2,20 @@
 import { statSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { defaultsOf, giveBack, systemClock } from '#common';
+import { defaultsOf, giveBack, VirtualClock } from '#common';
+import { until } from '#common/testing/until';
 import { connectNode } from '../client/node-client.ts';
 import { Encoder } from '../codec/encoder.ts';
 import { frameKind, readFrames, writeEmpty, writeFrame } from '../codec/frames.ts';
 import { readFailed, writeHello, writeWelcome } from '../codec/replies.ts';
 import { wireSettings } from '../settings.ts';
-import { common, deviceNumber, type NodePair, nodePair } from '../testing/node-pair.ts';
+import {
+  common,
+  deviceNumber,
+  type NodePair,
+  nodePair,
+  patientSettings,
+} from '../testing/node-pair.ts';
 import { secretOf } from '../tls.ts';
 import { Proof } from './proof.ts';
 
@@ -32,7 +39,7 @@ interface Heard {
 }
 
 /** Proves itself (unless `raw`), sends what it is given, and tells what it heard until the server ended the connection. */
-function stranger(path: string, sends: Buffer, raw = false): Promise<Heard> {
+function stranger(path: string, sends: Buffer, raw = false, onProved = () => {}): Promise<Heard> {
   return new Promise((resolve) => {
     const socket: Socket = connect({ path });
     const heard: Buffer[] = [];
@@ -44,7 +51,7 @@ function stranger(path: string, sends: Buffer, raw = false): Promise<Heard> {
     socket.on('data', (bytes) => {
       const rest = proved || raw ? bytes : proof.push(bytes);
       if (rest === undefined) return;
-      if (!proved && !raw) socket.write(sends);
+      if (!proved && !raw) socket.write(sends, onProved);
       proved = true;
       heard.push(rest);
     });
@@ -112,12 +119,16 @@ describe('a framed socket', () => {
       expect((await pair.device.status()).state).toBe('ok');
     }));
 
-  it('ends for who proves himself and then says nothing, or half a message', () =>
-    within(nodePair({ settings: { handshakeMs: 100 } }), async (pair) => {
+  it('ends for who proves himself and then says nothing, or half a message', () => {
+    const clock = new VirtualClock();
+    return within(nodePair({ clock, settings: { handshakeMs: 100 } }), async (pair) => {
       await pair.device.status();
-      for (const sends of [Buffer.alloc(0), Buffer.from('00000100aa', 'hex')])
-        expect(reasonOf(await stranger(pathOf(pair), sends))).toContain('handshake timed out');
-    }));
+      for (const sends of [Buffer.alloc(0), Buffer.from('00000100aa', 'hex')]) {
+        const heard = await stranger(pathOf(pair), sends, false, () => void clock.advance(100));
+        expect(reasonOf(heard)).toContain('handshake timed out');
+      }
+    });
+  });
 
   it('lets a client with the wrong secret do nothing', () =>
     within(
@@ -150,12 +161,17 @@ describe('a framed socket', () => {
 
   it('is the first choice, and TCP the second without a rest', () =>
     within(nodePair({ address: { host: '127.0.0.1', port: 0 } }), async ({ server }) => {
-      const settings = { ...defaultsOf(wireSettings), reconnectMs: 60_000, reconnectMsMax: 60_000 };
+      const settings = {
+        ...defaultsOf(wireSettings),
+        ...patientSettings,
+        reconnectMs: 600_000,
+        reconnectMsMax: 600_000,
+      };
       const nearby = { address: { path: '/nowhere/wire.sock' }, tls: { secret: Buffer.alloc(32) } };
       const { address } = server;
       const parts = { ...common, address, nearby, tls: 'plaintext', settings } as const;
       const client = connectNode({ ...parts, client: 'c' });
-      while (!client.connected) await systemClock.sleep(5);
+      await until(() => client.connected);
       expect((await client.device(deviceNumber).status()).state).toBe('ok');
       await client.close();
     }));
@@ -172,12 +188,15 @@ describe('a framed socket', () => {
       expect(heard.bytes.length).toBe(0);
     }));
 
-  it('stays while both ends are well and idle', () =>
-    within(nodePair({ settings: { keepaliveMs: 100, reconnectMs: 10 } }), async (pair) => {
+  it('stays while both ends are well and idle', () => {
+    const clock = new VirtualClock();
+    return within(nodePair({ clock, settings: { keepaliveMs: 100 } }), async (pair) => {
       await pair.device.status();
-      await systemClock.sleep(600);
-      expect(pair.client.connected).toBe(true);
-    }));
+      // Each step also lets the event loop deliver the keepalives.
+      for (let round = 0; round < 9; round++) await clock.advance(100);
+      expect([pair.client.connected, pair.device.connections]).toEqual([true, 1]);
+    });
+  });
 
   it('holds a sender back while it works, and loses nothing', () =>
     within(

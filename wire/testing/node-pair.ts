@@ -9,6 +9,7 @@ import {
   silentLogger,
   systemClock,
   systemRandom,
+  type VirtualClock,
 } from '#common';
 import { createMemoryDevice, type MemoryDevice } from '#storage-node';
 import { createAuthority, issueCertificate } from '../certificates.ts';
@@ -25,7 +26,15 @@ export const common = {
   cluster: 'test-cluster',
 };
 
+/** Limits that no pause of a loaded machine reaches. */
+export const patientSettings = {
+  handshakeMs: 600_000,
+  keepaliveMs: 600_000,
+  callTimeoutMs: 600_000,
+};
+
 export interface NodePairOptions {
+  readonly clock?: VirtualClock;
   readonly address?: Address;
   readonly serverTls?: Tls;
   readonly clientTls?: Tls;
@@ -50,10 +59,12 @@ export const deviceNumber = 3;
 
 export async function nodePair(options: NodePairOptions = {}): Promise<NodePair> {
   const folder = mkdtempSync(join(tmpdir(), 'pileus-wire-'));
-  const settings = { ...defaultsOf(wireSettings), ...options.settings };
+  const settings = { ...defaultsOf(wireSettings), ...patientSettings, ...options.settings };
+  const { clock = systemClock } = options;
   const memory = createMemoryDevice();
   const server = await serveDevices({
     ...common,
+    clock,
     log: options.log ?? common.log,
     devices: new Map([[deviceNumber, options.service?.(memory) ?? memory]]),
     address: options.address ?? { path: join(folder, 'node.sock') },
@@ -62,6 +73,7 @@ export async function nodePair(options: NodePairOptions = {}): Promise<NodePair>
   });
   const client = connectNode({
     ...common,
+    clock,
     cluster: options.clientCluster ?? common.cluster,
     client: 'test',
     address: server.address,
@@ -75,7 +87,13 @@ export async function nodePair(options: NodePairOptions = {}): Promise<NodePair>
     device: client.device(deviceNumber),
     close: async () => {
       await client.close();
-      await server.close();
+      let isClosed = false;
+      const closing = server.close().finally(() => {
+        isClosed = true;
+      });
+      // The server sleeps on its clock until the sessions have ended.
+      while (options.clock !== undefined && !isClosed) await options.clock.advance(100);
+      await closing;
       rmSync(folder, { recursive: true });
     },
   };

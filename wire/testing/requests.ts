@@ -29,9 +29,9 @@ export function blobOf(first: string, hash = 9): BlobKey {
 }
 
 export function patterned(length: number, seed: number): Buffer {
-  const bytes = Buffer.alloc(length);
-  for (let i = 0; i < length; i++) bytes[i] = (i * 31 + seed + (i >>> 8)) & 0xff;
-  return bytes;
+  const period = Buffer.alloc(Math.min(length, 65_536));
+  for (let i = 0; i < period.length; i++) period[i] = (i * 31 + seed + (i >>> 8)) & 0xff;
+  return Buffer.alloc(length, period);
 }
 
 export async function refuses(
