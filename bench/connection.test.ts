@@ -1,6 +1,5 @@
 import { createServer, type Server } from 'node:http';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Connection } from './connection.ts';
 
 const get = { method: 'GET', path: '/', headers: {}, body: null } as const;
@@ -8,7 +7,12 @@ const get = { method: 'GET', path: '/', headers: {}, body: null } as const;
 describe('connection', () => {
   let server: Server | undefined;
   let connection: Connection | undefined;
+  let nowMs = 0;
+  beforeEach(() => {
+    vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
+  });
   afterEach(() => {
+    vi.restoreAllMocks();
     connection?.close();
     server?.closeAllConnections();
     server?.close();
@@ -46,7 +50,7 @@ describe('connection', () => {
       }),
     );
     expect((await to.send(get, false)).bytes).toBe(1);
-    await sleep(1100);
+    nowMs += 1100;
     expect((await to.send(get, false)).bytes).toBe(1);
     expect(opened).toBe(2);
   });

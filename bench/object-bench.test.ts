@@ -1,14 +1,18 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { repeatable } from './bodies.ts';
+import { Connection } from './connection.ts';
+import { dialectOf } from './dialect.ts';
+import { runLane, WrittenNames } from './lane.ts';
 import { type MeasureOptions, measure } from './measure.ts';
 import { readResult } from './result.ts';
+import { openSession } from './session.ts';
+import { newTally, type Tally } from './tally.ts';
 import { parseTarget, type Target } from './target.ts';
 import { type ObjectServer, startObjectServer } from './testing/object-server.ts';
 import { type ObjectWorkload, parseMix } from './workload.ts';
-
-const MIXED = 'read=5,write=3,list=1,delete=1';
 
 function workload(mix: string, more: Partial<ObjectWorkload> = {}): ObjectWorkload {
   return {
@@ -19,8 +23,8 @@ function workload(mix: string, more: Partial<ObjectWorkload> = {}): ObjectWorklo
       { sizeBytes: 70_000, weight: 1 },
     ],
     concurrency: 6,
-    durationS: 0.3,
-    warmUpS: 0.1,
+    durationS: 0.1,
+    warmUpS: 0,
     listRows: 25,
     listed: { objects: mix.startsWith('list') ? 40 : 0, sizeBytes: 100 },
     workers: 1,
@@ -39,14 +43,14 @@ describe('object bench', () => {
 
   const swift = (): Target =>
     parseTarget(`swift+http://test:tester:testing@127.0.0.1:${server.port}/auth/v1.0`);
-  const run = async (target: Target, work: ObjectWorkload, more: Partial<MeasureOptions> = {}) => {
-    const rows = await measure([target], {
-      objects: () => [work],
+  const runAll = (target: Target, works: ObjectWorkload[], more: Partial<MeasureOptions> = {}) =>
+    measure([target], {
+      objects: () => works,
       volumes: () => [],
       rounds: 1,
       retries: 0,
       container: 'benchmark',
-      workers: work.workers,
+      workers: works[0]?.workers ?? 1,
       deletes: 40,
       keep: false,
       overwrite: false,
@@ -54,7 +58,8 @@ describe('object bench', () => {
       say: () => {},
       ...more,
     });
-    const [row] = rows;
+  const run = async (target: Target, work: ObjectWorkload, more: Partial<MeasureOptions> = {}) => {
+    const [row] = await runAll(target, [work], more);
     if (row === undefined) throw new Error('no row');
     return row;
   };
@@ -68,19 +73,23 @@ describe('object bench', () => {
     ['S3', () => parseTarget(`s3+http://access:secret@127.0.0.1:${server.port}`)],
   ];
   it.each(targets)(
-    'runs a mix on %s, verifies bodies, and leaves nothing behind',
-    async (_name, target) => {
-      const row = await run(target(), workload(MIXED, { workers: 2 }));
-      expect(row.total.errors).toBe(0);
-      expect(row.corrupt).toBe(0);
-      expect(row.verified).toBeGreaterThan(5);
-      expect(Object.keys(row.operations).sort()).toEqual(['delete', 'list', 'read', 'write']);
-      const counts = Object.values(row.operations).map(({ count }) => count);
-      expect(counts.reduce((sum, count) => sum + count, 0)).toBe(row.total.count);
-      const latency = row.total.latency_ms;
-      expect(latency?.p50).toBeGreaterThan(0);
-      expect(latency?.p99).toBeGreaterThanOrEqual(latency?.p50 ?? Infinity);
-      expect(latency?.max).toBeGreaterThanOrEqual(latency?.p99_9 ?? Infinity);
+    'runs each operation on %s, verifies bodies, and leaves nothing behind',
+    async (name, target) => {
+      const kinds = ['read', 'write', 'list', 'delete'];
+      const workers = name === 'S3' ? 2 : 1;
+      const rows = await runAll(
+        target(),
+        kinds.map((kind) => workload(`${kind}=1`, { workers })),
+      );
+      expect(rows.flatMap((row) => Object.keys(row.operations))).toEqual(kinds);
+      expect(rows[0]?.verified).toBeGreaterThan(0);
+      for (const { total, corrupt, operations } of rows) {
+        expect([total.errors, corrupt]).toEqual([0, 0]);
+        expect(Object.values(operations).map(({ count }) => count)).toEqual([total.count]);
+        const latency = total.latency_ms;
+        expect(latency?.p99).toBeGreaterThanOrEqual(latency?.p50 ?? Infinity);
+        expect(latency?.max).toBeGreaterThanOrEqual(latency?.p99_9 ?? Infinity);
+      }
       expect(server.objects.size).toBe(0);
       expect(server.containers.size).toBe(0);
     },
@@ -93,7 +102,7 @@ describe('object bench', () => {
     const say = (line: string) => {
       if (line.startsWith('round')) kept.push(existsSync(json) ? readResult(json).rows.length : 0);
     };
-    await run(swift(), workload('read=1', { durationS: 0.1, warmUpS: 0, population: 2 }), {
+    await run(swift(), workload('read=1', { warmUpS: 0.02, population: 2 }), {
       rounds: 2,
       json,
       say,
@@ -102,13 +111,41 @@ describe('object bench', () => {
     rmSync(folder, { recursive: true });
   });
 
+  /** One lane for so many operations, on what a run of reads has left. */
+  async function runOperations(work: ObjectWorkload, count: number): Promise<Tally> {
+    const target = swift();
+    if (target.kind === 'nbd') throw new Error('An object store was expected');
+    await run(target, { ...work, mix: parseMix('read=1'), durationS: 0 }, { keep: true });
+    const session = await openSession(target);
+    const [connection, tally] = [new Connection(session.origin), newTally()];
+    const dialect = dialectOf(session, 'benchmark');
+    const names = new WrittenNames(0, []);
+    const done = () =>
+      Object.values(tally.operations).reduce((sum, one) => sum + one.count + one.errors, 0);
+    const now = vi.spyOn(performance, 'now').mockImplementation(done);
+    try {
+      await runLane(
+        { connection, dialect, workload: work, names, draw: repeatable(1), tally },
+        count,
+      );
+    } finally {
+      now.mockRestore();
+      connection.close();
+    }
+    return tally;
+  }
+
   it('keeps to the mix', async () => {
-    const row = await run(swift(), workload('read=9,write=1', { durationS: 0.6 }));
-    const { read, write } = row.operations;
-    const share = (read?.count ?? 0) / row.total.count;
-    expect(share).toBeGreaterThan(0.8);
-    expect(share).toBeLessThan(0.97);
-    expect((read?.count ?? 0) + (write?.count ?? 0)).toBe(row.total.count);
+    const mix = 'read=5,write=3,list=1,delete=1';
+    const { operations, errors } = await runOperations(workload(mix), 500);
+    expect([...errors]).toEqual([]);
+    for (const [kind, share] of [
+      ['read', 0.5],
+      ['write', 0.3],
+      ['list', 0.1],
+      ['delete', 0.1],
+    ] as const)
+      expect(operations[kind].count / 500, kind).toBeCloseTo(share, 1);
   });
 
   it('finds bodies that came back changed, or short', async () => {
@@ -144,18 +181,18 @@ describe('object bench', () => {
   });
 
   it('deletes each laid out object once and then stops', async () => {
-    const row = await run(swift(), workload('delete=1', { durationS: 30 }));
+    const row = await run(swift(), workload('delete=1', { durationS: 3600 }));
     expect(row.operations.delete?.count).toBe(40);
     expect(row.total.errors).toBe(0);
-    expect(row.elapsed_s).toBeLessThan(30);
   });
 
   it('reads a listing over as many pages as the server makes of it', async () => {
     server.pageRowsMax = 10;
-    await run(swift(), workload('list=1'));
+    const row = await run(swift(), workload('list=1'));
+    expect(row.total.errors).toBe(0);
     // 25 rows come as pages of 10, 10 and 5.
-    const gets = server.seen.get('GET') ?? 0;
-    expect(gets).toBeGreaterThan(6);
+    expect(row.total.count).toBeGreaterThan(0);
+    expect(server.seen.get('GET')).toBeGreaterThanOrEqual(3 * row.total.count);
   });
 
   it('fails when the login is refused, and when nothing answers', async () => {

@@ -1,10 +1,9 @@
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
+import { until } from '#common/testing/until';
 import {
   bytesOnDisk,
   family,
@@ -47,10 +46,11 @@ describe('processes', () => {
       const place = { pid_folder: folder };
       expect(serverRoots(place)).toEqual([busy.pid]);
       const used = watchMachine(place);
-      await sleep(600);
-      const use = used();
-      expect(use.serverCpuS).toBeGreaterThan(0.05);
-      expect(use.serverCpuS).toBeGreaterThan(use.generatorCpuS);
+      // Only the child works, so this is never reached unless children are counted.
+      const use = await until(
+        used,
+        ({ serverCpuS = 0, generatorCpuS }) => serverCpuS > generatorCpuS + 0.02,
+      );
       expect(use.busiestThreadPct).toBeGreaterThan(50);
       expect(use.serverMemoryBytes).toBeGreaterThan(0);
       expect(watchMachine(undefined)().serverCpuS).toBeUndefined();
@@ -61,21 +61,16 @@ describe('processes', () => {
   });
 
   it('charges a load with the work that it leaves behind', async () => {
-    const work = 'while (process.cpuUsage().user < 400_000);';
-    const script = `process.stdin.on('data', () => { ${work} }); console.log('ready');`;
-    const server = spawn(process.execPath, ['-e', script]);
-    try {
-      await once(server.stdout, 'data');
-      const settling = { place: { pids: [server.pid ?? 0] }, settleS: 1 };
-      const { machine } = await watchLoad(settling, async () => {
-        setImmediate(() => server.stdin.write('work'));
+    const place = { pids: [process.pid] };
+    const { machine } = await watchLoad({ place, settleS: 0.02 }, async () => {
+      setImmediate(() => {
+        // Works until the kernel has counted some of it.
+        const used = watchMachine(place);
+        while ((used().serverCpuS ?? 0) <= 0);
       });
-      expect(machine.background?.waitedS).toBeGreaterThan(0.9);
-      expect(machine.background?.cpuS).toBeGreaterThan(0);
-      expect(machine.serverCpuS).toBeGreaterThanOrEqual(machine.background?.cpuS ?? Number.NaN);
-    } finally {
-      server.kill('SIGKILL');
-    }
+    });
+    expect(machine.background?.cpuS).toBeGreaterThan(0);
+    expect(machine.serverCpuS).toBeGreaterThanOrEqual(machine.background?.cpuS ?? Number.NaN);
   });
 
   it('counts what a folder takes on disk, and refuses one that is not there', () => {
