@@ -1,4 +1,5 @@
 /** The programs that people use against the NBD server, as they come from the distribution. */
+// @needs images fio libnbd-bin python3-libnbd
 import { randomBytes } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

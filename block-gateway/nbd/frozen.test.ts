@@ -2,13 +2,9 @@
  * A gateway that is frozen while a guest writes through it, loses its volume by force to another one, and thaws: whatever it still gets is refused, and
  * the volume is what the other gateway made of it.
  */
-import { execFile } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { clusterSettings, createCluster, fixedPlacement } from '#cluster';
 import {
@@ -19,33 +15,29 @@ import {
   systemClock,
   systemRandom,
 } from '#common';
+import { until } from '#common/testing/until';
 import { createMemoryDevice } from '#storage-node';
 import { serveDevices, wireSettings } from '#wire';
+import { patientSettings } from '../../wire/testing/node-pair.ts';
 import { blockGatewaySettings } from '../settings.ts';
 import { ChildGateway } from '../testing/child-gateway.ts';
+import { Client, command } from '../testing/raw-nbd-client.ts';
 import { createVolumes } from '../volumes/volumes.ts';
 
-const run = promisify(execFile);
-const python = '/usr/bin/python3';
 const sizeBytes = 16 * 1024 * 1024;
-const leaseMs = 3000;
+/** Short, since a takeover waits for it. A lease that runs out is renewed, and fails no request. */
+const leaseMs = 500;
 
-// Writes a block and flushes, again and again; says what was flushed, and what was refused.
-const writer = `
-import nbd, sys
-h = nbd.NBD(); h.connect_uri(sys.argv[1])
-for at in range(100000):
-    try:
-        h.pwrite(b"%08d" % at * 512, (at % 64) * 4096)
-        h.flush()
-        print("flushed", at, flush=True)
-    except nbd.Error as e:
-        print("refused", at, flush=True); break
-for at in range(5):
-    for work in (lambda: h.pwrite(b"late" * 1024, 0), lambda: h.flush(), lambda: h.zero(4096, 0)):
-        try: work(); print("answered")
-        except nbd.Error: print("refused")
-`;
+/** Writes a block and flushes, again and again; returns what ended that. */
+async function writeAndFlush(client: Client, onFlushed: () => void): Promise<string> {
+  for (let at = 0; ; at++) {
+    const write = { type: command.write, offset: BigInt((at % 64) * 4096), length: 4096 };
+    const written = await client.call(write, Buffer.alloc(4096, String(at).padStart(8, '0')));
+    const reply = Buffer.isBuffer(written) ? await client.call({ type: command.flush }) : written;
+    if (!Buffer.isBuffer(reply)) return reply;
+    onFlushed();
+  }
+}
 
 describe('a frozen gateway', () => {
   let folder: string;
@@ -70,15 +62,15 @@ describe('a frozen gateway', () => {
         devices,
         address: { path },
         tls: 'plaintext',
-        settings: defaultsOf(wireSettings),
+        settings: { ...defaultsOf(wireSettings), ...patientSettings },
       });
       const cluster = createCluster({
         ...shared,
         ring: fixedPlacement([0, 1, 2], [3]),
         devices,
         salt: Buffer.alloc(16, 7),
-        coordinator: systemRandom.below(2 ** 32),
-        settings: defaultsOf(clusterSettings),
+        coordinator: 1,
+        settings: { ...defaultsOf(clusterSettings), rowTimeoutMs: 600_000, blobTimeoutMs: 600_000 },
         metrics: createMetrics(),
       });
       const volumes = await createVolumes({
@@ -94,10 +86,10 @@ describe('a frozen gateway', () => {
       const made = await volumes.create({ name: 'v', project: 'p', sizeBytes, durability });
       const frozen = await ChildGateway.start(folder, sizeBytes, { leaseMs }, path);
       try {
-        const writing = run(python, ['-c', writer, frozen.uri], { maxBuffer: 2 ** 24 });
-        // Its first line, and some more writes.
-        if (writing.child.stdout !== null) await once(writing.child.stdout, 'data');
-        await sleep(100);
+        const client = await Client.open(frozen.uri);
+        let flushed = 0;
+        const writing = writeAndFlush(client, () => flushed++);
+        await until(() => expect(flushed).toBeGreaterThan(20));
         frozen.signal('SIGSTOP');
         await volumes.detach(made.id, 'none', { force: true });
         const { volume, release } = await volumes.open(made.id);
@@ -107,11 +99,13 @@ describe('a frozen gateway', () => {
         await volume.write(4096, mine, 0, mine.length);
         await volume.flush();
         frozen.signal('SIGCONT');
-        const { stdout } = await writing;
-        const lines = stdout.trim().split('\n');
-        const flushed = lines.filter((line) => line.startsWith('flushed')).length;
-        expect(flushed).toBeGreaterThan(0);
-        expect(lines.slice(flushed)).toEqual([`refused ${flushed}`, ...Array(15).fill('refused')]);
+        expect(await writing).toBe('refused');
+        for (const type of [command.write, command.flush, command.zero]) {
+          const length = type === command.flush ? 0 : 4096;
+          const data = type === command.write ? Buffer.alloc(length, 'late') : undefined;
+          expect(await client.call({ type, length }, data)).toBe('refused');
+        }
+        client.socket.destroy();
         const after = Buffer.alloc(before.length);
         await volume.read(0, after.length, after, 0);
         mine.copy(before, 4096);

@@ -1,14 +1,23 @@
 /** Clients that don't keep to the protocol: they get an error or are cut off, and nobody else notices. */
-import { setTimeout as sleep } from 'node:timers/promises';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { seededRandom } from '#common';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { seededRandom, VirtualClock } from '#common';
+import { until } from '#common/testing/until';
 import { type NbdWorld, startNbdWorld } from '../testing/nbd-world.ts';
-import { Client, go, option, request, u32 } from '../testing/raw-nbd-client.ts';
+import { Client, command, go, option, request, u32 } from '../testing/raw-nbd-client.ts';
 
 const mib = 1024 * 1024;
+const handshakeTimeoutMs = 300;
+const greetingBytes = 18;
+
+async function expectServed({ uri }: NbdWorld): Promise<void> {
+  const client = await Client.open(uri);
+  expect(await client.call({ type: command.read, length: 512 })).toHaveLength(512);
+  client.socket.destroy();
+}
 
 describe('hostile NBD clients', () => {
   let world: NbdWorld;
+  let clock: VirtualClock;
   const clients: Client[] = [];
   const join = () => {
     const client = new Client(world.socketPath);
@@ -17,16 +26,12 @@ describe('hostile NBD clients', () => {
   };
 
   /** The server has noticed that everybody left. */
-  const empty = async () => {
-    while (world.server.connections > 0) await sleep(2);
-  };
+  const empty = () => until(() => expect(world.server.connections).toBe(0));
 
   beforeEach(async () => {
-    world = await startNbdWorld(16 * mib, {
-      handshakeTimeoutMs: 300,
-      handshakesMax: 20,
-      requestsInFlightMax: 8,
-    });
+    clock = new VirtualClock();
+    const settings = { handshakeTimeoutMs, handshakesMax: 20, requestsInFlightMax: 8 };
+    world = await startNbdWorld(16 * mib, settings, { clock });
   });
   afterEach(async () => {
     for (const client of clients.splice(0)) client.socket.destroy();
@@ -40,12 +45,21 @@ describe('hostile NBD clients', () => {
     ['an unknown export the old way', Buffer.concat([u32(3), option(1, Buffer.from('none'))])],
     ['endless options', Buffer.concat([u32(3), ...Array(300).fill(option(99, Buffer.alloc(0)))])],
     ['another protocol', Buffer.from(`GET / HTTP/1.1\r\nhost: a\r\n\r\n${'x'.repeat(500)}`)],
-    ['half a handshake', u32(3)],
-    ['silence', Buffer.alloc(0)],
   ])('cuts off %s', async (_name, bytes) => {
     const client = join().send(bytes);
     await client.gone();
-    expect(await world.client('nbdinfo', '--size', world.uri)).toBe(`${16 * mib}\n`);
+    await expectServed(world);
+  });
+
+  it.each([
+    ['half a handshake', u32(3)],
+    ['silence', Buffer.alloc(0)],
+  ])('cuts off %s at the timeout', async (_name, bytes) => {
+    const client = join().send(bytes);
+    await client.until(greetingBytes);
+    await clock.advance(handshakeTimeoutMs);
+    await client.gone();
+    await expectServed(world);
   });
 
   it('refuses options that make no sense and stays', async () => {
@@ -67,11 +81,12 @@ describe('hostile NBD clients', () => {
 
   it('takes no more half-open connections than it is told', async () => {
     const many = Array.from({ length: 200 }, join);
-    await sleep(100);
-    expect(world.server.connections).toBeLessThanOrEqual(20);
+    for (const client of many) await client.until(greetingBytes);
+    expect(world.server.connections).toBe(20);
+    await clock.advance(handshakeTimeoutMs);
     for (const client of many) await client.gone();
     await empty();
-    expect(await world.client('nbdinfo', '--size', world.uri)).toBe(`${16 * mib}\n`);
+    await expectServed(world);
   });
 
   it('answers impossible requests with errors, in any pieces', async () => {
@@ -117,7 +132,7 @@ describe('hostile NBD clients', () => {
     await client.enter();
     client.send(bytes);
     await client.gone();
-    expect(await world.client('nbdinfo', '--size', world.uri)).toBe(`${16 * mib}\n`);
+    await expectServed(world);
   });
 
   it('holds a bounded amount for a client that reads no replies', async () => {
@@ -126,27 +141,23 @@ describe('hostile NBD clients', () => {
     const client = join();
     await client.enter();
     client.socket.pause();
-    const asking = request({ type: 0, length: 8 * mib });
-    for (let at = 0; at < 1000; at++) client.send(asking);
-    await sleep(300);
-    expect(process.memoryUsage().rss).toBeLessThan(1.5 * 2 ** 30);
-    expect(await world.client('nbdinfo', '--size', world.uri)).toBe(`${16 * mib}\n`);
+    const reads = [vi.spyOn(world.volume, 'read'), vi.spyOn(world.volume, 'readNow')];
+    const readCount = () => reads.reduce((sum, read) => sum + read.mock.calls.length, 0);
+    client.send(Buffer.concat(Array(1000).fill(request({ type: command.read, length: 8 * mib }))));
+    await until(() => expect(readCount()).toBeGreaterThan(0));
+    await expectServed(world);
+    expect(readCount()).toBeLessThan(40);
   });
 
   it('stays open for others while two thousand clients open connections and say nothing', async () => {
-    const others: Client[] = [];
-    while (others.length < 2000) {
-      for (let at = 0; at < 50; at++) others.push(join());
-      await sleep(2);
+    for (let round = 0; round < 40; round++) {
+      const silent = Array.from({ length: 50 }, join);
+      for (const client of silent) await client.until(greetingBytes);
+      expect(world.server.connections).toBe(20);
+      await clock.advance(handshakeTimeoutMs);
+      await empty();
     }
-    for (;;) {
-      // The silent ones time out, and somebody who speaks gets in between.
-      const client = join();
-      await client.enter();
-      if (!client.closed) break;
-    }
-    expect(world.server.connections).toBeLessThanOrEqual(22);
-    for (const other of others) other.socket.destroy();
+    await expectServed(world);
   });
 
   it('survives noise, and others keep their data', async () => {
@@ -168,9 +179,11 @@ describe('hostile NBD clients', () => {
 });
 
 it('a volume may take longer to open than a client for its handshake', async () => {
-  const world = await startNbdWorld(16 * mib, { handshakeTimeoutMs: 200 }, 500);
+  const clock = new VirtualClock();
+  const opening = () => clock.advance(2 * handshakeTimeoutMs);
+  const world = await startNbdWorld(16 * mib, { handshakeTimeoutMs }, { clock, opening });
   try {
-    expect(await world.client('nbdinfo', '--size', world.uri)).toBe(`${16 * mib}\n`);
+    await expectServed(world);
   } finally {
     await world.close();
   }

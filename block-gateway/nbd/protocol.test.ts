@@ -1,5 +1,5 @@
 /** Words of the protocol that ordinary clients seldom say. */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type NbdWorld, startNbdWorld } from '../testing/nbd-world.ts';
 import { Client, go, option, request, u32 } from '../testing/raw-nbd-client.ts';
@@ -66,16 +66,23 @@ describe('the NBD protocol', () => {
 
   it('finishes what is in flight when the server closes, and begins nothing more', async () => {
     const { promise: stored, resolve: store } = Promise.withResolvers<void>();
-    world.store.hook = (operation) => (operation === 'put-blob' ? stored : Promise.resolve());
+    const storing = Promise.withResolvers<void>();
+    world.store.hook = async (operation) => {
+      if (operation !== 'put-blob') return;
+      storing.resolve();
+      await stored;
+    };
     const from = await client.enter();
     const length = 256 * kib;
     // More than there is memory for: it waits for the store.
     client.send(request({ type: 1, length, cookie: 1 }), Buffer.alloc(length, 7));
-    await sleep(100);
+    await storing.promise;
     expect(client.bytes.length).toBe(from);
     const closing = world.server.close();
     client.send(request({ type: 1, length: 512, cookie: 2 }), Buffer.alloc(512, 8));
-    await sleep(50);
+    // One turn of the event loop to send the request, and one to read it.
+    await turn();
+    await turn();
     expect(client.closed).toBe(false);
     store();
     await client.gone();

@@ -20,6 +20,7 @@ import {
 } from '#common';
 import { type DeviceStore, openDevice, storageNodeSettings } from '#storage-node';
 import { connectNode, type DeviceService, wireSettings } from '#wire';
+import { patientSettings } from '../../wire/testing/node-pair.ts';
 import { createNbdServer } from '../nbd/server.ts';
 import { type BlockGatewaySettings, blockGatewaySettings } from '../settings.ts';
 import { volumeExports } from '../volumes/nbd-exports.ts';
@@ -33,7 +34,7 @@ const shared = {
   random: systemRandom,
   log: createLogger({ level: 'error' }),
 };
-const settings = { ...defaultsOf(blockGatewaySettings), ...changed };
+const settings = { ...defaultsOf(blockGatewaySettings), handshakeTimeoutMs: 600_000, ...changed };
 
 const opened: DeviceStore[] = [];
 const devices = new Map<number, DeviceService>();
@@ -46,7 +47,7 @@ const node =
         client: 'gateway',
         address: { path: remote },
         tls: 'plaintext',
-        settings: defaultsOf(wireSettings),
+        settings: { ...defaultsOf(wireSettings), ...patientSettings },
       });
 for (let number = 0; number < 4; number++) {
   if (node !== undefined) {
@@ -67,7 +68,7 @@ const cluster = createCluster({
   devices,
   salt: Buffer.alloc(16, 7),
   coordinator: systemRandom.below(2 ** 32),
-  settings: defaultsOf(clusterSettings),
+  settings: { ...defaultsOf(clusterSettings), rowTimeoutMs: 600_000, blobTimeoutMs: 600_000 },
   metrics: createMetrics(),
 });
 const { tables, blobs } = cluster;

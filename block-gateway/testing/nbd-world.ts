@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { defaultsOf, MemoryDisk, silentLogger, systemClock, systemNet } from '#common';
+import { type Clock, defaultsOf, MemoryDisk, silentLogger, systemClock, systemNet } from '#common';
 import { createNbdServer, type NbdServer } from '../nbd/server.ts';
 import { type BlockGatewaySettings, blockGatewaySettings } from '../settings.ts';
 import { createEngine, type Engine } from '../volume/engine.ts';
@@ -30,17 +30,22 @@ export interface NbdWorld {
   close(): Promise<void>;
 }
 
+export interface NbdWorldOptions {
+  readonly clock?: Clock;
+  /** Delays each attachment, as the recovery of a volume does. */
+  readonly opening?: () => Promise<void>;
+}
+
 export async function startNbdWorld(
   sizeBytes: number,
   changed: Partial<BlockGatewaySettings> = {},
-  /** As of a volume that is recovered first. */
-  openingMs = 0,
+  { clock = systemClock, opening }: NbdWorldOptions = {},
 ): Promise<NbdWorld> {
-  const settings = { ...defaultsOf(blockGatewaySettings), ...changed };
+  const settings = { ...defaultsOf(blockGatewaySettings), handshakeTimeoutMs: 600_000, ...changed };
   const store = new MemoryStore();
   const { tables, blobs } = store;
   const disk = new MemoryDisk();
-  const shared = { clock: systemClock, log: silentLogger, settings };
+  const shared = { clock, log: silentLogger, settings };
   const engine = await createEngine({
     ...shared,
     tables,
@@ -61,7 +66,7 @@ export async function startNbdWorld(
         name === volumeId ? { sizeBytes, readOnly: false, contexts: [] } : undefined,
       attach: async (name) => {
         if (name !== volumeId) throw missingVolume(name);
-        await systemClock.sleep(openingMs);
+        await opening?.();
         return { device: volume, readOnly: false, status: () => [], release: () => {} };
       },
       list: () => (settings.listExports ? Promise.resolve([volumeId]) : undefined),
@@ -77,7 +82,7 @@ export async function startNbdWorld(
     engine,
     volume,
     client: async (command, ...args) => {
-      const { stdout } = await run(command, args, { timeout: 60_000, maxBuffer: 16 * 1024 * 1024 });
+      const { stdout } = await run(command, args, { maxBuffer: 16 * 1024 * 1024 });
       return stdout;
     },
     close: async () => {

@@ -1,8 +1,8 @@
 /** An NBD client that sends what it is told, byte by byte, whether or not it makes sense. */
-import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { volumeId } from './world.ts';
+
+export const command = { read: 0, write: 1, flush: 3, zero: 6 } as const;
 
 export function u32(...values: number[]): Buffer {
   const bytes = Buffer.alloc(values.length * 4);
@@ -46,17 +46,29 @@ export function request({
 export class Client {
   readonly socket: Socket;
   private received: Buffer[] = [];
+  private changed = Promise.withResolvers<void>();
   closed = false;
 
   constructor(path: string) {
     this.socket = connect({ path });
-    this.socket.on('data', (bytes: Buffer) => this.received.push(bytes));
-    this.socket.on('error', () => {
-      this.closed = true;
+    this.socket.on('data', (bytes: Buffer) => {
+      this.received.push(bytes);
+      this.wake();
     });
-    this.socket.on('close', () => {
-      this.closed = true;
-    });
+    for (const event of ['error', 'close'])
+      this.socket.on(event, () => {
+        this.closed = true;
+        this.wake();
+      });
+  }
+
+  /** For tests that follow the protocol: a client of `nbd+unix:///EXPORT?socket=PATH`, for `call`. */
+  static async open(uri: string): Promise<Client> {
+    const { pathname, searchParams } = new URL(uri);
+    const client = new Client(searchParams.get('socket') ?? '');
+    await client.enter(pathname.slice(1));
+    client.received = [];
+    return client;
   }
 
   send(...pieces: Buffer[]): this {
@@ -70,18 +82,36 @@ export class Client {
 
   /** Waits until so many bytes came, or the server hung up. */
   async until(count: number): Promise<Buffer> {
-    while (this.bytes.length < count && !this.closed) await sleep(2);
+    const length = () => this.received.reduce((sum, bytes) => sum + bytes.length, 0);
+    while (length() < count && !this.closed) await this.changed.promise;
     return this.bytes;
   }
 
   async gone(): Promise<void> {
-    if (!this.closed) await once(this.socket, 'close');
+    await this.until(Number.POSITIVE_INFINITY);
   }
 
   /** Through the handshake; replies begin at the returned position. */
-  async enter(): Promise<number> {
-    this.send(u32(3), go());
+  async enter(name = volumeId): Promise<number> {
+    this.send(u32(3), go(name));
     // Greeting, export info, block sizes, acknowledgement.
     return (await this.until(18 + 32 + 34 + 20)).length;
+  }
+
+  /** One request at a time, after `open`. Returns the data of the reply, which is empty except for reads. */
+  async call(fields: RequestFields, data?: Buffer): Promise<Buffer | 'refused' | 'closed'> {
+    this.received = [];
+    this.send(request(fields), ...(data === undefined ? [] : [data]));
+    const header = await this.until(16);
+    if (header.length < 16) return 'closed';
+    if (header.readUInt32BE(4) !== 0) return 'refused';
+    const length = 16 + (fields.type === command.read ? (fields.length ?? 0) : 0);
+    const reply = await this.until(length);
+    return reply.length < length ? 'closed' : reply.subarray(16);
+  }
+
+  private wake(): void {
+    this.changed.resolve();
+    this.changed = Promise.withResolvers<void>();
   }
 }

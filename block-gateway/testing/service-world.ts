@@ -41,11 +41,14 @@ export const testKeys: KeyStore = {
   },
 };
 
-export async function startServiceWorld(changed: Partial<BlockGatewaySettings> = {}) {
-  const settings = { ...defaultsOf(blockGatewaySettings), ...changed };
+export async function startServiceWorld(
+  changed: Partial<BlockGatewaySettings> = {},
+  clock = systemClock,
+) {
+  const settings = { ...defaultsOf(blockGatewaySettings), handshakeTimeoutMs: 600_000, ...changed };
   const folder = await mkdtemp(join(tmpdir(), 'pileus-nbd-'));
   const store = new MemoryStore();
-  const shared = { clock: systemClock, log: silentLogger, settings, random: systemRandom };
+  const shared = { clock, log: silentLogger, settings, random: systemRandom };
   const volumes = await createVolumes({
     ...shared,
     tables: store.tables,
@@ -87,7 +90,7 @@ export async function startServiceWorld(changed: Partial<BlockGatewaySettings> =
     tcp: (name: string) => `nbd://127.0.0.1:${port}/${name}`,
     run: async (command: string, ...args: string[]): Promise<Printed> => {
       try {
-        const options = { timeout: 60_000, maxBuffer: 2 ** 24 };
+        const options = { maxBuffer: 2 ** 24 };
         const { stdout, stderr } = await run(command, args, options);
         return { out: stdout, err: stderr, code: 0 };
       } catch (error) {

@@ -1,4 +1,5 @@
 /** A guest that lives on while its gateway is killed: QEMU's own client, with the options that guests are started with. */
+// @needs images
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm, symlink } from 'node:fs/promises';

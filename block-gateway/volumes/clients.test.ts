@@ -1,8 +1,12 @@
 /** Real NBD clients and what the volumes service promises them: credentials, TLS, snapshots, changed blocks, sizes, limits. */
+// @needs images libnbd-bin python3-libnbd
+import { spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { systemClock, VirtualClock } from '#common';
+import { until } from '#common/testing/until';
 import { type ServiceWorld, startServiceWorld } from '../testing/service-world.ts';
 
 const mib = 1024 * 1024;
@@ -10,8 +14,9 @@ const python = '/usr/bin/python3';
 
 describe('clients of volumes', () => {
   let world: ServiceWorld;
+  const clock = new VirtualClock(systemClock.nowUs());
   beforeAll(async () => {
-    world = await startServiceWorld();
+    world = await startServiceWorld({}, clock);
   });
   afterAll(async () => {
     await world.close();
@@ -52,17 +57,16 @@ describe('clients of volumes', () => {
     expect(local.out).toContain(mine.id);
     const waiting = libnbd(
       `h = nbd.NBD(); h.connect_uri(sys.argv[1])
-print("in", flush=True)
+print("in"); open(sys.argv[2], "w").close()
 import time
 try:
-    for _ in range(500):
+    while True:
         h.pread(512, 0); time.sleep(0.01)
-    print("stayed")
 except nbd.Error: print("cut")`,
       world.tcp(exportName),
+      join(world.folder, 'connected'),
     );
-    while (world.nbd.connections === 0) await new Promise((resolve) => setTimeout(resolve, 20));
-    await new Promise((resolve) => setTimeout(resolve, 300));
+    await until(() => existsSync(join(world.folder, 'connected')));
     await world.volumes.detach(mine.id, 'a1');
     expect(await waiting).toBe('in\ncut');
     expect((await size(exportName)).code).not.toBe(0);
@@ -79,19 +83,18 @@ except nbd.Error: print("cut")`,
     const waiting = libnbd(
       `h = nbd.NBD(); h.connect_uri(sys.argv[1])
 n = nbd.NBD(); n.connect_uri(sys.argv[2])
-print("in", flush=True)
+print("in"); open(sys.argv[3], "w").close()
 import time
 try:
-    for _ in range(500):
+    while True:
         h.pwrite(b"x" * 512, 0); time.sleep(0.01)
-    print("stayed")
 except nbd.Error: print("cut")
 print(len(n.pread(512, 0)))`,
       world.tcp(exportName),
       world.tcp(next),
+      join(world.folder, 'both-connected'),
     );
-    while (world.nbd.connections < 2) await new Promise((resolve) => setTimeout(resolve, 20));
-    await new Promise((resolve) => setTimeout(resolve, 300));
+    await until(() => existsSync(join(world.folder, 'both-connected')));
     await world.volumes.settleAttachment(id, 'm', 'next');
     await world.volumes.settleAttachment(id, 'm', 'next');
     expect(await waiting).toBe('in\ncut\n512');
@@ -207,9 +210,9 @@ h = nbd.NBD(); h.connect_uri(sys.argv[1])
 h.pwrite(sys.argv[2].encode() * 65536, 0); h.flush(); h.shutdown()`;
     await libnbd(write, world.unix(id), '1');
     // Times are noted once in a while: this one is behind the first write and before the second.
-    await sleep(1500);
-    const between = new Date().toISOString();
-    await sleep(1500);
+    await clock.advance(1500);
+    const between = new Date(clock.nowUs() / 1000).toISOString();
+    await clock.advance(1500);
     await libnbd(write, world.unix(id), '2');
     const read = `
 h = nbd.NBD(); h.connect_uri(sys.argv[1])
@@ -235,13 +238,12 @@ assert h.pread(1024, 16 * 1048576) == b"z" * 512 + bytes(512)
 print("ok")`;
     const file = join(world.folder, 'grow.py');
     await writeFile(file, `import nbd, sys\n${script}`);
-    const { spawn } = await import('node:child_process');
     const child = spawn(python, [file, world.unix(id)], { stdio: ['pipe', 'pipe', 'inherit'] });
     let printed = '';
     child.stdout.on('data', (text: Buffer) => {
       printed += text.toString();
     });
-    while (!printed.includes('ready')) await new Promise((resolve) => setTimeout(resolve, 20));
+    await until(() => expect(printed).toContain('ready'));
     await expect(world.volumes.extend(id, 8 * mib)).rejects.toThrow('cannot shrink');
     await world.volumes.extend(id, 32 * mib);
     child.stdin.end('\n');
@@ -252,18 +254,18 @@ print("ok")`;
   it('are held to the limits of a volume, from one request to the next', async () => {
     const { id } = await make('limited');
     const script = `
-import time
 h = nbd.NBD(); h.connect_uri(sys.argv[1])
-def took(n):
-    begun = time.time()
-    for at in range(n): h.pread(4096, at * 4096)
-    return time.time() - begun
-print(took(100))`;
-    const free = Number(await libnbd(script, world.unix(id)));
+for at in range(100): h.pread(4096, at * 4096)`;
+    // The clock stands still, so no read waits.
+    await libnbd(script, world.unix(id));
     await world.volumes.change(id, { qos: { readIops: 100, burstS: 0.1 } });
-    const held = Number(await libnbd(script, world.unix(id)));
-    expect(held).toBeGreaterThan(0.8);
-    expect(free).toBeLessThan(held);
+    let heldMs = 0;
+    const sleep = vi.spyOn(clock, 'sleep').mockImplementation((delayMs) => {
+      heldMs += delayMs;
+      return clock.advance(delayMs);
+    });
+    await libnbd(script, world.unix(id)).finally(() => sleep.mockRestore());
+    expect(heldMs).toBeGreaterThan(800);
   });
 
   it('leave nothing readable in the store of an encrypted volume', async () => {

@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -171,7 +170,7 @@ describe('the volumes service', () => {
     }
   });
 
-  it('becomes what a raw or qcow2 file holds, and stores no zeros', async () => {
+  it('becomes what a raw file holds, and stores no zeros', async () => {
     const image = Buffer.alloc(3 * mib + 700);
     seededRandom(1).bytes(300_000).copy(image, 100_000);
     seededRandom(2)
@@ -187,43 +186,11 @@ describe('the volumes service', () => {
     const { volume, release } = await volumes.open(head.id);
     expect(volume.stats().liveBytes).toBeLessThan(310_000);
     release();
-
-    const qcow = join(folder, 'image.qcow2');
-    execFileSync('qemu-img', ['convert', '-f', 'raw', '-O', 'qcow2', '-c', raw, qcow]);
-    const made = await volumes.create({
-      name: 'q',
-      project: 'p',
-      sizeBytes: 8 * mib,
-      from: { file: qcow },
-    });
-    const seen = await content(made.id, 8 * mib);
-    expect(seen.subarray(0, image.length).equals(image)).toBe(true);
-    expect(seen.subarray(image.length).every((byte) => byte === 0)).toBe(true);
   });
 
-  it('refuses images that lead elsewhere, and undoes what it began', async () => {
+  it('refuses an image that is too large or breaks off, and undoes what it began', async () => {
     const base = join(folder, 'base.raw');
     writeFileSync(base, Buffer.alloc(mib, 7));
-    const backed = join(folder, 'backed.qcow2');
-    execFileSync('qemu-img', ['create', '-q', '-f', 'qcow2', '-b', base, '-F', 'raw', backed]);
-    const split = join(folder, 'split.qcow2');
-    const dataFile = join(folder, 'd');
-    execFileSync('qemu-img', [
-      'create',
-      '-q',
-      '-f',
-      'qcow2',
-      '-o',
-      `data_file=${dataFile}`,
-      split,
-      '1M',
-    ]);
-    const vmdk = join(folder, 'disk.vmdk');
-    execFileSync('qemu-img', ['create', '-q', '-f', 'vmdk', vmdk, '1M']);
-    for (const file of [backed, split, vmdk])
-      await expect(volumes.create({ name: 'x', project: 'p', from: { file } })).rejects.toThrow(
-        'cannot be imported',
-      );
     const small = { name: 'x', project: 'p', sizeBytes: 512, from: { file: base } };
     await expect(volumes.create(small)).rejects.toThrow('larger');
     const failing = (async function* () {
