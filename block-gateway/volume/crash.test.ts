@@ -227,7 +227,7 @@ describe.each<End>(['power', 'kill'])('after a sudden end (%s)', (end) => {
         expect(events).toBeGreaterThan(habit === 'repeated' ? 50 : 200);
         // Together the seeds try each kind of operation hundreds of times; a stride keeps the test short.
         const stride =
-          habit === 'repeated' ? casesOf({ usual: 23, all: 2 }) : casesOf({ usual: 47, all: 4 });
+          habit === 'repeated' ? casesOf({ usual: 47, all: 2 }) : casesOf({ usual: 97, all: 4 });
         for (let at = 1 + (seed % stride); at <= events; at += stride)
           await lives(seed, at, habit, end);
       }

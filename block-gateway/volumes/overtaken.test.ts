@@ -8,6 +8,7 @@ import {
   silentLogger,
   VirtualClock,
 } from '#common';
+import { casesOf } from '#common/testing/cases';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { compressInTurn, smallSettings, untilEnded } from '../testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
@@ -15,6 +16,8 @@ import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 const [a, b] = ['00000000-0000-4000-8000-00000000000a', '00000000-0000-4000-8000-00000000000b'];
 const [c, d] = ['00000000-0000-4000-8000-00000000000c', '00000000-0000-4000-8000-00000000000d'];
 const sectorBytes = 512;
+/** A call has a step before and one after its effect, and the latter is nearly the next call's first. */
+const stride = casesOf({ usual: 2, all: 1 });
 
 type Request = (volumes: VolumesOfGateway) => Promise<unknown>;
 
@@ -170,7 +173,7 @@ it.each([
   async ({ keep, after }) => {
     const replace = replacementOf(c, keep);
     let step = 1;
-    for (; ; step++) {
+    for (; ; step += stride) {
       const scene = new Scene();
       await scene.create();
       const wake = await scene.stall(replace, step);

@@ -11,6 +11,7 @@ import {
   systemDisk,
   VirtualClock,
 } from '#common';
+import { seedsOf } from '#common/testing/cases';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { compressInTurn, smallSettings } from '../testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
@@ -173,25 +174,28 @@ describe('points of volumes', () => {
     }
   }
 
-  it.each([1, 2, 3, 4])('are what they were, and leave nothing behind (seed %i)', async (seed) => {
-    const random = seededRandom(seed);
-    const family = [await make('first', 3600), await make('second', 0), await make('third', 20)];
-    for (let turn = 0; turn < 500; turn++) {
-      await step(family, random, turn);
-      if (turn % 100 === 99) {
-        for (const known of family) await check(known);
-        await volumes.close();
-        await begin(turn);
+  it.each(seedsOf({ usual: 2, all: 4 }))(
+    'are what they were, and leave nothing behind (seed %i)',
+    async (seed) => {
+      const random = seededRandom(seed);
+      const family = [await make('first', 3600), await make('second', 0), await make('third', 20)];
+      for (let turn = 0; turn < 500; turn++) {
+        await step(family, random, turn);
+        if (turn % 100 === 99) {
+          for (const known of family) await check(known);
+          await volumes.close();
+          await begin(turn);
+        }
       }
-    }
-    for (const known of family) await check(known);
-    // In an order of its own: sources may go before their clones.
-    for (const known of family.sort((a, b) => (a.id < b.id ? -1 : 1))) {
-      for (const snapshot of known.snapshots.keys())
-        await volumes.deleteSnapshot(known.id, snapshot);
-      await volumes.delete(known.id);
-    }
-    expect(store.contents.size).toBe(0);
-    expect([...store.rows.values()].map(({ ref }) => ref)).toEqual([]);
-  });
+      for (const known of family) await check(known);
+      // In an order of its own: sources may go before their clones.
+      for (const known of family.sort((a, b) => (a.id < b.id ? -1 : 1))) {
+        for (const snapshot of known.snapshots.keys())
+          await volumes.deleteSnapshot(known.id, snapshot);
+        await volumes.delete(known.id);
+      }
+      expect(store.contents.size).toBe(0);
+      expect([...store.rows.values()].map(({ ref }) => ref)).toEqual([]);
+    },
+  );
 });

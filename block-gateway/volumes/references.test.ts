@@ -211,7 +211,7 @@ class Story {
 }
 
 describe('what volumes refer to', () => {
-  it.each(seedsOf({ usual: 12, all: 40 }))('is all they need (seed %i)', async (seed) => {
+  it.each(seedsOf({ usual: 4, all: 40 }))('is all they need (seed %i)', async (seed) => {
     const story = new Story(seed);
     story.volumes = await story.gateway(story.store, story.disk);
     for (let step = 1; step <= steps; step++) {

@@ -9,11 +9,11 @@ import {
   randomUuid,
   seededRandom,
   silentLogger,
-  systemClock,
+  VirtualClock,
 } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { smallSettings } from '../testing/world.ts';
+import { compressInTurn, smallSettings, untilEnded } from '../testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const callsMax = 1000;
@@ -103,31 +103,33 @@ async function deleteAll(volumes: VolumesOfGateway): Promise<void> {
 }
 
 describe('a storm of calls', () => {
-  it.each(seedsOf({ usual: 10, all: 40 }))('leaves nothing behind (seed %i)', async (seed) => {
+  it.each(seedsOf({ usual: 3, all: 40 }))('leaves nothing behind (seed %i)', async (seed) => {
     const store = new MemoryStore();
     const random = seededRandom(seed);
+    const clock = new VirtualClock();
     const volumes = await createVolumes({
       tables: store.tables,
       blobs: store.blobs,
       disk: new MemoryDisk(),
       folder: '/log',
-      clock: systemClock,
+      clock,
       random,
       settings: { ...smallSettings, segmentBuffersMax: 64 },
       log: silentLogger,
       metrics: createMetrics(),
       gateway: 'gateway-1',
+      compress: compressInTurn,
     });
     const storm = new Storm(volumes, random);
     let calls = 0;
     const worker = async () => {
       while (calls++ < callsMax) await storm.call();
     };
-    await Promise.all(Array.from({ length: atOnce }, worker));
-    await deleteAll(volumes);
+    await untilEnded(clock, Promise.all(Array.from({ length: atOnce }, worker)));
+    await untilEnded(clock, deleteAll(volumes));
     expect((await volumes.list('p')).entries).toEqual([]);
     expect(store.contents.size).toBe(0);
     expect([...store.rows.values()].map(({ ref }) => ref)).toEqual([]);
-    await volumes.close();
+    await untilEnded(clock, volumes.close());
   });
 });

@@ -310,7 +310,7 @@ class Succession {
   }
 }
 
-it.each(seedsOf({ usual: 20, all: 100 }))(
+it.each(seedsOf({ usual: 5, all: 100 }))(
   'volumes and snapshots are what was answered (seed %i)',
   async (seed) => {
     const succession = new Succession(seed);

@@ -1,6 +1,7 @@
 /** A gateway freezes at any of its calls to the store, and another takes its volume by force and goes on. What the first does when it wakes hurts nothing. */
 import { expect, it } from 'vitest';
 import type { Failure } from '#common';
+import { casesOf } from '#common/testing/cases';
 import { Gateways } from '../testing/gateways.ts';
 import { reclaim } from '../testing/reclaim.ts';
 import { smallSettings } from '../testing/world.ts';
@@ -57,7 +58,8 @@ async function contents(gateways: Gateways): Promise<Record<string, number[]>> {
       const point = await volumes.openReadOnly(volume, at);
       const content = Buffer.alloc(sizeBytes);
       await point.volume.read(0, sizeBytes, content, 0);
-      found[name] = [...new Set(content)];
+      const isUniform = content.subarray(1).equals(content.subarray(0, -1));
+      found[name] = isUniform ? [content.readUInt8(0)] : [...new Set(content)];
     };
     for (const one of (await volumes.list('p')).entries)
       if ((await findHead(gateways.store.tables, one.id))?.state === 'ready')
@@ -87,6 +89,9 @@ async function freeze(gateways: Gateways, step: number) {
   };
 }
 
+/** A call has a step before and one after its effect, and the latter is nearly the next call's first. */
+const stride = casesOf({ usual: 2, all: 1 });
+
 it.each<[string, Request[]]>([
   ['overwrites it', [fill(7), close]],
   ['reverts it', [revert('s')]],
@@ -98,7 +103,7 @@ it.each<[string, Request[]]>([
   await run(made, create, fill(1), snapshot('s'), close);
   await run(made, fill(2), snapshot('t'), fill(3), close);
   let step = 1;
-  for (; ; step++) {
+  for (; ; step += stride) {
     const gateways = await made.copy();
     const wake = await freeze(gateways, step);
     if (wake === undefined) break;

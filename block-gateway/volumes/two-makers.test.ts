@@ -254,31 +254,42 @@ async function isDone(work: Promise<unknown>): Promise<boolean> {
   }
 }
 
-async function atAllSteps(fails: boolean, race: (stalls: readonly Stall[]) => Promise<void>) {
-  const stride = casesOf({ usual: 3, all: 1 });
-  let races = 0;
-  for (let one = 0, two = 0; ; races++) {
+/** The first stalls at each of its steps. The second's steps are spread, and shift with the first's and with `shift`. */
+async function atAllSteps(
+  { fails, shift }: { fails: boolean; shift: number },
+  race: (stalls: readonly Stall[]) => Promise<void>,
+) {
+  const stride = casesOf({ usual: 17, all: 1 });
+  let one = 0;
+  for (let two = shift % stride; ; ) {
     const stalls = [new Stall(one, fails), new Stall(two)] as const;
     await race(stalls).catch((cause: unknown) => {
       throw new Error(`stalled at steps ${one} and ${two}`, { cause });
     });
     if (!stalls[0].isReached) break;
-    [one, two] = stalls[1].isReached ? [one, two + stride] : [one + 1, (one + 1) % stride];
+    [one, two] = stalls[1].isReached
+      ? [one, two + stride]
+      : [one + 1, (5 * (one + 1) + shift) % stride];
   }
-  expect(races).toBeGreaterThan(20 / stride);
+  expect(one).toBeGreaterThan(4);
 }
 
 const kinds = Object.keys(sources) as Kind[];
 
 it.each(kinds.flatMap((kind) => [false, true].map((fails) => ({ kind, fails }))))(
   'a volume of a $kind stays once it is made (a write fails: $fails)',
-  ({ kind, fails }) => atAllSteps(fails, (stalls) => new Race(kind).twice(stalls)),
+  ({ kind, fails }) =>
+    atAllSteps({ fails, shift: 2 * kinds.indexOf(kind) + Number(fails) }, (stalls) =>
+      new Race(kind).twice(stalls),
+    ),
 );
 
 it.each(kinds.slice(1).flatMap((kind) => [false, true].map((isFirst) => ({ kind, isFirst }))))(
   'a clone of a $kind that is deleted meanwhile is whole or refused (it begins first: $isFirst)',
   ({ kind, isFirst }) =>
-    atAllSteps(false, (stalls) => new Race(kind).besideDeletion(stalls, isFirst)),
+    atAllSteps({ fails: false, shift: kinds.indexOf(kind) }, (stalls) =>
+      new Race(kind).besideDeletion(stalls, isFirst),
+    ),
 );
 
 it('a deletion that stood still leaves alone the next volume of its id', async () => {

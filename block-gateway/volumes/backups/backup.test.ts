@@ -1,4 +1,4 @@
-/** A hundred incremental backups of a changing volume, while reclaim moves its data about; restored elsewhere, from any of them. */
+/** Many incremental backups of a changing volume, while reclaim moves its data about; restored elsewhere, from any of them. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   createMetrics,
@@ -8,6 +8,7 @@ import {
   silentLogger,
   VirtualClock,
 } from '#common';
+import { casesOf } from '#common/testing/cases';
 import { MemoryBackups } from '../../testing/memory-backups.ts';
 import { MemoryStore } from '../../testing/memory-store.ts';
 import { smallSettings } from '../../testing/world.ts';
@@ -17,6 +18,9 @@ import type { BackupRecord } from './backup-types.ts';
 const mib = 1024 * 1024;
 const blockBytes = 4096;
 const sizeBytes = 4 * mib;
+const zeros = Buffer.alloc(blockBytes);
+const turns = casesOf({ usual: 40, all: 100 });
+const restored = [0, Math.floor(turns * 0.57), turns - 1];
 
 describe('backups', () => {
   const clock = new VirtualClock();
@@ -71,8 +75,7 @@ describe('backups', () => {
     let changed = 0;
     for (let at = 0; at < sizeBytes; at += blockBytes) {
       const now = content.subarray(at, at + blockBytes);
-      const zero = now.every((byte) => byte === 0);
-      if (!zero && !now.equals(before.subarray(at, at + blockBytes))) changed++;
+      if (!now.equals(zeros) && !now.equals(before.subarray(at, at + blockBytes))) changed++;
     }
     return changed;
   }
@@ -91,7 +94,7 @@ describe('backups', () => {
     const backups: { readonly record: BackupRecord; readonly content: Buffer }[] = [];
     let changed = 0;
     let shipped = 0;
-    for (let turn = 0; turn < 100; turn++) {
+    for (let turn = 0; turn < turns; turn++) {
       const blocks = turn === 0 ? 0 : await changeSome(id, content, random);
       if (turn % 3 === 0) await clock.advance(3000);
       await volumes.snapshot(id, { id: `s${turn}` });
@@ -109,18 +112,16 @@ describe('backups', () => {
         shipped += record.shippedBytes;
         await volumes.deleteSnapshot(id, `s${turn - 1}`);
       }
-      backups.push({ record, content: Buffer.from(content) });
+      backups.push({ record, content: restored.includes(turn) ? Buffer.from(content) : zeros });
     }
     const { rewrittenBytes } = volume.stats();
     release();
     expect(rewrittenBytes).toBeGreaterThan(0);
     expect(shipped / changed).toBeLessThan(1.02);
-    for (const { record, content: was } of [backups[0], backups[57], backups[99]].flatMap(
-      (one) => one ?? [],
-    )) {
+    for (const { record, content: was } of restored.flatMap((turn) => backups[turn] ?? [])) {
       const again: BackupRecord = JSON.parse(JSON.stringify(record));
-      const restored = await elsewhere.restore({ record: again, store, name: 'r', project: 'p' });
-      expect((await contentOf(elsewhere, restored.id)).equals(was), record.id).toBe(true);
+      const copy = await elsewhere.restore({ record: again, store, name: 'r', project: 'p' });
+      expect((await contentOf(elsewhere, copy.id)).equals(was), record.id).toBe(true);
     }
     const broken = new MemoryBackups();
     for (const [name, bytes] of store.objects) broken.objects.set(name, Buffer.from(bytes));
