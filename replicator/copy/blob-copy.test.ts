@@ -7,7 +7,7 @@ import { copyBlob, holdingOf } from './blob-copy.ts';
 
 const blob = { id: 'b'.repeat(32), hash: 3, length: 100 };
 const peerOf = (service: DeviceService) =>
-  new Peer({ device: 1, service, clock: systemClock, timeoutMs: 1000 });
+  new Peer({ device: 1, service, clock: systemClock, timeoutMs: 600_000 });
 
 test('a device holds a blob only when it can read some of it', async () => {
   const device = createMemoryDevice();

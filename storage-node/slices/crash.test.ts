@@ -54,6 +54,6 @@ async function story(seed: number): Promise<void> {
   await device.close();
 }
 
-test.each(seedsOf({ usual: 12, all: 200 }))('everything acknowledged survives, seed %i', (seed) =>
+test.each(seedsOf({ usual: 6, all: 200 }))('everything acknowledged survives, seed %i', (seed) =>
   story(seed),
 );

@@ -12,6 +12,7 @@ import {
   systemDisk,
   VirtualClock,
 } from '#common';
+import { until } from '#common/testing/until';
 import type { BlobKey, RowKey, RowWrite } from '#wire';
 import { casesOf } from '../../common/testing/cases.ts';
 import { storageNodeSettings } from '../settings.ts';
@@ -54,7 +55,7 @@ class PatientClock extends VirtualClock {
     const untilMs = this.monotonicMs() + ms;
     do {
       await new Promise((resolve) => setImmediate(resolve));
-      while (this.sleeping < workerCount) await new Promise((resolve) => setTimeout(resolve, 1));
+      await until(() => this.sleeping >= workerCount);
     } while (this.step(untilMs - this.monotonicMs()));
     await this.advance(untilMs - this.monotonicMs());
   }

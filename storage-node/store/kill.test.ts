@@ -7,6 +7,7 @@ import { expect, test } from 'vitest';
 import {
   createMetrics,
   defaultsOf,
+  seededRandom,
   silentLogger,
   systemClock,
   systemDisk,
@@ -15,6 +16,8 @@ import {
 import { storageNodeSettings } from '../settings.ts';
 import { blobContent, blobKey, rowWrite } from './kill-writer.ts';
 import { openDevice } from './open-device.ts';
+
+const seed = Number(process.env.PILEUS_TEST_SEED ?? 1);
 
 function openAt(folder: string) {
   const around = { disk: systemDisk, clock: systemClock, random: systemRandom, log: silentLogger };
@@ -27,7 +30,7 @@ async function writeAndKill(folder: string, start: number): Promise<Set<number>>
   const acked = new Set<number>();
   const script = new URL('./kill-writer.ts', import.meta.url).pathname;
   const child = fork(script, [folder, String(start)], { execArgv: [] });
-  const enough = 150 + systemRandom.below(150);
+  const enough = 150 + seededRandom(seed + start).below(150);
   await new Promise<void>((resolve, reject) => {
     child.on('error', reject);
     child.on('exit', () => resolve());
