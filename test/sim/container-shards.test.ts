@@ -195,7 +195,7 @@ async function play(seed: number): Promise<void> {
 }
 
 test('a container is spread and drawn together under its users, and nobody notices', async () => {
-  for (const seed of seedsOf({ usual: 2, all: 10 }))
+  for (const seed of seedsOf({ usual: 1, all: 10 }))
     try {
       await play(seed);
     } catch (error) {

@@ -4,12 +4,13 @@
  * A failure names its seed; `./pileus test --kind sim --seed N` replays it.
  */
 import { expect, test } from 'vitest';
+import { seedsOf } from '#common/testing/cases';
 import { World } from './world.ts';
 
 const lives = 6;
 const names = 14;
 const fixed = process.env.PILEUS_TEST_SEED;
-const seeds = fixed === undefined ? Array.from({ length: 25 }, (_, at) => at + 1) : [Number(fixed)];
+const seeds = fixed === undefined ? seedsOf({ usual: 8, all: 25 }) : [Number(fixed)];
 
 interface Known {
   settled: string;

@@ -4,12 +4,13 @@
  * A failure names its seed; `./pileus test --kind sim --seed N` replays it.
  */
 import { expect, test } from 'vitest';
+import { seedsOf } from '#common/testing/cases';
 import { World } from './world.ts';
 
 const lives = 4;
 const names = 10;
 const fixed = process.env.PILEUS_TEST_SEED;
-const seeds = fixed === undefined ? Array.from({ length: 20 }, (_, at) => at + 1) : [Number(fixed)];
+const seeds = fixed === undefined ? seedsOf({ usual: 8, all: 20 }) : [Number(fixed)];
 
 class Story {
   readonly world: World;

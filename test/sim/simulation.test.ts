@@ -3,10 +3,11 @@
  * `./pileus sim --seed N --events` shows what happened.
  */
 import { expect, test } from 'vitest';
+import { casesOf, seedsOf } from '#common/testing/cases';
 import { simulate, simulateMachineLoss } from './simulation/simulation.ts';
 
 const fixed = process.env.PILEUS_TEST_SEED;
-const seeds = fixed === undefined ? Array.from({ length: 5 }, (_, at) => at + 1) : [Number(fixed)];
+const seeds = fixed === undefined ? seedsOf({ usual: 2, all: 5 }) : [Number(fixed)];
 const days = 0.2;
 
 test.each(seeds)('keeps every promise, seed %i', async (seed) => {
@@ -16,13 +17,16 @@ test.each(seeds)('keeps every promise, seed %i', async (seed) => {
   expect(report.faults).toBeGreaterThan(5);
 });
 
-test.each(seeds.slice(0, 2))('no write depends on one machine or region, seed %i', async (seed) => {
-  const report = await simulateMachineLoss({ seed, days: 0.05 });
-  expect(report.violations).toEqual([]);
-  expect(report.operations).toBeGreaterThan(50);
-});
+test.each(seeds.slice(0, casesOf({ usual: 1, all: 2 })))(
+  'no write depends on one machine or region, seed %i',
+  async (seed) => {
+    const report = await simulateMachineLoss({ seed, days: 0.05 });
+    expect(report.violations).toEqual([]);
+    expect(report.operations).toBeGreaterThan(50);
+  },
+);
 
-test.each([1, 4])(
+test.each([4, 1].slice(0, casesOf({ usual: 1, all: 2 })))(
   'the same seed gives the same trace, another one another, %i workers',
   async (workers) => {
     const short = { days: 0.05, workers };

@@ -1,6 +1,7 @@
 /** Restore, reimage and retype over the real gateway: a volume has its old content or its new one, whatever fails and wherever the controller dies. */
 import { describe, expect, it } from 'vitest';
 import { Failure, randomUuid, systemRandom } from '#common';
+import { casesOf } from '#common/testing/cases';
 import type { OperationRow } from '../../cloud/operations/record.ts';
 import { examineWorkflow } from '../../cloud/operations/testing/examine.ts';
 import { projects } from '../../cloud/volume/testing/cloud.ts';
@@ -59,6 +60,25 @@ function afterSwap(scene: VolumeScene, then: () => Promise<void>): void {
   gateway.restore = (request) => andThen(volumes.restore(request));
 }
 
+type Reached = (point: string) => void;
+
+/** Shows the exam every third point at which a controller can die, or in a thorough run all. */
+function spreadPoints(shift: number): (reached: Reached) => Reached {
+  const stride = casesOf({ usual: 3, all: 1 });
+  const points: string[] = [];
+  return (reached) => {
+    let isDead = false;
+    return (point) => {
+      if (!points.includes(point)) points.push(point);
+      if (!isDead && (points.indexOf(point) + shift) % stride !== 0) return;
+      // It throws when the controller dies here, and then at every later point.
+      isDead = true;
+      reached(point);
+      isDead = false;
+    };
+  };
+}
+
 describe.each(kinds)('a %s', (kind) => {
   it('keeps the id and the attachments; snapshots, clones and backups follow the swap', async () => {
     const scene = await VolumeScene.start();
@@ -96,11 +116,12 @@ describe.each(kinds)('a %s', (kind) => {
   });
 
   it('is completed wherever its controller dies', async () => {
+    const spread = spreadPoints(kinds.indexOf(kind));
     await examineWorkflow(async () => {
       const scene = await VolumeScene.start();
       await scene.cloud.close();
       return {
-        open: (reached) => scene.open(reached),
+        open: (reached) => scene.open(spread(reached)),
         start: async (operations) => {
           await replacements[kind].begin(scene);
           return (await operations.findLatest({ type: 'volume', id: scene.volumeId }))?.id ?? '';
@@ -113,7 +134,7 @@ describe.each(kinds)('a %s', (kind) => {
         remove: () => scene.end(),
       };
     });
-  }, 120_000);
+  });
 
   it('that fails after the swap brings the old content back', async () => {
     const scene = await VolumeScene.start();

@@ -205,7 +205,7 @@ class World {
 
 test('changes that fail leave versions that some order of them explains', async () => {
   const wrong: string[] = [];
-  for (const seed of seedsOf({ usual: 300, all: 1000 })) {
+  for (const seed of seedsOf({ usual: 100, all: 1000 })) {
     const world = new World(seed);
     await drive(world.time, { failure: undefined }, world.run());
     wrong.push(...world.violations.map((violation) => `seed ${seed}: ${violation}`));

@@ -1,9 +1,11 @@
-/** The object service under every kind of fault, a seed with one worker and one with four; `./pileus sim --only objects` runs as many as one likes. */
+/** The object service under every kind of fault, a seed with four workers and, in a thorough run, one with one; `./pileus sim --only objects` runs as many as one likes. */
 import { expect, test } from 'vitest';
+import { casesOf } from '#common/testing/cases';
 import { simulateObjects } from './simulation.ts';
 
 const fixed = process.env.PILEUS_TEST_SEED;
-const seeds = fixed === undefined ? [1, 5] : [Number(fixed)];
+const seeds =
+  fixed === undefined ? [5, 1].slice(0, casesOf({ usual: 1, all: 2 })) : [Number(fixed)];
 
 test.each(seeds)('objects and versions keep every promise, seed %i', async (seed) => {
   const report = await simulateObjects({ seed, days: 0.02 });

@@ -3,10 +3,13 @@
  * `./pileus sim --only volumes --seed N --events` shows what happened.
  */
 import { expect, test } from 'vitest';
+import { casesOf } from '#common/testing/cases';
 import { simulateVolumes } from './simulation.ts';
 
 const fixed = process.env.PILEUS_TEST_SEED;
-const seeds = fixed === undefined ? [1, 2, 3] : [Number(fixed)];
+// Seed 2 runs four workers.
+const seeds =
+  fixed === undefined ? [2, 1, 3].slice(0, casesOf({ usual: 1, all: 3 })) : [Number(fixed)];
 
 test.each(seeds)('keeps every promise about volumes, seed %i', async (seed) => {
   const report = await simulateVolumes({ seed, days: 0.0005 });
