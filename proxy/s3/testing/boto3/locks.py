@@ -71,7 +71,8 @@ def test_retention_governance():
 
 def test_retention_compliance():
     bucket = locked()
-    until = soon(seconds=3)
+    # It ends within the test, but only after a pause of a loaded machine.
+    until = soon(seconds=15)
     version = put(bucket, 'o', ObjectLockMode='COMPLIANCE', ObjectLockRetainUntilDate=until)['VersionId']
     for bypass in (False, True):
         fails('AccessDenied', main.delete_object, Bucket=bucket, Key='o', VersionId=version, BypassGovernanceRetention=bypass)
