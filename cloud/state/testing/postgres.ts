@@ -84,7 +84,7 @@ function newest(): string {
   const versions = fs.existsSync(programs) ? fs.readdirSync(programs).sort() : [];
   const version = versions.at(-1);
   if (version === undefined)
-    throw new Error('PostgreSQL is missing: apt-get install -y postgresql');
+    throw new Error('PostgreSQL is missing: apt-get install -y --no-remove postgresql');
   return version;
 }
 

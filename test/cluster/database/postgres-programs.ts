@@ -8,7 +8,7 @@ const versions = '/usr/lib/postgresql';
 export const newestVersion = (): string => {
   const version = fs.existsSync(versions) ? fs.readdirSync(versions).sort().at(-1) : undefined;
   if (version === undefined)
-    throw new Error('PostgreSQL is missing: apt-get install -y postgresql');
+    throw new Error('PostgreSQL is missing: apt-get install -y --no-remove postgresql');
   return version;
 };
 
