@@ -1,4 +1,5 @@
 /** Against the real Swift: it reads our rings, we read its rings, and ours are as good for as few moves. */
+// @needs python3-swift
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
