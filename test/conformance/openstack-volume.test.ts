@@ -2,7 +2,7 @@
  * The real `openstack` command line on volumes, secrets, measures, alarms and costs: every verb that the installed client has, every option that a verb documents, and what came
  * of it. A verb or an option that nobody tried fails the last test.
  */
-// @needs images python3-openstackclient python3-openstacksdk python3-aodhclient python3-barbicanclient python3-cloudkittyclient python3-gnocchiclient python3-heatclient
+// @needs images libnbd-bin python3-libnbd python3-openstackclient python3-openstacksdk python3-aodhclient python3-barbicanclient python3-cloudkittyclient python3-gnocchiclient python3-heatclient
 
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
