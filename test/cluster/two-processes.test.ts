@@ -156,7 +156,7 @@ test('kill -9 of the cloud’s process id ends both planes', async () => {
 });
 
 test('a stalled control plane is killed in the end; Ctrl-C stops everything in order', async () => {
-  fs.appendFileSync(join(cloud.data, 'settings.yaml'), 'cloud: {controlPlaneStallMs: 10s}\n');
+  fs.appendFileSync(join(cloud.data, 'settings.yaml'), 'cloud: {controlPlaneStallMs: 20s}\n');
   const args = ['up', '--foreground', '--json', '--data', cloud.data];
   const child = spawn(launcher, args, { detached: true, stdio: ['ignore', 'pipe', 'inherit'] });
   await once(child.stdout, 'data');
@@ -165,7 +165,7 @@ test('a stalled control plane is killed in the end; Ctrl-C stops everything in o
   await until(async () =>
     expect((await status()).processes[1]).toMatchObject({
       state: 'running',
-      lastEnd: 'was killed because it did not respond for 10 s',
+      lastEnd: 'was killed because it did not respond for 20 s',
     }),
   );
   process.kill(-(child.pid ?? 0), 'SIGINT');
