@@ -5,6 +5,7 @@ answer is the exit code. When its own input ends, it removes the socket's folder
 """
 import gc
 import importlib
+import importlib.util
 import json
 import os
 import runpy
@@ -93,7 +94,9 @@ def main():
     print('ready', flush=True)
     before = set(os.environ)
     for name in LIBRARIES[os.path.basename(sys.argv[0])]:
-        importlib.import_module(name)
+        # Plugins are installed only for the tests that declare them.
+        if importlib.util.find_spec(name.split('.')[0]):
+            importlib.import_module(name)
     added = {name: value for name, value in os.environ.items() if name not in before}
     gc.freeze()
     asked = serve(listener)
