@@ -25,9 +25,9 @@ export interface RunOptions {
 }
 
 const environmentOf: Readonly<Record<Tier, NodeJS.ProcessEnv>> = {
-  // Even as root, the clouds of the first tier leave the system's packages alone.
+  // Their clouds find the declared packages, and must not start apt in the middle of a run.
   first: { PILEUS_INSTALLS: 'no' },
-  second: {},
+  second: { PILEUS_INSTALLS: 'no' },
   // Their figures are stated for one worker.
   'on-request': { PILEUS_TEST_WORKERS: process.env.PILEUS_TEST_WORKERS ?? '1' },
 };
