@@ -1,9 +1,8 @@
 /** A process that dies in the midst of giving an image its data: the image is never stuck, and nothing is left behind. */
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
-import { DatabaseSync } from 'node:sqlite';
 import { Readable } from 'node:stream';
+import { sql } from 'kysely';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Failure } from '#common';
 import { until } from '#common/testing/until';
@@ -114,11 +113,9 @@ const kept = ({ files, volumes }: Remains): string =>
   [...Array(files.size).fill('file'), ...Array(volumes.size).fill('volume')].join(' ');
 
 /** As when its process stood still for longer than the lease. */
-async function outliveTransfer({ folder }: Remains): Promise<void> {
-  const database = new DatabaseSync(join(folder, 'state.sqlite'), { timeout: 240_000 });
-  database.exec('update image_transfer set lease_until_us = 0');
-  await until(() => database.prepare('select 1 from image_transfer').get() === undefined);
-  database.close();
+async function outliveTransfer({ state: { db } }: World): Promise<void> {
+  await sql`update image_transfer set lease_until_us = 0`.execute(db);
+  await until(async () => (await sql`select 1 from image_transfer`.execute(db)).rows.length === 0);
 }
 
 describe('an import', () => {
@@ -131,10 +128,10 @@ describe('an import', () => {
   ])('begins anew when $trouble', async ({ make }) => {
     const remains = await newRemains();
     let puts = 0;
-    const world = await openWorld(remains, {
+    const world: World = await openWorld(remains, {
       settings,
       hook: async (what) => {
-        if (what === 'put' && puts++ === 0) await make(remains);
+        if (what === 'put' && puts++ === 0) await make(world);
       },
     });
     const id = await newImage(world, owner);

@@ -10,7 +10,7 @@ import {
   operationSettings,
 } from '#cloud/operations';
 import { createQuotas, quotaMigrations } from '#cloud/quotas';
-import { openState, stateSettings } from '#cloud/state';
+import { openState, type State, stateSettings } from '#cloud/state';
 import { usageMigrations } from '#cloud/usage';
 import {
   createMetrics,
@@ -39,6 +39,7 @@ export interface Remains {
 }
 
 export interface World {
+  readonly state: State;
   readonly operations: Operations;
   readonly forVolumes: Images['forVolumes'];
   readonly local: Images['local'];
@@ -123,6 +124,7 @@ export async function openWorld(
     );
   };
   return {
+    state,
     operations,
     forVolumes: images.forVolumes,
     local: images.local,
