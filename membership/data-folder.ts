@@ -12,7 +12,7 @@
 import * as fs from 'node:fs';
 import { connect } from 'node:net';
 import { join, resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { systemClock } from '#common/clock';
 import { Failure, systemCodeOf } from '#common/failure';
 import { ifThere } from '#common/if-there';
 import { type Random, randomHex } from '#common/random';
@@ -108,7 +108,7 @@ export async function lockUnlessOccupied(
   folder: DataFolder,
   own = process.pid,
 ): Promise<Occupant | undefined> {
-  const endMs = performance.now() + lockWaitMsMax;
+  const endMs = systemClock.monotonicMs() + lockWaitMsMax;
   let isElsewhere = false;
   while (otherRunning(folder, own) === undefined) {
     if (isElsewhere) return 'elsewhere';
@@ -120,8 +120,8 @@ export async function lockUnlessOccupied(
     const isFree = isLocked && sockets.every((state) => state === 'closed');
     if (isFree && otherRunning(folder, own) === undefined) return undefined;
     unlockFolder(folder.root);
-    isElsewhere = sockets.includes('answers') || performance.now() > endMs;
-    await sleep(20);
+    isElsewhere = sockets.includes('answers') || systemClock.monotonicMs() > endMs;
+    await systemClock.sleep(20);
   }
   return 'here';
 }
