@@ -9,7 +9,7 @@ export interface UntilOptions {
 
 /** Ends a wait that hangs, before the test's own timeout hides its cause. It checks no speed. */
 const timeoutMsDefault = 240_000;
-const pauseMsMin = 2;
+const pauseMsMin = 5;
 const pauseMsMax = 500;
 
 /** Calls `check` until it neither throws nor returns `false`, and returns its result. At the timeout, the last error is thrown. */
