@@ -41,8 +41,8 @@ export async function installNeeds(files: readonly TestFile[]): Promise<void> {
   ensurePackages(packagesOf(needs), 'the selected tests');
   if (needs.includes('failover'))
     await (await import('#server/failover/managed/install')).installMemberPrograms();
-  if (needs.includes('guest') && isRoot()) {
-    const { ensureGuestImage } = await import('#server/roles/images/guest-image');
-    await ensureGuestImage(new AbortController().signal);
+  if (needs.includes('guest')) {
+    const { canBuildGuest, ensureGuestImage } = await import('#server/roles/images/guest-image');
+    if (canBuildGuest()) await ensureGuestImage(new AbortController().signal);
   }
 }
