@@ -71,7 +71,8 @@ test('also while a storage process is stopped and started', async () => {
 
 const etagOf = (text: string) => createHash('md5').update(text).digest('hex');
 /** Only orders the requests of a history. */
-const nowMs = () => performance.now();
+let ticks = 0;
+const nextTick = () => ++ticks;
 
 /** A client that reads, writes, replaces and deletes one key, and writes down what it was told. */
 async function wander(key: string, client: number, steps: number): Promise<Operation[]> {
@@ -89,7 +90,7 @@ async function wander(key: string, client: number, steps: number): Promise<Opera
       (['get', 'get', 'put', 'create', 'swap', 'swap', 'delete'] as const)[next(7)] ?? 'get';
     const expected: Value = seen;
     if (kind === 'swap' && expected === undefined) continue;
-    const startMs = nowMs();
+    const startMs = nextTick();
     const headers: Record<string, string> =
       kind === 'create'
         ? { 'if-none-match': '*' }
@@ -120,7 +121,7 @@ async function wander(key: string, client: number, steps: number): Promise<Opera
       return fits ? { next: kind === 'delete' ? undefined : made } : ('impossible' as const);
     };
     if (kind === 'get' && unknown) continue;
-    const endMs = unknown ? Number.POSITIVE_INFINITY : nowMs();
+    const endMs = unknown ? Number.POSITIVE_INFINITY : nextTick();
     history.push({ startMs, endMs, apply, mayVanish: unknown, told });
     if (kind === 'get') seen = status === 200 ? found : undefined;
     else if (isWrite && status === 200) seen = made;

@@ -1,5 +1,5 @@
 /** What every family of commands finds there. */
-import { has, type Step, says, until } from './steps.ts';
+import { has, reaches, type Step, says } from './steps.ts';
 
 export const ground: readonly Step[] = [
   has('project create friends', { name: 'friends' }, 'friends'),
@@ -15,5 +15,5 @@ export const ground: readonly Step[] = [
   says('router add subnet out red', /^$/),
   // The first free range of the machine.
   says('subnet list --network public -f value -c Subnet', /^(\d+\.\d+\.\d+)\./, 'outside'),
-  until('image show blank', { status: 'active' }),
+  reaches('image show blank', { status: 'active' }),
 ];

@@ -1,5 +1,5 @@
 /** `openstack image …`. */
-import { done, gone, has, lists, listsBy, type Step, says, until } from './steps.ts';
+import { done, gone, has, lists, listsBy, reaches, type Step, says } from './steps.ts';
 
 const id = '5d3d4b5c-6f0f-4f0e-9c55-0a1b2c3d4e5f';
 
@@ -26,20 +26,20 @@ export const images: readonly Step[] = [
   has('image create i3 --import --shared --disk-format raw --file $files/blank.raw', {
     visibility: 'shared',
   }),
-  until('image show i3', { status: 'active' }),
+  reaches('image show i3', { status: 'active' }),
   has('image create i4 --public', { status: 'queued', visibility: 'public' }),
   has(
     'image create i5 --file $files/blank.raw --disk-format raw --sign-key-path $files/rsa.pem --sign-cert-id 2ab1b9d3-4b1c-4f0c-8a3e-6c2e3f1b9a77',
     {},
   ),
   has('volume create source --size 1', { name: 'source' }),
-  until('volume show source', { status: 'available' }),
+  reaches('volume show source', { status: 'available' }),
   // The client warns that it keeps --force to itself.
   says(
     'image create i6 --volume source --force --disk-format raw --container-format bare -f value',
     /^bare\nraw\n/,
   ),
-  until('image show i6', { status: 'active' }),
+  reaches('image show i6', { status: 'active' }),
   ...done('volume delete source'),
   ...[
     ...['--location', '--copy-from', '--checksum', '--store', '--size'].map((option) =>

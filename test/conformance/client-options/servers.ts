@@ -1,5 +1,5 @@
 /** `openstack server …` and what is told of servers. */
-import { done, gone, has, lists, listsBy, older, type Step, says, until } from './steps.ts';
+import { done, gone, has, lists, listsBy, older, reaches, type Step, says } from './steps.ts';
 
 const at = (status: string) => ({ status, 'OS-EXT-STS:task_state': null });
 const fast = '--image blank --flavor small';
@@ -32,9 +32,9 @@ const made: readonly Step[] = [
     { name: 'six' },
   ),
   has('volume create root --image blank --size 1', { name: 'root' }, 'root'),
-  until('volume show root', { status: 'available' }),
+  reaches('volume show root', { status: 'available' }),
   has('volume snapshot create --volume root rootsnap', { name: 'rootsnap' }, 'rootsnap'),
-  until('volume snapshot show rootsnap', { status: 'available' }),
+  reaches('volume snapshot show rootsnap', { status: 'available' }),
   has('server create seven --flavor small --nic none --volume root --hypervisor-hostname $host', {
     name: 'seven',
   }),
@@ -49,7 +49,7 @@ const made: readonly Step[] = [
   says(`server create bad ${fast} --nic none --swap 10`, /Swap drive requested is larger/),
   says(`server create bad ${fast} --nic none --trusted-image-cert c1`, /not implemented/),
   ...['old', 'six', 'seven', 'eight', 'nine'].map((name) =>
-    until(`server show ${name}`, at('ACTIVE')),
+    reaches(`server show ${name}`, at('ACTIVE')),
   ),
   has('server volume list six', [{ Device: '/dev/vda' }]),
   ...done('server delete --all-projects --wait old six seven eight', 'server delete nine --force'),
@@ -98,9 +98,9 @@ const changed: readonly Step[] = [
   ),
   has('server image create uno --name im --property os_x=y --wait', { name: 'im' }),
   says('image show im -f value -c properties', /os_x/),
-  until('server show uno', at('ACTIVE')),
+  reaches('server show uno', at('ACTIVE')),
   has('server backup create uno --name ba --type weekly --rotate 1 --wait', { name: 'ba' }),
-  until('server show uno', at('ACTIVE')),
+  reaches('server show uno', at('ACTIVE')),
   ...done('image delete im ba'),
   has(
     'server rebuild uno --image blank --name uno --password y2 --property e=f --description g --key-name k1 --user-data $files/script --hostname host3 --no-preserve-ephemeral --wait',
@@ -112,9 +112,9 @@ const changed: readonly Step[] = [
   says('server rebuild uno --trusted-image-cert c1', /not implemented/),
   has('server rebuild uno --no-trusted-image-certs --wait', {}),
   ...done('server rescue uno --image blank --password z3'),
-  until('server show uno', at('RESCUE')),
+  reaches('server show uno', at('RESCUE')),
   ...done('server unrescue uno'),
-  until('server show uno', at('ACTIVE')),
+  reaches('server show uno', at('ACTIVE')),
 ];
 
 const parts: readonly Step[] = [
@@ -123,18 +123,18 @@ const parts: readonly Step[] = [
   says('server event list uno --changes-before 2020-01-01T00:00:00Z -f value', /^$/),
   says('server event list uno --marker none -f value', /marker|not found/),
   has('volume create data --size 1', {}, 'data'),
-  until('volume show data', { status: 'available' }),
+  reaches('volume show data', { status: 'available' }),
   has('server add volume uno data --device /dev/vdx --tag t --enable-delete-on-termination', {
     'Delete On Termination': true,
     Tag: 't',
   }),
-  until('volume show data', { status: 'in-use' }),
+  reaches('volume show data', { status: 'in-use' }),
   ...done('server remove volume uno data'),
-  until('volume show data', { status: 'available' }),
+  reaches('volume show data', { status: 'available' }),
   has('server add volume uno data --disable-delete-on-termination', {
     'Delete On Termination': false,
   }),
-  until('volume show data', { status: 'in-use' }),
+  reaches('volume show data', { status: 'in-use' }),
   ...done('server add network uno red --tag n'),
   has('port create leg2 --network red', {}, 'leg2'),
   ...done('server add port uno leg2 --tag p'),
@@ -152,15 +152,15 @@ const moved: readonly Step[] = [
     'server unshelve uno --availability-zone nova --wait',
   ),
   ...done('server stop uno --all-projects'),
-  until('server show uno', at('SHUTOFF')),
+  reaches('server show uno', at('SHUTOFF')),
   ...done('server start uno --all-projects'),
-  until('server show uno', at('ACTIVE')),
+  reaches('server show uno', at('ACTIVE')),
   says('server resize uno --flavor more --wait', /^Complete$/),
   says('server resize uno --revert', /deprecated/),
-  until('server show uno', at('ACTIVE')),
+  reaches('server show uno', at('ACTIVE')),
   says('server resize uno --flavor more --wait', /^Complete$/),
   says('server resize uno --confirm', /deprecated/),
-  until('server show uno', at('ACTIVE')),
+  reaches('server show uno', at('ACTIVE')),
   // Of versions that had them; the client warns, and goes on without.
   says(
     'server migrate uno --live-migration --disk-overcommit --wait',
@@ -172,7 +172,7 @@ const moved: readonly Step[] = [
     /^Complete/,
   ),
   says('server migrate uno --live-migration --block-migration', /is on shared storage/),
-  until('server show uno', at('ACTIVE')),
+  reaches('server show uno', at('ACTIVE')),
   has('server migration list --server uno --type resize --status confirmed', [{}], 'move'),
   says('server migration list --host $host -f value', /./),
   says('server migration list --limit 1 -f value', /./),

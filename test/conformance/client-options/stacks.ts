@@ -1,5 +1,5 @@
 /** `openstack stack …`, `orchestration …`, `software …`. */
-import { done, gone, has, lists, listsBy, type Step, says, until } from './steps.ts';
+import { done, gone, has, lists, listsBy, reaches, type Step, says } from './steps.ts';
 
 const create = 'stack create -t $files/stack.yaml';
 
@@ -40,7 +40,7 @@ export const stacks: readonly Step[] = [
   says(`${create} --pre-create one --poll 1 s2`, /CREATE_IN_PROGRESS/),
   hooked('stack hook poll s2 --nested-depth 1'),
   ...done('stack hook clear s2 --pre-create one'),
-  until('stack show s2', { stack_status: 'CREATE_COMPLETE' }),
+  reaches('stack show s2', { stack_status: 'CREATE_COMPLETE' }),
   says('stack hook clear s2 --pre-delete one', /not.*hook|hook.*not/i),
   says(`${create} -s envs -e env.yaml --dry-run s3`, /one/),
   ...[
@@ -72,7 +72,7 @@ export const stacks: readonly Step[] = [
   says('stack update --existing --pre-update one --parameter word=z s1', /UPDATE_IN_PROGRESS/),
   hooked('stack hook poll s1'),
   ...done('stack hook clear s1 --pre-update one'),
-  until('stack show s1', { stack_status: 'UPDATE_COMPLETE' }),
+  reaches('stack show s1', { stack_status: 'UPDATE_COMPLETE' }),
   says('stack update -t $files/stack.yaml -s envs -e env.yaml --dry-run s1', /one/),
   says('stack cancel s1 --wait', /[Cc]ancel/),
   says('stack cancel s1 --no-rollback', /[Cc]ancel/),
@@ -82,7 +82,7 @@ export const stacks: readonly Step[] = [
   says('stack failures list s1 --long', /^$/),
   ...done('stack export s1 --output-file $files/exported.json'),
   has('stack snapshot create s1 --name sn', { name: 'sn' }, 'snapshot'),
-  until('stack show s1', { stack_status: 'SNAPSHOT_COMPLETE' }),
+  reaches('stack show s1', { stack_status: 'SNAPSHOT_COMPLETE' }),
   ...done('stack snapshot delete s1 $snapshot -y'),
   ...done('stack abandon s1 --output-file $files/abandoned.json'),
   says(
@@ -120,5 +120,5 @@ export const stacks: readonly Step[] = [
   ...done('container delete envs --recursive'),
   gone('stack show s2'),
   lists('container list --marker envr --end-marker envt'),
-  until('stack list', []),
+  reaches('stack list', []),
 ];

@@ -48,7 +48,7 @@ export const listsBy = (column: string, command: string, ...values: readonly str
   says: { lists: values, column },
 });
 
-export const until = (command: string, fields: Json): Step => ({
+export const reaches = (command: string, fields: Json): Step => ({
   command,
   says: { has: fields },
   waits: true,

@@ -1,0 +1,90 @@
+/** The rules for tests of the house style that a program can check. */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { testCommand } from '../../cli/commands/test.ts';
+import { longest } from '../../cli/testing/file-order.ts';
+import { kinds } from '../../cli/testing/kinds.ts';
+import { select } from '../../cli/testing/selection.ts';
+import { declared, listTestFiles } from '../../cli/testing/test-files.ts';
+import { root, type Source, sources, trackedFiles } from './sources.ts';
+
+const files = listTestFiles();
+const inTiers = new Set(files.filter(({ tier }) => tier !== 'on-request').map(({ path }) => path));
+const testCode = sources().filter(
+  ({ path, isTest, room }) =>
+    (isTest || room === 'test') && !path.includes('/bench/') && !path.startsWith('test/tidy/'),
+);
+const tierTests = testCode.filter(({ path }) => inTiers.has(path));
+
+const matching = (among: readonly Source[], pattern: RegExp): string[] =>
+  among.filter(({ text }) => pattern.test(text)).map(({ path }) => path);
+
+test('tests wait with `until`', () => {
+  expect(matching(testCode, /expect\s*\.poll\(|\bvi\.wait(For|Until)\b/)).toEqual([]);
+  expect(
+    matching(testCode, /\b(function|const) (until|eventually|waitFor)(<\w+>)?( = (async )?)?\(/),
+  ).toEqual(['common/testing/until.ts']);
+});
+
+test('tests use their own HTTP client, not the global `fetch`', () => {
+  const others = testCode.filter(
+    ({ text }) => !/\bfetch\b[^;]* from '[^']*\/http(\.ts)?'/.test(text),
+  );
+  expect(matching(others, /(?<![.\w]|async )fetch\(/)).toEqual([]);
+});
+
+test('no test of a tier measures time or load', () => {
+  const meters = /\bperformance\.now\(|\bhrtime\b|\b(cpu|threadCpu)Usage\(|\bloadavg\(/;
+  expect(matching(tierTests, meters)).toEqual([]);
+});
+
+test('no test of a tier uses a random number without a seed', () =>
+  expect(matching(tierTests, /\bMath\.random\(/)).toEqual([]));
+
+test('no test is retried, or skipped except for the processor architecture', () =>
+  expect(
+    matching(testCode, /\.(skipIf|runIf)\((?!process\.arch)|\b(context|ctx)\.skip\(|\bretry: \d/),
+  ).toEqual([]));
+
+test('a file that runs on every database engine says so', () => {
+  const wrong = tierTests.filter(
+    ({ text }) =>
+      /\bengines\b[^;]* from '[^']*\/engines\.ts'/.test(text) !==
+      declared('also', text).includes('postgresql'),
+  );
+  expect(wrong.map(({ path }) => path)).toEqual([]);
+});
+
+test('the files that start first exist', () =>
+  expect(longest.filter((path) => !inTiers.has(path))).toEqual([]));
+
+test('the help names every kind', () =>
+  expect(testCommand().options.find(({ long }) => long === '--kind')?.description).toContain(
+    kinds.join(', '),
+  ));
+
+test('every `pileus test` command in a page or a comment selects a file', () => {
+  const wrong: string[] = [];
+  for (const path of trackedFiles().filter((name) => /\.(md|ts)$/.test(name))) {
+    if (path.startsWith('cli/testing/')) continue;
+    const text = fs.readFileSync(join(root, path), 'utf8');
+    for (const [command, args = ''] of text.matchAll(/\.\/pileus test((?: [\w./-]+)+)/g)) {
+      const parser = testCommand().exitOverride();
+      // Placeholders are in capitals.
+      const words = args
+        .trim()
+        .split(' ')
+        .map((word) => (word === 'SEED' || word === 'N' ? '1' : word));
+      const { operands, unknown } = parser.parseOptions(words);
+      const filters = operands.filter((word) => !/^[A-Z]+$/.test(word));
+      try {
+        expect(unknown).toEqual([]);
+        select(files, { ...parser.opts(), filters }, () => true);
+      } catch (error) {
+        wrong.push(`${path}: ${command}: ${error}`);
+      }
+    }
+  }
+  expect(wrong).toEqual([]);
+});
