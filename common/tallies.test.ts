@@ -16,14 +16,14 @@ test('are scraped like those of prom-client', async () => {
     buckets: bounds,
     registers: [theirs],
   });
-  for (const of of ['a', 'b "quoted"']) {
-    const line = counts.line({ of });
-    const taken = durations.line({ of });
+  for (const label of ['a', 'b "quoted"']) {
+    const line = counts.line({ of: label });
+    const taken = durations.line({ of: label });
     for (const seconds of [0.0005, 0.001, 0.002, 0.9, 1, 7]) {
       line.value += 1;
       taken.observe(seconds);
-      counter.labels(of).inc();
-      histogram.labels(of).observe(seconds);
+      counter.labels(label).inc();
+      histogram.labels(label).observe(seconds);
     }
   }
   expect(counts.line({ of: 'a' }).value).toBe(6);
