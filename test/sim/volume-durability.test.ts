@@ -21,8 +21,8 @@ test("an older release's volume gets the record that its type chose durability l
   await changeHead(store.tables, local, ({ durabilityChosen: _new, ...head }) => head);
 
   const after = await startVolumeCloud({}, 'sqlite', life);
-  await until(() =>
-    expect(volumes.get(local)).toMatchObject({ durability: 'local', durabilityChosen: true }),
+  await until(async () =>
+    expect(await volumes.get(local)).toMatchObject({ durability: 'local', durabilityChosen: true }),
   );
   expect(await volumes.get(plain)).not.toHaveProperty('durabilityChosen');
   await after.close();
