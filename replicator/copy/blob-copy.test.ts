@@ -6,8 +6,8 @@ import { Peer } from '../peer.ts';
 import { copyBlob, holdingOf } from './blob-copy.ts';
 
 const blob = { id: 'b'.repeat(32), hash: 3, length: 100 };
-const peerOf = (service: DeviceService) =>
-  new Peer({ device: 1, service, clock: systemClock, timeoutMs: 600_000 });
+const peerOf = (service: DeviceService, timeoutMs = 600_000) =>
+  new Peer({ device: 1, service, clock: systemClock, timeoutMs });
 
 test('a device holds a blob only when it can read some of it', async () => {
   const device = createMemoryDevice();
@@ -29,7 +29,7 @@ test('a copy to a device that hangs in its commit fails at the deadline', async 
   await source.putBlob(large, [Buffer.alloc(large.length)], {});
   const never = () => new Promise<void>(() => {});
   const openBlob = async () => ({ append: async () => {}, commit: never, abort: never });
-  const target = peerOf({ ...createMemoryDevice(), openBlob });
+  const target = peerOf({ ...createMemoryDevice(), openBlob }, 50);
   expect(await copyBlob(large, [peerOf(source)], target, async () => {})).toMatchObject({
     outcome: 'failed',
     error: { code: 'deadline-passed' },
