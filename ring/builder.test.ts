@@ -1,12 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isFailure } from '#common';
+import { casesOf } from '#common/testing/cases';
 import { buildRing, measureRing, parseRingSpec, planMoves, type RingSpec } from './index.ts';
 import { weightTargets } from './targets.ts';
 import { anyDevice, anySpec, anyWeight, holdersOf, partitionsOf } from './testing.ts';
 import { buildTree } from './tree.ts';
 
-const runs = { numRuns: 150 };
+const runs = { numRuns: casesOf({ usual: 60, all: 150 }) };
 
 /** A spec, and what becomes of it: a device goes, comes, or changes weight. */
 const anyChange = fc

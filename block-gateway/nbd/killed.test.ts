@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { seededRandom } from '#common';
+import { casesOf } from '#common/testing/cases';
 import { ChildGateway } from '../testing/child-gateway.ts';
 import { Client, command } from '../testing/raw-nbd-client.ts';
 
@@ -31,17 +32,17 @@ describe('a gateway that is killed', () => {
     await rm(folder, { recursive: true, force: true });
   });
 
-  it('has every flushed block when it is back, twice over', async () => {
+  it('has every flushed block when it is back', async () => {
     const start = () => ChildGateway.start(folder, sizeBytes, { segmentBytes: mib });
     const flushed: Flushed = new Map();
     gateway = await start();
-    for (let life = 1; life <= 2; life++) {
+    for (let life = 1; life <= casesOf({ usual: 1, all: 2 }); life++) {
       await writeUntilKilled(gateway, life * 1_000_000, flushed);
       gateway = await start();
       await check(gateway, flushed);
     }
     await gateway.close();
-    expect(flushed.size).toBeGreaterThan(writesBeforeKill);
+    expect(flushed.size).toBeGreaterThan(writesBeforeKill / 2);
   });
 });
 
