@@ -75,7 +75,11 @@ export function seededRandom(seed: number): Random {
     return (mixed ^ (mixed >>> 14)) >>> 0;
   };
   return {
-    bytes: (count) => Buffer.from(Uint8Array.from({ length: count }, () => next() & 0xff)),
+    bytes: (count) => {
+      const bytes = Buffer.allocUnsafe(count);
+      for (let at = 0; at < count; at++) bytes[at] = next() & 0xff;
+      return bytes;
+    },
     below: (below) => Math.floor((next() / 2 ** 32) * below),
     unit: () => next() / 2 ** 32,
   };
