@@ -40,7 +40,7 @@ export class LineCache {
   }
 
   get bytes(): number {
-    return this.slabs.length * slabLines * lineBytes;
+    return this.slabs.length * Math.min(slabLines, this.linesMax) * lineBytes;
   }
 
   static key(cacheId: number, line: number): number {
@@ -106,7 +106,7 @@ export class LineCache {
     const index = Math.floor(place / slabLines);
     let slab = this.slabs[index];
     if (slab === undefined) {
-      slab = Buffer.allocUnsafeSlow(slabLines * lineBytes);
+      slab = Buffer.allocUnsafeSlow(Math.min(slabLines, this.linesMax) * lineBytes);
       this.slabs[index] = slab;
     }
     return slab;
