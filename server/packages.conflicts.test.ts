@@ -1,4 +1,5 @@
 /** Installing packages removes none. A script stands in for apt-get. */
+// @needs apt
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
