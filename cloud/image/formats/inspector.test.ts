@@ -1,10 +1,10 @@
 /** What the inspectors take and refuse, and that no file, however bent, makes them do anything else. */
 import { describe, expect, it } from 'vitest';
 import { isFailure, seededRandom } from '#common';
+import { casesOf } from '#common/testing/cases';
 import { ova, ovf, qcow2, tar, vmdk } from '../testing/samples.ts';
 import { mismatch } from './declared.ts';
 import { ImageInspector } from './inspector.ts';
-import { casesOf } from '#common/testing/cases';
 
 const limits = { virtualBytesMax: 2 ** 44 };
 
