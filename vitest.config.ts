@@ -21,7 +21,7 @@ const filesAtOnce = Math.max(
 );
 
 function project(name: TestFile['project'], own: readonly TestFile[]) {
-  const sharesProcess = ['tidy', 'unit', 'formats', 'postgresql'].includes(name);
+  const sharesProcess = ['tidy', 'unit', 'formats', 'sim', 'postgresql'].includes(name);
   const isOnRequest = own.some(({ tier }) => tier === 'on-request');
   // These limits end what hangs. They check no speed: a busy machine takes many times as long.
   const timeoutMs = isOnRequest ? 900_000 : 600_000;
