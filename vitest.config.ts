@@ -2,6 +2,7 @@ import { availableParallelism, totalmem } from 'node:os';
 import { defineConfig } from 'vitest/config';
 import { isClientVariable } from './cli/client-variables.ts';
 import { FileOrder } from './cli/testing/file-order.ts';
+import { startsClouds } from './cli/testing/kinds.ts';
 import { folderVariable, outcomeFile, readSelection } from './cli/testing/outcome.ts';
 import { OutcomeReporter } from './cli/testing/outcome-reporter.ts';
 import { listTestFiles, type TestFile } from './cli/testing/test-files.ts';
@@ -17,12 +18,19 @@ const isFirstTier = files.every(({ tier }) => tier === 'first');
 /** Tests also wait for disks, timers and other programs, so more files run than there are cores. */
 const filesAtOnce = Math.max(
   2,
-  Math.min(availableParallelism() + (isFirstTier ? 2 : 1), Math.floor(totalmem() / 2 ** 31), 12),
+  Math.min(availableParallelism() + 1, Math.floor(totalmem() / 2 ** 31), 12),
 );
 
-function project(name: TestFile['project'], own: readonly TestFile[]) {
-  const sharesProcess = ['tidy', 'unit', 'formats', 'sim', 'postgresql'].includes(name);
-  const isOnRequest = own.some(({ tier }) => tier === 'on-request');
+/** A process is reused only within a project, so all kinds that can share one form a single project. */
+function projectOf({ kind, tier, onPostgresql }: TestFile) {
+  if (tier === 'on-request') return 'serial';
+  if (onPostgresql) return 'postgresql';
+  return startsClouds(kind) ? 'isolated' : 'shared';
+}
+
+function project(name: ReturnType<typeof projectOf>, own: readonly TestFile[]) {
+  const sharesProcess = name === 'shared' || name === 'postgresql';
+  const isOnRequest = name === 'serial';
   // These limits end what hangs. They check no speed: a busy machine takes many times as long.
   const timeoutMs = isOnRequest ? 900_000 : 600_000;
   return {
@@ -52,8 +60,6 @@ export default defineConfig({
   test: {
     sequence: { sequencer: FileOrder },
     reporters: ['default', ...(run === undefined ? [] : [new OutcomeReporter(outcomeFile(run))])],
-    projects: [...Map.groupBy(files, (file) => file.project)].map(([name, own]) =>
-      project(name, own),
-    ),
+    projects: [...Map.groupBy(files, projectOf)].map(([name, own]) => project(name, own)),
   },
 });

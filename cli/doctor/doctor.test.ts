@@ -18,10 +18,16 @@ function madeFolder(cluster: object) {
   fs.mkdirSync(folder.path('secrets'), { mode: 0o700 });
   return folder;
 }
-const cluster = { formatVersion: 1, clusterId: 'cluster-1', portBase: 1024, host: '127.0.0.1' };
+const cluster = {
+  formatVersion: 1,
+  clusterId: 'cluster-1',
+  portBase: 1024,
+  host: '127.0.0.1',
+  only: 'storage',
+};
 const ofCloud = async (folder: ReturnType<typeof dataFolder>) =>
   // Findings about the test machine itself are ignored.
-  (await findings(folder)).filter(({ what }) => !/ are free|FORWARD|firewalld/.test(what));
+  (await findings(folder)).filter(({ what }) => !/ are free/.test(what));
 
 test('what must be right first is said first, with what to do', async () => {
   const newer = madeFolder({ ...cluster, formatVersion: 99 });

@@ -3,12 +3,13 @@ import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** The slowest files of the second tier come first, so that no single one runs alone at the end. */
+/** The slowest files come first, so that no single one runs alone at the end. */
 export const longest = [
+  'test/end-to-end/three-members.test.ts',
+  'test/end-to-end/two-regions.test.ts',
   'test/conformance/dashboard.test.ts',
   'test/conformance/openstack-server.test.ts',
   'test/integration/controller-failover.test.ts',
-  'cloud/network/ovn.test.ts',
   'test/conformance/openstack-volume.test.ts',
   'test/cluster/ring-change.test.ts',
   'test/conformance/guards.test.ts',
@@ -22,16 +23,7 @@ export const longest = [
 ];
 
 /** A process is reused only while files of one project follow each other. Short files come last. */
-const projects = [
-  'end-to-end',
-  'cluster',
-  'conformance',
-  'sim',
-  'tidy',
-  'formats',
-  'postgresql',
-  'unit',
-];
+const projects = ['isolated', 'postgresql', 'shared', 'serial'];
 
 export class FileOrder extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -47,10 +39,11 @@ function rankOf({ moduleId, project }: TestSpecification): number {
   return at >= 0 ? at : longest.length + projects.indexOf(project.name);
 }
 
-/** The largest file first, or shuffled by `--seed`. */
+/** Simulations and then the largest files first, or shuffled by `--seed`. */
 function placeOf({ moduleId, project }: TestSpecification): number {
   const seed = process.env.PILEUS_TEST_SEED;
-  if (seed === undefined) return -fs.statSync(moduleId).size;
   const path = moduleId.slice(project.config.root.length);
+  const isLong = /^\/(test\/sim|cloud\/network\/ovn\.test)/.test(path);
+  if (seed === undefined) return isLong ? -(2 ** 32) : -fs.statSync(moduleId).size;
   return hash('sha256', `${seed} ${path}`, 'buffer').readUInt32BE();
 }

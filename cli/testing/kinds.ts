@@ -17,6 +17,10 @@ export type Kind = (typeof kinds)[number];
 /** These are in neither tier: they run only when `--kind` names them. */
 export const isOnRequest = (kind: Kind): boolean => kind === 'release' || kind === 'install';
 
+/** Files of the other kinds share processes. */
+export const startsClouds = (kind: Kind): boolean =>
+  !['tidy', 'unit', 'formats', 'sim'].includes(kind);
+
 /** External suites, other people's images and engines, long recoveries, storms, and measurements. */
 const release = [
   'test/conformance/{tempest,guides,hypervisors,applications}/**',

@@ -2,7 +2,9 @@
 import * as fs from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import type { Reporter, SerializedError, TestModule } from 'vitest/node';
+import { kindOf } from './kinds.ts';
 import { type FileOutcome, type Outcome, type Problem, withRunFailure } from './outcome.ts';
+import { labelOf } from './test-files.ts';
 
 export class OutcomeReporter implements Reporter {
   readonly #path: string;
@@ -60,7 +62,7 @@ function outcomeOf(module: TestModule): { file: FileOutcome; problems: Problem[]
   const { duration, collectDuration } = module.diagnostic();
   const file = {
     path,
-    project: module.project.name,
+    label: labelOf({ kind: kindOf(path), onPostgresql: module.project.name === 'postgresql' }),
     passed: inState('passed').length,
     failed: inState('failed').length + outsideTests.length,
     skipped: inState('skipped').map((test) => test.fullName),

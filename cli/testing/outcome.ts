@@ -11,7 +11,7 @@ export interface Problem {
 
 export interface FileOutcome {
   readonly path: string;
-  readonly project: string;
+  readonly label: string;
   readonly passed: number;
   readonly failed: number;
   /** The names of skipped tests. */

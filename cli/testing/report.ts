@@ -4,7 +4,7 @@ import { kinds } from './kinds.ts';
 import { needsOf } from './needs.ts';
 import { type FileOutcome, failedOf, type Outcome } from './outcome.ts';
 import { commandOf, type Request } from './selection.ts';
-import type { TestFile } from './test-files.ts';
+import { labelOf, type TestFile } from './test-files.ts';
 
 export interface Results {
   readonly request: Request;
@@ -74,8 +74,8 @@ function failures({ checks, outcomes }: Results): string[][] {
 function table(checks: readonly Check[], files: readonly FileOutcome[]): string[] {
   const row = (name: string, cells: readonly (string | number)[]): string =>
     name.padEnd(15) + cells.map((cell) => String(cell).padStart(9)).join('');
-  const kindRows = [...kinds, 'postgresql'].flatMap((project) => {
-    const own = files.filter((file) => file.project === project);
+  const kindRows = [...kinds, 'postgresql'].flatMap((label) => {
+    const own = files.filter((file) => file.label === label);
     const total = (of: (file: FileOutcome) => number) => Math.round(sum(own.map(of)));
     const counts = [
       total(({ passed }) => passed),
@@ -83,7 +83,7 @@ function table(checks: readonly Check[], files: readonly FileOutcome[]): string[
       total(({ skipped }) => skipped.length),
       total(({ seconds }) => seconds),
     ];
-    return own.length === 0 ? [] : [row(project, [own.length, ...counts])];
+    return own.length === 0 ? [] : [row(label, [own.length, ...counts])];
   });
   return [
     row('kind', ['files', 'passed', 'failed', 'skipped', 'seconds']),
@@ -100,7 +100,7 @@ function leftOut({ request, leftOut: second, onRequest }: Results): string[] {
     const reason =
       needs.length <= 8 && needs.length > 0
         ? `with these needs: ${needs.join(', ')}`
-        : 'with real clients, guests, OVN, PostgreSQL and the browser';
+        : 'with real clients, guests, OVN, PostgreSQL, the browser and the slowest unit tests';
     lines.push(
       `  ${filesOf(second.length)} of the second tier, ${reason}`,
       `    as root: ${commandOf({ ...request, all: true })}   (only these: ${rest}; add --list to see them)`,
@@ -124,8 +124,8 @@ function leftOut({ request, leftOut: second, onRequest }: Results): string[] {
 /** For `--list`. */
 export const renderList = (files: readonly TestFile[]): string =>
   files
-    .map(
-      ({ path, project, needs }) =>
-        `${project.padEnd(12)} ${path}${needs.length === 0 ? '' : `  needs ${needs.join(' ')}`}`,
-    )
+    .map((file) => {
+      const needs = file.needs.length === 0 ? '' : `  needs ${file.needs.join(' ')}`;
+      return `${labelOf(file).padEnd(12)} ${file.path}${needs}`;
+    })
     .join('\n');

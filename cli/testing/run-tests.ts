@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Failure } from '#common/failure';
 import { print } from '../commands/options.ts';
 import { runChecks } from './checks.ts';
-import { type Kind, kinds } from './kinds.ts';
+import { type Kind, kinds, startsClouds } from './kinds.ts';
 import { createCanRun, installNeeds, requireRoot } from './needs.ts';
 import type { Outcome } from './outcome.ts';
 import { renderList, renderReport, totalsOf } from './report.ts';
@@ -40,7 +40,7 @@ export async function runTests(filters: readonly string[], options: TestOptions)
 
   const isWhole = filters.length === 0 && request.kind === undefined && name === undefined;
   const checking = isWhole && rest !== true ? runChecks() : [];
-  if (selected.some(startsClouds)) bundleSources();
+  if (selected.some(({ kind }) => startsClouds(kind))) bundleSources();
   const outcomes: Outcome[] = [];
   const endMs = startedMs + minutes * 60_000;
   for (const [tier, ofTier] of byTier(selected)) {
@@ -74,9 +74,6 @@ const byTier = (files: readonly TestFile[]) =>
   (['first', 'second', 'on-request'] as const)
     .map((tier) => [tier, files.filter((file) => file.tier === tier)] as const)
     .filter(([, ofTier]) => ofTier.length > 0);
-
-const startsClouds = ({ kind }: TestFile): boolean =>
-  !['tidy', 'unit', 'formats', 'sim'].includes(kind);
 
 /** Test clouds start from the bundled sources, as a user's do from the second start on. */
 function bundleSources(): void {

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { packagesOf } from './needs.ts';
 import { renderReport } from './report.ts';
 import { matches, type Request, select } from './selection.ts';
-import { root, runsOf, type TestFile } from './test-files.ts';
+import { labelOf, root, runsOf, type TestFile } from './test-files.ts';
 
 const files = Object.entries({
   'ring/spec.test.ts': '',
@@ -13,7 +13,7 @@ const files = Object.entries({
 }).flatMap(([path, text]) => runsOf(path, text));
 
 const namesOf = (list: readonly TestFile[]) =>
-  list.map(({ project, path }) => `${project} ${path.split('/').at(-1)?.split('.')[0]}`);
+  list.map((file) => `${labelOf(file)} ${file.path.split('/').at(-1)?.split('.')[0]}`);
 
 const asRoot = () => true;
 const asUser = ({ needs }: TestFile) => needs.length === 0;
@@ -71,11 +71,14 @@ test.each([
   expect(matches(path, filter)).toBe(expected),
 );
 
+test('a slow file is in the second tier, and needs nothing', () =>
+  expect(runsOf('ring/long.test.ts', '// @slow\n')).toMatchObject([{ tier: 'second', needs: [] }]));
+
 test('a need is a privilege, a feature or a package', () =>
   expect(packagesOf(['root', 'failover', 'wrk', 'wrk'])).toEqual(['wrk']));
 
 test('the report names skipped tests, what was left out, and the command for each', () => {
-  const file = { path: 'ring/spec.test.ts', project: 'unit', passed: 2, failed: 0, seconds: 1 };
+  const file = { path: 'ring/spec.test.ts', label: 'unit', passed: 2, failed: 0, seconds: 1 };
   const report = renderReport({
     request: { filters: [] },
     checks: [],

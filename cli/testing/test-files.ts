@@ -3,6 +3,7 @@
  * of its own:
  *
  * - `// @needs root networks wrk` puts it into the second tier (see `needs.ts` for the words);
+ * - `// @slow` does so too, for a file that needs nothing but time;
  * - `// @also postgresql` runs it on SQLite, and again on PostgreSQL in the second tier.
  */
 import * as fs from 'node:fs';
@@ -18,11 +19,14 @@ export interface TestFile {
   /** Relative to `root`. */
   readonly path: string;
   readonly kind: Kind;
-  /** The vitest project that runs it. */
-  readonly project: Kind | 'postgresql';
+  readonly onPostgresql: boolean;
   readonly tier: Tier;
   readonly needs: readonly string[];
 }
+
+/** The row of the report that counts it. */
+export const labelOf = ({ kind, onPostgresql }: Pick<TestFile, 'kind' | 'onPostgresql'>): string =>
+  onPostgresql ? 'postgresql' : kind;
 
 export function listTestFiles(): TestFile[] {
   const exclude = (path: string) => /^(node_modules|dashboard|data|data-[^/]*)$/.test(path);
@@ -37,11 +41,18 @@ export function listTestFiles(): TestFile[] {
 export function runsOf(path: string, text: string): TestFile[] {
   const kind = kindOf(path);
   const needs = declared('needs', text);
-  const file: TestFile = { path, kind, project: kind, tier: tierOf(kind, needs), needs };
+  const isSlow = /^\/\/ @slow\b/m.test(text);
+  const file: TestFile = {
+    path,
+    kind,
+    onPostgresql: false,
+    tier: tierOf(kind, isSlow || needs.length > 0),
+    needs,
+  };
   const also = declared('also', text);
   if (also.length === 0) return [file];
   const more = [...needs, ...also];
-  return [file, { ...file, project: 'postgresql', tier: tierOf(kind, more), needs: more }];
+  return [file, { ...file, onPostgresql: true, tier: tierOf(kind, true), needs: more }];
 }
 
 export const declared = (word: 'needs' | 'also', text: string): string[] =>
@@ -49,7 +60,7 @@ export const declared = (word: 'needs' | 'also', text: string): string[] =>
     ([, words = '']) => words.match(/[^\s,]+/g) ?? [],
   );
 
-function tierOf(kind: Kind, needs: readonly string[]): Tier {
+function tierOf(kind: Kind, isSecond: boolean): Tier {
   if (isOnRequest(kind)) return 'on-request';
-  return needs.length > 0 || kind === 'cluster' || kind === 'conformance' ? 'second' : 'first';
+  return isSecond || kind === 'cluster' || kind === 'conformance' ? 'second' : 'first';
 }

@@ -1,4 +1,5 @@
 /** A process that dies in the midst of giving an image its data: the image is never stuck, and nothing is left behind. */
+// @slow
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';

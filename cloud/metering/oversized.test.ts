@@ -1,4 +1,5 @@
 /** Requests that ask for too much are refused by a limit that the message names. Only counts decide here, never a clock. */
+// @slow
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Budget, inProcessPool, systemClock, type TaskPool, threadPool } from '#common';

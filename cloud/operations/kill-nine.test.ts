@@ -1,4 +1,5 @@
 /** The process that works on an operation is killed at points where that could leave a difference. */
+// @slow
 import { execFileSync, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';

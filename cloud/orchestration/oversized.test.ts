@@ -1,4 +1,5 @@
 /** Requests that ask for too much are refused by a limit that the message names; large ones below the limits are answered. */
+// @slow
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { threadPool } from '#common';
 import { type StackCloud, stackSettings, startStackCloud } from './testing/cloud.ts';

@@ -1,4 +1,5 @@
 /** Volumes that get another type or another key: what is refused, what becomes of them, and what when the process dies at any point of it. */
+// @slow
 import { expect, it } from 'vitest';
 import { examineWorkflow } from '../operations/testing/examine.ts';
 import { newRemains, startVolumeCloud, type VolumeCloud } from './testing/cloud.ts';

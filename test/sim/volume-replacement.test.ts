@@ -1,4 +1,5 @@
 /** Restore, reimage and retype over the real gateway: a volume has its old content or its new one, whatever fails and wherever the controller dies. */
+// @slow
 import { describe, expect, it } from 'vitest';
 import { Failure, randomUuid, systemRandom } from '#common';
 import { casesOf } from '#common/testing/cases';

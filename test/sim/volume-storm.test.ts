@@ -3,6 +3,7 @@
  * deleted in each other's way. Afterwards nothing is in between, every blob belongs to something, and when all volumes are deleted none is left.
  * `PILEUS_TEST_SEED` and `PILEUS_TEST_CALLS` make another storm of it.
  */
+// @slow
 import { expect, it } from 'vitest';
 import { isFailure, type Random } from '#common';
 import { casesOf } from '#common/testing/cases';

@@ -1,4 +1,5 @@
 /** After any changes and crashes, the copy holds what the database holds and answers as identity does. */
+// @slow
 // @also postgresql
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Failure, type Random, seededRandom } from '#common';

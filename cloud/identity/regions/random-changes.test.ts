@@ -1,4 +1,5 @@
 /** Random changes in a region on each engine, replicated to two regions on SQLite. */
+// @slow
 // @also postgresql
 import { expect, onTestFinished, test } from 'vitest';
 import { seededRandom } from '#common';

@@ -1,4 +1,5 @@
 /** Volume mirrors between two regions. `PILEUS_TEST_SEED` varies the order of events, and `PILEUS_TEST_ROUNDS` the number of random failovers. */
+// @slow
 import { expect, test } from 'vitest';
 import { Failure, seededRandom } from '#common';
 import { casesOf } from '#common/testing/cases';
