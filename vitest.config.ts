@@ -39,6 +39,7 @@ function project(name: ReturnType<typeof projectOf>, own: readonly TestFile[]) {
       include: own.map(({ path }) => path),
       setupFiles: [
         'common/testing/poison-memory.ts',
+        'cli/testing/compare-bytes.ts',
         ...(sharesProcess ? ['cli/testing/properties.ts', 'cli/testing/shared-process.ts'] : []),
         ...(isFirstTier ? ['cli/testing/base-programs.ts'] : []),
       ],
