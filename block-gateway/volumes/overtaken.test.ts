@@ -1,4 +1,5 @@
 /** A request stands still at any of its calls for rows, while its repeat succeeds and users go on. When it wakes, it undoes nothing that they were told. */
+// @slow
 import { expect, it } from 'vitest';
 import {
   createMetrics,

@@ -1,4 +1,5 @@
 /** A gateway freezes at any of its calls to the store, and another takes its volume by force and goes on. What the first does when it wakes hurts nothing. */
+// @slow
 import { expect, it } from 'vitest';
 import type { Failure } from '#common';
 import { casesOf } from '#common/testing/cases';

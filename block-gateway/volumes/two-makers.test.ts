@@ -2,6 +2,7 @@
  * Two controllers make one volume, and each stands still at any of its writes of rows; the first may hear that this write failed, although it took effect.
  * From the moment that either says "done", the volume is in use and stays. The same when one makes a clone while the other deletes what it is made of.
  */
+// @slow
 import { expect, it } from 'vitest';
 import type { Tables } from '#cluster';
 import {

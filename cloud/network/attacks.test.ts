@@ -2,6 +2,7 @@
  * What a project may not do to another, or to the cloud, over the API: each attack is numbered, refused, and changes nothing that
  * its victim sees. Attacks by packets are in `guest-attacks.test.ts`.
  */
+// @slow
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { admin, alice, bob, carol, type Json, openWorld, type World } from './testing/world.ts';
 

@@ -1,4 +1,5 @@
 /** Updates, rollbacks and cleanups keep data, in nested stacks and groups too. `test/conformance/stack-data.test.ts` has what needs real services. */
+// @slow
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';

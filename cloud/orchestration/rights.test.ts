@@ -1,4 +1,5 @@
 /** Whose token the services see: a stack's content runs with its author's rights, whoever touches the stack. */
+// @slow
 
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '#common/testing/until';

@@ -1,4 +1,5 @@
 /** What readers and members see of a stack's secrets. */
+// @slow
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type StackCloud, startStackCloud } from './testing/cloud.ts';
 import { get, hot, type Json, of, StackDriver } from './testing/stack-driver.ts';

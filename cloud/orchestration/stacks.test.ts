@@ -1,4 +1,5 @@
 /** Stacks from their creation to their end, over the API, beside services in memory. */
+// @slow
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '#common/testing/until';

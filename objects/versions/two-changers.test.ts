@@ -2,6 +2,7 @@
  * One process stands still or fails at any of its calls for rows, and another changes the same name meanwhile. What is there afterwards is what the two give
  * one after the other, in either order; of a first that failed perhaps nothing.
  */
+// @slow
 import { Buffer } from 'node:buffer';
 import { expect, test } from 'vitest';
 import type { Tables } from '#cluster';
