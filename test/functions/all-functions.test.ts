@@ -2,7 +2,6 @@
  * A load balancer, firewalls, a VPN and a detector together, with real guests. Each test builds on the earlier ones.
  * The guest `office` relays connections through the VPN to the guest `app`, so the test can time traffic between guests.
  */
-// @needs root servers networks guest balancers ipsec wireguard suricata bubblewrap chromium curl jq python3-openstackclient python3-neutronclient python3-aodhclient
 
 import * as fs from 'node:fs';
 import { connect } from 'node:net';
@@ -10,6 +9,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { until } from '#common/testing/until';
+import { ensurePackages } from '#server/packages';
 import type { Json } from '../../cloud/network/testing/world.ts';
 import { get, of, StackDriver } from '../../cloud/orchestration/testing/stack-driver.ts';
 import { lookAt } from '../conformance/dashboard/looks.ts';
@@ -20,7 +20,7 @@ import { installOpenTofu, type OpenTofu } from '../support/programs.ts';
 import { ProjectClient } from '../support/project-client.ts';
 
 const slowly = { timeoutMs: 300_000 };
-const relayed = { echo: 7_000, web: 7_001, balancer: 7_002, direct: 7_003 };
+const relayed = { echo: 7_000, web: 7_001, balancer: 7_002 };
 const net = '/network/v2.0';
 const lbaas = '/load-balancer/v2.0/lbaas';
 
@@ -111,6 +111,7 @@ function expectWithinSecond(what: string, timesMs: readonly number[]): void {
 }
 
 beforeAll(async () => {
+  ensurePackages(['jq', 'python3-neutronclient', 'python3-aodhclient'], 'the guides');
   cloud = await TestCloud.start(
     'functions',
     'cloud: { partPower: 6 }\ncompute: { hosts: 1, stopGraceMs: 1000 }',
@@ -140,15 +141,11 @@ test('guests reach each other through them', async () => {
     security_group_id,
     direction: 'ingress',
   });
-  app = await boot('app', '10.2.0.50', {
-    [relayed.echo]: 'cat',
-    [relayed.direct]: 'nc 127.0.0.1 80',
-  });
+  app = await boot('app', '10.2.0.50', { [relayed.echo]: 'cat' });
   office = await boot('office', '10.5.0.50', {
     [relayed.echo]: `nc 10.2.0.50 ${relayed.echo}`,
     [relayed.web]: 'nc 10.2.0.50 80',
     [relayed.balancer]: 'nc 10.2.0.80 81',
-    [relayed.direct]: `nc 10.2.0.50 ${relayed.direct}`,
   });
   for (const port of [relayed.web, relayed.balancer])
     await until(async () => expect(await ask(office.address, port)).toBe('200'), slowly);
@@ -241,15 +238,11 @@ test('ten minutes of traffic and changes abort no switch', { timeout: 1_200_000 
   const vip = String(
     (await list(`${net}/floatingips?fixed_ip_address=10.2.0.80`))[0]?.floating_ip_address,
   );
-  // The userspace datapath drops a direct connection to a member's port if its client has just used
-  // the same source port through an OVN listener (decision 14). `office` chooses its source ports
-  // by itself, so its direct connections go to another port than the balancer's.
-  await insertRule('incoming', { destination_port: relayed.direct });
   const paths = [
     ['HTTP balancer', vip, 80],
     ['TCP balancer', vip, 81],
     ['floating IP', app.address, 80],
-    ['VPN', office.address, relayed.direct],
+    ['VPN', office.address, relayed.web],
     ['VPN to balancer', office.address, relayed.balancer],
   ] as const;
   for (const [, host, port] of paths)
