@@ -59,6 +59,7 @@ function project(name: ReturnType<typeof projectOf>, own: readonly TestFile[]) {
 
 export default defineConfig({
   test: {
+    cache: false,
     sequence: { sequencer: FileOrder },
     reporters: ['default', ...(run === undefined ? [] : [new OutcomeReporter(outcomeFile(run))])],
     projects: [...Map.groupBy(files, projectOf)].map(([name, own]) => project(name, own)),

@@ -14,11 +14,18 @@ export interface Check {
 /** One after the other, since the tests run beside them. */
 export async function runChecks(): Promise<Check[]> {
   // Each further checker would repeat most of the work of the first.
-  const types = ['--noEmit', '--checkers', '1'];
+  const types = (project: string, name: string) => [
+    ...['--noEmit', '--checkers', '1', '-p', project],
+    // The launcher's cache belongs to this user, also when root runs the tests in another's clone.
+    ...[
+      '--tsBuildInfoFile',
+      join(process.env.NODE_COMPILE_CACHE ?? '.cache', `${name}.tsbuildinfo`),
+    ],
+  ];
   return [
     await check('format and lint', 'biome', ['check', '--error-on-warnings', '.']),
-    await check('types', 'tsc', types),
-    await check('dashboard types', 'tsc', [...types, '-p', 'dashboard']),
+    await check('types', 'tsc', types('.', 'types')),
+    await check('dashboard types', 'tsc', types('dashboard', 'dashboard')),
   ];
 }
 

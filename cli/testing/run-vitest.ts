@@ -36,7 +36,13 @@ export async function runVitest(files: readonly TestFile[], options: RunOptions)
   const { tier, seed, thorough, name, endMs } = options;
   const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-test-'));
   fs.writeFileSync(selectionFile(folder), JSON.stringify(files));
-  const args = ['run', ...(name === undefined ? [] : ['--testNamePattern', name])];
+  // Vite's own loader would write the compiled configuration into `node_modules`.
+  const args = [
+    'run',
+    '--configLoader',
+    'native',
+    ...(name === undefined ? [] : ['--testNamePattern', name]),
+  ];
   const child = spawn(join(root, 'node_modules/.bin', 'vitest'), args, {
     cwd: root,
     stdio: 'inherit',

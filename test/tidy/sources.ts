@@ -20,10 +20,15 @@ export interface Source {
 
 /** Files that git tracks or would track. */
 export function trackedFiles(): string[] {
-  const listed = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
-    cwd: root,
-    encoding: 'utf8',
-  });
+  // Root may run the tests in another user's clone.
+  const listed = execFileSync(
+    'git',
+    ['-c', `safe.directory=${root}`, 'ls-files', '--cached', '--others', '--exclude-standard'],
+    {
+      cwd: root,
+      encoding: 'utf8',
+    },
+  );
   return listed.split('\n').filter((path) => path !== '' && fs.existsSync(join(root, path)));
 }
 
