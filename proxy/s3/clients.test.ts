@@ -1,10 +1,10 @@
 /** The tools that people have, unmodified: aws cli (every one on the search path), boto3, s3cmd, rclone, curl. */
-// @needs awscli curl python3-boto3 rclone s3cmd
+// @needs awscli curl python3-venv rclone s3cmd
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { programs, run, tree } from './testing/clients.ts';
+import { programs, pythonWithBoto3, run, tree } from './testing/clients.ts';
 import { blueKey, type S3World, startS3World } from './testing/s3-world.ts';
 
 let world: S3World;
@@ -44,7 +44,7 @@ function expectSameTree(down: string): void {
 }
 
 test('the clients are installed', () => {
-  for (const name of ['aws', 's3cmd', 'rclone', 'curl', 'python3'])
+  for (const name of ['aws', 's3cmd', 'rclone', 'curl'])
     expect(programs(name), `${name} is needed for this test`).not.toEqual([]);
 });
 
@@ -68,7 +68,7 @@ describe.each(programs('aws').map((program, at) => ({ program, at })))(
 
 test('boto3, with its defaults', async () => {
   const tour = path.join(import.meta.dirname, 'testing/boto3-tour.py');
-  expect(await ok('python3', tour)).toContain('tour done');
+  expect(await ok(await pythonWithBoto3(), tour)).toContain('tour done');
 });
 
 test('s3cmd', async () => {

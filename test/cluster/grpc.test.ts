@@ -6,9 +6,9 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
+import { installPythonPackages } from '#common/testing/program-cache';
 import { readNodeConfig } from '#server/roles/node-config';
 import { root, runOk } from '../support/cloud.ts';
-import { installPythonPackage } from '../support/programs.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { SplitCloud } from '../support/split-cloud.ts';
 
@@ -25,7 +25,7 @@ afterAll(() => cloud.remove());
 
 test('a generated client checks health, uses reflection, and stores and reads a blob', async () => {
   const pip = ['tools', 'health-checking', 'reflection'].map((name) => `grpcio-${name}==1.76.0`);
-  const python = join(await installPythonPackage(...pip), 'bin/python');
+  const python = join(await installPythonPackages(pip), 'bin/python');
   const proto = join(root, 'wire/proto');
   const options = { cwd: cloud.folder, env: { PYTHONPATH: cloud.folder } };
   const outputs = ['--python_out=.', '--grpc_python_out=.'];

@@ -1,12 +1,9 @@
 /** Installs the third-party programs that release tests run and that Debian lacks, or has only in old versions. */
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
-import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { cache, installOnce } from '#common/testing/program-cache';
 import { run, runOk } from './cloud.ts';
-
-/** Shared by all checkouts. Delete it to get the newest versions. */
-const cache = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'pileus-test-programs');
 
 /** `run` drops these, and installers need them. */
 const proxyVariables = Object.fromEntries(
@@ -48,30 +45,6 @@ const installScript = `
   micromamba create --yes --quiet --prefix "$INTO" --override-channels -c conda-forge $FROM_CONDA
   [ -z "$FROM_PYPI" ] || "$INTO/bin/python" -m pip install --quiet --no-compile $FROM_PYPI
   touch "$INTO/complete"`;
-
-/** Runs `script` once for each package, with `$0` as the package and `$1` as its folder in the cache. */
-async function installOnce(name: string, script: string): Promise<string> {
-  const folder = cacheFolder(name);
-  const once = `[ -e "$1/complete" ] || { ${script} && touch "$1/complete"; }`;
-  await runOk('flock', [folder, 'sh', '-c', once, name, folder], {
-    env: proxyVariables,
-    timeoutMs: 850_000,
-  });
-  return folder;
-}
-
-export function cacheFolder(name: string): string {
-  const folder = join(cache, name.replaceAll(/[^\w.]+/g, '-'));
-  fs.mkdirSync(folder, { recursive: true });
-  return folder;
-}
-
-/** Returns a virtual environment that also sees Debian's Python packages. */
-export const installPythonPackage = (...names: readonly string[]): Promise<string> =>
-  installOnce(
-    names.join(' '),
-    '/usr/bin/python3 -m venv --system-site-packages "$1" && "$1/bin/pip" install --quiet --no-compile $0',
-  );
 
 /** `name` is `PACKAGE@VERSION`. Needs Go, and returns the program's path. */
 export async function installGoProgram(name: string): Promise<string> {

@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import * as path from 'node:path';
+import { installPythonPackages } from '#common/testing/program-cache';
 import { quickly } from '../../../common/testing/python-programs.ts';
 import { blueKey, redKey, type S3World } from './s3-world.ts';
 
@@ -18,6 +19,12 @@ export function programs(name: string): string[] {
     .map((folder) => path.join(folder, name))
     .filter((file) => fs.existsSync(file));
   return [...new Map(found.map((file) => [fs.realpathSync(file), file])).values()];
+}
+
+/** A Python with a current boto3. Debian's has no conditional writes and no default checksums. */
+export async function pythonWithBoto3(): Promise<string> {
+  const packages = ['boto3==1.43.11', 'botocore==1.43.11', 'requests==2.34.2'];
+  return path.join(await installPythonPackages(packages), 'bin/python');
 }
 
 export function clientEnvironment(world: S3World): NodeJS.ProcessEnv {

@@ -3,12 +3,12 @@
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { installPythonPackages } from '#common/testing/program-cache';
 import { until } from '#common/testing/until';
 import { hostNames } from '#server/hosts/registry';
 import { ensureRamdisk } from '#server/roles/images/deploy-ramdisk';
 import { freePortBase, runOk, type TestCloud } from '../../support/cloud.ts';
 import { environmentOf } from '../../support/openstack-client.ts';
-import { installPythonPackage } from '../../support/programs.ts';
 import { scriptOf } from '../guides/guide-script.ts';
 import type { Libvirtd } from './libvirtd.ts';
 
@@ -19,7 +19,10 @@ const diskBytes = 192 * 2 ** 20;
 export type RedfishMachine = Awaited<ReturnType<typeof startRedfishMachine>>;
 
 export async function startRedfishMachine(libvirtd: Libvirtd) {
-  const bin = join(await installPythonPackage('sushy-tools==1.3.0'), 'bin');
+  const bin = join(
+    await installPythonPackages(['sushy-tools==1.3.0'], { seesSystemPackages: true }),
+    'bin',
+  );
   const file = (name: string) => join(libvirtd.folder, name);
   const port = await freePortBase();
   const tap = `metal${port}`;

@@ -6,8 +6,8 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
+import { cacheFolder } from '#common/testing/program-cache';
 import { root, runOk } from '../../support/cloud.ts';
-import { cacheFolder } from '../../support/programs.ts';
 import { bundleCheck, xenArguments } from './xen/xen-machine.ts';
 
 test('Xen runs the guest image, and boots an HVM guest from its disk', async () => {

@@ -1,7 +1,7 @@
 /** What boto3 sees of the S3 reference, module by module: each a process of its own against one world. */
-// @needs python3-boto3 python3-requests
+// @needs python3-venv
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { run } from '../clients.ts';
+import { pythonWithBoto3, run } from '../clients.ts';
 import { type S3World, startS3World } from '../s3-world.ts';
 
 let world: S3World;
@@ -15,7 +15,9 @@ const folder = import.meta.dirname;
 test.each(['versions', 'locks', 'access', 'settings', 'identity', 'objects', 'bodies'])(
   '%s',
   async (name) => {
-    const ran = await run(world, ['python3', '-W', 'ignore', 'harness.py', name], { cwd: folder });
+    const ran = await run(world, [await pythonWithBoto3(), '-W', 'ignore', 'harness.py', name], {
+      cwd: folder,
+    });
     expect(ran.code, `${ran.out}${ran.err}`).toBe(0);
   },
 );
