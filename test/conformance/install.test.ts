@@ -5,7 +5,7 @@
 // @needs root
 
 import * as fs from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { root, run, runOk, scratchFolder } from '../support/cloud.ts';
 import { trackedFiles } from '../tidy/sources.ts';
@@ -44,16 +44,36 @@ test.each([
   await runOk('tar', ['xzf', packed.filename, '--strip-components=1', '-C', program], {
     cwd: place,
   });
-  // The packages that npm would install beside it.
-  fs.symlinkSync(join(root, 'node_modules'), join(program, 'node_modules'));
+  // Node.js and the packages that npm would install are mounted: the clone may be closed to others.
+  const [bin, modules] = [join(place, 'bin'), join(program, 'node_modules')];
+  for (const folder of [bin, modules]) fs.mkdirSync(folder);
+  const script = 'mount --bind "$0" "$1"; mount --bind "$2" "$3"; shift 3; exec "$@"';
+  const mounted = [
+    '--mount',
+    'sh',
+    '-ec',
+    script,
+    dirname(process.execPath),
+    bin,
+    join(root, 'node_modules'),
+    modules,
+  ];
   const home = join(place, 'home');
   fs.mkdirSync(home);
   fs.chownSync(home, nobody, nobody);
   const before = fs.readdirSync(program);
   const as = ['--reuid', `${nobody}`, '--regid', `${nobody}`, '--clear-groups', '--'];
-  const env = { HOME: home, XDG_CACHE_HOME: '', NODE_COMPILE_CACHE: '' };
+  const env = {
+    HOME: home,
+    XDG_CACHE_HOME: '',
+    NODE_COMPILE_CACHE: '',
+    PATH: `${bin}:/usr/bin:/bin`,
+  };
   const pileus = (...args: string[]) =>
-    run('setpriv', [...as, join(program, 'pileus'), ...args], { cwd: home, env });
+    run('unshare', [...mounted, 'setpriv', ...as, join(program, 'pileus'), ...args], {
+      cwd: home,
+      env,
+    });
   const settings = await pileus('settings', 'show');
   expect([settings.stderr, settings.code]).toEqual(['', 0]);
   expect(settings.stdout).toContain('replicas: 3');
