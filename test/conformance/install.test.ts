@@ -67,6 +67,7 @@ test.each([
     HOME: home,
     XDG_CACHE_HOME: '',
     NODE_COMPILE_CACHE: '',
+    NODE_EXTRA_CA_CERTS: '',
     PATH: `${bin}:/usr/bin:/bin`,
   };
   const pileus = (...args: string[]) =>
