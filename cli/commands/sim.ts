@@ -19,7 +19,7 @@ interface SimOptions {
   readonly only?: string;
   readonly without?: string;
   readonly events?: boolean;
-  readonly jobs: number;
+  readonly jobs?: number;
 }
 
 /** One process: prints what it says but its last line, and returns the days of that and how it ended. */
@@ -46,7 +46,6 @@ export function simCommand(): Command {
       '--jobs <n>',
       'seeds to run in parallel (default: one for each processor)',
       integerArgument(1, 1024),
-      availableParallelism(),
     )
     .option('--days <n>', 'simulated days for each seed', '1')
     .option('--minutes <n>', 'start no new seed after this many minutes')
@@ -75,7 +74,7 @@ export function simCommand(): Command {
       if (without !== undefined) args.push('--without', without);
       if (events === true) args.push('--events');
       // Events of several clusters would run into each other.
-      const jobs = events === true ? 1 : Math.min(options.jobs, seeds);
+      const jobs = events === true ? 1 : Math.min(options.jobs ?? availableParallelism(), seeds);
       const startedMs = performance.now();
       const runs = await Promise.all(
         Array.from({ length: jobs }, (_, job) =>
