@@ -71,13 +71,14 @@ function outcomeOf(module: TestModule): { file: FileOutcome; problems: Problem[]
   return { file, problems: [...inTests, ...outsideTests] };
 }
 
-function problemsOf(where: string, errors: readonly SerializedError[]): Problem[] {
-  return errors.map((error) => ({
-    where,
-    message: stripVTControlCharacters(
-      [error.stack ?? `${error.name}: ${error.message}`, error.diff]
-        .filter((part) => part !== undefined)
-        .join('\n'),
-    ),
-  }));
+const problemsOf = (where: string, errors: readonly SerializedError[]): Problem[] =>
+  errors.map((error) => ({ where, message: stripVTControlCharacters(describe(error)) }));
+
+/** A failed property has its assertion in the cause. */
+function describe({ stack, name, message, diff, cause }: SerializedError): string {
+  const causes =
+    typeof cause !== 'object' || cause === null ? [] : [`Caused by: ${describe(cause)}`];
+  return [stack ?? `${name}: ${message}`, ...(diff === undefined ? [] : [diff]), ...causes].join(
+    '\n',
+  );
 }
