@@ -50,7 +50,9 @@ function template(slots: readonly Slot[], which: 'before' | 'after'): Json {
     if (variant === null) continue;
     const kind = which === 'after' ? (one.other ?? one.kind) : one.kind;
     const [net] = Object.entries(resources).find(([, { type }]) => type.endsWith('::Net')) ?? [];
-    resources[`r${index}`] = resource(kind, variant, index, net);
+    // A volume cannot shrink.
+    const least = kind === 'volume' && one.kind === 'volume' ? (one.before ?? 0) : 0;
+    resources[`r${index}`] = resource(kind, Math.max(variant, least), index, net);
   }
   return { heat_template_version: '2021-04-16', resources };
 }
