@@ -8,6 +8,7 @@
 import type { Clock } from '../clock.ts';
 import { isFailure, messageOf, systemCodeOf } from '../failure.ts';
 import type { Logger } from '../log.ts';
+import { type JobName, JobProgress, type JobTracker } from './job-progress.ts';
 
 export interface Work {
   readonly name: string;
@@ -44,6 +45,7 @@ const attached = Symbol('work health');
 type TrackingLogger = Logger & { [attached]?: WorkHealth };
 
 export class WorkHealth {
+  readonly jobs: JobProgress;
   private readonly clock: Clock;
   /** The least recently failed comes first. */
   private readonly streaks = new Map<string, Streak>();
@@ -51,6 +53,7 @@ export class WorkHealth {
   /** Receives the reports made through `log` and its children. */
   constructor(log: TrackingLogger, clock: Clock) {
     this.clock = clock;
+    this.jobs = new JobProgress(clock);
     log[attached] = this;
   }
 
@@ -98,6 +101,11 @@ export function reportFailure(log: TrackingLogger, work: Work, error: unknown): 
 /** Also for work that has ended for good. */
 export function reportSuccess(log: TrackingLogger, work: Work): void {
   log[attached]?.succeeded(work);
+}
+
+/** Lists a job in `pileus status` from its first report until the tracker is closed. */
+export function trackJob(log: TrackingLogger, job: JobName): JobTracker {
+  return log[attached]?.jobs.track(job) ?? { report: () => {}, close: () => {} };
 }
 
 const keyOf = ({ name, subject = '' }: Work): string => `${name}\n${subject}`;

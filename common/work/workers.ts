@@ -2,7 +2,10 @@
 import type { Clock } from '../clock.ts';
 import { isFailure } from '../failure.ts';
 import type { Logger } from '../log.ts';
-import { reportFailure, reportSuccess, type Work } from './work-health.ts';
+import type { RoundProgress } from './job-progress.ts';
+import { reportFailure, reportSuccess, trackJob, type Work } from './work-health.ts';
+
+export * from './job-progress.ts';
 
 /** What one bounded step found: more to do at once, nothing for now, or told to slow down. */
 export type StepOutcome = 'busy' | 'idle' | 'throttled';
@@ -12,6 +15,10 @@ export interface BackgroundWork extends Omit<Work, 'subject'> {
   step(signal: AbortSignal): Promise<StepOutcome>;
   /** For work that goes on past a failed item, or waits between rounds: the error of its last round, undefined once a round has succeeded. */
   readonly lastError?: unknown;
+  /** For work that `pileus status` lists. Called after every step; returns undefined between rounds. */
+  progress?(): RoundProgress | undefined;
+  /** Its name in that list, where `name` is not the manual's term. */
+  readonly job?: string;
 }
 
 export interface WorkerOptions {
@@ -57,11 +64,14 @@ async function run(
 ): Promise<void> {
   const { clock, idleMs, restRatio } = options;
   const attempts = new Attempts(work, options);
+  const job = trackJob(options.log, { name: work.job ?? work.name, subject: options.subject });
   while (!signal.aborted) {
     const startedMs = clock.monotonicMs();
     const isPaused = options.isPaused?.() === true;
     if (isPaused) attempts.end();
     const outcome = isPaused ? 'idle' : await attempts.next(signal);
+    if (isPaused) job.close();
+    else if (work.progress !== undefined) job.report(work.progress());
     const workedMs = clock.monotonicMs() - startedMs;
     const waitMs = isPaused ? pausedMs : idleMs;
     const pauseMs = outcome === 'failed' ? Math.min(idleMs, retryMsMax) : waitMs;
@@ -73,6 +83,7 @@ async function run(
     }
   }
   attempts.end();
+  job.close();
 }
 
 /** Runs the steps of one worker and reports how they went. */
