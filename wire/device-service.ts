@@ -7,6 +7,7 @@
  *   `closed` device-closed · `unreachable` disk-error, deadline-passed and whatever the connection says ·
  *   `denied` fenced, row-fenced · `missing` blob-missing · `conflict` blob-exists (other content) · `invalid` bad-request.
  */
+import type { DiskStatus } from './disk-status.ts';
 import type { SurveyReply, SurveyRequest } from './survey.ts';
 import type { Version } from './versions.ts';
 
@@ -193,6 +194,8 @@ export interface DeviceStatus {
   readonly refilling?: boolean;
   /** What became of the device that an operator should know: damage that it found in itself and repaired. */
   readonly notice?: string;
+  /** Absent from devices in memory, and from nodes of older releases. */
+  readonly disk?: DiskStatus;
 }
 
 /** What heartbeats show of the node that serves a device. */

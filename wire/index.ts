@@ -9,6 +9,7 @@ export {
   type NodeClientParts,
 } from './client/node-client.ts';
 export * from './device-service.ts';
+export type * from './disk-status.ts';
 export { type DeviceServer, type ServeParts, serveDevices } from './server/serve-devices.ts';
 export type { RingEpochs } from './server/session.ts';
 export * from './settings.ts';

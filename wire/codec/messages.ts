@@ -17,6 +17,7 @@ import type {
 import { blobIdPattern, scanRowsMax } from '../device-service.ts';
 import { inEpoch, noVersion, type Version } from '../versions.ts';
 import { badMessage, type Decoder } from './decoder.ts';
+import { readDisk, writeDisk } from './disk-messages.ts';
 import type { Encoder } from './encoder.ts';
 
 const empty: Buffer = Buffer.alloc(0);
@@ -342,6 +343,7 @@ export function writeStatus(to: Encoder, field: number, status: DeviceStatus): v
   to.bool(9, status.refilling === true);
   if (status.notice !== undefined) to.string(10, status.notice);
   to.uint(11, status.healed ?? 0);
+  if (status.disk !== undefined) writeDisk(to, 12, status.disk);
   to.end(start);
 }
 
@@ -361,6 +363,7 @@ export function readStatus(from: Decoder): DeviceStatus {
   let refilling = false;
   let notice: string | undefined;
   let healed = 0;
+  let disk: DeviceStatus['disk'];
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) {
       const word = from.string();
@@ -368,6 +371,7 @@ export function readStatus(from: Decoder): DeviceStatus {
     } else if (field === 9) refilling = from.bool();
     else if (field === 10) notice = from.string();
     else if (field === 11) healed = from.uint();
+    else if (field === 12) disk = readDisk(from.message());
     else if (field - 2 < numbers.length) numbers[field - 2] = from.uint();
     else from.skip();
   }
@@ -380,5 +384,6 @@ export function readStatus(from: Decoder): DeviceStatus {
     ...(refilling ? { refilling } : {}),
     ...(notice === undefined ? {} : { notice }),
     ...(healed === 0 ? {} : { healed }),
+    ...(disk === undefined ? {} : { disk }),
   };
 }
