@@ -35,6 +35,10 @@ export class DeviceFeed {
   private newest: string | undefined;
   private untrimmed = 0;
 
+  static async open(index: IndexStore, logEnd: () => LogPosition): Promise<DeviceFeed> {
+    return new DeviceFeed(index, logEnd);
+  }
+
   constructor(index: IndexStore, logEnd: () => LogPosition) {
     this.index = index;
     this.logEnd = logEnd;

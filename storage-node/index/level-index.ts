@@ -19,7 +19,12 @@ export interface LevelOptions {
   readonly onDamage: (reason: string) => void;
   readonly cacheBytes: number;
   readonly writeBufferBytes: number;
+  /** Without one, the index is in the given folder and LevelDB runs in this process. */
+  readonly site?: IndexSite | undefined;
 }
+
+/** Decides where the index of a store is kept, and which process runs LevelDB for it. */
+export type IndexSite = (path: string) => Promise<unknown>;
 
 type Database = ClassicLevel<string, string>;
 

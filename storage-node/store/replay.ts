@@ -31,6 +31,14 @@ export interface FoundRecord {
 
 const nothing = Buffer.alloc(0);
 
+/** In the order of the log. */
+export async function effectsOf(
+  parts: ReplayParts,
+  records: readonly FoundRecord[],
+): Promise<(Effect | undefined)[]> {
+  return records.map((found) => effectOf(parts, found));
+}
+
 export function effectOf(parts: ReplayParts, found: FoundRecord): Effect | undefined {
   const { head } = found;
   switch (head.type) {

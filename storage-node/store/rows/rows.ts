@@ -3,6 +3,7 @@ import { afterPrefix, giveBack, isFailure } from '#common';
 import type {
   AcceptOutcome,
   Aggregate,
+  Fence,
   PrepareOutcome,
   Row,
   RowKey,
@@ -331,7 +332,13 @@ export class Rows {
     return this.withMetaFromLog(named(key), row);
   }
 
-  async aggregate(table: string, partition: string, hash: number): Promise<Aggregate> {
+  async aggregate(
+    table: string,
+    partition: string,
+    hash: number,
+    fence?: Fence,
+  ): Promise<Aggregate> {
+    this.options.fences.checkRow(fence);
     return aggregateOf(this.registers.aggregate(partitionPrefix(table, partition, hash)));
   }
 
