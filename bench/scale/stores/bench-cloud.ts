@@ -1,0 +1,94 @@
+/** A storage-only cloud that a benchmark starts, stops and kills, through the launcher of any checkout. */
+import { execFile } from 'node:child_process';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Failure, systemCodeOf } from '#common';
+import type { CloudInfo } from '#server/cloud-types';
+import { family, readProcesses, serverRoots } from '../../processes.ts';
+import type { S3Session } from '../../session.ts';
+
+export const ownLauncher = join(import.meta.dirname, '../../../pileus');
+
+export interface CloudPlace {
+  readonly data: string;
+  readonly portBase: number;
+  readonly launcher?: string;
+}
+
+export class BenchCloud {
+  readonly data: string;
+  readonly #portBase: number;
+  readonly #launcher: string;
+
+  constructor({ data, portBase, launcher = ownLauncher }: CloudPlace) {
+    this.data = data;
+    this.#portBase = portBase;
+    this.#launcher = launcher;
+  }
+
+  /** Replaces `settings.yaml`; applies at the next start. */
+  configure(settings: object): void {
+    fs.mkdirSync(this.data, { recursive: true, mode: 0o700 });
+    fs.writeFileSync(join(this.data, 'settings.yaml'), `${JSON.stringify(settings)}\n`);
+  }
+
+  /** `devices` applies to the first start only. */
+  async up(devices: readonly string[] = []): Promise<CloudInfo> {
+    const options = ['--json', '--only', 'storage', '--port-base', `${this.#portBase}`];
+    const places = devices.flatMap((folder) => ['--device', folder]);
+    return JSON.parse(await this.command('up', ...options, ...places));
+  }
+
+  async down(): Promise<void> {
+    if (fs.existsSync(join(this.data, 'run'))) await this.command('down');
+  }
+
+  /** Sends SIGKILL to the supervisor and all its descendants, and waits until they have ended. */
+  async kill(): Promise<void> {
+    const pids = this.pids();
+    for (const pid of pids) {
+      try {
+        process.kill(pid, 'SIGKILL');
+      } catch (error) {
+        // A child dies with its parent.
+        if (systemCodeOf(error) !== 'ESRCH') throw error;
+      }
+    }
+    while (pids.some((pid) => fs.existsSync(`/proc/${pid}/cwd`))) await sleep(10);
+  }
+
+  /** The supervisor, which comes first, and its descendants. */
+  pids(): number[] {
+    const supervisor = Number.parseInt(fs.readFileSync(join(this.data, 'run/pid'), 'utf8'), 10);
+    return [...family(readProcesses(), [supervisor])];
+  }
+
+  /** User and system time of all its processes, including children that have ended. */
+  cpuSeconds(): number {
+    const processes = readProcesses();
+    const pids = family(processes, serverRoots({ pid_folder: join(this.data, 'run') }));
+    return [...pids].reduce((sum, pid) => sum + (processes.get(pid)?.cpuS ?? 0), 0);
+  }
+
+  command(...args: string[]): Promise<string> {
+    // The sources are bundled first, as they are after any first start.
+    const env = { ...process.env, PILEUS_JOIN: process.env.PILEUS_JOIN ?? 'now' };
+    return new Promise((resolve, reject) => {
+      execFile(this.#launcher, [...args, '--data', this.data], { env }, (error, stdout, stderr) => {
+        if (error === null) return resolve(stdout);
+        const message = `\`pileus ${args[0]}\` failed for ${this.data}: ${(stderr || stdout).trim() || error.message}`;
+        reject(new Failure('unreachable', 'bench-cloud', message));
+      });
+    });
+  }
+}
+
+export const sessionOf = ({ endpoints, s3 }: Pick<CloudInfo, 'endpoints' | 's3'>): S3Session => ({
+  dialect: 's3',
+  origin: new URL(endpoints.s3).origin,
+  basePath: '',
+  accessKey: s3.access_key,
+  secretKey: s3.secret_key,
+  region: 'us-east-1',
+});

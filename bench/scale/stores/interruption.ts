@@ -1,0 +1,17 @@
+/** SIGINT and SIGTERM as an abort signal, so that a benchmark stops its clouds and removes its files. */
+import { Failure } from '#common';
+
+const signals = ['SIGINT', 'SIGTERM'] as const;
+
+/** A second signal of the same kind ends the process at once. */
+export async function interruptibly<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const controller = new AbortController();
+  const abort = () =>
+    controller.abort(new Failure('closed', 'bench-interrupted', 'The benchmark was interrupted'));
+  for (const name of signals) process.once(name, abort);
+  try {
+    return await run(controller.signal);
+  } finally {
+    for (const name of signals) process.off(name, abort);
+  }
+}
