@@ -22,6 +22,7 @@ import {
   type RowSweep,
 } from '#cluster';
 import { type Clock, Failure, isFailure, type Logger, messageOf, type StepOutcome } from '#common';
+import type { WorkFolder } from '#common/work/line-file';
 import type { BlobKey } from '#wire';
 import { blobPages, compareBlobs } from '../compare/blob-differences.ts';
 import { merged, paged } from '../compare/merge.ts';
@@ -44,6 +45,8 @@ export interface ReclaimParts {
   readonly referrers: Referrers | undefined;
   readonly stillNeeded: (blobId: string) => Promise<boolean>;
   readonly orphanRows: RowSweep | undefined;
+  /** For the files of a pass; by default they are kept in memory. */
+  readonly scratch?: WorkFolder | undefined;
 }
 
 export interface ReclaimProgress {
