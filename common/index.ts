@@ -52,6 +52,7 @@ export * from './undo.ts';
 export * from './utf8.ts';
 export { Budget, type BudgetLimits, threadProcessorMs, type Usage } from './work/budget.ts';
 export { shrinkCaches, shrinkWhenIdle } from './work/idle-caches.ts';
+export { inParallel } from './work/in-parallel.ts';
 export { type RepeatableTask, runInlineFirst } from './work/inline-first.ts';
 export {
   inProcessPool,

@@ -4,10 +4,9 @@
  * A deletion writes its record and then rewrites the key's head. A copy reads the head, then the record, and writes only if the head is unchanged.
  * So a copy either sees the record, or is stored before the deletion looks for it.
  */
-import { afterPrefix } from '#common';
+import { afterPrefix, inParallel } from '#common';
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
-import { inParallel } from '../replication/in-parallel.ts';
 import { encodeJsonRow } from '../rows/json-row.ts';
 import { listAll } from '../rows/list-all.ts';
 import { objectRef } from '../rows/tables.ts';

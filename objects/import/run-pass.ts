@@ -1,7 +1,6 @@
 /** One pass over the keys of the source and of the container, from the cursor on. */
-import { compareUtf8, type Gate, isFailure, messageOf } from '#common';
+import { compareUtf8, type Gate, inParallel, isFailure, messageOf } from '#common';
 import { requestedDelayMs } from '#common/http/retry-after';
-import { inParallel } from '../replication/in-parallel.ts';
 import { listVersions } from '../versions/list-versions.ts';
 import type { ActiveImport } from './active-import.ts';
 import type { Throttle } from './download.ts';

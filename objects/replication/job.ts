@@ -4,13 +4,14 @@
  * Invariant: a change that the destination lacks is in memory, in the backlog or ahead of the scan, each with a time before its acknowledgement.
  * The oldest of these times is the job's progress, so lag is never understated.
  */
+
 import { setMaxListeners } from 'node:events';
 import type { StoredRow } from '#cluster';
+import { inParallel } from '#common';
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
 import { Backlog } from './backlog.ts';
 import { allJobs, type Scan, scanRow } from './feed-rows.ts';
-import { inParallel } from './in-parallel.ts';
 import { JobFailures, wholeJob } from './job-failures.ts';
 import type { Consumer, Destination, JobProgress } from './replication-service.ts';
 

@@ -8,8 +8,8 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { inParallel } from '#common';
 import { until } from '#common/testing/until';
-import { inParallel } from '../../objects/replication/in-parallel.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
 import { joinSites, type Site, texts } from './bucket-sites.ts';
 

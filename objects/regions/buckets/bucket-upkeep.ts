@@ -1,7 +1,7 @@
 /** Carries a bucket through changes of its copies. It runs when the container's row changes, and throws `notYet` to be run again. */
+import { inParallel } from '#common';
 import type { Container } from '../../containers/container-service.ts';
 import { dropPrevious } from '../../drop-previous.ts';
-import { inParallel } from '../../replication/in-parallel.ts';
 import { readContainer } from '../../replication/read-container.ts';
 import { objectRef, objectTable, versionTable } from '../../rows/tables.ts';
 import {

@@ -6,10 +6,11 @@
  * 3. Raise the bucket's floor to their times. New writes are stamped above it, and an offer below it is checked with its sender.
  * 4. Once all API nodes know the floor, delete the records that have not changed.
  */
+
 import type { StoredRow } from '#cluster';
+import { inParallel } from '#common';
 import { sameVersion } from '#wire';
 import type { Container } from '../../containers/container-service.ts';
-import { inParallel } from '../../replication/in-parallel.ts';
 import { NameVersions } from '../../versions/name-versions.ts';
 import { getRegions, peersOf } from '../bucket-regions.ts';
 import { throughUsOf } from '../buckets/bucket-lag.ts';

@@ -1,9 +1,8 @@
 /** Sends an object's stored bytes to a peer: with its row if they are few, otherwise ahead of it in pieces. */
 import { Buffer } from 'node:buffer';
-import { Gate, giveBack } from '#common';
+import { Gate, giveBack, inParallel } from '#common';
 import { readBlobs } from '../../blobs/stored-object.ts';
 import type { Container } from '../../containers/container-service.ts';
-import { inParallel } from '../../replication/in-parallel.ts';
 import { encodeObjectRow, type ObjectRow } from '../../rows/object-row.ts';
 import { storageClassField } from '../../rows/storage-class.ts';
 import { bucketRef } from '../buckets/bucket-settings.ts';

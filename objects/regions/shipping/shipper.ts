@@ -6,9 +6,8 @@
  */
 import { hash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
-import { Failure } from '#common';
+import { Failure, inParallel } from '#common';
 import type { ObjectRef } from '../../object-service.ts';
-import { inParallel } from '../../replication/in-parallel.ts';
 import { NameVersions } from '../../versions/name-versions.ts';
 import { type Copy, getRegions, notYet } from '../bucket-regions.ts';
 import { bucketRef } from '../buckets/bucket-settings.ts';
