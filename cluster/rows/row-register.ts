@@ -17,7 +17,7 @@
  * - The caller goes by what its change said last. When an open attempt comes to light after the change has decided again,
  *   the row holds something else than that, so the answer is update-contended too.
  */
-import { Failure } from '#common';
+import { Failure, isFailure } from '#common';
 import type { RowWrite } from '#wire';
 import {
   type AcceptOutcome,
@@ -140,7 +140,9 @@ export class RowRegister {
       if (promised === undefined) continue;
       const newest = newestOf([promised.present, held]) ?? held;
       const again = copyOf(key, newest, againVersion(newest, promised.ballot));
-      if ((await this.accept(again, promised)).verdict === 'enough') return;
+      const { verdict, quorum } = await this.accept(again, promised);
+      if (verdict === 'enough') return;
+      checkSpace(quorum);
     }
     throw contended('Too many concurrent changes to the row. Retry the request', key);
   }
@@ -294,6 +296,13 @@ export class RowRegister {
     if (quorum.newestRefusal !== undefined) this.core.versions.observe(quorum.newestRefusal);
     return { verdict, quorum };
   }
+}
+
+/** Throws if an accept failed for lack of space. Unlike a conflict, that outlasts a retry. */
+export function checkSpace({ failures, thresholds, newestRefusal }: Quorum<AcceptOutcome>): void {
+  const full = failures.filter(({ error }) => isFailure(error) && error.code === 'device-full');
+  if (full.length >= thresholds.blocking) throw quorumFailure('write', full);
+  if (full.length > 0 && newestRefusal === undefined) throw quorumFailure('write', failures);
 }
 
 /** A device that is being refilled has forgotten its rows and fences. */

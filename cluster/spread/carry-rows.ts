@@ -1,4 +1,5 @@
 /** Carries rows to their new partition keys, a page at a time, in the order of their names. */
+import { inParallel } from '#common';
 import { type Row, type ScanRequest, scanRowsMax } from '#wire';
 import type { KeyHasher } from '../key-hash.ts';
 import type { SettledPage } from '../rows/settled-scan.ts';
@@ -31,14 +32,18 @@ export async function carryRows(
     return { table, partition, sort, hash: hasher.ofPartition(table, partition) };
   };
   let rows = 0;
-  const waiting = due.values();
-  const work = async () => {
-    for (const row of waiting) {
-      const { from, to } = place(row.sort);
-      if (await passages.carry(keyAt(from, row), keyAt(to, row), row)) rows += 1;
-    }
+  const carry = async (row: Row) => {
+    const { from, to } = place(row.sort);
+    if (await passages.carry(keyAt(from, row), keyAt(to, row), row)) rows += 1;
   };
-  await Promise.all(Array.from({ length: atOnceMax }, work));
+  // One row goes ahead, so that full devices refuse one write and not a whole batch.
+  const probe = due.find((row) => !row.deleted);
+  if (probe !== undefined) await carry(probe);
+  await inParallel(
+    due.filter((row) => row !== probe),
+    atOnceMax,
+    carry,
+  );
   const last = page.rows.at(-1)?.sort;
   return { rows, ...(page.more && last !== undefined ? { after: last } : {}) };
 }

@@ -171,3 +171,21 @@ test('a deletion is found by the same version wherever its row is', async () => 
     })(),
   );
 });
+
+test.each([2, 3])('with %i full devices, a move fails at its first row, as full', async (full) => {
+  const world = new World();
+  const cluster = world.cluster();
+  const value = { meta: Buffer.alloc(8), bytes: 0, body: Buffer.alloc(0) };
+  const sorts = ['a', 'b', 'c', 'd'];
+  for (const sort of sorts) await world.run(cluster.tables.put({ ...ref, sort }, value));
+  for (const { memory } of world.devices.slice(0, full)) memory.setState('full', 0);
+  const { calls } = world.device(0);
+  calls.clear();
+  await expect(world.run(carryAll(cluster))).rejects.toMatchObject({ code: 'device-full' });
+  expect(calls.get('acceptRow')).toBe(1);
+
+  for (const { memory } of world.devices) memory.setState('ok');
+  await world.run(carryAll(cluster));
+  const moved = await world.run(cluster.tables.totals(ref.table, 'q'));
+  expect(moved.rows).toBe(sorts.length);
+});

@@ -13,7 +13,7 @@ import { awakeFirst, gather } from '../gather.ts';
 import { Quorum } from '../quorum.ts';
 import { copyOf, freeing, nameOf, newestOf, payloadBytes, writeOf } from '../rows/row-key.ts';
 import type { RowReader } from '../rows/row-reader.ts';
-import { type RowRegister, sortAccept } from '../rows/row-register.ts';
+import { checkSpace, type RowRegister, type Sent, sortAccept } from '../rows/row-register.ts';
 import { allowed, plainFailure, type RowWriter } from '../rows/row-writer.ts';
 import type {
   PassageStep,
@@ -131,7 +131,8 @@ export class Passages {
    */
   private async pass({ from, to }: Way, row: Row, frees: boolean): Promise<boolean> {
     await this.bring(to, row, frees);
-    return this.accept(writeOf(from, movedBallot(row.version), undefined));
+    const { verdict } = await this.accept(writeOf(from, movedBallot(row.version), undefined));
+    return verdict === 'enough';
   }
 
   /** What is done at the old place while nobody writes at the new one, unless the row has moved after all. */
@@ -147,14 +148,17 @@ export class Passages {
 
   /** Returns once a majority at the new place holds the row or something newer. */
   private async bring(to: RowKey, row: Row, frees: boolean): Promise<void> {
-    if (await this.accept(freeing(copyOf(to, row, row.version), frees))) return;
+    const { verdict, quorum } = await this.accept(freeing(copyOf(to, row, row.version), frees));
+    if (verdict === 'enough') return;
+    // Before the read, which would complete a minority's copy from the devices' reserve.
+    checkSpace(quorum);
     const there = await this.parts.reader.read(to, false);
     if (there !== undefined && compareVersions(there.version, row.version) >= 0) return;
     // A promise to somebody who has not written yet keeps the copy out. It stays in its epoch if it can: the old place may still be written.
     await this.parts.register.renew({ ...to, epoch: 0 }, row, frees);
   }
 
-  private async accept(write: RowWrite): Promise<boolean> {
+  private async accept(write: RowWrite): Promise<Sent> {
     const primaries = this.parts.core.primariesOf(write.key.hash);
     const quorum = new Quorum<AcceptOutcome>(primaries.length);
     const sent = { ...write, copied: true };
@@ -165,6 +169,6 @@ export class Passages {
         replica.call('row', payloadBytes(sent), (device) => device.acceptRow(sent)),
       sort: (replica, reply) => sortAccept(quorum, replica, reply),
     });
-    return verdict === 'enough';
+    return { verdict, quorum };
   }
 }
