@@ -145,11 +145,11 @@ export const clusterSettings = declareSettings({
   },
   totalsScanRowsMax: {
     type: 'integer',
-    default: 100_000,
+    default: 2_000,
     min: 1,
     max: 100_000_000,
     about:
-      'Maximum number of rows that are scanned for an exact count while replicas disagree. Larger counts are approximate.',
+      'Maximum number of rows that are scanned for an exact count while a container is being written to. Larger counts may be off by the writes in flight.',
   },
 });
 

@@ -1,6 +1,6 @@
 /**
  * Totals of a partition key. If a quorum has the same digest, its aggregate is exact. Otherwise this retries briefly and then counts rows, which also repairs them.
- * A large key under constant writes gets the median replica's totals, which may be off by the writes in flight.
+ * A large key under constant writes gets the median replica's totals, which may be off by the writes in flight. Tombstones count towards its size.
  */
 import { type Aggregate, type Row, type ScanRequest, scanRowsMax } from '#wire';
 import type { Core } from '../core.ts';
@@ -23,6 +23,7 @@ export class Totals {
   }
 
   async of(key: CountedKey): Promise<PartitionTotals> {
+    const { totalsScanRowsMax } = this.core.settings;
     let first: readonly Answer<Aggregate>[] = [];
     let last: readonly Answer<Aggregate>[] = [];
     for (let ask = 0; ask < asksMax; ask++) {
@@ -32,12 +33,14 @@ export class Totals {
       if (ask === 0) first = last;
       const agreed = agreedOn(last, asked.majority);
       if (agreed !== undefined) return { rows: agreed.rows, bytes: agreed.bytes };
+      if (middleOf(last).rows > totalsScanRowsMax && allMoving(first, last)) break;
     }
-    const middle = middleOf(last);
-    const { totalsScanRowsMax } = this.core.settings;
-    if (middle.rows > totalsScanRowsMax && allMoving(first, last))
-      return { rows: middle.rows, bytes: middle.bytes };
-    return this.count({ ...key, limit: scanRowsMax });
+    const { rows, bytes } = middleOf(last);
+    // An estimate never says that a key is empty.
+    const mayEstimate = rows > 0 && allMoving(first, last);
+    if (mayEstimate && rows > totalsScanRowsMax) return { rows, bytes };
+    const rowsMax = mayEstimate ? totalsScanRowsMax : Number.POSITIVE_INFINITY;
+    return (await this.count(key, rowsMax)) ?? { rows, bytes };
   }
 
   private async aggregates({ table, partition, hash, fence }: CountedKey): Promise<{
@@ -63,11 +66,13 @@ export class Totals {
     return { answers: enough.answers, majority };
   }
 
-  private async count(request: ScanRequest): Promise<PartitionTotals> {
+  /** Undefined if there are more than `rowsMax` rows and tombstones. */
+  private async count(key: CountedKey, rowsMax: number): Promise<PartitionTotals | undefined> {
+    const request = { ...key, limit: Math.min(scanRowsMax, rowsMax) };
     let rows = 0;
     let bytes = 0;
     let position: Pick<ScanRequest, 'from' | 'inclusive'> = {};
-    for (;;) {
+    for (let read = 0; read < rowsMax; ) {
       const page = await this.scan({ ...request, ...position });
       for (const row of page.rows) {
         if (row.deleted) continue;
@@ -77,7 +82,9 @@ export class Totals {
       const last: Row | undefined = page.rows.at(-1);
       if (!page.more || last === undefined) return { rows, bytes };
       position = { from: last.sort, inclusive: false };
+      read += page.rows.length;
     }
+    return undefined;
   }
 }
 
