@@ -158,6 +158,8 @@ export interface ListRequest {
   readonly limit: number;
   /** Rows for which this is true are treated as absent: they are not listed and open no collapsed prefix. */
   readonly skip?: (row: StoredRow) => boolean;
+  /** The page may end early, with `stoppedAfter`, once so many deleted or skipped rows were read. */
+  readonly skippedMax?: number;
   /** Instead of `partition` alone. */
   readonly spread?: Spread;
   readonly fence?: Fence | undefined;
@@ -186,8 +188,10 @@ export type ListEntry =
 
 export interface ListPage {
   readonly entries: readonly ListEntry[];
-  /** True when at least one more entry follows. */
+  /** True when at least one more entry follows, or the page ended at `skippedMax`. */
   readonly more: boolean;
+  /** The last sort key read, if the page ended at `skippedMax`. Such a page may have no entries. */
+  readonly stoppedAfter?: string;
 }
 
 export interface PartitionTotals {

@@ -198,3 +198,45 @@ describe('list', () => {
     await world.run(Promise.all([writer(0), writer(1), writer(2), lister()]));
   });
 });
+
+describe('after deletions', () => {
+  const deleted = Array.from({ length: 2_000 }, (_, at) => `day/${String(at).padStart(4, '0')}`);
+
+  async function withTombstones(live: readonly string[]) {
+    const world = new World({ replicas: 1, devices: 1 });
+    const cluster = world.cluster();
+    for (const sort of deleted) await cluster.tables.delete({ ...where, sort });
+    await fill(cluster, live);
+    const { calls } = world.device(0);
+    const list = async (request: Omit<ListRequest, 'table' | 'partition'>) => {
+      calls.clear();
+      const page = await cluster.tables.list({ ...where, ...request });
+      return { page, names: names(page), scans: calls.get('scanRows') ?? 0 };
+    };
+    return list;
+  }
+
+  it('scans grow with the tombstones, whatever the limit', async () => {
+    const list = await withTombstones(['a', 'z']);
+    const spread = { partitions: [where.partition] };
+    for (const how of [{}, { delimiter: '/' }, { spread }, { reverse: true }]) {
+      const { page, scans } = await list({ limit: 1, ...how });
+      expect(page).toMatchObject({ entries: [{ row: {} }], more: true });
+      expect(scans).toBeLessThanOrEqual(9);
+    }
+  });
+
+  it('a partition key without live rows takes one scan', async () => {
+    const list = await withTombstones([]);
+    expect(await list({ limit: 1 })).toMatchObject({ names: [], page: { more: false }, scans: 1 });
+  });
+
+  it('a page can end among the tombstones, and says where', async () => {
+    const list = await withTombstones(['a', 'z']);
+    const first = await list({ limit: 5, skippedMax: 10 });
+    expect(first).toMatchObject({ names: ['a'], page: { more: true }, scans: 1 });
+    const marker = first.page.stoppedAfter ?? '';
+    expect(marker).toMatch(/^day/);
+    expect((await list({ limit: 5, marker })).names).toEqual(['z']);
+  });
+});

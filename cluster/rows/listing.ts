@@ -1,4 +1,10 @@
-/** Listings: prefix, delimiter, markers and direction over settled pages. A collapsed group is skipped by seeking past it. */
+/**
+ * Listings: prefix, delimiter, markers and direction over settled pages. A collapsed group is
+ * skipped by seeking past it.
+ *
+ * Each scan is enlarged by the tombstones met since the last seek. A run of tombstones therefore
+ * takes few scans whatever the listing's limit, and at most as many rows again are read in vain.
+ */
 import { afterPrefix, compareUtf8 } from '#common';
 import { type Row, type ScanRequest, scanRowsMax } from '#wire';
 import type { ListEntry, ListPage, ListRequest } from '../tables.ts';
@@ -21,7 +27,9 @@ export async function listRows(
   request: ListRequest,
 ): Promise<ListPage> {
   const walk = new ListingWalk(request);
+  const { skippedMax = Number.POSITIVE_INFINITY } = request;
   let rowsMax = groupedRowsMin;
+  let skippedAtSeek = 0;
   for (;;) {
     const wanted = walk.missing;
     const limit = request.delimiter === undefined ? wanted : Math.min(wanted, rowsMax);
@@ -31,17 +39,23 @@ export async function listRows(
       hash,
       fence: request.fence,
       ...walk.range,
-      limit: Math.min(scanRowsMax, Math.max(limit, rowsMin)),
+      limit: Math.min(scanRowsMax, Math.max(limit, rowsMin) + walk.skipped - skippedAtSeek),
     });
     const seeking = walk.take(page.rows);
     rowsMax = seeking ? groupedRowsMin : rowsMax * 2;
     if (walk.full || walk.ended || !page.more) return walk.page();
+    const last = page.rows.at(-1);
+    if (seeking) skippedAtSeek = walk.skipped;
+    else if (walk.skipped >= skippedMax && last !== undefined)
+      return { ...walk.page(), more: true, stoppedAfter: last.sort };
   }
 }
 
 class ListingWalk {
   /** Set once a row beyond the listing was met. */
   ended = false;
+  /** Rows that were deleted, or that the request skips. */
+  skipped = 0;
   private readonly request: ListRequest;
   private readonly prefix: string;
   private readonly reverse: boolean;
@@ -102,7 +116,10 @@ class ListingWalk {
       this.ended = true;
       return undefined;
     }
-    if (row.deleted || this.request.skip?.(row) === true) return undefined;
+    if (row.deleted || this.request.skip?.(row) === true) {
+      this.skipped += 1;
+      return undefined;
+    }
     const group = this.groupOf(row.sort);
     if (group === undefined) this.entries.push({ row });
     // The marker may be a group that the last page ended with: everything in it has been shown.

@@ -162,8 +162,12 @@ export class ReplicatedTables implements Tables {
     }
     const hash = this.core.hasher.ofPartition(table, partition);
     const { epochs, hasher } = this.core;
-    const scan = (one: ScanRequest) => epochs.within(() => this.scan.page(one));
     const { spread } = request;
+    const scan = async (one: ScanRequest) => {
+      const page = await epochs.within(() => this.scan.page(one));
+      // While rows move, a tombstone in one shard may hide an older copy in another.
+      return page.isEmpty && spread?.leaving === undefined ? { rows: [], more: false } : page;
+    };
     if (spread === undefined) return listRows(scan, hash, request);
     return listRows((one) => scanSpread(scan, hasher, spread, one), hash, request);
   }

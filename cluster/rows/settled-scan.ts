@@ -28,6 +28,8 @@ export interface SettledPage {
   /** In order, tombstones included; never empty when `more`. */
   readonly rows: readonly Row[];
   readonly more: boolean;
+  /** A majority holds nothing but tombstones under the whole partition key. */
+  readonly isEmpty?: boolean;
 }
 
 /** Rows that differ before the remaining replicas are asked to scan too. */
@@ -80,7 +82,8 @@ export class SettledScan {
   private agreed(request: ScanRequest, leader: Answer<ScanPage>): SettledPage {
     this.moving.delete(nameOf(request));
     this.core.counters.listings.inc({ way: 'digest' });
-    return leader.value;
+    const { rows, more, aggregate } = leader.value;
+    return { rows, more, isEmpty: aggregate.rows === 0 };
   }
 
   private remember(name: string): void {

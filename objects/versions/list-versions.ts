@@ -3,7 +3,7 @@
  * only as far as it reaches. So a version that exists throughout is listed once, wherever it moves meanwhile.
  */
 
-import type { ListEntry, StoredRow } from '#cluster';
+import type { ListEntry, ListPage, ListRequest, StoredRow } from '#cluster';
 import { afterPrefix, compareUtf8 } from '#common';
 import type {
   Container,
@@ -22,6 +22,11 @@ import { NameVersions } from './name-versions.ts';
 import { nullOrderOf, toVersionRow, underHead, type VersionRow } from './version-rows.ts';
 
 const windowMax = 1_000;
+/**
+ * A key behind a delete marker has a tombstone for its head. A window ends after some of those, or
+ * every page of markers would read all the tombstones up to the next head.
+ */
+const skippedHeadsMax = 65_536;
 
 interface Listing {
   readonly context: ObjectContext;
@@ -91,7 +96,11 @@ async function* rowsOf(
   start: Start,
 ): AsyncIterable<ListEntry> {
   const { prefix, delimiter } = request;
-  const list = (table: string, from: string | undefined, endMarker?: string) =>
+  const list = (
+    table: string,
+    from: string | undefined,
+    bounds: Pick<ListRequest, 'endMarker' | 'skippedMax'>,
+  ) =>
     context.tables.list({
       table,
       partition: container.id,
@@ -99,19 +108,22 @@ async function* rowsOf(
       ...(prefix ? { prefix } : {}),
       ...(delimiter ? { delimiter } : {}),
       ...(from === undefined ? {} : { from }),
-      ...(endMarker === undefined ? {} : { endMarker }),
+      ...bounds,
       skip: (row) => {
         if (table === objectTable || decodeRowVersion(row)?.kind !== 'none') return false;
         context.unfinished.add({ container, name: nameOf(row) });
         return true;
       },
     });
+  let skippedMax = Math.min(request.limit, windowMax);
   for (let { heads: headsFrom, table: from } = start; ; ) {
-    const heads = await list(objectTable, headsFrom);
-    const end = heads.more ? after(heads.entries.at(-1), '\u0001') : undefined;
+    const heads = await list(objectTable, headsFrom, { skippedMax });
+    if (heads.stoppedAfter !== undefined) skippedMax = Math.min(4 * skippedMax, skippedHeadsMax);
+    const end = windowEnd(heads);
+    let last: ListEntry | undefined;
     const waiting = heads.entries.toReversed();
     do {
-      const page = await list(versionTable, from, end);
+      const page = await list(versionTable, from, end === undefined ? {} : { endMarker: end });
       for (const entry of page.entries) {
         for (
           let head = waiting.at(-1);
@@ -123,12 +135,23 @@ async function* rowsOf(
         }
         yield entry;
       }
+      last = page.entries.at(-1) ?? last;
       from = page.more ? after(page.entries.at(-1), '\0') : undefined;
     } while (from !== undefined);
     yield* waiting.reverse();
     if (end === undefined) return;
-    [headsFrom, from] = [end, end];
+    // The window ended inside a group that is listed already.
+    const isInside = last?.prefix !== undefined && end.startsWith(last.prefix);
+    const next = isInside ? after(last, '') : end;
+    if (next === undefined) return;
+    [headsFrom, from] = [next, next];
   }
+}
+
+/** The first sort key beyond a page of heads and their versions; undefined after the last page. */
+function windowEnd({ entries, more, stoppedAfter }: ListPage): string | undefined {
+  if (stoppedAfter !== undefined) return `${stoppedAfter}\u0001`;
+  return more ? after(entries.at(-1), '\u0001') : undefined;
 }
 
 const keyOf = (entry: ListEntry): string =>
