@@ -10,6 +10,7 @@ import {
   startWorker,
 } from '#common';
 import { Pace } from '#common/shares/pace';
+import type { WorkFolder } from '#common/work/line-file';
 import type { DeviceService } from '#wire';
 import { PartitionRepairer } from './copy/partition-repairer.ts';
 import type { RenewRow } from './copy/row-copy.ts';
@@ -47,6 +48,8 @@ export interface ReplicatorParts {
   readonly stillNeeded?: (blobId: string) => Promise<boolean>;
   /** Takes part in the passes of reclaim. */
   readonly orphanRows?: RowSweep;
+  /** For the files of garbage collection; by default they are kept in memory. */
+  readonly scratch?: WorkFolder;
   /** How often devices are asked for quarantined records; by default every second. */
   readonly healEveryMs?: () => number;
   /** While true, another process does the background work. */
@@ -83,6 +86,10 @@ export interface Replicator {
   repairOnce(signal?: AbortSignal): Promise<void>;
   /** One complete pass that checks and repairs fragments. */
   rebuildOnce(signal?: AbortSignal): Promise<void>;
+  /** One complete scrub of every device, all at the same time. */
+  scrubOnce(signal?: AbortSignal): Promise<void>;
+  /** Lets the refills of these devices end although too few other replicas are left. Holds until the ring changes. */
+  acceptLoss(devices: readonly number[]): void;
   /** One search for what nothing refers to. */
   reclaimOnce(signal?: AbortSignal): Promise<void>;
   /** Goes by another ring, over these devices. Resolves when nothing is done by the one before any more. */
@@ -126,6 +133,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
   });
   const reclaim = new Reclaim({
     ...common,
+    ...(parts.scratch && { scratch: parts.scratch }),
     log,
     referrers: parts.referrers,
     orphanRows: parts.orphanRows,
@@ -208,6 +216,10 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
   return {
     status,
     repairOnce,
+    scrubOnce: async (signal = new AbortController().signal) => {
+      await Promise.all(scrubs.all.map((scrub) => scrub.pass(signal)));
+    },
+    acceptLoss: (devices) => repair.acceptLoss(devices),
     rebuildOnce: (signal = new AbortController().signal) => rebuild.pass(signal),
     reclaimOnce: (signal = new AbortController().signal) => reclaim.pass(signal),
     runOnce: async (signal = new AbortController().signal) => {

@@ -117,6 +117,14 @@ export const replicatorSettings = declareSettings({
     max: 1000,
     about: 'Pause of garbage collection, as a multiple of its working time.',
   },
+  reclaimPassTargetMs: {
+    type: 'integer',
+    default: 21_600_000,
+    min: 1000,
+    max: 2_592_000_000,
+    about:
+      'Intended maximum duration of a garbage collection pass. A pass that falls behind shortens its pauses, down to its working time.',
+  },
   orphanGraceMs: {
     type: 'integer',
     default: 86_400_000,
@@ -146,7 +154,7 @@ export const replicatorSettings = declareSettings({
     min: 1,
     max: 10_000_000,
     about:
-      'Maximum number of blobs examined per garbage collection pass. Each takes about 150 bytes of memory.',
+      'Number of blob IDs that garbage collection sorts in memory before it writes them to a scratch file. Each takes about 150 bytes.',
   },
   irreparableMax: {
     type: 'integer',

@@ -87,6 +87,7 @@ export class Repair {
   private nextPassMs = 0;
   private wholeSinceMs: number | undefined;
   private refillingNow: ReadonlySet<number> = new Set();
+  private accepted = { generation: -1, devices: new Set<number>() };
   private running: Promise<unknown> = Promise.resolve();
 
   constructor(parts: RepairParts) {
@@ -117,6 +118,11 @@ export class Repair {
   /** The next pass begins at once: something is known to be amiss. */
   hurry(): void {
     this.nextPassMs = 0;
+  }
+
+  acceptLoss(devices: readonly number[]): void {
+    this.accepted = { generation: this.parts.layout.generation, devices: new Set(devices) };
+    this.hurry();
   }
 
   step(signal: AbortSignal): Promise<StepOutcome> {
@@ -272,7 +278,11 @@ export class Repair {
         (device) => pass.reachable.has(device) && !pass.refilling.has(device),
       );
       const majority = Math.floor(owners.length / 2) + 1;
-      const enough = others.length >= owners.length - majority + 1;
+      const isAccepted = (device: number) =>
+        this.accepted.generation === pass.generation && this.accepted.devices.has(device);
+      const enough =
+        others.length >= owners.length - majority + 1 ||
+        owners.every((one) => others.includes(one) || (isAccepted(one) && pass.reachable.has(one)));
       for (const device of owners)
         if (pass.refilling.has(device) && !(enough && pass.reachable.has(device)))
           pass.behind.add(device);

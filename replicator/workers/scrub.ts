@@ -27,6 +27,7 @@ export class ScrubDevice {
   private after: string | undefined;
   private begun = false;
   lastError: unknown;
+  private failure: unknown;
   private workedMs = 0;
   private nextPassMs = 0;
   private sinceSavedBytes = 0;
@@ -56,6 +57,7 @@ export class ScrubDevice {
       this.sinceSavedBytes += reply.bytes;
     } catch (error) {
       if (!isFailure(error)) throw error;
+      this.failure = error;
       this.lastError = isLasting(error) ? error : undefined;
       return 'throttled';
     }
@@ -66,6 +68,17 @@ export class ScrubDevice {
     }
     await this.end();
     return 'idle';
+  }
+
+  /** Scrubs to the end of the device, without pauses. */
+  async pass(signal: AbortSignal): Promise<void> {
+    this.nextPassMs = 0;
+    let outcome: StepOutcome = 'busy';
+    while (outcome === 'busy') {
+      signal.throwIfAborted();
+      outcome = await this.step(signal);
+    }
+    if (outcome === 'throttled') throw this.failure;
   }
 
   private async begin(): Promise<void> {

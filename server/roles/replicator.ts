@@ -35,6 +35,7 @@ export async function openReplicator(
     clock: systemClock,
     settings: settings.replicator,
     cursors: cursorsIn(folder),
+    scratch: { disk: systemDisk, path: folder.path('replicator', 'garbage') },
     isPaused,
     healEveryMs: () => (membership.isMember ? 10_000 : 0),
     hasFragments: true,
