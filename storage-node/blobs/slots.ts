@@ -3,7 +3,7 @@
  * is used again after its blob was deleted: then neither a directory nor block allocation is part of a write's sync.
  * The log says which slot holds which blob; a slot that no blob names is free, whatever is stored in it.
  */
-import { type Disk, type DiskFile, isFailure, joinPath } from '#common';
+import { assert, type Disk, type DiskFile, isFailure } from '#common';
 import { refusalOf } from '../failures.ts';
 
 export interface SlotsOptions {
@@ -16,6 +16,8 @@ export interface SlotsOptions {
   readonly batch: number;
   /** Files kept open. */
   readonly openMax: () => number;
+  /** Told before a slot of a lower number can be taken. */
+  readonly onNextSlot?: (nextSlot: number) => void;
 }
 
 export interface FreeSlot {
@@ -31,35 +33,46 @@ interface OpenSlot {
   onIdle: (() => Promise<void>) | undefined;
 }
 
-const slotsPerFolder = 1024;
+export interface SlotsStart {
+  readonly nextSlot: number;
+  readonly free: readonly FreeSlot[];
+  readonly strayBelow: number;
+}
+
+export const slotsPerFolder = 1024;
 
 export class Slots {
   private readonly options: SlotsOptions;
   private readonly free: FreeSlot[] = [];
   private readonly opened = new Map<number, OpenSlot>();
-  private readonly folders = new Set<string>();
+  private madeFolder: string | undefined;
   private nextSlot: number;
   private making: Promise<void> | undefined;
   /** Of files beyond `openMax`. No request waits for them; `close` does, and reports their failure. */
   private closing: Promise<unknown> = Promise.resolve();
   private closed = false;
   freeBytes = 0;
+  /** Below this number there may be files that no blob names. Invariant: no such slot is handed out. 0 once they are removed. */
+  strayBelow: number;
+  /** Bytes of the blobs in those slots that were deleted since the start. */
+  retiredBytes = 0;
 
-  constructor(
-    options: SlotsOptions,
-    start: { readonly nextSlot: number; readonly free: readonly FreeSlot[] },
-  ) {
+  constructor(options: SlotsOptions, start: SlotsStart) {
     this.options = options;
     this.nextSlot = start.nextSlot;
+    this.strayBelow = start.strayBelow;
     for (const slot of start.free) this.addFree(slot);
+    options.onNextSlot?.(this.nextSlot);
   }
 
   /** For a clean close. */
-  get rest(): { nextSlot: number; free: readonly FreeSlot[] } {
-    return { nextSlot: this.nextSlot, free: this.free };
+  get rest(): { nextSlot: number; free: readonly FreeSlot[]; hasStrays?: true } {
+    const { nextSlot, free, strayBelow } = this;
+    return { nextSlot, free, ...(strayBelow > 0 && { hasStrays: true }) };
   }
 
   private addFree(slot: FreeSlot): void {
+    assert(slot.slot >= this.strayBelow, 'a slot that may count as stray is not used again');
     this.free.push(slot);
     this.freeBytes += slot.bytes;
   }
@@ -127,36 +140,44 @@ export class Slots {
     const folders = new Set<string>();
     for (let i = 0; i < batch; i++) {
       const slot = this.nextSlot++;
-      const folder = this.folderOf(slot);
-      if (!this.folders.has(folder)) await disk.makeDirectory(folder);
-      this.folders.add(folder);
+      this.options.onNextSlot?.(this.nextSlot);
+      const folder = folderOf(this.options, folderNumberOf(slot));
+      if (folder !== this.madeFolder) await disk.makeDirectory(folder);
+      this.madeFolder = folder;
       folders.add(folder);
-      await this.createEmpty(slot);
-      made.push(slot);
+      if (await this.createEmpty(slot)) made.push(slot);
     }
     for (const folder of folders) await disk.syncDirectory(folder);
     for (const slot of made) this.addFree({ slot, bytes: 0 });
   }
 
-  private async createEmpty(slot: number): Promise<void> {
+  /** False when the file exists: it is not known to be free. */
+  private async createEmpty(slot: number): Promise<boolean> {
     try {
       const file = await this.options.disk.open(this.pathOf(slot), 'create');
       // It is written to next, so it stays open, as far as there may be open ones.
       const opening = Promise.resolve(file);
       this.opened.set(slot, { slot, opening, pins: 0, onIdle: undefined });
       this.trim();
+      return true;
     } catch (error) {
-      // Made before a crash and named by nothing since.
       if (!isFailure(error, 'conflict')) throw error;
+      return false;
     }
   }
 
   /** The slot's blob is gone: keep the file for another, or remove it. */
   async release(slot: FreeSlot, keep: boolean): Promise<void> {
+    const isRetired = slot.slot < this.strayBelow;
+    if (isRetired) this.retiredBytes += slot.bytes;
+    await this.releaseWhenIdle(slot, keep && !isRetired);
+  }
+
+  private async releaseWhenIdle(slot: FreeSlot, keep: boolean): Promise<void> {
     if (this.closed) return;
     const open = this.opened.get(slot.slot);
     if (open !== undefined && open.pins > 0) {
-      open.onIdle = () => this.release(slot, keep);
+      open.onIdle = () => this.releaseWhenIdle(slot, keep);
       return;
     }
     const { freeMax, freeBytesMax } = this.options;
@@ -232,13 +253,14 @@ export class Slots {
     }
   }
 
-  private folderOf(slot: number): string {
-    const number = Math.floor(slot / slotsPerFolder);
-    return `${this.options.folder}/${String(number).padStart(6, '0')}`;
+  pathOf(slot: number): string {
+    const folder = folderOf(this.options, folderNumberOf(slot));
+    return `${folder}/${String(slot).padStart(10, '0')}.blob`;
   }
 
-  pathOf(slot: number): string {
-    return `${this.folderOf(slot)}/${String(slot).padStart(10, '0')}.blob`;
+  /** The slots that have a file in this folder. */
+  async list(folder: number): Promise<readonly number[]> {
+    return (await listFolder(this.options, folder)) ?? [];
   }
 
   async close(): Promise<void> {
@@ -250,17 +272,23 @@ export class Slots {
   }
 }
 
-/** Every slot file there is, for a start without a clean close. */
-export async function listSlots(disk: Disk, folder: string): Promise<Map<number, string>> {
-  const found = new Map<number, string>();
-  await disk.makeDirectory(folder);
-  for (const group of await disk.list(folder)) {
-    if (!group.isDirectory) continue;
-    const inside = joinPath(folder, group.name);
-    for (const entry of await disk.list(inside)) {
-      if (/^\d{10}\.blob$/.test(entry.name))
-        found.set(Number.parseInt(entry.name, 10), joinPath(inside, entry.name));
-    }
+export const folderNumberOf = (slot: number): number => Math.floor(slot / slotsPerFolder);
+
+function folderOf({ folder }: SlotsOptions, number: number): string {
+  return `${folder}/${String(number).padStart(6, '0')}`;
+}
+
+/** Undefined when there is no such folder. */
+export async function listFolder(
+  options: SlotsOptions,
+  number: number,
+): Promise<number[] | undefined> {
+  try {
+    const entries = await options.disk.list(folderOf(options, number));
+    const files = entries.filter(({ name }) => /^\d{10}\.blob$/.test(name));
+    return files.map(({ name }) => Number.parseInt(name, 10));
+  } catch (error) {
+    if (isFailure(error, 'missing')) return undefined;
+    throw error;
   }
-  return found;
 }

@@ -26,7 +26,8 @@ function withLateZeroes(disk: MemoryDisk, released: Promise<void>): Disk {
 
 function openLog(disk: Disk, isDirect = true): Promise<Log> {
   const deviceId = '0'.repeat(32);
-  return Log.open({ disk, folder: '/log', deviceId, fileBytes: 2 ** 24, aheadBytes, isDirect });
+  const sizes = { fileBytes: 2 ** 24, aheadBytes, openMax: () => 2 };
+  return Log.open({ disk, folder: '/log', deviceId, isDirect, ...sizes });
 }
 
 async function append(log: Log, bytes: Buffer, offset = log.position.offset) {
@@ -47,7 +48,7 @@ test.each([true, false])('late zeroes do not land on a group, direct: %s', async
   const { file, offset } = await appended;
   await new Promise(setImmediate);
   const found = Buffer.alloc(group.length);
-  log.find(file)?.file.readNow(found, offset);
+  await log.find(file)?.file.read(found, offset);
   expect(found.equals(group)).toBe(true);
 });
 
@@ -118,5 +119,5 @@ test('a file whose name a killed process left unsynced is safe once the log goes
   await append(log, Buffer.alloc(64, 'second'));
 
   for (let seed = 1; seed <= 10; seed++)
-    expect((await openLog(left.crash(seededRandom(seed)))).numbers()).toEqual([1]);
+    expect([...(await openLog(left.crash(seededRandom(seed)))).numbers()]).toEqual([1]);
 });

@@ -7,13 +7,17 @@
  * 2. One group is written at a time, the next only after its sync.
  * 3. After a failed write the tail is cut back to the last good group, durably, before anything follows it.
  *
- * All files stay open: one descriptor per `fileBytes` of log.
+ * Only the tail stays open. Of a sealed file the log keeps the size, and opens it when it is read.
  */
 
-import { assert, crc32c, type Disk, type DiskFile, Failure, joinPath } from '#common';
+import { assert, crc32c, type Disk, type DiskFile, Failure } from '#common';
 import { refusalOf } from '../failures.ts';
+import { FileTable } from './file-table.ts';
 import { type GroupBuffer, wholeBlocks } from './group-buffer.ts';
+import { type LogFile, OpenLogFiles } from './open-log-files.ts';
 import { TailWriter } from './tail-writer.ts';
+
+export type { LogFile };
 
 export const logHeaderBytes = 64;
 const logMagic = 'PILEUSLG';
@@ -21,16 +25,14 @@ const logVersion = 1;
 /** For larger groups, writing each block twice costs more than allocating blocks in each sync. */
 const zeroFilledGroupBytesMax = 128 * 1024;
 
-export interface LogFile {
+interface Tail {
   readonly number: number;
+  readonly pinned: LogFile;
   readonly file: DiskFile;
   /** Where its records end. */
   end: number;
   /** Bytes on disk, zeroes ahead included. */
   size: number;
-  /** Readers that need it open; a removed file is closed after the last one. */
-  pins: number;
-  removed: boolean;
 }
 
 export interface LogOptions {
@@ -41,6 +43,8 @@ export interface LogOptions {
   readonly fileBytes: number;
   readonly aheadBytes: number;
   readonly isDirect: boolean;
+  /** Files kept open. */
+  readonly openMax: () => number;
 }
 
 export interface LogPosition {
@@ -48,14 +52,15 @@ export interface LogPosition {
   readonly offset: number;
 }
 
-function nameOf(number: number): string {
-  return `${String(number).padStart(8, '0')}.log`;
-}
-
 export class Log {
   private readonly options: LogOptions;
-  private readonly files = new Map<number, LogFile>();
-  private tail: LogFile | undefined;
+  /** The size of each file; 0 for the tail, and until it is known. */
+  private readonly sizes = new FileTable(1);
+  private sealedBytes = 0;
+  private readonly files: OpenLogFiles;
+  /** Files whose removal has begun. They may have no name any more, so they stay open. */
+  private readonly removing = new Map<number, LogFile>();
+  private tail: Tail | undefined;
   /** Set when bytes of unknown state may follow the tail's end. */
   private dirtyTail = false;
   /** What waits until those are cut off. */
@@ -70,6 +75,7 @@ export class Log {
   private constructor(options: LogOptions) {
     this.options = options;
     this.writer = new TailWriter(options);
+    this.files = new OpenLogFiles(options);
   }
 
   static async open(options: LogOptions): Promise<Log> {
@@ -78,25 +84,58 @@ export class Log {
     // A process that was killed may have begun or removed a file and not synced its name.
     await options.disk.syncDirectory(options.folder);
     for (const entry of await options.disk.list(options.folder)) {
-      if (/^\d{8}\.log$/.test(entry.name)) await log.adopt(Number.parseInt(entry.name, 10));
+      if (/^\d{8}\.log$/.test(entry.name)) log.setSize(Number.parseInt(entry.name, 10), 0);
     }
     return log;
   }
 
-  private async adopt(number: number): Promise<void> {
-    const path = joinPath(this.options.folder, nameOf(number));
-    const file = await this.options.disk.open(path, 'write');
-    const size = await file.size();
-    this.files.set(number, { number, file, end: size, size, pins: 0, removed: false });
+  /** File numbers from `least` on, oldest first. */
+  numbers(least = 0): Iterable<number> {
+    return this.sizes.numbers(least);
   }
 
-  /** File numbers, oldest first. */
-  numbers(): number[] {
-    return [...this.files.keys()].sort((a, b) => a - b);
+  has(number: number): boolean {
+    return this.sizes.has(number);
   }
 
+  /** Whether the file must be in the folder. */
+  isNamed(number: number): boolean {
+    return this.has(number) && !this.removing.has(number);
+  }
+
+  /** The oldest file from `least` on. */
+  next(least = 0): number | undefined {
+    return this.sizes.next(least);
+  }
+
+  get lastNumber(): number {
+    return this.sizes.last ?? 0;
+  }
+
+  pathOf(number: number): string {
+    return this.files.pathOf(number);
+  }
+
+  /** For reads that do not wait. */
   find(number: number): LogFile | undefined {
-    return this.files.get(number);
+    return this.has(number) ? this.files.get(number) : undefined;
+  }
+
+  /** Where the file's records end. */
+  endOf(number: number): number {
+    return number === this.tail?.number ? this.tail.end : this.sizes.get(number, 0);
+  }
+
+  /** Asks the disk for the file's size. */
+  async measure(number: number): Promise<number> {
+    const pinned = this.files.pin(number);
+    return await pinned.file.size().finally(() => this.files.unpin(pinned));
+  }
+
+  /** Recovery tells the sizes of sealed files, mostly from the index, so that a start need not look at them. */
+  setSize(number: number, size: number): void {
+    this.sealedBytes += size - this.sizes.get(number, 0);
+    this.sizes.set(number, 0, size);
   }
 
   get tailNumber(): number {
@@ -108,22 +147,19 @@ export class Log {
   }
 
   get sizeBytes(): number {
-    let total = 0;
-    for (const file of this.files.values()) total += file.size;
-    return total;
+    return this.sealedBytes + (this.tail?.size ?? 0);
   }
 
   /** Resumes writing at `end` of the last file after recovery, and durably truncates the rest. */
   async resume(end: number): Promise<void> {
-    const last = this.files.get(this.numbers().at(-1) ?? 0);
-    if (last === undefined) return;
     if (end < logHeaderBytes) {
       // It was never begun: its first group never returned from its sync.
-      await this.remove(last.number);
-      this.tail = this.files.get(this.numbers().at(-1) ?? 0);
+      await this.remove(this.lastNumber);
+      await this.openTail();
       return;
     }
-    this.tail = last;
+    const last = await this.openTail();
+    if (last === undefined) return;
     if (end !== last.size) {
       last.end = end;
       this.dirtyTail = true;
@@ -132,6 +168,24 @@ export class Log {
       // A process that was killed may have left a group unsynced, and later groups sync only themselves.
       await last.file.sync();
     }
+  }
+
+  private async openTail(): Promise<Tail | undefined> {
+    const pinned = this.pin(this.lastNumber);
+    return pinned && this.takeAsTail(pinned, await pinned.file.size());
+  }
+
+  private async takeAsTail(pinned: LogFile, size: number): Promise<Tail> {
+    const file = await pinned.file.open();
+    const { tail: sealed } = this;
+    this.tail = { number: pinned.number, pinned, file, end: size, size };
+    this.setSize(pinned.number, 0);
+    this.isLeft = false;
+    if (sealed !== undefined) {
+      this.setSize(sealed.number, sealed.size);
+      this.files.unpin(sealed.pinned);
+    }
+    return this.tail;
   }
 
   /** Writes one group and syncs it; returns where it begins. On failure nothing of it will be found later. */
@@ -186,20 +240,20 @@ export class Log {
     if (this.tailWithRoom(0) === undefined) await this.nextTail();
   }
 
-  private tailWithRoom(bytes: number): LogFile | undefined {
+  private tailWithRoom(bytes: number): Tail | undefined {
     const { tail, isLeft } = this;
     const fits = tail !== undefined && !isLeft && tail.end + bytes <= this.options.fileBytes;
     // A group larger than a file gets one to itself.
     return fits || tail?.end === logHeaderBytes ? tail : undefined;
   }
 
-  private async nextTail(): Promise<LogFile> {
+  private async nextTail(): Promise<Tail> {
     const { tail } = this;
     if (tail !== undefined) await this.seal(tail);
-    return this.begin((tail?.number ?? this.numbers().at(-1) ?? 0) + 1);
+    return this.begin(this.lastNumber + 1);
   }
 
-  private async seal(tail: LogFile): Promise<void> {
+  private async seal(tail: Tail): Promise<void> {
     await this.writer.filled;
     if (tail.size === tail.end) return;
     await tail.file.truncate(tail.end);
@@ -207,11 +261,11 @@ export class Log {
     tail.size = tail.end;
   }
 
-  private async begin(number: number): Promise<LogFile> {
-    assert(!this.files.has(number), 'a new log file does not replace one in use');
+  private async begin(number: number): Promise<Tail> {
+    assert(!this.has(number), 'a new log file does not replace one in use');
     assert(this.tail?.size === this.tail?.end, 'a log file is sealed before the next begins');
     const { disk, folder } = this.options;
-    const path = joinPath(folder, nameOf(number));
+    const path = this.pathOf(number);
     // A leftover of an attempt that failed half way; it was never written to.
     await disk.remove(path);
     const file = await disk.open(path, 'create');
@@ -223,12 +277,7 @@ export class Log {
       await file.close();
       throw error;
     }
-    const size = logHeaderBytes;
-    const begun = { number, file, end: size, size, pins: 0, removed: false };
-    this.files.set(number, begun);
-    this.tail = begun;
-    this.isLeft = false;
-    return begun;
+    return await this.takeAsTail(await this.files.adopt(number, file), logHeaderBytes);
   }
 
   private headerOf(number: number): Buffer {
@@ -243,7 +292,7 @@ export class Log {
   }
 
   /** Fills the next stretch with zeroes while the device does other things. */
-  private extendSoon(tail: LogFile): void {
+  private extendSoon(tail: Tail): void {
     const { aheadBytes, fileBytes } = this.options;
     const enough = tail.size - tail.end >= aheadBytes / 2 || tail.size >= fileBytes;
     if (aheadBytes === 0 || enough || this.writer.filled !== undefined) return;
@@ -256,33 +305,33 @@ export class Log {
 
   /** Keeps the file readable until `unpin`, even when it is removed meanwhile. */
   pin(number: number): LogFile | undefined {
-    const file = this.files.get(number);
-    if (file !== undefined) file.pins++;
-    return file;
+    return this.has(number) ? this.files.pin(number) : undefined;
   }
 
   async unpin(file: LogFile): Promise<void> {
-    assert(file.pins > 0, 'only a pinned log file is unpinned');
-    file.pins--;
-    if (file.removed && file.pins === 0) await file.file.close();
+    this.files.unpin(file);
   }
 
-  /** Unlinks a file, durably. */
+  /** Unlinks a file, durably. After a failure it may be called again. */
   async remove(number: number): Promise<void> {
-    const file = this.files.get(number);
+    const file = this.removing.get(number) ?? this.pin(number);
     if (file === undefined) return;
+    this.removing.set(number, file);
+    // A reader that has pinned it may not have opened it yet.
+    await file.file.open();
     await this.options.disk.remove(file.file.path);
     await this.options.disk.syncDirectory(this.options.folder);
-    this.files.delete(number);
-    file.removed = true;
-    if (file.pins === 0) await file.file.close();
+    this.setSize(number, 0);
+    this.sizes.delete(number);
+    this.removing.delete(number);
+    this.files.forget(file);
+    this.files.unpin(file);
   }
 
   async close(): Promise<void> {
     this.closed = true;
     await this.writer.filled;
-    for (const file of this.files.values()) await file.file.close();
-    this.files.clear();
+    await this.files.close();
     this.tail = undefined;
   }
 }

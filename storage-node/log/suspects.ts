@@ -1,4 +1,7 @@
-/** Stretches of the log that cannot be read, until it is known whether anything lives in them. */
+/** Stretches of the log that cannot be read, until it is known whether anything lives in them. The index keeps them across a restart, since a scrub pass takes days. */
+import { isFailure } from '#common';
+import type { IndexStore } from '../index/index-store.ts';
+import { pagesOf } from '../index/pages.ts';
 import type { LogPosition } from './log.ts';
 
 interface SuspectFile {
@@ -12,17 +15,40 @@ interface SuspectFile {
 
 /** Beyond it they are looked through once more, which costs a reading of the index. */
 const harmlessMax = 10_000;
+const placesPerFileMax = 100;
+
+const keyOf = (file: number): string => `w${file.toString(16).padStart(8, '0')}`;
 
 export class Suspects {
   private readonly files = new Map<number, SuspectFile>();
   /** Nothing lives there, and nothing ever will: a log is not written to twice. */
   private readonly harmless = new Set<string>();
 
+  private readonly index: IndexStore;
+  private isLoaded = false;
+
+  constructor(index: IndexStore) {
+    this.index = index;
+  }
+
+  /** Reads those of an earlier process, once. */
+  async load(): Promise<void> {
+    if (this.isLoaded) return;
+    for await (const page of pagesOf(this.index, { from: 'w', until: 'x' })) {
+      for (const [name, text] of page) {
+        const [from = 0, until = 0] = text.split(' ').map(Number);
+        const file = Number.parseInt(name.slice(1), 16);
+        this.files.set(file, { from, until, places: new Set(), isBad: false });
+      }
+    }
+    this.isLoaded = true;
+  }
+
   get areThere(): boolean {
     return this.files.size > 0;
   }
 
-  add({ file, offset }: LogPosition, length: number): void {
+  async add({ file, offset }: LogPosition, length: number): Promise<void> {
     const place = `${file}/${offset}+${length}`;
     if (this.harmless.has(place)) return;
     let found = this.files.get(file);
@@ -32,7 +58,17 @@ export class Suspects {
     }
     found.from = Math.min(found.from, offset);
     found.until = Math.max(found.until, offset + length);
-    found.places.add(place);
+    if (found.places.size < placesPerFileMax) found.places.add(place);
+    await this.note(new Map([[keyOf(file), `${found.from} ${found.until}`]]));
+  }
+
+  /** A full disk must not stop the scrub. What a restart then forgets is found again by the next pass. */
+  private async note(batch: ReadonlyMap<string, string | undefined>): Promise<void> {
+    try {
+      await this.index.apply(batch);
+    } catch (error) {
+      if (!isFailure(error, 'busy')) throw error;
+    }
   }
 
   /** Whether a record that begins there has to be looked at. */
@@ -48,7 +84,8 @@ export class Suspects {
   }
 
   /** Everything that the index has was looked at. Returns the files in which nothing that is bad lives. */
-  settle(): readonly number[] {
+  async settle(): Promise<readonly number[]> {
+    await this.note(new Map([...this.files.keys()].map((file) => [keyOf(file), undefined])));
     const harmless = [...this.files].filter(([, { isBad }]) => !isBad);
     for (const [, { places }] of harmless) for (const place of places) this.harmless.add(place);
     this.files.clear();

@@ -32,7 +32,8 @@ export async function* walkLog(
   range: WalkRange,
   seed: number,
 ): AsyncGenerator<Found> {
-  const { from, end, isDead, pieceBytes = scanChunkBytes } = range;
+  const { from, isDead, pieceBytes = scanChunkBytes } = range;
+  let { end } = range;
   let memory: Buffer = Buffer.alloc(0);
   let window = memory;
   let windowAt = from;
@@ -46,10 +47,13 @@ export async function* walkLog(
     const blocks = memory.subarray(0, wholeBlocks(wanted));
     const got = await file.read(blocks, windowAt, { isDirect: true });
     window = memory.subarray(0, Math.min(got, wanted));
+    // The file is shorter than it should be.
+    if (got < wanted) end = windowAt + got;
   };
   try {
     let gapAt: number | undefined;
-    for (let at = from; at < end; ) {
+    let at = from;
+    while (at < end) {
       // Room for the largest head, so that a head is never missed at a window's edge.
       if (at < windowAt || at + headBytesMax > windowAt + window.length) {
         if (windowAt + window.length < end || at < windowAt) await load(at, headBytesMax);
@@ -80,7 +84,8 @@ export async function* walkLog(
       };
       at += head.length;
     }
-    if (gapAt !== undefined) yield { kind: 'gap', offset: gapAt, length: end - gapAt };
+    const offset = gapAt ?? at;
+    if (offset < range.end) yield { kind: 'gap', offset, length: range.end - offset };
   } finally {
     giveBack(memory);
   }

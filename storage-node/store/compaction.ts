@@ -18,7 +18,7 @@ import type { Blobs } from './blobs/blobs.ts';
 import type { Committer } from './committer.ts';
 import type { Fences } from './fences.ts';
 import type { Forgetting } from './forgetting.ts';
-import type { FileStats, Ledger } from './ledger.ts';
+import type { Ledger } from './ledger.ts';
 import { partsOf } from './recovery.ts';
 import { blobKeyOf, namedOf } from './replay.ts';
 import type { Rows } from './rows/rows.ts';
@@ -60,8 +60,8 @@ export class Compaction {
   private stepping: Promise<unknown> = Promise.resolve();
   /** Files whose damage keeps them from being removed, and what kept them: `whyStuck`. */
   private readonly stuck = new Map<number, string>();
-  /** Files with damage in which nothing lives. */
-  private readonly damaged = new Set<number>();
+  /** Files that go however full they are: they have damage in which nothing lives, or their removal was cut short. */
+  private readonly due = new Set<number>();
 
   constructor(options: CompactionOptions) {
     this.options = options;
@@ -72,7 +72,7 @@ export class Compaction {
    * that has forgotten something: so the file is rewritten however much of it lives.
    */
   renew(file: number): void {
-    this.damaged.add(file);
+    this.due.add(file);
     this.options.log.leave(file);
   }
 
@@ -92,24 +92,33 @@ export class Compaction {
     }
     const { walk } = this;
     try {
-      if (await this.advance(walk, msMax)) await this.finish(walk);
-      return 'busy';
+      if (!(await this.advance(walk, msMax))) return 'busy';
     } catch (error) {
-      this.walk = undefined;
-      await walk.found.return(undefined);
+      await this.end(walk);
       throw error;
     }
+    await this.end(walk);
+    await this.finish(walk);
+    return 'busy';
+  }
+
+  private async end(walk: Walk): Promise<void> {
+    this.walk = undefined;
+    await walk.found.return(undefined);
+    await this.options.log.unpin(walk.file);
   }
 
   private begin(): Walk | undefined {
     const { log, ledger, committer, seed } = this.options;
     if (!committer.isIndexed) return undefined;
-    const file = this.emptiest();
+    const number = this.emptiest();
+    const file = number === undefined ? undefined : log.pin(number);
     if (file === undefined) return undefined;
     const isDead = (offset: number) => ledger.dead.has(file.number, offset);
-    const range = { from: logHeaderBytes, end: file.size, isDead };
-    const isOldest = log.numbers()[0] === file.number;
-    const isLive = this.bytesToCopy(file.number, isOldest) > 0;
+    const range = { from: logHeaderBytes, end: log.endOf(file.number), isDead };
+    const isOldest = log.next() === file.number;
+    // A file that the ledger does not know is not taken for empty: the index may have lost its entry.
+    const isLive = !ledger.files.has(file.number) || this.bytesToCopy(file.number, isOldest) > 0;
     return { file, isOldest, isLive, found: walkLog(file.file, range, seed), tombstones: 0 };
   }
 
@@ -117,40 +126,40 @@ export class Compaction {
   private isTailWorthEnding(): boolean {
     const { log, committer, liveFractionMax, tailDeadBytesMin } = this.options;
     const { file, offset: bytes } = log.position;
-    const liveBytes = this.bytesToCopy(file, file === log.numbers()[0]);
+    const liveBytes = this.bytesToCopy(file, file === log.next());
     const isWorth =
       bytes - liveBytes >= tailDeadBytesMin() && liveBytes <= bytes * liveFractionMax();
     return committer.isIndexed && isWorth;
   }
 
   private bytesToCopy(number: number, isOldest: boolean): number {
-    const stats = this.options.ledger.files.get(number);
+    const stats = this.options.ledger.find(number);
     return (stats?.live ?? 0) - (isOldest ? (stats?.tombstones ?? 0) : 0);
   }
 
-  private emptiest(): LogFile | undefined {
+  /** It passes over no file but the tail and those that are stuck. */
+  private emptiest(): number | undefined {
     const { log, ledger } = this.options;
-    const numbers = log.numbers();
-    let best: LogFile | undefined;
-    let bestFraction = this.options.liveFractionMax();
-    for (const number of numbers) {
-      const file = log.find(number);
-      if (file === undefined || number === log.tailNumber) continue;
-      if (this.stuck.get(number) === this.whyStuck(number, ledger.files.get(number))) continue;
-      if (this.damaged.has(number)) return file;
-      const toCopy = this.bytesToCopy(number, number === numbers[0]);
-      const fraction = toCopy / Math.max(1, file.size);
-      if (fraction <= bestFraction) {
-        best = file;
-        bestFraction = fraction;
-      }
-    }
-    return best;
+    const isEligible = (number: number) =>
+      number !== log.tailNumber &&
+      log.has(number) &&
+      this.stuck.get(number) !== this.whyStuck(number);
+    for (const number of this.due) if (isEligible(number)) return number;
+    const liveFractionMax = this.options.liveFractionMax();
+    // The tombstones of the oldest file are not copied, so the ledger ranks it too high.
+    const oldest = log.next() ?? 0;
+    const candidates = [oldest, ledger.files.findEmptiest(liveFractionMax, isEligible) ?? 0];
+    const fractionOf = (number: number) =>
+      this.bytesToCopy(number, number === oldest) / Math.max(1, log.endOf(number));
+    return candidates
+      .filter((number) => isEligible(number) && fractionOf(number) <= liveFractionMax)
+      .sort((a, b) => fractionOf(a) - fractionOf(b))[0];
   }
 
   /** Changes when it may be worth another try: the scrub has written something in it again, or no older file is left. */
-  private whyStuck(number: number, stats: FileStats | undefined): string {
-    return `${stats?.live} ${this.options.log.numbers()[0] === number}`;
+  private whyStuck(number: number): string {
+    const { log, ledger } = this.options;
+    return `${ledger.find(number)?.live} ${log.next() === number}`;
   }
 
   /** Copies the live records of the next stretch; true at the file's end. */
@@ -212,26 +221,27 @@ export class Compaction {
   private async finish(walk: Walk): Promise<void> {
     const { log, index, ledger, committer, logger } = this.options;
     const { number } = walk.file;
-    this.walk = undefined;
     await committer.settled();
     if (!committer.isIndexed) return;
-    const stats = ledger.files.get(number);
+    const stats = ledger.find(number);
     // Invariant: a file is removed only when nothing refers to it. A change that was refused after all, or a record
     // that cannot be read, shows here.
     // A tombstone that cannot be read is missed by the next index that is rebuilt, unless the file is there to show the gap.
     const lacksTombstones = !walk.isOldest && (stats?.tombstones ?? 0) > walk.tombstones;
     if (stats !== undefined && (stats.live > stats.tombstones || lacksTombstones)) {
-      this.stuck.set(number, this.whyStuck(number, stats));
+      this.stuck.set(number, this.whyStuck(number));
       logger.error({ file: number, live: stats.live }, 'a log file cannot be compacted');
       return;
     }
     await index.flush();
+    this.due.add(number);
     await committer.note({
       stage: () => ledger.forget(number),
       publish: () => {},
       discard: () => {},
     });
     await log.remove(number);
-    this.damaged.delete(number);
+    this.due.delete(number);
+    this.stuck.delete(number);
   }
 }

@@ -12,6 +12,7 @@ import type { Fences } from './fences.ts';
 import type { DeviceFormat, DeviceIdentity } from './identity.ts';
 import type { Ledger } from './ledger.ts';
 import type { FileGuard } from './lost-files/file-guard.ts';
+import type { StraySlots } from './lost-files/stray-slots.ts';
 import type { RefillMark } from './refill-mark.ts';
 import type { Rows } from './rows/rows.ts';
 import type { ScanPacer } from './rows/scan-pacer.ts';
@@ -24,6 +25,7 @@ export interface DeviceParts {
   readonly ledger: Ledger;
   readonly committer: Committer;
   readonly slots: Slots;
+  readonly strays: StraySlots;
   readonly space: Space;
   readonly scans: Gate;
   readonly pacer: ScanPacer;

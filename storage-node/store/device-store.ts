@@ -78,6 +78,8 @@ const patientShare = 1 / 4;
 /** While there is space, one step of compaction holds up requests for no longer. */
 const stepMsMax = 1;
 
+const strayRetryMs = 60_000;
+
 /** At most a thirtieth of the time; a hundred megabytes are read within a minute. */
 const indexCheckPace = { restRatio: 30, idleMs: 15_000 };
 
@@ -90,6 +92,7 @@ export class DiskDevice implements DeviceStore {
   private readonly workers: RunningWorker[];
   private readonly metrics: Metrics;
   private readonly turns: Turns;
+  private nextFileCheckMs = 0;
   private readonly stop = new AbortController();
 
   constructor(parts: DeviceParts, around: DeviceSurroundings) {
@@ -110,7 +113,16 @@ export class DiskDevice implements DeviceStore {
     // It rests within its turns.
     const pace = { restRatio: 0, idleMs: settings.upkeepIdleMs, subject };
     this.workers = [startWorker({ name: 'device-upkeep', step }, { clock, log, ...pace })];
-    const { index } = parts;
+    const { index, strays } = parts;
+    if (!strays.isDone) {
+      const recovery = {
+        name: 'stray-blob-files',
+        job: 'recovery',
+        step: (signal: AbortSignal) => this.removeStrays(signal),
+        progress: () => strays.progress(),
+      };
+      this.workers.push(startWorker(recovery, { clock, log, ...pace, idleMs: strayRetryMs }));
+    }
     if (index.checkFiles !== undefined) {
       const check = new IndexCheck(index.checkFiles.bind(index), around.onIndexDamage);
       this.workers.push(startWorker(check, { clock, log, ...indexCheckPace, subject }));
@@ -127,8 +139,22 @@ export class DiskDevice implements DeviceStore {
     return this.settings.compactionRestRatio * patience * (1 - space.pressure);
   }
 
+  private async removeStrays(signal: AbortSignal): Promise<StepOutcome> {
+    const { strays } = this.parts;
+    if (!strays.isDone && !signal.aborted) await this.inTurn(() => strays.step());
+    return strays.isDone ? 'idle' : 'busy';
+  }
+
+  /** At most once in `upkeepIdleMs`: compaction takes a thousand steps a second. */
+  private async checkFilesAtTimes(): Promise<void> {
+    const nowMs = this.clock.monotonicMs();
+    if (nowMs < this.nextFileCheckMs) return;
+    this.nextFileCheckMs = nowMs + this.settings.upkeepIdleMs;
+    await this.checkFiles();
+  }
+
   private async upkeepStep() {
-    this.checkFiles();
+    await this.checkFilesAtTimes();
     const { committer, index, space, slots, compaction, feed } = this.parts;
     if (committer.sinceCheckpointBytes >= this.settings.checkpointBytes) {
       const { sinceCheckpointBytes } = committer;
@@ -173,8 +199,10 @@ export class DiskDevice implements DeviceStore {
   }
 
   /** Throws when files of the device are lost. */
-  checkFiles(): void {
-    this.parts.guard.check();
+  async checkFiles(): Promise<void> {
+    const { guard, log } = this.parts;
+    await guard.check();
+    await guard.checkSealed(log);
   }
 
   private checkReadable(): void {
@@ -194,7 +222,8 @@ export class DiskDevice implements DeviceStore {
     const { space, committer, rows, refill, pacer } = this.parts;
     refill.checkWrite(write, this.clock);
     const bytes = write.body.length + write.meta.length;
-    if (!space.isOpen(bytes)) await this.admit(bytes, classOfRow(write, rows.sizeOf(write.key)));
+    if (!space.isOpen(bytes))
+      await this.admit(bytes, classOfRow(write, await rows.sizeOf(write.key)));
     if (!this.parts.format.allows(write.version)) await this.parts.format.upgrade();
     committer.checkSpace();
     this.turns.served();
@@ -245,8 +274,7 @@ export class DiskDevice implements DeviceStore {
     this.checkReadable();
     this.parts.refill.check();
     if (fence !== undefined) checkFence(fence);
-    this.parts.fences.checkRow(fence);
-    return this.parts.rows.aggregate(table, partition, hash);
+    return this.parts.rows.aggregate(table, partition, hash, fence);
   }
 
   async putBlob(key: BlobKey, chunks: readonly Buffer[], options: BlobWriteOptions): Promise<void> {
@@ -322,14 +350,14 @@ export class DiskDevice implements DeviceStore {
     this.checkReadable();
     const { blobs, refill } = this.parts;
     this.turns.served();
-    if (refill.active && blobs.stat(key) === undefined) refill.check();
+    if (refill.active && (await blobs.stat(key)) === undefined) refill.check();
     return blobs.read(key, { offset, length });
   }
 
   async statBlob(key: BlobKey): Promise<BlobInfo | undefined> {
     checkBlobKey(key);
     this.checkReadable();
-    const info = this.parts.blobs.stat(key);
+    const info = await this.parts.blobs.stat(key);
     if (info === undefined) this.parts.refill.check();
     return info;
   }
@@ -365,7 +393,7 @@ export class DiskDevice implements DeviceStore {
   async status(): Promise<DeviceStatus> {
     const { space } = this.parts;
     if (space.closed) return this.statusNow();
-    this.checkFiles();
+    await this.checkFiles();
     await space.refresh();
     return this.statusNow();
   }
@@ -445,6 +473,7 @@ export class DiskDevice implements DeviceStore {
     const { space, committer, index, log, slots } = this.parts;
     if (space.closed) return;
     space.closed = true;
+    this.parts.guard.isClosed = true;
     this.stop.abort();
     unwatchDevice(this.metrics, this);
     await Promise.all(this.workers.map((worker) => worker.stop()));
@@ -454,8 +483,7 @@ export class DiskDevice implements DeviceStore {
     } finally {
       // Without a checkpoint the next start only takes longer; but nothing may stay open.
       await slots.close().finally(async () => {
-        await log.close();
-        await index.close();
+        await log.close().finally(() => index.close());
       });
     }
   }

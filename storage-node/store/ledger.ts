@@ -1,9 +1,9 @@
 /** Device statistics: live bytes per log file, rows and blobs. They are updated in the index's batches, so they are correct after a restart. */
 import type { Sums } from '../digest.ts';
 import { decodeAggregate, encodeAggregate } from '../index/aggregate-entry.ts';
-import type { IndexStore } from '../index/index-store.ts';
 import { fileKey } from '../index/keys.ts';
 import { DeadRecords } from '../log/dead-records.ts';
+import { type FileStats, FileUsage } from '../log/file-usage.ts';
 import type { LogPosition } from '../log/log.ts';
 
 export interface Counters {
@@ -15,39 +15,42 @@ export interface Counters {
   quarantined: number;
 }
 
-export interface FileStats {
-  /** Bytes of records that the index refers to. */
-  live: number;
-  /** Bytes of blob tombstones, needed as long as an older file may hold what they deleted. */
-  tombstones: number;
-  /** Where its indexed records end. */
-  end: number;
-}
+/** In the index: no blob entry names a slot of this number or above. */
+export const nextSlotKey = 's';
 
 export class Ledger {
   counters: Counters = { rows: 0, blobs: 0, blobFileBytes: 0, promises: 0, quarantined: 0 };
   /** Bad records that a good one has replaced since the start. */
   healed = 0;
-  readonly files = new Map<number, FileStats>();
+  /** As of the last `write`. */
+  readonly files = new FileUsage();
   readonly dead = new DeadRecords();
-  /** Files that changed since the last `write`, and what was known of them then. */
+  /** Files that changed since the last `write`, and what they are now. */
   private touched = new Map<number, FileStats | undefined>();
   /** Those that changed since the last `write`, by their names in the index. */
   private aggregates = new Map<string, Sums>();
+  /** Undefined while it is not known. It is written with the first batch that could name such a slot. */
+  nextSlot: number | undefined;
+  private writtenNextSlot: number | undefined;
   private written = { counters: { ...this.counters }, healed: 0 };
 
+  /** For the caller to change. */
   statsOf(file: number): FileStats {
-    this.touch(file);
-    let stats = this.files.get(file);
+    let stats = this.touched.get(file);
     if (stats === undefined) {
-      stats = { live: 0, tombstones: 0, end: 0 };
-      this.files.set(file, stats);
+      stats = this.find(file) ?? { live: 0, tombstones: 0, end: 0 };
+      this.touched.set(file, stats);
     }
     return stats;
   }
 
+  /** With the changes since the last `write`. */
+  find(file: number): Readonly<FileStats> | undefined {
+    return this.touched.has(file) ? this.touched.get(file) : this.files.find(file);
+  }
+
   /** For the caller to change. */
-  aggregateOf(name: string, index: IndexStore): Sums {
+  aggregateOf(name: string, index: { get(key: string): string | undefined }): Sums {
     let sums = this.aggregates.get(name);
     if (sums === undefined) {
       sums = decodeAggregate(index.get(name));
@@ -62,18 +65,8 @@ export class Ledger {
     this.written = { counters: { ...counters }, healed: 0 };
   }
 
-  private touch(file: number): void {
-    if (this.touched.has(file)) return;
-    const stats = this.files.get(file);
-    this.touched.set(file, stats && { ...stats });
-  }
-
   /** Takes back everything since the last `write`. */
   undo(): void {
-    for (const [file, stats] of this.touched) {
-      if (stats === undefined) this.files.delete(file);
-      else this.files.set(file, stats);
-    }
     this.touched = new Map();
     this.aggregates = new Map();
     this.counters = { ...this.written.counters };
@@ -88,7 +81,7 @@ export class Ledger {
 
   /** Files that are gone already have nothing to be taken off. */
   dropLive(place: LogPosition, bytes: number): void {
-    if (!this.files.has(place.file)) return;
+    if (this.find(place.file) === undefined) return;
     this.statsOf(place.file).live -= bytes;
     this.dead.add(place);
   }
@@ -96,15 +89,15 @@ export class Ledger {
   /** All of it was recounted, but for the tombstones. */
   recounted(counters: Counters, live: ReadonlyMap<number, number>): void {
     this.counters = counters;
-    for (const file of this.files.keys()) {
+    for (const file of this.files.numbers()) {
+      if (this.find(file) === undefined) continue;
       const stats = this.statsOf(file);
       stats.live = (live.get(file) ?? 0) + stats.tombstones;
     }
   }
 
   forget(file: number): void {
-    this.touch(file);
-    this.files.delete(file);
+    this.touched.set(file, undefined);
     this.dead.forget(file);
   }
 
@@ -115,13 +108,16 @@ export class Ledger {
 
   /** Puts what changed since the last call into a batch. */
   write(batch: Map<string, string | undefined>): void {
-    for (const file of this.touched.keys()) {
-      const stats = this.files.get(file);
+    for (const [file, stats] of this.touched) {
+      if (stats === undefined) this.files.delete(file);
+      else this.files.set(file, stats);
       const text =
         stats === undefined ? undefined : `${stats.live} ${stats.tombstones} ${stats.end}`;
       batch.set(fileKey(file), text);
     }
     this.touched = new Map();
+    if (this.nextSlot !== this.writtenNextSlot) batch.set(nextSlotKey, `${this.nextSlot}`);
+    this.writtenNextSlot = this.nextSlot;
     for (const [name, sums] of this.aggregates) batch.set(name, encodeAggregate(sums));
     this.aggregates = new Map();
     this.written = { counters: { ...this.counters }, healed: this.healed };
@@ -133,9 +129,7 @@ export class Ledger {
   }
 
   get liveBytes(): number {
-    let total = 0;
-    for (const stats of this.files.values()) total += stats.live;
-    return total;
+    return this.files.liveBytes;
   }
 }
 

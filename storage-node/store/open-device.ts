@@ -13,6 +13,7 @@ import {
   type Logger,
   type Metrics,
   type Random,
+  trackJob,
 } from '#common';
 import { DirectWrites } from '../blobs/direct-writes.ts';
 import type { ReadCache } from '../blobs/read-cache.ts';
@@ -21,7 +22,7 @@ import type { Slots } from '../blobs/slots.ts';
 import { DeviceFeed } from '../index/change-feed.ts';
 import type { IndexPlace } from '../index/index-store.ts';
 import { cleanKey, formatKey, indexFormat } from '../index/keys.ts';
-import { levelIndex } from '../index/level-index.ts';
+import { type IndexSite, levelIndex } from '../index/level-index.ts';
 import { Log } from '../log/log.ts';
 import { RecordHeads } from '../log/record-heads.ts';
 import type { StorageNodeSettings } from '../settings.ts';
@@ -37,12 +38,14 @@ import { Holdings } from './holdings.ts';
 import { DeviceFormat, type DeviceIdentity, ensureIdentity } from './identity.ts';
 import { FileGuard } from './lost-files/file-guard.ts';
 import { checkLog, markLostLog } from './lost-files/lost-log.ts';
-import { type OpenedIndex, openIndex } from './open-index.ts';
-import { openSlots } from './open-slots.ts';
+import { StraySlots } from './lost-files/stray-slots.ts';
+import { checkpoint, type OpenedIndex, openIndex } from './open-index.ts';
+import { findNextSlot, openSlots } from './open-slots.ts';
 import { recount } from './recount.ts';
-import { recover } from './recovery.ts';
+import { type Recovered, recover } from './recovery.ts';
 import { RefillMark } from './refill-mark.ts';
-import { ReindexingDevice } from './reindexing-device.ts';
+import { type OpeningWatch, ReindexingDevice } from './reindexing-device.ts';
+import type { ReplayParts } from './replay.ts';
 import { Registers } from './rows/registers.ts';
 import { RowCache } from './rows/row-cache.ts';
 import { RowContents } from './rows/row-contents.ts';
@@ -55,8 +58,10 @@ import { Surveys } from './survey.ts';
 
 /** Open blob files of a store that is given no share. */
 const unsharedFilesMax = 128;
+/** Opening one again costs little beside the read that follows. */
+const openLogFilesMax = 64;
 
-export interface OpenDeviceOptions {
+export interface OpenDeviceOptions extends OpeningWatch {
   readonly folder: string;
   readonly settings: StorageNodeSettings;
   readonly disk: Disk;
@@ -77,9 +82,10 @@ export interface OpenDeviceOptions {
   readonly hasPeers?: boolean | (() => boolean);
   /** Where the index is kept; LevelDB in the folder unless told otherwise. */
   readonly index?: IndexPlace;
+  readonly indexSite?: IndexSite | undefined;
   /** Shared by the stores of a thread. */
   readonly readCache?: ReadCache | undefined;
-  /** How many blob files the process's limit on descriptors allows this store now. */
+  /** How many blob files the process's limit on descriptors allows this store now. It may keep half as many log files open. */
   readonly openFilesShare?: (() => number) | undefined;
 }
 
@@ -92,15 +98,15 @@ export async function openDevice(options: OpenDeviceOptions): Promise<DeviceStor
   };
   const { clock, disk, folder, log: logger, hasPeers: peers = false } = options;
   const hasPeers = typeof peers === 'function' ? peers : () => peers;
-  const open = (anew: boolean) => {
+  const open = (anew: boolean, watch: OpeningWatch) => {
     const onLoss = (loss: Failure) =>
       device?.lost(loss, async (identity) => {
         if (guard.isLogLost() && hasPeers()) await markLostLog(disk, folder, identity);
       });
     const guard: FileGuard = new FileGuard({ disk, folder, onLoss });
-    return openOnce({ ...options, anew, onIndexDamage, guard, hasPeers: hasPeers() });
+    return openOnce({ ...options, ...watch, anew, onIndexDamage, guard, hasPeers: hasPeers() });
   };
-  device = new ReindexingDevice({ open, clock, logger }, await open(false));
+  device = new ReindexingDevice({ open, clock, logger }, await open(false, {}));
   if (early !== undefined) device.damaged(early);
   return device;
 }
@@ -135,6 +141,7 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
       cacheBytes: settings.indexCacheBytes,
       writeBufferBytes: settings.indexWriteBufferBytes,
       onDamage: onIndexDamage,
+      site: options.indexSite,
     });
   if (options.replaced === true && !hasLog && !refill.active) await refill.begin();
   const opened = await openIndex(place, {
@@ -143,18 +150,23 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
     batchEntries: settings.indexBatchEntries,
     hasLog,
   });
+  const share = () => options.openFilesShare?.() ?? unsharedFilesMax;
+  let log: Log | undefined;
   try {
-    const log = await Log.open({
+    log = await Log.open({
       disk: options.guard.disk,
       folder: logFolder,
       deviceId: identity.device,
       fileBytes: settings.logFileBytes,
       aheadBytes: settings.logAheadBytes,
       isDirect: settings.directLog,
+      openMax: () => Math.min(openLogFilesMax, Math.ceil(share() / 2)),
     });
     const found = { identity, opened, log, refill };
     if ((await checkLog(found, options)) === 'matches') return await assemble(options, found);
   } catch (error) {
+    // The first failure is the one to report.
+    await Promise.allSettled([log?.close()]);
     await opened.index.close();
     throw error;
   }
@@ -190,7 +202,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     options.onIndexDamage('an entry failed its checksum');
   };
   const cache = new RowCache(settings.rowCacheBytes);
-  const feed = new DeviceFeed(index, () => log.position);
+  const feed = await DeviceFeed.open(index, () => log.position);
   const registers = new Registers({ index, ledger, cache, feed, onIndexDamage });
   let slots: Slots | undefined;
   const onSlotFreed = (slot: number, bytes: number) => {
@@ -213,21 +225,8 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     nextBatch: opened.batch + 1,
     onOutcome: (failure) => space.note(failure),
   });
-  await forgetGoneFiles(from);
-  const recovered = await recover(
-    {
-      log,
-      seed,
-      logger: options.log,
-      lastGroup: opened.link.group,
-      parts: { registers, holdings, fences },
-      apply: (replayed, reached, group) => committer.applyReplayed(replayed, reached, group),
-    },
-    opened.link,
-  );
-  if (recovered.gaps > 0 && options.hasPeers) await refill.begin();
-  if (recovered.records > 0)
-    options.log.info({ folder, records: recovered.records }, 'replayed the log into the index');
+  const unlisted = await matchFiles(from);
+  const recovered = await replayLog(options, from, { committer, registers, holdings, fences });
   await log.resume(recovered.end);
   const isClean = opened.clean !== undefined && recovered.records === 0;
   slots = await openSlots(
@@ -235,6 +234,9 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
       disk: guard.disk,
       folder: joinPath(folder, 'blobs'),
       batch: 8,
+      onNextSlot: (nextSlot) => {
+        ledger.nextSlot = nextSlot;
+      },
       freeMax: settings.freeSlotsMax,
       freeBytesMax: settings.freeSlotBytesMax,
       openMax: () =>
@@ -251,6 +253,8 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
       [cleanKey, undefined],
     ]),
   );
+  const { blobFileBytes } = ledger.counters;
+  const strays = new StraySlots({ index, slots, blobFileBytes, onIndexDamage });
   const heads = new RecordHeads(log, seed);
   const { diskCallsMax, scansMax, waitingMax } = settings;
   const readMemory = new ReadMemory(settings.readBufferBytes);
@@ -306,6 +310,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     tailDeadBytesMin: () =>
       Math.max(settings.logFileBytes / 256, tailDeadBytesMin, space.freeBytes),
   });
+  for (const number of unlisted) compaction.renew(number);
   const scrub = new Scrub({
     index,
     log,
@@ -331,7 +336,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     onIndexDamage,
     refilled,
   });
-  const stores = { index, log, ledger, committer, slots, space, scans };
+  const stores = { index, log, ledger, committer, slots, strays, space, scans };
   const parts: DeviceParts = {
     ...stores,
     pacer: new ScanPacer({ clock, pauseMsMax: settings.scanPauseMsMax, scansMax, waitingMax }),
@@ -358,6 +363,48 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   });
 }
 
+async function replayLog(
+  options: OpenOnceOptions,
+  { opened, log, identity, refill }: Opened,
+  { committer, ...parts }: ReplayParts & { readonly committer: Committer },
+): Promise<Recovered> {
+  const { index, ledger, link } = opened;
+  const { folder, settings, log: logger } = options;
+  const isNew = opened.batch === 0;
+  // An index that is being rebuilt is valid as far as it has come, so a restart continues it.
+  if (isNew && !opened.isMiscounted) await index.apply(new Map([[formatKey, indexFormat]]));
+  ledger.nextSlot = isNew ? 1 : await findNextSlot(index);
+  const job = trackJob(logger, { name: 'index rebuild', subject: folder });
+  const recovered = await recover(
+    {
+      log,
+      logger,
+      parts,
+      seed: seedOf(identity),
+      lastGroup: link.group,
+      apply: (replayed, reached, group) => committer.applyReplayed(replayed, reached, group),
+      fileBytes: settings.logFileBytes,
+      checkpointBytes: settings.checkpointBytes,
+      checkpoint: () => checkpoint(index, committer.lastBatch),
+      onGap: async () => {
+        if (options.hasPeers && !refill.active) await refill.begin();
+      },
+      onSlot: (slot) => {
+        if (ledger.nextSlot !== undefined) ledger.nextSlot = Math.max(ledger.nextSlot, slot + 1);
+      },
+      onProgress: (progress) => {
+        job.report({ done: progress.doneBytes, total: progress.totalBytes, unit: 'bytes' });
+        options.onProgress?.(progress);
+      },
+      signal: options.signal,
+    },
+    link,
+  ).finally(() => job.close());
+  const { records } = recovered;
+  if (records > 0) logger.info({ folder, records }, 'replayed the log into the index');
+  return recovered;
+}
+
 /** False when the index has to be rebuilt. */
 async function correct(
   { index, ledger }: OpenedIndex,
@@ -373,11 +420,19 @@ async function correct(
   return true;
 }
 
-/** Files that compaction had struck from the ledger but not yet unlinked go; ledger entries without a file too. */
-async function forgetGoneFiles({ opened, log }: Opened): Promise<void> {
+/**
+ * Gives sealed files their sizes from the ledger, and drops ledger entries without a file. Returns the files that compaction had struck from the
+ * ledger but not yet unlinked.
+ */
+async function matchFiles({ opened, log }: Opened): Promise<number[]> {
   const { ledger, link } = opened;
-  for (const number of log.numbers())
-    if (number < link.file && !ledger.files.has(number)) await log.remove(number);
-  for (const number of [...ledger.files.keys()])
-    if (log.find(number) === undefined) ledger.forget(number);
+  const unlisted: number[] = [];
+  for (const number of log.numbers()) {
+    if (number >= link.file) break;
+    const end = ledger.find(number)?.end;
+    if (end === undefined) unlisted.push(number);
+    log.setSize(number, end ?? (await log.measure(number)));
+  }
+  for (const number of ledger.files.numbers()) if (!log.has(number)) ledger.forget(number);
+  return unlisted;
 }

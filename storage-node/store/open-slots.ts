@@ -1,19 +1,31 @@
-/** Which blob files are free: from a clean close, or by looking at all files and all blobs. */
-import { dirname } from 'node:path';
-import type { Disk } from '#common';
-import { type FreeSlot, listSlots, Slots, type SlotsOptions } from '../blobs/slots.ts';
+/**
+ * Which slots a start may hand out. After a clean close they are those that it listed. After a crash they are only new ones, above all that were ever
+ * used; the older files that no blob names are removed in the background (`lost-files/stray-slots.ts`).
+ */
+import {
+  type FreeSlot,
+  folderNumberOf,
+  listFolder,
+  Slots,
+  type SlotsOptions,
+} from '../blobs/slots.ts';
 import type { IndexStore } from '../index/index-store.ts';
 import { pagesOf } from '../index/pages.ts';
 import { decodeBlobState } from './blobs/blob-state.ts';
+import { nextSlotKey } from './ledger.ts';
+
+interface Clean {
+  readonly nextSlot: number;
+  readonly free: readonly FreeSlot[];
+  /** The search for stray files had not ended. */
+  readonly hasStrays: boolean;
+}
 
 export function writeClean(slots: Slots, batch: number): string {
   return JSON.stringify({ batch, ...slots.rest });
 }
 
-function readClean(
-  text: string,
-  batch: number,
-): { nextSlot: number; free: FreeSlot[] } | undefined {
+function readClean(text: string, batch: number): Clean | undefined {
   const parsed: unknown = JSON.parse(text);
   if (typeof parsed !== 'object' || parsed === null) return undefined;
   // An earlier close's, which LevelDB forgot to have forgotten.
@@ -26,7 +38,14 @@ function readClean(
     slot: Number(one.slot),
     bytes: Number(one.bytes),
   }));
-  return { nextSlot, free: slots };
+  return { nextSlot, free: slots, hasStrays: 'hasStrays' in parsed };
+}
+
+/** Undefined for an index of an earlier release. */
+export async function findNextSlot(index: IndexStore): Promise<number | undefined> {
+  const range = { from: nextSlotKey, until: nextSlotKey, throughUntil: true, limit: 1 };
+  const found = Number((await index.scan(range)).entries[0]?.[1]);
+  return Number.isSafeInteger(found) && found > 0 ? found : undefined;
 }
 
 export async function openSlots(
@@ -35,51 +54,30 @@ export async function openSlots(
   { clean, batch }: { readonly clean: string | undefined; readonly batch: number },
 ): Promise<Slots> {
   const rest = clean === undefined ? undefined : readClean(clean, batch);
-  if (rest !== undefined) return new Slots(options, rest);
-  const files = await listSlots(options.disk, options.folder);
-  let nextSlot = 1;
-  for (const slot of files.keys()) nextSlot = Math.max(nextSlot, slot + 1);
-  for (const slot of await usedSlots(index)) {
-    files.delete(slot);
-    nextSlot = Math.max(nextSlot, slot + 1);
-  }
-  return new Slots(options, { nextSlot, free: await freeOf(options, files) });
+  // Invariant: no blob names this slot or a higher one, even a blob whose file is lost.
+  const unnamed = (await findNextSlot(index)) ?? rest?.nextSlot ?? (await scanForNextSlot(index));
+  await options.disk.makeDirectory(options.folder);
+  const nextSlot = await skipFiles(options, Math.max(unnamed, rest?.nextSlot ?? 1));
+  if (rest?.nextSlot === nextSlot && !rest.hasStrays)
+    return new Slots(options, { nextSlot, free: rest.free, strayBelow: 0 });
+  return new Slots(options, { nextSlot, free: [], strayBelow: nextSlot > 1 ? nextSlot : 0 });
 }
 
-async function usedSlots(index: IndexStore): Promise<Set<number>> {
-  const used = new Set<number>();
-  for await (const page of pagesOf(index, { from: 'b', until: 'c' })) {
-    for (const [name, text] of page) {
-      const slot = decodeBlobState(name, text)?.slot ?? 0;
-      if (slot !== 0) used.add(slot);
-    }
-  }
-  return used;
+/** Needed once, where an earlier release did not close cleanly. */
+async function scanForNextSlot(index: IndexStore): Promise<number> {
+  let highest = 0;
+  for await (const page of pagesOf(index, { from: 'b', until: 'c' }))
+    for (const [name, text] of page)
+      highest = Math.max(highest, decodeBlobState(name, text)?.slot ?? 0);
+  return highest + 1;
 }
 
-/** Keeps as many as are worth keeping and removes the other files. */
-async function freeOf(options: SlotsOptions, files: Map<number, string>): Promise<FreeSlot[]> {
-  const free: FreeSlot[] = [];
-  const folders = new Set<string>();
-  let bytes = 0;
-  for (const [slot, path] of files) {
-    const size = await sizeOf(options.disk, path);
-    if (free.length < options.freeMax && bytes + size <= options.freeBytesMax) {
-      free.push({ slot, bytes: size });
-      folders.add(dirname(path));
-      bytes += size;
-    } else await options.disk.remove(path);
-  }
-  // The process that made them may have ended before it synced their names.
-  for (const folder of folders) await options.disk.syncDirectory(folder);
-  return free;
-}
-
-async function sizeOf(disk: Disk, path: string): Promise<number> {
-  const file = await disk.open(path, 'read');
-  try {
-    return await file.size();
-  } finally {
-    await file.close();
+/** Passes over the files that were created after the last index batch. */
+async function skipFiles(options: SlotsOptions, from: number): Promise<number> {
+  let next = from;
+  for (let folder = folderNumberOf(from); ; folder++) {
+    const slots = await listFolder(options, folder);
+    if (slots === undefined) return next;
+    for (const slot of slots) next = Math.max(next, slot + 1);
   }
 }

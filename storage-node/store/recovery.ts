@@ -6,8 +6,10 @@
  * 2. In the last file only the last group can be torn, since a group is written after the sync of the one before.
  *    The log ends where that group first fails; whatever fails before it has gone bad.
  * 3. Records before that end go through the same changes that wrote them, a thousand to an index batch.
+ * 4. A long replay makes checkpoints, so that the next start continues it. A gap is recorded before the index passes it.
  */
 import type { Logger } from '#common';
+import { refusalOf } from '../failures.ts';
 import {
   checkLogHeader,
   type Log,
@@ -15,10 +17,17 @@ import {
   type LogPosition,
   logHeaderBytes,
 } from '../log/log.ts';
-import { matches } from '../log/record.ts';
+import { matches, recordTypes } from '../log/record.ts';
 import { type Found, walkLog } from '../log/walk-log.ts';
+import { decodeDescriptor } from './blobs/blob-state.ts';
 import type { Replayed } from './committer.ts';
-import { effectOf, type ReplayParts } from './replay.ts';
+import { effectsOf, type FoundRecord, type ReplayParts } from './replay.ts';
+
+/** How much of the log the index covers. The total is an estimate, since files are not opened ahead. */
+export interface ReplayProgress {
+  readonly doneBytes: number;
+  readonly totalBytes: number;
+}
 
 export interface RecoveryOptions {
   readonly log: Log;
@@ -31,14 +40,21 @@ export interface RecoveryOptions {
     reached: LogPosition,
     group: number,
   ) => Promise<void>;
+  readonly fileBytes: number;
+  readonly checkpointBytes: number;
+  readonly checkpoint: () => Promise<void>;
+  /** Records were in a stretch that cannot be read: nobody knows which. */
+  readonly onGap: () => Promise<void>;
+  /** A record names this slot. */
+  readonly onSlot: (slot: number) => void;
+  readonly onProgress: (progress: ReplayProgress) => void;
+  readonly signal: AbortSignal | undefined;
 }
 
 export interface Recovered {
   /** Where the last file's records end. */
   readonly end: number;
   readonly records: number;
-  /** Stretches in which records were and cannot be read: nobody knows which. */
-  readonly gaps: number;
 }
 
 type FoundEntry = Extract<Found, { kind: 'record' }>;
@@ -54,28 +70,44 @@ export function partsOf(found: FoundEntry): { meta: Buffer | undefined; body: Bu
   return { meta: metaIsGood ? meta : undefined, body: bodyIsGood ? body : undefined };
 }
 
+/** The log knows the sizes of the files before `from`, and learns the others here. */
 export async function recover(options: RecoveryOptions, from: LogPosition): Promise<Recovered> {
-  const { log } = options;
-  const numbers = log.numbers();
-  const last = numbers.at(-1);
-  let records = 0;
-  let gaps = 0;
-  let end = 0;
-  let group = options.lastGroup;
-  for (const number of numbers) {
-    const file = log.find(number);
-    if (file === undefined || number < from.file) continue;
-    const start = number === from.file ? Math.max(from.offset, logHeaderBytes) : logHeaderBytes;
-    if (await isBegun(file)) end = start;
-    else end = 0;
-    if (number !== last) end = file.size;
-    else if (end > 0) end = await endOfLast(options, file, start, group);
-    const replayed = await replayFile(options, file, { from: start, end });
-    records += replayed.records;
-    gaps += replayed.gaps;
-    group = Math.max(group, replayed.lastGroup);
+  const { log, fileBytes } = options;
+  let filesLeft = 0;
+  for (const _ of log.numbers(from.file)) filesLeft++;
+  let [records, end, group, uncheckedBytes] = [0, 0, options.lastGroup, 0];
+  for (const number of log.numbers(from.file)) {
+    const file = log.pin(number);
+    if (file === undefined) continue;
+    const isLast = --filesLeft === 0;
+    try {
+      const size = await file.file.size();
+      log.setSize(number, size);
+      const totalBytes = log.sizeBytes + filesLeft * fileBytes;
+      const onOffset = (offset: number) =>
+        options.onProgress({ doneBytes: log.sizeBytes - size + offset, totalBytes });
+      const start = number === from.file ? Math.max(from.offset, logHeaderBytes) : logHeaderBytes;
+      onOffset(Math.min(start, size));
+      end = (await isBegun(file)) ? start : 0;
+      if (!isLast) end = size;
+      else if (end > 0) end = await endOfLast(options, file, { from: start, end: size }, group);
+      const replayed = await replayFile(options, file, { from: start, end, group, onOffset });
+      records += replayed.records;
+      group = replayed.lastGroup;
+      uncheckedBytes += size - start;
+    } finally {
+      await log.unpin(file);
+    }
+    // The last file may not be synced yet.
+    if (isLast || uncheckedBytes < options.checkpointBytes) continue;
+    await options.checkpoint();
+    uncheckedBytes = 0;
   }
-  return { end, records, gaps };
+  return { end, records };
+}
+
+function checkWanted({ signal }: RecoveryOptions): void {
+  if (signal?.aborted === true) throw refusalOf('closed');
 }
 
 async function isBegun(file: LogFile): Promise<boolean> {
@@ -89,15 +121,16 @@ async function isBegun(file: LogFile): Promise<boolean> {
 async function endOfLast(
   options: RecoveryOptions,
   file: LogFile,
-  start: number,
+  range: { readonly from: number; readonly end: number },
   groupBefore: number,
 ): Promise<number> {
-  let end = start;
+  let end = range.from;
   let group = groupBefore;
   let gapAt: number | undefined;
   /** First failure in the newest group seen so far. */
   let failedAt: number | undefined;
-  for await (const found of walkLog(file.file, { from: start, end: file.size }, options.seed)) {
+  for await (const found of walkLog(file.file, range, options.seed)) {
+    checkWanted(options);
     if (found.kind === 'gap') {
       gapAt = found.offset;
       continue;
@@ -113,7 +146,7 @@ async function endOfLast(
     const { meta, body } = partsOf(found);
     end = offset + head.length;
     // Also when only its padding is missing: the next record would begin where no walk looks for one.
-    if (meta === undefined || body === undefined || end > file.size) failedAt ??= offset;
+    if (meta === undefined || body === undefined || end > range.end) failedAt ??= offset;
   }
   return failedAt ?? end;
 }
@@ -135,35 +168,56 @@ async function isZero(
 }
 
 const batchRecords = 1000;
+/** Of log. It bounds the memory of a batch, and the work that a stop loses. */
+const batchBytes = 4 * 1024 * 1024;
+
+interface ReplayRange {
+  readonly from: number;
+  readonly end: number;
+  /** The last one before it. */
+  readonly group: number;
+  readonly onOffset: (offset: number) => void;
+}
 
 async function replayFile(
   options: RecoveryOptions,
   file: LogFile,
-  range: { readonly from: number; readonly end: number },
-): Promise<{ records: number; lastGroup: number; gaps: number }> {
-  let records = 0;
-  let gaps = 0;
-  let lastGroup = 0;
-  let replayed: Replayed[] = [];
+  range: ReplayRange,
+): Promise<{ records: number; lastGroup: number }> {
+  let [records, lastGroup, applied] = [0, range.group, range.from];
+  const batch: (FoundRecord & { readonly offset: number })[] = [];
+  const apply = async (offset: number) => {
+    const found = batch.splice(0);
+    const effects = await effectsOf(options.parts, found);
+    const replayed = found.flatMap(({ offset }, at) => {
+      const effect = effects[at];
+      return effect === undefined ? [] : [{ effect, place: { file: file.number, offset } }];
+    });
+    await options.apply(replayed, { file: file.number, offset }, lastGroup);
+    applied = offset;
+    range.onOffset(offset);
+  };
   for await (const found of walkLog(file.file, range, options.seed)) {
+    checkWanted(options);
     if (found.kind === 'gap') {
       if (found.offset + found.length === range.end && (await isZero(file, found))) continue;
       const facts = { file: file.number, offset: found.offset, bytes: found.length };
       options.logger.error(facts, 'part of the device log is unreadable');
-      gaps++;
+      await options.onGap();
       continue;
     }
     const { head, offset } = found;
     const { meta, body } = partsOf(found);
-    const effect = effectOf(options.parts, { head, meta, bodyIsGood: body !== undefined });
-    if (effect !== undefined) replayed.push({ effect, place: { file: file.number, offset } });
+    if (head.type === recordTypes.blobFile && meta !== undefined)
+      options.onSlot(decodeDescriptor(meta)?.slot ?? 0);
+    // The walk reuses its memory.
+    batch.push({ head, meta: meta && Buffer.from(meta), bodyIsGood: body !== undefined, offset });
     records++;
     lastGroup = Math.max(lastGroup, head.group);
-    if (replayed.length < batchRecords) continue;
-    await options.apply(replayed, { file: file.number, offset: offset + head.length }, head.group);
-    replayed = [];
+    const end = offset + head.length;
+    if (batch.length >= batchRecords || end - applied >= batchBytes) await apply(end);
   }
-  if (records > 0)
-    await options.apply(replayed, { file: file.number, offset: range.end }, lastGroup);
-  return { records, lastGroup, gaps };
+  // Also without a record, since compaction knows only the files that are in the ledger.
+  if (range.end > applied) await apply(range.end);
+  return { records, lastGroup };
 }

@@ -2,7 +2,7 @@
  * A device that rebuilds a damaged index online:
  *
  * 1. It closes, and requests fail as `busy` device-reindexing.
- * 2. The index is deleted and the device reopens, which replays the whole log.
+ * 2. The index is deleted and the device reopens, which replays the whole log. After a failure or a restart the replay continues.
  * 3. `status` keeps reporting the damage and its time.
  *
  * A device that lost files closes and rejects all requests, including reads: a copy in a deleted file must not count as a replica.
@@ -11,10 +11,22 @@ import { type Clock, Failure, isFailure, type Logger } from '#common';
 import type { DeviceService, DeviceStatus } from '#wire';
 import type { DeviceStore, DiskDevice } from './device-store.ts';
 import type { DeviceIdentity } from './identity.ts';
+import type { ReplayProgress } from './recovery.ts';
+
+/** For an opening that may take hours. */
+export interface OpeningWatch {
+  /** Ends the replay of the log, which the next opening continues. */
+  readonly signal?: AbortSignal | undefined;
+  readonly onProgress?: ((progress: ReplayProgress) => void) | undefined;
+}
+
+export function percentOf({ doneBytes, totalBytes }: ReplayProgress): number {
+  return Math.min(99, Math.floor((100 * doneBytes) / Math.max(1, totalBytes)));
+}
 
 export interface ReindexingParts {
   /** `anew`: throw the index away first. */
-  readonly open: (anew: boolean) => Promise<DiskDevice>;
+  readonly open: (anew: boolean, watch: OpeningWatch) => Promise<DiskDevice>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -83,18 +95,25 @@ export class ReindexingDevice implements DeviceStore {
     const waitMs = this.mendedMs + betweenMs - clock.monotonicMs();
     if (waitMs > 0) await clock.sleep(waitMs, signal);
     // Opening a folder that was emptied or unmounted would create a new device in it.
-    this.now?.checkFiles();
+    await this.now?.checkFiles();
     const foundAt = new Date(clock.nowUs() / 1000).toISOString();
-    this.notice = `its index was damaged (${reason}) at ${foundAt} and is being rebuilt`;
+    const notice = `its index was damaged (${reason}) at ${foundAt} and is being rebuilt`;
+    this.notice = notice;
+    let isWiped = false;
+    const onProgress = (progress: ReplayProgress) => {
+      isWiped = true;
+      this.notice = `${notice}: ${percentOf(progress)} %`;
+    };
     const { now } = this;
     this.now = undefined;
     if (now !== undefined) this.lastStatus = { ...now.statusNow(), state: 'failed' };
     await now?.abandon();
     while (!signal.aborted) {
       try {
-        this.now = await this.parts.open(true);
+        this.now = await this.parts.open(!isWiped, { signal, onProgress });
         break;
       } catch (error) {
+        if (signal.aborted) return;
         logger.error({ err: error }, 'could not reopen the device');
         await clock.sleep(retryMs, signal);
       }

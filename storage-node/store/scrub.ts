@@ -6,7 +6,7 @@
  * 3. where something in the log was bad, all that the index has near it. Content that is bad is quarantined, as if a reader had come upon it; what is bad around it is
  *    rewritten.
  *
- * The cursor is a place in the log, or the name of the last entry that was checked.
+ * The cursor is a place in the log, or the name of the last entry that was checked. Log files that were begun during a pass are left to the next one.
  */
 import { giveBack, isFailure } from '#common';
 import { blobReadBytesMax, emptySurvey, type SurveyReply } from '#wire';
@@ -57,27 +57,35 @@ const unread: Checked = { bytes: 0, good: true };
 
 export class Scrub {
   private readonly parts: ScrubParts;
-  private readonly suspects = new Suspects();
+  private readonly suspects: Suspects;
+  /** The last log file of this pass. */
+  private lastFile: number | undefined;
+  /** Follows what a step gets through, so that large blobs do not cost a full page of entries each. */
+  private pageEntries = entriesMax;
 
   constructor(parts: ScrubParts) {
     this.parts = parts;
+    this.suspects = new Suspects(parts.index);
   }
 
   async step(after: string | undefined, bytesMax: number): Promise<SurveyReply> {
+    await this.suspects.load();
     const at = Math.max(0, sections.indexOf(after?.charAt(0) ?? ''));
     const section = sections.charAt(at);
+    if (after === undefined || section !== 'l') this.lastFile = undefined;
     if (section === 'l') return this.readLog(placeOf(after), bytesMax);
     if (section !== 'b' && !this.suspects.areThere) return emptySurvey;
     const { entries } = await this.parts.index.scan({
       from: after ?? section,
       afterFrom: after !== undefined,
       until: String.fromCharCode(section.charCodeAt(0) + 1),
-      limit: entriesMax,
+      limit: this.pageEntries,
     });
     let records = 0;
     let bytes = 0;
     let bad = 0;
     let last: string | undefined;
+    let passed = 0;
     for (const [name, text] of entries) {
       if (bytes >= bytesMax) break;
       const checked = await this.check(section, name, text);
@@ -85,27 +93,30 @@ export class Scrub {
       bytes += checked.bytes;
       bad += Number(!checked.good);
       last = name;
+      passed += 1;
     }
+    this.pageEntries = passed === 0 ? entriesMax : Math.min(entriesMax, 2 * passed);
     // The letter alone comes before every name that begins with it.
     const next = last ?? (sections.charAt(at + 1) || undefined);
     if (next === undefined)
-      for (const file of this.suspects.settle()) this.parts.onDeadDamage(file);
+      for (const file of await this.suspects.settle()) this.parts.onDeadDamage(file);
     return { ...emptySurvey, next, records, bytes, bad };
   }
 
   /** What it finds bad is counted when the index has said whether it lives. */
   private async readLog(from: LogPosition, bytesMax: number): Promise<SurveyReply> {
     const { log, ledger, seed } = this.parts;
-    const number = log.numbers().find((one) => one >= from.file);
-    const file = number === undefined ? undefined : log.pin(number);
+    this.lastFile ??= log.lastNumber;
+    const number = log.next(from.file);
+    const file = number === undefined || number > this.lastFile ? undefined : log.pin(number);
     if (number === undefined || file === undefined) return { ...emptySurvey, next: 'b' };
     // A saved cursor may be that of the disk which this one has replaced.
-    const isResumed = number === from.file && from.offset <= file.end;
+    const isResumed = number === from.file && from.offset <= log.endOf(number);
     const start = Math.max(logHeaderBytes, isResumed ? from.offset : 0);
     const isDead = (offset: number) => ledger.dead.has(number, offset);
     const range = {
       from: start,
-      end: file.end,
+      end: log.endOf(number),
       pieceBytes,
       isDead: (offset: number) => offset < start + bytesMax && isDead(offset),
     };
@@ -116,7 +127,7 @@ export class Scrub {
         const length = found.kind === 'gap' ? found.length : found.head.length;
         // The header of a dead record matters too: an index rebuild must be able to identify it.
         if (found.kind === 'gap' || (!isDead(found.offset) && !isGood(found)))
-          this.suspects.add({ file: number, offset: found.offset }, length);
+          await this.suspects.add({ file: number, offset: found.offset }, length);
         records += 1;
         end = found.offset + length;
         if (end - start < bytesMax) continue;

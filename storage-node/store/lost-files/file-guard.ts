@@ -4,11 +4,13 @@
  *
  * 1. After each sync of a log or blob file, its path must still name that file. Otherwise the write fails and is not acknowledged.
  * 2. `check` looks at the device's fixed paths and, in rotation, at the files that are open, which covers an idle device.
+ * 3. A log file that is not open is lost when it cannot be opened. `checkSealed` looks for them in rotation.
  *
  * A loss is final until the device is opened again. The exception is a single deleted blob file: reads of it fail, so repair replaces that blob.
  */
 import { dirname } from 'node:path';
 import { type Disk, type DiskFile, Failure, isFailure, joinPath, type OpenMode } from '#common';
+import type { Log } from '../../log/log.ts';
 
 export interface FileGuardOptions {
   readonly disk: Disk;
@@ -30,11 +32,15 @@ const filesPerCheck = 32;
 export class FileGuard {
   /** For the log and the blob files: a sync fails once the file is no longer at its path. */
   readonly disk: Disk;
+  /** The device has closed its files, which may since have been replaced. */
+  isClosed = false;
   private readonly options: FileGuardOptions;
   /** The least recently checked comes first. */
   private readonly files = new Map<string, Watched>();
   private fixed: readonly Watched[] = [];
   private loss: Failure | undefined;
+  private lostPath = '';
+  private nextSealed = 0;
 
   constructor(options: FileGuardOptions) {
     this.options = options;
@@ -59,7 +65,9 @@ export class FileGuard {
 
   private async open(path: string, mode: OpenMode): Promise<DiskFile> {
     const file = await this.options.disk.open(path, mode).catch((error: unknown) => {
-      throw mode === 'create' && isFailure(error, 'missing') ? this.lose(dirname(path)) : error;
+      if (!isFailure(error, 'missing')) throw error;
+      if (mode === 'create') throw this.lose(dirname(path));
+      throw this.isInLog(path) ? this.lose(path) : error;
     });
     if (mode === 'read') return file;
     try {
@@ -80,10 +88,13 @@ export class FileGuard {
   }
 
   /** Throws when files are lost. */
-  check(): void {
+  async check(): Promise<void> {
     if (this.loss !== undefined) throw this.loss;
     const { disk, folder } = this.options;
     const identity = joinPath(folder, 'device.json');
+    // No open file keeps these two in the kernel's cache, so a thread looks them up first.
+    await Promise.all([identity, joinPath(folder, 'blobs')].map((path) => disk.exists(path)));
+    if (this.isClosed) return;
     if (disk.identify(identity) === undefined) throw this.lose(identity);
     for (const watched of this.fixed) this.verify(watched);
     for (const watched of firstOf(this.files.values(), filesPerCheck)) {
@@ -93,12 +104,25 @@ export class FileGuard {
     }
   }
 
-  /** Whether a log file that is open now is no longer at its path. */
+  /** Looks for one more file of the log, and throws when it is lost. */
+  async checkSealed(log: Log): Promise<void> {
+    const number = log.next(this.nextSealed) ?? log.next();
+    if (number === undefined) return;
+    this.nextSealed = number + 1;
+    const path = log.pathOf(number);
+    if (!(await this.options.disk.exists(path)) && log.isNamed(number)) throw this.lose(path);
+  }
+
+  /** Whether a log file is no longer at its path. */
   isLogLost(): boolean {
-    const prefix = `${joinPath(this.options.folder, 'log')}/`;
+    if (this.isInLog(this.lostPath)) return true;
     return [...this.files.values()].some(
-      (watched) => watched.path.startsWith(prefix) && !this.isInPlace(watched),
+      (watched) => this.isInLog(watched.path) && !this.isInPlace(watched),
     );
+  }
+
+  private isInLog(path: string): boolean {
+    return path.startsWith(`${joinPath(this.options.folder, 'log')}/`);
   }
 
   private guarded(file: DiskFile, watched: Watched): DiskFile {
@@ -156,6 +180,7 @@ export class FileGuard {
 
   private lose(path: string): Failure {
     if (this.loss !== undefined) return this.loss;
+    this.lostPath = path;
     this.loss = new Failure(
       'unreachable',
       'device-files-lost',

@@ -25,9 +25,18 @@ export async function checkLog(
   { opened: { link, ledger }, log, refill }: Found,
   { folder, hasPeers, log: logger }: Place,
 ): Promise<'matches' | 'index-is-stale'> {
-  const isShort = link.file > (log.numbers().at(-1) ?? 0);
-  const lacksFiles = [...ledger.files.keys()].some((number) => log.find(number) === undefined);
-  if (!isShort && !(refill.active && lacksFiles)) return 'matches';
+  const isShort = link.file > log.lastNumber;
+  // Compaction may have removed a file whose entry is still there, but not one with live records.
+  let lost: number | undefined;
+  for (const number of ledger.files.numbers()) {
+    const stats = log.has(number) ? undefined : ledger.find(number);
+    if (stats !== undefined && (refill.active || stats.live > stats.tombstones)) lost ??= number;
+  }
+  if (!isShort && lost === undefined) return 'matches';
+  if (!isShort && !hasPeers && !refill.active) {
+    logger.error({ path: log.pathOf(lost ?? 0) }, 'a log file is missing; its records are lost');
+    return 'matches';
+  }
   await log.close();
   if (!hasPeers) {
     const message = `Files of ${folder}/log are missing and there is no other replica. Put them back, or empty ${folder} to continue without its data`;

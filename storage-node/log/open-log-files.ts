@@ -1,0 +1,116 @@
+/** The log files that are in use or were used lately. Beyond a limit, the least recently used ones are closed. */
+import { assert, type Disk, type DiskFile, isFailure, joinPath } from '#common';
+import { refusalOf } from '../failures.ts';
+import { LazyFile } from './lazy-file.ts';
+
+export interface LogFile {
+  readonly number: number;
+  /** It may be read only while it is pinned, except with `readCached`. */
+  readonly file: LazyFile;
+  /** Users that need it open. */
+  pins: number;
+}
+
+export interface OpenLogFilesOptions {
+  readonly disk: Disk;
+  readonly folder: string;
+  /** Pinned files stay open even beyond it. */
+  readonly openMax: () => number;
+}
+
+export class OpenLogFiles {
+  private readonly options: OpenLogFilesOptions;
+  /** The least recently pinned comes first. */
+  private readonly files = new Map<number, LogFile>();
+  /** No request waits for these; `close` does. */
+  private readonly closing = new Set<Promise<void>>();
+  private closeFailure: unknown;
+  private isClosed = false;
+
+  constructor(options: OpenLogFilesOptions) {
+    this.options = options;
+  }
+
+  pathOf(number: number): string {
+    return joinPath(this.options.folder, `${String(number).padStart(8, '0')}.log`);
+  }
+
+  /** Opens nothing, and keeps nothing. */
+  get(number: number): LogFile {
+    const known = this.files.get(number);
+    if (known !== undefined) return known;
+    const path = this.pathOf(number);
+    return { number, file: new LazyFile(path, () => this.open(path)), pins: 0 };
+  }
+
+  pin(number: number): LogFile {
+    const file = this.get(number);
+    this.files.delete(number);
+    this.files.set(number, file);
+    file.pins += 1;
+    return file;
+  }
+
+  /** Takes over a file that was just created, and pins it. */
+  async adopt(number: number, created: DiskFile): Promise<LogFile> {
+    const file = { number, file: new LazyFile(created.path, async () => created), pins: 1 };
+    this.files.set(number, file);
+    await file.file.open();
+    return file;
+  }
+
+  unpin(file: LogFile): void {
+    assert(file.pins > 0, 'only a pinned log file is unpinned');
+    if (--file.pins > 0) return;
+    if (this.files.get(file.number) === file) this.trim(this.options.openMax());
+    else this.closeSoon(file);
+  }
+
+  /** The file was removed. It closes when its last user unpins it. */
+  forget(file: LogFile): void {
+    assert(file.pins > 0, 'a log file is pinned while it is removed');
+    this.files.delete(file.number);
+  }
+
+  private async open(path: string): Promise<DiskFile> {
+    if (this.isClosed) throw refusalOf('closed');
+    try {
+      return await this.options.disk.open(path, 'write');
+    } catch (error) {
+      if (!isFailure(error) || error.code !== 'too-many-open-files') throw error;
+      this.trim(0);
+      await Promise.all(this.closing);
+      return await this.options.disk.open(path, 'write');
+    }
+  }
+
+  private trim(openMax: number): void {
+    if (this.files.size <= openMax) return;
+    for (const file of this.files.values()) {
+      if (file.pins > 0) continue;
+      this.files.delete(file.number);
+      this.closeSoon(file);
+      if (this.files.size <= openMax) return;
+    }
+  }
+
+  private closeSoon({ file }: LogFile): void {
+    const closing: Promise<void> = file
+      .close()
+      .catch((error: unknown) => {
+        this.closeFailure ??= error;
+      })
+      .finally(() => this.closing.delete(closing));
+    this.closing.add(closing);
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true;
+    for (const file of this.files.values()) this.closeSoon(file);
+    this.files.clear();
+    await Promise.all(this.closing);
+    const { closeFailure } = this;
+    this.closeFailure = undefined;
+    if (closeFailure !== undefined) throw closeFailure;
+  }
+}
