@@ -2,6 +2,7 @@
 
 import type { Blobs, Tables } from '#cluster';
 import type { Clock, Locks, Logger, Random, Shares } from '#common';
+import type { ChangedContainers } from './accounts/changed-containers.ts';
 import type { BlobGarbage } from './blobs/blob-garbage.ts';
 import type { CodingPolicies } from './blobs/coding-policies.ts';
 import type { ContainerCache } from './containers/container-cache.ts';
@@ -24,6 +25,7 @@ export interface ObjectContext {
   readonly log: Logger;
   readonly settings: ObjectSettings;
   readonly cache: ContainerCache;
+  readonly changed: ChangedContainers;
   readonly shardMaps: ShardMaps;
   readonly garbage: BlobGarbage;
   readonly coding: CodingPolicies;

@@ -8,10 +8,13 @@ import {
   type Random,
   randomHex,
   Shares,
+  soleThread,
   type ThreadCalls,
   ThreadLocks,
 } from '#common';
 import { createAccounts } from './accounts/accounts.ts';
+import { ChangedContainers } from './accounts/changed-containers.ts';
+import { RecentUsage } from './accounts/recent-usage.ts';
 import { BlobGarbage } from './blobs/blob-garbage.ts';
 import { sharedHolds } from './blobs/blob-holds.ts';
 import { CodingPolicies } from './blobs/coding-policies.ts';
@@ -114,11 +117,13 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     workers: threads?.count ?? 1,
     withoutShards: given.withoutShards ?? (() => []),
   });
+  const changed = new ChangedContainers();
   const options = {
     ...given,
     sole,
     tables: new SpreadTables(given.tables, shardMaps, {
       onWrite: shards.noteWrite,
+      onWritten: (id) => changed.noteWritten(id),
       onRequest: shards.noteRequest,
       sole,
     }),
@@ -140,6 +145,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
   const context: ObjectContext = {
     ...options,
     cache,
+    changed,
     shardMaps,
     garbage,
     coding: new CodingPolicies(
@@ -164,8 +170,9 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
   threads?.offer('process ID', () => context.processId);
   const containers = createContainers(context);
   const replication = new LazyReplication(context, given.feed);
+  const recentUsage = new RecentUsage(context, threads ?? soleThread());
   const local: Omit<ObjectService, 'imports'> = {
-    accounts: createAccounts(context),
+    accounts: createAccounts(context, recentUsage),
     containers: withRegionalContainers(context, containers),
     objects: withRegionalObjects(context, createObjects(context)),
     uploads: createUploads(context),
@@ -189,7 +196,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     versions: new VersionCopies(context),
     close: async () => {
       await replication.close();
-      await Promise.all([garbage.close(), unfinished.close()]);
+      await Promise.all([garbage.close(), unfinished.close(), recentUsage.close()]);
     },
   };
   return withImports(context, local, {

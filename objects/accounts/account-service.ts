@@ -1,5 +1,6 @@
 /** Accounts: always there, empty until used. */
 import type { UpdateOptions } from '#cluster';
+import type { Container } from '../containers/container-service.ts';
 import type { Fields, Page } from '../fields.ts';
 
 export interface Account {
@@ -49,8 +50,14 @@ export interface AccountService {
   get(account: string): Promise<Account>;
   /** The same from a short-lived cache: changes by this process are seen at once, those of others within `containerCacheMs`. */
   peek(account: string): Account | Promise<Account>;
-  /** Exact, summed over all containers. */
+  /** Exact. It counts every container, so requests use `recentUsage`. */
   usage(account: string): Promise<AccountUsage>;
+  /**
+   * Exact for `container`, and for all that this process has changed. In an account with many
+   * containers, other API nodes' changes to the rest show after the next count in the background.
+   */
+  recentUsage(account: string, container?: Container): Promise<AccountUsage>;
+  countContainers(account: string): Promise<number>;
   update(
     account: string,
     change: (present: Account) => { readonly metadata?: Fields; readonly system?: Fields },

@@ -11,14 +11,13 @@ import { accountRef, containerTable } from '../rows/tables.ts';
 import type {
   Account,
   AccountService,
-  AccountUsage,
   ContainerListEntry,
 } from './account-service.ts';
+import { countAccount } from './count-account.ts';
 import { RecentAccounts } from './recent-accounts.ts';
+import type { RecentUsage } from './recent-usage.ts';
 
-const pageMax = 10_000;
-
-export function createAccounts(context: ObjectContext): AccountService {
+export function createAccounts(context: ObjectContext, recentUsage: RecentUsage): AccountService {
   const get = async (account: string) =>
     decodeAccount(account, await context.tables.get(accountRef(account)));
   const recent = new RecentAccounts(context, get);
@@ -53,9 +52,12 @@ export function createAccounts(context: ObjectContext): AccountService {
       recent.forget(account);
       await context.invalidations.announce({ account });
     },
-    usage: (account) => accountUsage(context, account),
+    usage: (account) => countAccount(context, account),
+    recentUsage: (account, container) => recentUsage.of(account, container),
+    countContainers: async (account) => (await context.tables.totals(containerTable, account)).rows,
     listContainers: async (account, request) => {
       const { usage = false, ...rest } = request;
+      const asked = context.cache.ask();
       const page = await context.tables.list({
         table: containerTable,
         partition: account,
@@ -64,10 +66,12 @@ export function createAccounts(context: ObjectContext): AccountService {
       const entries = await mapBounded(
         page.entries,
         context.settings.usageInFlightMax,
-        async (entry): Promise<ContainerListEntry> =>
-          entry.row === undefined
-            ? { prefix: entry.prefix }
-            : await containerEntry(context, decodeContainer(account, entry.row), usage),
+        async ({ row, prefix }): Promise<ContainerListEntry> => {
+          if (row === undefined) return { prefix };
+          const container = decodeContainer(account, row);
+          if (usage) context.shardMaps.learn(container, asked);
+          return await containerEntry(context, container, usage);
+        },
       );
       return { entries, more: page.more };
     },
@@ -96,37 +100,6 @@ async function containerEntry(
   const counted = usage ? await countContainer(context, container) : { objects: 0, bytes: 0 };
   const { name, createdUs, modifiedUs, policy } = container;
   return { name, createdUs, modifiedUs, policy, ...counted };
-}
-
-async function accountUsage(context: ObjectContext, account: string): Promise<AccountUsage> {
-  const sum = { containers: 0, objects: 0, bytes: 0 };
-  const policies = new Map<string, { containers: number; objects: number; bytes: number }>();
-  let marker = '';
-  for (;;) {
-    const asked = context.cache.ask();
-    const page = await context.tables.list({
-      table: containerTable,
-      partition: account,
-      marker,
-      limit: pageMax,
-    });
-    await mapBounded(page.entries, context.settings.usageInFlightMax, async (entry) => {
-      if (entry.row === undefined) return;
-      const container = decodeContainer(account, entry.row);
-      context.shardMaps.learn(container, asked);
-      const usage = await countContainer(context, container);
-      const part = policies.get(container.policy) ?? { containers: 0, objects: 0, bytes: 0 };
-      policies.set(container.policy, part);
-      for (const each of [sum, part]) {
-        each.containers += 1;
-        each.objects += usage.objects;
-        each.bytes += usage.bytes;
-      }
-    });
-    const last = page.entries.at(-1)?.row;
-    if (!page.more || last === undefined) return { ...sum, policies };
-    marker = last.sort;
-  }
 }
 
 /** `work` over all items, a bounded number at once, results in order. */

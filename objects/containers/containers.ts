@@ -108,6 +108,7 @@ async function createContainer(
   const ours = new Set<string>();
   const container = await untilKnown(() => insertContainer(context, request, ours));
   context.cache.forget(request.account, request.name);
+  context.changed.note('created', container);
   return { container, created: ours.has(container.id) };
 }
 

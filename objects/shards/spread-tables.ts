@@ -34,6 +34,8 @@ import type { KnownMap, ShardMaps } from './shard-maps.ts';
 
 export interface SpreadOptions {
   readonly onWrite?: (id: string) => void;
+  /** A write has ended, whatever its outcome. */
+  readonly onWritten?: (id: string) => void;
   readonly onRequest?: (id: string, map: ShardMap) => void;
   readonly sole?: SoleCoordinator;
 }
@@ -188,6 +190,8 @@ export class SpreadTables implements Tables {
         if (!hasMoved && (this.maps.isCurrent(known) || !isRefusal(error))) throw error;
         known = await this.maps.readAgain(id);
         if (!hasMoved && wasValid(map, known.map)) throw error;
+      } finally {
+        if (!isRepeatable) this.options.onWritten?.(id);
       }
     }
     throw outlived();

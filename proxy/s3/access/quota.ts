@@ -17,7 +17,7 @@ export class Quotas {
     const quotas = quotasOf(await this.objects.accounts.peek(account));
     const [first] = quotas.filter(({ policy }) => policy === undefined);
     if (first === undefined) return;
-    const used = await this.objects.accounts.usage(account);
+    const used = await this.objects.accounts.recentUsage(account, container);
     for (const { kind, policy, limit } of quotas)
       if (
         policy === undefined &&

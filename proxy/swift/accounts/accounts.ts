@@ -36,7 +36,7 @@ async function accountHeaders(
   { caller }: SwiftRequest,
   services: SwiftServices,
 ): Promise<Record<string, string | number>> {
-  const usage = await services.objects.accounts.usage(account.name);
+  const usage = await services.objects.accounts.recentUsage(account.name);
   const domainId = await domainOf(caller, account.name, services);
   const headers: Record<string, string | number> = {
     'X-Account-Container-Count': usage.containers,
@@ -169,7 +169,7 @@ export const deleteAccount: Operation<SwiftRequest> = async (request, services) 
   const { accounts } = services.objects;
   const { account: name } = request.path;
   const before = await accounts.get(name);
-  if (before.createdUs === undefined && (await accounts.usage(name)).containers === 0)
+  if (before.createdUs === undefined && (await accounts.countContainers(name)) === 0)
     throw refusal('not-found');
   const mark = { [deletedField]: String(services.clock.nowUs()) };
   const marked = await accounts.update(name, ({ system }) => ({ system: { ...mark, ...system } }), {

@@ -145,8 +145,7 @@ async function checkRoom(
 ): Promise<void> {
   const { containersPerAccountMax: max } = swift;
   if (max === 0) return;
-  const { containers } = await objects.accounts.usage(path.account);
-  if (containers < max) return;
+  if ((await objects.accounts.countContainers(path.account)) < max) return;
   const page = await objects.accounts.listContainers(path.account, {
     prefix: path.container,
     limit: 1,

@@ -37,7 +37,7 @@ async function checkQuotas(request: ObjectRequest, services: SwiftServices): Pro
   const quotas = quotasOf(await accounts.peek(path.account));
   if (quotas.length === 0) return;
   const container = await openContainer(request, services, path.account, path.container);
-  const usage = await accounts.usage(path.account);
+  const usage = await accounts.recentUsage(path.account, container);
   const object = { bytes: exchange.body.length ?? 0, policy: container.policy };
   if (quotas.every((quota) => fits(quota, usage, object))) return;
   // A caller without write access gets that error, and learns nothing about the quota.

@@ -1,0 +1,42 @@
+/** The containers that this worker has changed since `RecentUsage` last asked. */
+import type { Container } from '../containers/container-service.ts';
+
+/** A container that exists, or no longer does. */
+export interface ContainerFact extends Pick<Container, 'account' | 'id' | 'policy'> {
+  readonly isDeleted: boolean;
+}
+
+export interface Changes {
+  /** The IDs of containers whose rows were written. */
+  readonly written: readonly string[];
+  readonly facts: readonly ContainerFact[];
+}
+
+/** Older changes are dropped, and found by the next count of the whole account. */
+const changesMax = 4_096;
+
+export class ChangedContainers {
+  private readonly written = new Set<string>();
+  private facts: ContainerFact[] = [];
+
+  noteWritten(id: string): void {
+    if (this.written.has(id)) return;
+    if (this.written.size >= changesMax) {
+      const [oldest = ''] = this.written;
+      this.written.delete(oldest);
+    }
+    this.written.add(id);
+  }
+
+  note(what: 'created' | 'deleted', { account, id, policy }: Container): void {
+    if (this.facts.length >= changesMax) this.facts.shift();
+    this.facts.push({ account, id, policy, isDeleted: what === 'deleted' });
+  }
+
+  take(): Changes {
+    const changes = { written: [...this.written], facts: this.facts };
+    this.written.clear();
+    this.facts = [];
+    return changes;
+  }
+}

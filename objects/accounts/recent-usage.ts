@@ -1,0 +1,97 @@
+/**
+ * Account usage at a cost per request that does not grow with the account
+ * (docs/decisions/0096-work-that-grows-with-the-data.md). A small account is counted each time. For
+ * a large one, the main thread keeps a ledger, and asks all workers what they have changed.
+ */
+import type { ThreadCalls } from '#common';
+import type { Container } from '../containers/container-service.ts';
+import type { ObjectContext } from '../context.ts';
+import type { AccountUsage, PolicyUsage } from './account-service.ts';
+import type { Changes } from './changed-containers.ts';
+import { addContainers, listAccount, UsageSums, usageOf } from './count-account.ts';
+import { UsageLedger } from './usage-ledger.ts';
+
+type Target = Pick<Container, 'id' | 'policy'>;
+type ByPolicy = [string, PolicyUsage][];
+
+const countedEachTimeMax = 32;
+/** Containers in all ledgers together, about 200 bytes each. A new ledger comes on top. */
+const entriesMax = 250_000;
+const ledgersMax = 1_000;
+
+export class RecentUsage {
+  private readonly context: ObjectContext;
+  private readonly threads: ThreadCalls;
+  /** The least recently used comes first. */
+  private readonly ledgers = new Map<string, UsageLedger>();
+  private readonly collecting = new Set<Promise<void>>();
+
+  constructor(context: ObjectContext, threads: ThreadCalls) {
+    this.context = context;
+    this.threads = threads;
+    threads.offer('changed containers', () => context.changed.take());
+    threads.offer('account usage', (account: string, targets: readonly Target[]) =>
+      this.fromLedger(account, targets),
+    );
+  }
+
+  async of(account: string, target?: Target): Promise<AccountUsage> {
+    const { context, threads } = this;
+    const { containers, more } = await listAccount(context, account, { limit: countedEachTimeMax });
+    if (more) {
+      const targets = target === undefined ? [] : [{ id: target.id, policy: target.policy }];
+      return usageOf(await threads.call<ByPolicy>(0, 'account usage', [account, targets]));
+    }
+    const sums = new UsageSums();
+    await addContainers(context, sums, containers);
+    return sums.usage;
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.ledgers.values()].map((ledger) => ledger.close()));
+  }
+
+  private async fromLedger(account: string, targets: readonly Target[]): Promise<ByPolicy> {
+    await this.collectChanges();
+    const ledger = this.ledgerOf(account);
+    for (const target of targets) ledger.note({ ...target, isDeleted: false });
+    return [...(await ledger.usage()).policies];
+  }
+
+  private ledgerOf(account: string): UsageLedger {
+    const { ledgers } = this;
+    const known = ledgers.get(account);
+    ledgers.delete(account);
+    if (known === undefined) this.makeRoom();
+    const ledger = known ?? new UsageLedger(this.context, account);
+    ledgers.set(account, ledger);
+    return ledger;
+  }
+
+  private makeRoom(): void {
+    const { ledgers } = this;
+    let entries = [...ledgers.values()].reduce((sum, { size }) => sum + size, 0);
+    for (const [account, { size }] of ledgers) {
+      if (entries <= entriesMax && ledgers.size < ledgersMax) return;
+      ledgers.delete(account);
+      entries -= size;
+    }
+  }
+
+  private async collectChanges(): Promise<void> {
+    const collected = this.threads
+      .callAll<Changes>('changed containers', [])
+      .then((all) => this.apply(all))
+      .finally(() => this.collecting.delete(collected));
+    this.collecting.add(collected);
+    // Another request may have taken a change that this one must see.
+    await Promise.all(this.collecting);
+  }
+
+  private apply(all: readonly Changes[]): void {
+    for (const { facts, written } of all) {
+      for (const fact of facts) this.ledgers.get(fact.account)?.note(fact);
+      for (const id of written) for (const ledger of this.ledgers.values()) ledger.noteWritten(id);
+    }
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * The usage of one account with many containers, kept container by container. A container that is
+ * known to have changed is counted again before the next answer. The others, which only another API
+ * node can have changed, are counted in the background for a small share of the time.
+ */
+import type { PartitionTotals } from '#cluster';
+import { inParallel, messageOf } from '#common';
+import type { ObjectContext } from '../context.ts';
+import { objectTable } from '../rows/tables.ts';
+import type { AccountUsage } from './account-service.ts';
+import type { ContainerFact } from './changed-containers.ts';
+import { containerPages, UsageSums } from './count-account.ts';
+
+interface Entry {
+  readonly policy: string;
+  totals: PartitionTotals;
+  /** When the count in `totals` began. Counts may end in another order. */
+  countedTick: number;
+  /** When the container was last seen to exist, or to be deleted. */
+  seenTick: number;
+  isDeleted: boolean;
+}
+
+/** A count of all containers is reused for so many times as long as it took. */
+const reuseRatio = 20;
+const reuseMsMin = 2_000;
+/** After an idle time, a request waits this long for the new count. */
+const waitMsMax = 1_000;
+const empty: PartitionTotals = { rows: 0, bytes: 0 };
+
+export class UsageLedger {
+  private readonly context: ObjectContext;
+  private readonly account: string;
+  private readonly entries = new Map<string, Entry>();
+  private readonly sums = new UsageSums();
+  private readonly changed = new Set<string>();
+  private readonly recounts = new Set<Promise<void>>();
+  private tick = 0;
+  private counting: Promise<void> | undefined;
+  private counted: { readonly atMs: number; readonly reuseMs: number } | undefined;
+  private isClosed = false;
+
+  constructor(context: ObjectContext, account: string) {
+    this.context = context;
+    this.account = account;
+  }
+
+  get size(): number {
+    return this.entries.size;
+  }
+
+  noteWritten(id: string): void {
+    if (this.entries.has(id)) this.changed.add(id);
+  }
+
+  note(fact: Omit<ContainerFact, 'account'>): void {
+    const entry = this.see(fact);
+    if (entry.isDeleted) return;
+    this.changed.add(fact.id);
+    entry.isDeleted = fact.isDeleted;
+    if (fact.isDeleted) this.sums.add(entry.policy, entry.totals, -1);
+  }
+
+  async usage(): Promise<AccountUsage> {
+    await this.countAllIfDue();
+    const ids = [...this.changed];
+    this.changed.clear();
+    const recount = this.count(ids)
+      .catch((error: unknown) => {
+        for (const id of ids) this.changed.add(id);
+        throw error;
+      })
+      .finally(() => this.recounts.delete(recount));
+    this.recounts.add(recount);
+    // Another request may have taken a change that this one must see.
+    await Promise.all(this.recounts);
+    return this.sums.usage;
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await Promise.allSettled([this.counting]);
+  }
+
+  private async countAllIfDue(): Promise<void> {
+    const { clock, log } = this.context;
+    const { counted, account } = this;
+    const ageMs = clock.monotonicMs() - (counted?.atMs ?? 0);
+    if (counted !== undefined && ageMs < counted.reuseMs) return;
+    const isNew = this.counting === undefined;
+    this.counting ??= this.countAll().finally(() => {
+      this.counting = undefined;
+    });
+    if (counted === undefined) return await this.counting;
+    if (!isNew) return;
+    const ended = this.counting.catch((error: unknown) => {
+      this.counted = { ...counted, atMs: clock.monotonicMs() };
+      log.warn({ account, reason: messageOf(error) }, 'failed to count the usage of an account');
+    });
+    if (ageMs < 2 * counted.reuseMs) return;
+    await new Promise<void>((resolve) => {
+      const timer = clock.after(waitMsMax, resolve);
+      void ended.then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+
+  private async countAll(): Promise<void> {
+    const { clock } = this.context;
+    const [startedMs, startTick] = [clock.monotonicMs(), ++this.tick];
+    for await (const containers of containerPages(this.context, this.account)) {
+      if (this.isClosed) return;
+      for (const container of containers) this.see(container);
+      await this.count(containers.map(({ id }) => id));
+    }
+    for (const [id, entry] of this.entries) {
+      if (entry.seenTick > startTick) continue;
+      if (!entry.isDeleted) this.sums.add(entry.policy, entry.totals, -1);
+      entry.isDeleted = true;
+      this.entries.delete(id);
+    }
+    const atMs = clock.monotonicMs();
+    this.counted = { atMs, reuseMs: Math.max(reuseMsMin, reuseRatio * (atMs - startedMs)) };
+  }
+
+  private see({ id, policy }: Pick<ContainerFact, 'id' | 'policy'>): Entry {
+    let entry = this.entries.get(id);
+    if (entry === undefined) {
+      entry = { policy, totals: empty, countedTick: 0, seenTick: 0, isDeleted: false };
+      this.entries.set(id, entry);
+      this.sums.add(policy, empty);
+    }
+    entry.seenTick = ++this.tick;
+    return entry;
+  }
+
+  private count(ids: readonly string[]): Promise<void> {
+    const { tables, settings } = this.context;
+    return inParallel(ids, settings.usageInFlightMax, async (id) => {
+      const entry = this.entries.get(id);
+      if (entry === undefined) return;
+      const tick = ++this.tick;
+      const totals = await tables.totals(objectTable, id);
+      if (entry.isDeleted || entry.countedTick > tick) return;
+      this.sums.add(entry.policy, entry.totals, -1);
+      this.sums.add(entry.policy, totals);
+      entry.totals = totals;
+      entry.countedTick = tick;
+    });
+  }
+}
