@@ -12,6 +12,7 @@ import {
   type ThreadCalls,
   ThreadLocks,
 } from '#common';
+import type { WorkFolder } from '#common/work/line-file';
 import { createAccounts } from './accounts/accounts.ts';
 import { ChangedContainers } from './accounts/changed-containers.ts';
 import { RecentUsage } from './accounts/recent-usage.ts';
@@ -75,6 +76,8 @@ export interface ObjectServiceOptions {
   readonly withoutVersionHeads?: () => readonly string[];
   /** Where each worker of this process has a service. All of them must be created before any is used. */
   readonly workers?: ObjectWorkers | undefined;
+  /** Where the workers of this process keep their deletion queues. Without it, a stop loses them. */
+  readonly deletions?: WorkFolder;
   /** For tests: all services over the same tables must agree on it. */
   readonly mapLifeMs?: number;
   /** Storage and API nodes without the ability `container-epochs`; undefined where this process cannot know. While there are any, changes wait instead of fencing. */

@@ -26,7 +26,9 @@ export function renderShards({ account, container, shards, moving }: ShardState)
   if (moving === undefined) return `${place}  ${shards} shard${shards === 1 ? '' : 's'}`;
   const step =
     moving.step === 'prepare' ? 'notifying the API nodes' : `${moving.rowsMoved} rows moved`;
-  return `${place}  from ${shards} to ${moving.shards} shards: ${step}`;
+  const pause =
+    moving.pausedBecause === undefined ? '' : `, paused because ${moving.pausedBecause}`;
+  return `${place}  from ${shards} to ${moving.shards} shards: ${step}${pause}`;
 }
 
 export function containerCommand(): Command {

@@ -4,6 +4,7 @@ import type { BackgroundWork } from '#common';
 import type { Container } from '../containers/container-service.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
+import { fullDevices } from './running-moves.ts';
 import { type KeeperParts, ShardKeeper } from './shard-keeper.ts';
 import { layoutOf, type ShardMap, type ShardRow } from './shard-map.ts';
 import type { ShardMaps } from './shard-maps.ts';
@@ -19,6 +20,8 @@ export interface ShardState {
     /** `prepare`: until no process uses the earlier map; then rows `move`. */
     readonly step: 'prepare' | 'move';
     readonly rowsMoved: number;
+    /** As far as this process knows. */
+    readonly pausedBecause?: string;
   };
 }
 
@@ -53,6 +56,7 @@ export function createContainerShards(
   };
   const mover = new ShardMover({ ...parts, mark: (row) => markSpread(tables, row) });
   const keeper = new ShardKeeper({ ...parts, mover, slices });
+  const stateOf = (row: ShardRow) => shardState(row, keeper.moves.isPaused(row.id));
   return {
     show: async (container) => stateOf(await keeper.find(container)),
     spread: async (container, shards) =>
@@ -65,9 +69,11 @@ export function createContainerShards(
       }
       return states;
     },
-    progress: () => ({ containersMoving: keeper.movingCount, rowsMoved: mover.rowsMoved }),
+    progress: () => ({ containersMoving: keeper.moves.count, rowsMoved: mover.rowsMoved }),
     work: {
       name: 'container-shards',
+      job: 'resharding',
+      progress: () => keeper.moves.progress(),
       step: async (signal) => {
         await epochs.publish();
         await learnOfEpochs();
@@ -90,8 +96,9 @@ export function createContainerShards(
   };
 }
 
-function stateOf({ account, name, map }: ShardRow): ShardState {
-  const moving = movingOf(map);
+function shardState({ account, name, map }: ShardRow, isPaused: boolean): ShardState {
+  const move = movingOf(map);
+  const moving = move && isPaused ? { ...move, pausedBecause: fullDevices } : move;
   const shards = map.now.count;
   return { account, container: name, shards, ...(moving === undefined ? {} : { moving }) };
 }

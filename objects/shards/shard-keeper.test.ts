@@ -1,6 +1,6 @@
 /** A container grows, is spread by itself, shrinks, and is drawn together; or goes away before. */
 import { expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, Failure, seededRandom, silentLogger, VirtualClock } from '#common';
 import { createObjectService, type ObjectServiceOptions } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
@@ -8,15 +8,17 @@ import { createMemoryCluster } from '../testing/memory-cluster.ts';
 function open(given: Pick<ObjectServiceOptions, 'withoutShards'> = {}) {
   const clock = new VirtualClock();
   const cluster = createMemoryCluster(seededRandom(1));
-  const service = createObjectService({
-    ...cluster,
-    clock,
-    log: silentLogger,
-    // Every write has its container counted.
-    random: { ...seededRandom(1), below: () => 0 },
-    settings: { ...defaultsOf(objectSettings), shardRowsMax: 10 },
-    ...given,
-  });
+  const start = () =>
+    createObjectService({
+      ...cluster,
+      clock,
+      log: silentLogger,
+      // Every write has its container counted.
+      random: { ...seededRandom(1), below: () => 0 },
+      settings: { ...defaultsOf(objectSettings), shardRowsMax: 10 },
+      ...given,
+    });
+  const service = start();
   const signal = new AbortController().signal;
   const pass = async (seconds: number) => {
     for (let at = 0; at < seconds; at++) {
@@ -24,7 +26,7 @@ function open(given: Pick<ObjectServiceOptions, 'withoutShards'> = {}) {
       await clock.advance(1_000);
     }
   };
-  return { service, cluster, pass };
+  return { service, cluster, pass, start, clock, signal };
 }
 
 const place = { account: 'AUTH_k', name: 'photos' };
@@ -87,4 +89,52 @@ test('nothing moves while a process of the cluster knows of no shard maps, or it
   older = [];
   await pass(60);
   expect(await service.shards.show(container)).toMatchObject({ shards: 4 });
+});
+
+test('resharding pauses while the devices are full, says so, and resumes', async () => {
+  const { service, cluster, pass } = open();
+  const { shards } = service;
+  const { container } = await service.containers.create(place);
+  await service.objects.put({ container, name: 'photo', body: Buffer.alloc(1) });
+  let attempts = 0;
+  cluster.fault = (operation) => {
+    if (operation !== 'carry') return;
+    attempts += 1;
+    throw new Failure('busy', 'device-full', 'The device is full');
+  };
+  await shards.spread(container, 4);
+  await pass(45);
+  expect(attempts).toBe(3);
+  const pausedBecause = 'the devices are full';
+  expect(shards.work.progress?.()).toEqual({ done: 0, total: 1, unit: 'rows', pausedBecause });
+  expect((await shards.show(container)).moving).toMatchObject({ pausedBecause });
+  expect(String(shards.work.lastError)).toContain(`photos is paused because ${pausedBecause}`);
+
+  cluster.fault = () => undefined;
+  await pass(20);
+  expect(await shards.moving()).toEqual([]);
+  expect([shards.work.lastError, shards.work.progress?.()]).toEqual([undefined, undefined]);
+});
+
+test('many shard maps are not listed at each step, and their round survives a restart', async () => {
+  const { service, cluster, pass, start, clock, signal } = open();
+  for (let at = 0; at < 250; at++) {
+    const { container } = await service.containers.create({ ...place, name: `c${at}` });
+    await service.shards.spread(container, 2);
+  }
+  await pass(8);
+  expect(await service.shards.moving()).toEqual([]);
+  let [listings, visits] = [0, 0];
+  cluster.fault = (operation, what) => {
+    if (operation === 'list' && what.startsWith('container-shards')) listings += 1;
+    if (operation === 'update' && what.startsWith('container/')) visits += 1;
+  };
+  for (let step = 0; step < 10; step++) await service.shards.work.step(signal);
+  expect(listings).toBeLessThanOrEqual(1);
+
+  await clock.advance(600_000);
+  expect(await service.shards.work.step(signal)).toBe('busy');
+  const restarted = start();
+  while ((await restarted.shards.work.step(signal)) === 'busy');
+  expect(visits).toBe(250);
 });

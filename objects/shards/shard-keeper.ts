@@ -9,7 +9,9 @@ import {
   type Random,
   type StepOutcome,
 } from '#common';
+import { createDuties } from '../duties.ts';
 import { objectTable, versionTable } from '../rows/tables.ts';
+import { RunningMoves } from './running-moves.ts';
 import { evenCount, planSpread, ShardLoad, slicesUsed } from './shard-load.ts';
 import {
   allMaps,
@@ -46,23 +48,27 @@ export interface KeeperParts {
 const writesBetweenCounts = 4_096;
 const dueMax = 1_000;
 const roundMs = 600_000;
+const visitsPerStepMax = 100;
+const cursorNote = 'shard upkeep';
 /** Shards begin a quarter full, so that the next time is far off. */
 const room = 4;
 
 export class ShardKeeper {
   /** Why a container was skipped in the last step. */
   lastError: unknown;
-  /** Containers that were on their way at the last look. */
-  movingCount = 0;
+  readonly moves: RunningMoves;
   private readonly parts: KeeperParts;
   /** Containers to be counted. */
   private readonly due = new Set<string>();
   private nextRoundMs: number;
+  /** The last container that the round has visited: empty between rounds, undefined until it is read. */
+  private cursor: string | undefined;
   /** Only while there are several slices. */
   private load: ShardLoad | undefined;
 
   constructor(parts: KeeperParts) {
     this.parts = parts;
+    this.moves = new RunningMoves(parts);
     this.nextRoundMs = parts.clock.monotonicMs() + roundMs;
   }
 
@@ -113,6 +119,8 @@ export class ShardKeeper {
       row = { ...place, map: isReached ? still : next };
       return encodeShardRow(row);
     });
+    // In a worker that takes no steps, nothing would ever remove it.
+    if (row.map.wanted !== undefined && this.cursor !== undefined) this.moves.add(place.id);
     return row;
   }
 
@@ -121,31 +129,42 @@ export class ShardKeeper {
     signal: AbortSignal,
     placeOf: (id: string) => Place | undefined,
   ): Promise<StepOutcome> {
-    const { clock, mover } = this.parts;
     await this.watch(placeOf);
     this.lastError = undefined;
-    const isRound = clock.monotonicMs() >= this.nextRoundMs;
     let isBusy = false;
-    let movingCount = 0;
-    mover.beginRound();
-    for await (const row of this.all()) {
+    this.parts.mover.beginRound();
+    for (const row of await this.moves.read(() => this.all())) {
       signal.throwIfAborted();
-      const { move, wanted } = row.map;
-      if (move !== undefined || wanted !== undefined) {
-        movingCount += 1;
-        await this.attempt(row, async () => {
-          isBusy = (await mover.turn(row, signal)) || isBusy;
-        });
-      } else if (isRound)
-        await this.attempt(row, async () => {
-          if (!(await mover.isNeeded(row))) return;
-          await mover.sweep(row, signal);
-          await this.fit(row, row.map);
-        });
+      await this.attempt(row, async () => {
+        isBusy = (await this.moves.turn(row, signal)) || isBusy;
+      });
     }
-    this.movingCount = movingCount;
-    if (isRound) this.nextRoundMs = clock.monotonicMs() + roundMs;
-    return isBusy ? 'busy' : 'idle';
+    const isVisiting = await this.visitSome(signal);
+    this.lastError ??= this.moves.pause;
+    return isBusy || isVisiting ? 'busy' : 'idle';
+  }
+
+  /** Goes on with the round over all sharded containers, if one is due. True while it lasts. */
+  private async visitSome(signal: AbortSignal): Promise<boolean> {
+    const { clock, mover, tables } = this.parts;
+    const duties = createDuties(this.parts);
+    this.cursor ??= (await duties.recall(cursorNote)) ?? '';
+    const marker = this.cursor;
+    if (marker === '' && clock.monotonicMs() < this.nextRoundMs) return false;
+    const { entries, more } = await tables.list({ ...allMaps, marker, limit: visitsPerStepMax });
+    for (const row of entries.flatMap(({ row }) => (row ? decodeShardRow(row) : []))) {
+      signal.throwIfAborted();
+      if (row.map.move !== undefined || row.map.wanted !== undefined) continue;
+      await this.attempt(row, async () => {
+        if (!(await mover.isNeeded(row))) return;
+        await mover.sweep(row, signal);
+        await this.fit(row, row.map);
+      });
+    }
+    this.cursor = more ? (entries.at(-1)?.row?.sort ?? '') : '';
+    if (!more) this.nextRoundMs = clock.monotonicMs() + roundMs;
+    if (this.cursor !== marker) await duties.note(cursorNote, this.cursor);
+    return more;
   }
 
   /** Requests the resharding that this worker's own traffic calls for. Reads nothing while it is idle. */

@@ -77,6 +77,12 @@ export class ShardMover {
     this.now = new Map();
   }
 
+  /** The container has no turn in this round, and is not forgotten. */
+  skip(id: string): void {
+    const seen = this.before.get(id);
+    if (seen !== undefined) this.now.set(id, seen);
+  }
+
   /** Takes the next step if it is due, or moves some rows. True while there is something to do at once. */
   async turn(row: ShardRow, signal: AbortSignal): Promise<boolean> {
     const seen = await this.look(row);
