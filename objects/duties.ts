@@ -21,6 +21,7 @@ export interface Duties {
   drop(kind: string, place: DutyPlace): Promise<void>;
   /** In a fixed order, after a place. */
   list(kind: string, after: DutyPlace | undefined, limit: number): Promise<Page<DutyPlace>>;
+  count(kind: string): Promise<number>;
   /** What `note` last wrote under a name; undefined at first. */
   recall(name: string): Promise<string | undefined>;
   note(name: string, text: string): Promise<void>;
@@ -71,6 +72,7 @@ export function createDuties({ tables }: Pick<ObjectContext, 'tables'>): Duties 
       );
       return { entries, more: page.more };
     },
+    count: async (kind) => (await tables.totals(dutyTable, kind)).rows,
     recall: async (name) => {
       const row = await tables.get(noteRef(name));
       return row === undefined ? undefined : new JsonRow('d', row.meta).text('text');

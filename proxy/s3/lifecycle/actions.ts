@@ -78,10 +78,9 @@ export async function transition(
     return { ...present, system: { ...present.system, [storageClassField]: to } };
   };
   try {
-    await context.objects.objects.move({ container, name }, change, {
-      keepModified: true,
-      ...version,
-    });
+    await context.transitions.within(() =>
+      context.objects.objects.move({ container, name }, change, { keepModified: true, ...version }),
+    );
     if (version.versionId === undefined)
       context.notifier.tell(undefined, { event: 'LifecycleTransition', container, key: name });
   } catch (error) {

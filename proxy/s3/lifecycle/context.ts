@@ -1,5 +1,5 @@
 /** What the lifecycle's phases share. */
-import type { Clock, Logger } from '#common';
+import type { Clock, Gate, Logger } from '#common';
 import type { ObjectService } from '#objects';
 import type { Notifier } from '../notify/notifier.ts';
 import type { S3Settings } from '../settings.ts';
@@ -15,9 +15,13 @@ export interface LifecycleParts {
 export interface LifecycleContext extends LifecycleParts {
   /** The round goes on without this object or bucket, and is reported as failing. */
   readonly skipped: (what: string, error: unknown) => void;
+  /** Transitions copy bodies, so fewer run at once than deletions. */
+  readonly transitions: Gate;
 }
 
 export const pageMax = 1_000;
+/** Keys that are acted on at once. Their writes share the devices' syncs. */
+export const inFlightMax = 128;
 
 export function dayMsOf({ settings }: LifecycleContext): number {
   return settings.lifecycleDayS * 1000;

@@ -1,10 +1,11 @@
 /** Current objects: expired by age, date, tag and size; or moved to another storage class. */
+import { inParallel } from '#common';
 import { type Container, type ObjectInfo, type ObjectSummary, storageClassField } from '#objects';
 import type { LifecycleRule } from '../config/lifecycle.ts';
 import { standardClass } from '../storage-class.ts';
 import { expire, isOvertaken, transition } from './actions.ts';
-import { dayMsOf, type LifecycleContext, nowMsOf, pageMax } from './context.ts';
-import { dueMs, isAboutObject, mayMove } from './rule-match.ts';
+import { dayMsOf, inFlightMax, type LifecycleContext, nowMsOf, pageMax } from './context.ts';
+import { commonPrefix, dueMs, isAboutObject, mayMove } from './rule-match.ts';
 import type { PhasePage } from './worker.ts';
 
 export async function expireObjects(
@@ -21,21 +22,13 @@ export async function expireObjects(
     ...commonPrefix(acting),
     ...(after === undefined ? {} : { marker: after }),
   });
-  let last: string | undefined;
-  for (const entry of page.entries) {
-    if (entry.name === undefined) continue;
-    last = entry.name;
+  const entries = page.entries.flatMap((entry) => (entry.name === undefined ? [] : [entry]));
+  await inParallel(entries, inFlightMax, async (entry) => {
     const candidates = acting.filter((rule) => mayBeDue(context, container, { rule, entry }));
     if (candidates.length > 0) await actOn(context, container, { entry, rules: candidates });
-  }
+  });
+  const last = entries.at(-1)?.name;
   return page.more && last !== undefined ? [last] : undefined;
-}
-
-/** Rules that are all about one prefix need no more than that listed. */
-function commonPrefix(rules: readonly LifecycleRule[]): { readonly prefix?: string } {
-  const [first] = rules;
-  const prefix = first?.filter.prefix ?? '';
-  return prefix !== '' && rules.every((rule) => rule.filter.prefix === prefix) ? { prefix } : {};
 }
 
 /** By what the listing shows; tags are looked at later, for the few that are due. */

@@ -1,8 +1,12 @@
 /** Uploads that were begun and neither completed nor aborted. */
+import { inParallel } from '#common';
 import { hasSameRules, isOvertaken } from './actions.ts';
 import { dayMsOf, type LifecycleContext, nowMsOf, pageMax } from './context.ts';
-import { dueMs } from './rule-match.ts';
+import { commonPrefix, dueMs } from './rule-match.ts';
 import type { PhasePage } from './worker.ts';
+
+/** Each abort also deletes its parts, several at a time. */
+const abortsInFlightMax = 16;
 
 export async function expireUploads(
   context: LifecycleContext,
@@ -14,22 +18,21 @@ export async function expireUploads(
   const [nameMarker, uploadIdMarker] = marker;
   const page = await uploads.list(container, {
     limit: pageMax,
+    ...commonPrefix(acting),
     ...(nameMarker === undefined ? {} : { nameMarker }),
     ...(uploadIdMarker === undefined ? {} : { uploadIdMarker }),
   });
-  let last: readonly string[] | undefined;
-  for (const entry of page.entries) {
-    if (entry.prefix !== undefined) continue;
-    const { name, uploadId, startedUs } = entry;
-    last = [name, uploadId];
+  const entries = page.entries.flatMap((entry) => (entry.prefix === undefined ? [entry] : []));
+  await inParallel(entries, abortsInFlightMax, async ({ name, uploadId, startedUs }) => {
     const isDue = acting.some(
       ({ filter, abortDays = 0 }) =>
         name.startsWith(filter.prefix) &&
         dueMs({ days: abortDays }, startedUs / 1000, dayMsOf(context)) <= nowMsOf(context),
     );
     if (isDue) await abort(context, { container, name, uploadId });
-  }
-  return page.more ? last : undefined;
+  });
+  const last = entries.at(-1);
+  return page.more && last !== undefined ? [last.name, last.uploadId] : undefined;
 }
 
 async function abort(

@@ -1,4 +1,5 @@
 /** Older versions, counted from when they were superseded; and delete markers that hide nothing any more. */
+import { inParallel } from '#common';
 import {
   type Container,
   type DeletionFacts,
@@ -9,8 +10,8 @@ import {
 import type { LifecycleRule } from '../config/lifecycle.ts';
 import { standardClass } from '../storage-class.ts';
 import { expire, transition } from './actions.ts';
-import { dayMsOf, type LifecycleContext, nowMsOf, pageMax } from './context.ts';
-import { dueMs, isAboutObject, mayMove } from './rule-match.ts';
+import { dayMsOf, inFlightMax, type LifecycleContext, nowMsOf, pageMax } from './context.ts';
+import { commonPrefix, dueMs, isAboutObject, mayMove } from './rule-match.ts';
 import type { PhasePage } from './worker.ts';
 
 /** What is carried over a page's end: the name, when its last seen version was made, and how many older ones were seen. */
@@ -40,15 +41,25 @@ export async function expireVersions(
       : { name, supersededUs: Number(supersededUs), older: Number(older) };
   const page = await context.objects.containers.listVersions(container, {
     limit: pageMax,
+    ...commonPrefix(acting),
     ...(name === undefined ? {} : { nameMarker: name }),
     ...(position === undefined ? {} : { versionMarker: position }),
   });
   const versions = page.entries.flatMap((entry) => (entry.prefix === undefined ? [entry] : []));
+  const visits: Visit[] = [];
   for (const [at, entry] of versions.entries()) {
     const next = versions[at + 1];
     const isLast = next === undefined ? !page.more : next.name !== entry.name;
-    run = await visit(context, container, { entry, rules: acting, run, isLast });
+    const { name, modifiedUs, isLatest } = entry;
+    const before = run?.name === name ? run : { name, supersededUs: modifiedUs, older: 0 };
+    visits.push({ entry, rules: acting, before, isLast });
+    run = { name, supersededUs: modifiedUs, older: isLatest ? 0 : before.older + 1 };
   }
+  // A deletion reads the next newer version. Oldest first, no tombstones lie in between.
+  const byName = Map.groupBy(visits.reverse(), ({ entry }) => entry.name);
+  await inParallel([...byName.values()], inFlightMax, async (ofName) => {
+    for (const one of ofName) await visit(context, container, one);
+  });
   const last = versions.at(-1);
   if (!page.more || last === undefined || run === undefined) return undefined;
   return [last.name, last.position, String(run.supersededUs), String(run.older)];
@@ -57,7 +68,8 @@ export async function expireVersions(
 interface Visit {
   readonly entry: VersionSummary;
   readonly rules: readonly LifecycleRule[];
-  readonly run: Run | undefined;
+  /** The versions of the name that were listed before it. */
+  readonly before: Run;
   /** No older version of the name follows. */
   readonly isLast: boolean;
 }
@@ -65,8 +77,8 @@ interface Visit {
 async function visit(
   context: LifecycleContext,
   container: Container,
-  { entry, rules, run, isLast }: Visit,
-): Promise<Run> {
+  { entry, rules, before, isLast }: Visit,
+): Promise<void> {
   const { name, versionId, modifiedUs, isLatest, isDeleteMarker } = entry;
   const nominee = { container, name, versionId };
   // A listing has no tags.
@@ -77,9 +89,8 @@ async function visit(
   if (isLatest) {
     if (isDeleteMarker && isLast && fitting.some((rule) => endsMarker(context, rule, modifiedUs)))
       await expire(context, nominee, isJustified);
-    return { name, supersededUs: modifiedUs, older: 0 };
+    return;
   }
-  const before = run?.name === name ? run : { name, supersededUs: modifiedUs, older: 0 };
   const age = { sinceMs: before.supersededUs / 1000, newer: before.older };
   const newerMax = Math.max(0, ...rules.map((rule) => rule.newerNoncurrent ?? 0));
   const isGone =
@@ -94,7 +105,6 @@ async function visit(
       const storageClass = info.system[storageClassField];
       return classOf(context, { ...listed, rules: tagged }, { size: info.size, storageClass });
     });
-  return { name, supersededUs: modifiedUs, older: before.older + 1 };
 }
 
 function isExpired(context: LifecycleContext, rule: LifecycleRule, now: DeletionFacts): boolean {

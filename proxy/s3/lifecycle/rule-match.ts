@@ -45,3 +45,11 @@ export function dueMs(when: When, fromMs: number, dayMs: number): number {
   const due = fromMs + (when.days ?? 0) * dayMs;
   return dayMs === 86_400_000 ? Math.ceil(due / dayMs) * dayMs : due;
 }
+
+/** The prefix that all keys of these rules have. No more than that needs to be listed. */
+export function commonPrefix(rules: readonly LifecycleRule[]): { readonly prefix?: string } {
+  const characters = [...(rules[0]?.filter.prefix ?? '')];
+  while (!rules.every(({ filter }) => filter.prefix.startsWith(characters.join(''))))
+    characters.pop();
+  return characters.length === 0 ? {} : { prefix: characters.join('') };
+}

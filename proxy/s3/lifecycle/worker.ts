@@ -1,22 +1,27 @@
 /**
- * Carries out lifecycle rules: one page of one bucket a step, the place noted in a row after each, so that another process, or this one
+ * Carries out lifecycle rules: one page of a large bucket or many small buckets a step, the place noted in a row after each, so that another process, or this one
  * after a restart, goes on where it was. What a step does may be done twice.
  *
  * A round: for each bucket with rules its current objects, then older versions and markers, then unfinished uploads.
  */
 
-import { type BackgroundWork, isFailure, messageOf, type StepOutcome } from '#common';
+import { type BackgroundWork, Gate, isFailure, messageOf, type RoundProgress } from '#common';
 import type { Container, DutyPlace } from '#objects';
 import { isAtHome, isImporting } from '#objects';
 import { documentOf } from '../config/bucket-document.ts';
 import { type LifecycleRule, lifecycleDocument } from '../config/lifecycle.ts';
-import type { LifecycleContext, LifecycleParts } from './context.ts';
+import { inFlightMax, type LifecycleContext, type LifecycleParts } from './context.ts';
 import { expireObjects } from './expire-objects.ts';
 import { expireUploads } from './expire-uploads.ts';
 import { expireVersions } from './expire-versions.ts';
+import { RoundEstimate } from './round-estimate.ts';
 
 export const lifecycleDuty = 'lifecycle';
 const noteName = 'lifecycle';
+const transitionsInFlightMax = 4;
+/** A step goes on to the next bucket until one of these is reached. */
+const stepBucketsMax = 100;
+const stepMsMax = 200;
 
 const phases = ['objects', 'versions', 'uploads'] as const;
 type Phase = (typeof phases)[number];
@@ -26,6 +31,9 @@ interface Position {
   readonly phase: Phase;
   /** Where the phase's listing goes on; empty at its beginning. */
   readonly marker: readonly string[];
+  /** For the progress: the buckets before this one in the round, and the pages done in this one. */
+  readonly buckets: number;
+  readonly pages: number;
 }
 
 export function lifecycleWork(parts: LifecycleParts): BackgroundWork {
@@ -37,56 +45,78 @@ export function lifecycleWork(parts: LifecycleParts): BackgroundWork {
     inRound = new Error(`${what}: ${messageOf(error)}`);
     lastError = inRound;
   };
-  const context = { ...parts, skipped };
+  const transitions = new Gate({
+    name: 'lifecycle transitions',
+    inFlightMax: transitionsInFlightMax,
+    waitingMax: inFlightMax,
+  });
+  const context = { ...parts, skipped, transitions };
+  const estimate = new RoundEstimate(parts.objects, lifecycleDuty);
+  let progress: RoundProgress | undefined;
   return {
     name: 'lifecycle',
     get lastError() {
       return lastError;
     },
+    progress: () => progress,
     step: async () => {
-      const outcome = await step(context);
-      if (outcome === 'idle') [lastError, inRound] = [inRound, undefined];
-      return outcome;
+      const next = await step(context, estimate);
+      progress = await estimate.at(next);
+      if (next !== undefined) return 'busy';
+      [lastError, inRound] = [inRound, undefined];
+      return 'idle';
     },
   };
 }
 
-async function step(context: LifecycleContext): Promise<StepOutcome> {
-  const { duties } = context.objects;
-  const at = parsePosition(await duties.recall(noteName));
-  const now = at ?? (await nextPlace(context, undefined));
-  if (now === undefined) return 'idle';
-  const next = await advance(context, now);
-  await duties.note(noteName, next === undefined ? '' : JSON.stringify(next));
-  return next === undefined ? 'idle' : 'busy';
+/** Returns what comes next; undefined at the end of the round. */
+async function step(
+  context: LifecycleContext,
+  estimate: RoundEstimate,
+): Promise<Position | undefined> {
+  const { clock, objects } = context;
+  const untilMs = clock.monotonicMs() + stepMsMax;
+  const stored = parsePosition(await objects.duties.recall(noteName));
+  let at = stored ?? (await nextPlace(context, undefined));
+  if (at === undefined) return undefined;
+  for (let buckets = 0; at !== undefined && buckets < stepBucketsMax; buckets++) {
+    at = await advance(context, at, estimate);
+    if (at?.marker.length !== 0 || clock.monotonicMs() >= untilMs) break;
+  }
+  await objects.duties.note(noteName, at === undefined ? '' : JSON.stringify(at));
+  return at;
 }
 
-/** Does a page, and says what comes next; undefined at the end of the round. */
+/** Works on one bucket until a page is full or the bucket is done, and says what comes next. */
 async function advance(
   context: LifecycleContext,
-  { place, phase, marker }: Position,
+  at: Position,
+  estimate: RoundEstimate,
 ): Promise<Position | undefined> {
-  const container = await findContainer(context, place);
+  const container = await findContainer(context, at.place);
   const rules = container === undefined ? undefined : documentOf(lifecycleDocument, container);
   if (container === undefined || rules === undefined) {
-    await context.objects.duties.drop(lifecycleDuty, place);
-    return await nextPlace(context, place);
+    await context.objects.duties.drop(lifecycleDuty, at.place);
+    return await nextPlace(context, at);
   }
   // Its versions are not all here yet.
-  if (isImporting(container)) return await nextPlace(context, place);
+  if (isImporting(container)) return await nextPlace(context, at);
   const active = rules.filter(({ enabled }) => enabled);
-  const more = await runPhase(context, { container, rules: active, marker }, phase).catch(
-    (error: unknown) => {
-      // One bucket that cannot be read must not hold up the rules of all others.
-      if (!isFailure(error, 'corrupt')) throw error;
-      context.skipped(container.name, error);
-      return undefined;
-    },
-  );
-  if (more !== undefined) return { place, phase, marker: more };
-  const following = phases[phases.indexOf(phase) + 1];
-  if (following !== undefined) return { place, phase: following, marker: [] };
-  return await nextPlace(context, place);
+  for (const phase of phases.slice(phases.indexOf(at.phase))) {
+    const marker = phase === at.phase ? at.marker : [];
+    const more = await runPhase(context, { container, rules: active, marker }, phase).catch(
+      (error: unknown) => {
+        // One bucket that cannot be read must not hold up the rules of all others.
+        if (!isFailure(error, 'corrupt')) throw error;
+        context.skipped(container.name, error);
+        return undefined;
+      },
+    );
+    if (more === undefined) continue;
+    await estimate.measure(container, at.pages + 1);
+    return { ...at, phase, marker: more, pages: at.pages + 1 };
+  }
+  return await nextPlace(context, at);
 }
 
 export interface PhasePage {
@@ -109,10 +139,11 @@ async function runPhase(
 
 async function nextPlace(
   { objects }: LifecycleContext,
-  after: DutyPlace | undefined,
+  after: Position | undefined,
 ): Promise<Position | undefined> {
-  const [place] = (await objects.duties.list(lifecycleDuty, after, 1)).entries;
-  return place === undefined ? undefined : { place, phase: 'objects', marker: [] };
+  const [place] = (await objects.duties.list(lifecycleDuty, after?.place, 1)).entries;
+  const buckets = after === undefined ? 0 : after.buckets + 1;
+  return place && { place, phase: 'objects', marker: [], buckets, pages: 0 };
 }
 
 async function findContainer(
@@ -140,5 +171,7 @@ function parsePosition(text: string | undefined): Position | undefined {
     return undefined;
   const { account, name }: { account?: unknown; name?: unknown } = place;
   if (typeof account !== 'string' || typeof name !== 'string') return undefined;
-  return { place: { account, name }, phase: known, marker: marker.map(String) };
+  const { buckets, pages }: { buckets?: unknown; pages?: unknown } = parsed;
+  const counts = { buckets: Number(buckets) || 0, pages: Number(pages) || 0 };
+  return { place: { account, name }, phase: known, marker: marker.map(String), ...counts };
 }

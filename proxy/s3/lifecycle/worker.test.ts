@@ -1,0 +1,79 @@
+/** What a round costs, and that it survives a restart. */
+import { expect, test } from 'vitest';
+import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { createObjectService, type ObjectService, objectSettings } from '#objects';
+import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
+import { silentNotifier } from '../notify/notifier.ts';
+import { s3Settings } from '../settings.ts';
+import { lifecycleWork } from './worker.ts';
+
+const { signal } = new AbortController();
+const expiration = '<Expiration><Days>1</Days></Expiration>';
+const noncurrent =
+  '<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>';
+
+function open() {
+  const [clock, random] = [new VirtualClock(), seededRandom(1)];
+  const cluster = createMemoryCluster(random, clock);
+  const parts = { clock, random, log: silentLogger };
+  const settings = defaultsOf(objectSettings);
+  const service = createObjectService({ ...cluster, ...parts, settings, soleCoordinator: true });
+  const deletions = { running: 0, runningMax: 0 };
+  const remove: ObjectService['objects']['delete'] = async (...args) => {
+    deletions.runningMax = Math.max(deletions.runningMax, ++deletions.running);
+    return await service.objects.delete(...args).finally(() => deletions.running--);
+  };
+  const start = () =>
+    lifecycleWork({
+      ...parts,
+      notifier: silentNotifier,
+      objects: { ...service, objects: { ...service.objects, delete: remove } },
+      settings: { ...defaultsOf(s3Settings), lifecycleDayS: 1 },
+    });
+  const bucket = async (name: string, action: string, keys: number, more = {}) => {
+    const rules = `<Rule><ID>r</ID><Status>Enabled</Status><Filter></Filter>${action}</Rule>`;
+    const place = { account: 'a', name };
+    const system = { 's3-lifecycle': rules, ...more };
+    const { container } = await service.containers.create({ ...place, system });
+    await service.duties.ensure('lifecycle', place);
+    for (let at = 0; at < keys; at++)
+      for (let version = 0; version < (action === noncurrent ? 2 : 1); version++)
+        await service.objects.put({ container, name: `k${at}`, body: Buffer.alloc(1) });
+    return () => service.containers.usage(container);
+  };
+  return { clock, cluster, deletions, start, bucket };
+}
+
+test('a large bucket expires many objects at once, and goes on after a restart', async () => {
+  const { clock, deletions, start, bucket } = open();
+  const usage = await bucket('large', expiration, 1_100);
+  await clock.advance(3_000);
+  const first = start();
+  expect(await first.step(signal)).toBe('busy');
+  expect(deletions.runningMax).toBeGreaterThan(64);
+  expect(first.progress?.()).toEqual({ done: 0.5, total: 1 });
+  expect((await usage()).objects).toBe(100);
+  expect(await start().step(signal)).toBe('idle');
+  expect((await usage()).objects).toBe(0);
+});
+
+test('the noncurrent versions of many keys expire at once', async () => {
+  const { clock, deletions, start, bucket } = open();
+  const usage = await bucket('versioned', noncurrent, 50, { versioning: 'enabled' });
+  await clock.advance(3_000);
+  expect(await start().step(signal)).toBe('idle');
+  expect(deletions.runningMax).toBe(50);
+  expect(await usage()).toMatchObject({ objects: 50, versions: 0 });
+});
+
+test('small buckets share a step and its checkpoint', async () => {
+  const { cluster, start, bucket } = open();
+  for (let at = 0; at < 150; at++) await bucket(`b${at}`, expiration, 0);
+  let writes = 0;
+  cluster.fault = (operation) => {
+    if (operation === 'put') writes += 1;
+  };
+  const work = start();
+  while ((await work.step(signal)) === 'busy');
+  expect(writes).toBe(2);
+});
