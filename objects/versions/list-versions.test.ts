@@ -1,0 +1,50 @@
+/** Listings of versions over real tombstones. */
+import { expect, test } from 'vitest';
+import { defaultsOf, silentLogger } from '#common';
+import { World } from '../../cluster/testing/world.ts';
+import type { ListVersions } from '../containers/container-service.ts';
+import { createObjectService } from '../create-service.ts';
+import { objectSettings } from '../settings.ts';
+
+const keys = Array.from({ length: 600 }, (_, at) => `d${Math.floor(at / 200)}/${1_000 + at}`);
+
+test('pages of delete markers read the tombstones of their own heads only', async () => {
+  const world = new World({ devices: 1, replicas: 1 });
+  const { containers, objects } = createObjectService({
+    ...world.cluster(),
+    clock: world.clock,
+    random: world.random,
+    log: silentLogger,
+    settings: defaultsOf(objectSettings),
+    soleCoordinator: true,
+  });
+  const system = { versioning: 'enabled' };
+  const { container } = await containers.create({ account: 'a', name: 'c', system });
+  for (const name of keys) await objects.delete({ container, name }, {});
+  await objects.put({ container, name: 'z', body: Buffer.alloc(1) });
+
+  const { service } = world.device(0);
+  const scanRows = service.scanRows.bind(service);
+  let rowsRead = 0;
+  service.scanRows = async (request) => {
+    const page = await scanRows(request);
+    rowsRead += page.rows.length;
+    return page;
+  };
+  const listAll = async (request: ListVersions) => {
+    const names: string[] = [];
+    for (let more = true; more; ) {
+      const page = await containers.listVersions(container, {
+        ...request,
+        nameMarker: names.at(-1) ?? '',
+      });
+      names.push(...page.entries.map((entry) => entry.name ?? entry.prefix));
+      more = page.more;
+    }
+    return names;
+  };
+  expect(await listAll({ limit: 20 })).toEqual([...keys, 'z']);
+  expect(rowsRead).toBeLessThan(3 * keys.length);
+  for (const limit of [1, 2, 100])
+    expect(await listAll({ limit, delimiter: '/' })).toEqual(['d0/', 'd1/', 'd2/', 'z']);
+});
