@@ -21,6 +21,7 @@ export interface Records {
     change: (present: string | undefined) => string | undefined,
     options?: Pick<UpdateOptions, 'frees'>,
   ): Promise<void>;
+  count(of: { readonly kind: string; readonly owner: string }): Promise<number>;
   list(
     of: { readonly kind: string; readonly owner: string },
     page: { readonly after?: string; readonly limit: number },
@@ -52,6 +53,7 @@ export function createRecords({ tables }: Pick<ObjectContext, 'tables'>): Record
       };
       await tables.update(refOf(place), decide, options);
     },
+    count: async (of) => (await tables.totals(table, partitionOf(of))).rows,
     list: async (of, { after, limit }) => {
       const page = await tables.list({
         table,

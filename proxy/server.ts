@@ -74,6 +74,8 @@ export interface S3ListenerOptions extends ObjectListenerOptions {
 
 export interface SwiftListenerOptions extends ObjectListenerOptions {
   readonly swift: SwiftSettings;
+  /** While true, another API node deletes expired objects and deleted accounts. */
+  readonly isPaused?: () => boolean;
 }
 
 export async function createSwiftServer(options: SwiftListenerOptions): Promise<ListeningServer> {

@@ -67,7 +67,7 @@ export const swiftOperations: Readonly<Record<string, readonly string[]>> = {
 
 export type SwiftHandlerOptions = Pick<
   SwiftServices,
-  'objects' | 'authenticator' | 'clock' | 'log' | 'settings' | 'swift' | 'threads'
+  'objects' | 'authenticator' | 'clock' | 'log' | 'settings' | 'swift' | 'threads' | 'isPaused'
 > & { readonly log: Logger };
 
 function servicesOf(options: SwiftHandlerOptions): SwiftServices {

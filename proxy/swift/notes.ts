@@ -54,6 +54,10 @@ export async function replaceNote(
   );
 }
 
+export function countNotes({ records }: Records, set: string): Promise<number> {
+  return records.count({ kind, owner: set });
+}
+
 export async function* allNotes(objects: Records, set: string): AsyncIterable<Note> {
   for (let after = ''; ; ) {
     const { entries, more } = await listNotes(objects, set, { after, limit: 1_000 });

@@ -12,6 +12,8 @@ import type { Query, SwiftPath } from './swift-path.ts';
 export interface SwiftServices {
   /** Where the process has several workers. */
   readonly threads?: ThreadCalls | undefined;
+  /** While true, another API node deletes expired objects and deleted accounts. */
+  readonly isPaused?: (() => boolean) | undefined;
   readonly objects: ObjectService;
   readonly authenticator: Authenticator;
   readonly clock: Clock;

@@ -7,6 +7,7 @@
 
 import {
   type BackgroundWork,
+  inParallel,
   isFailure,
   messageOf,
   type RunningWorker,
@@ -15,7 +16,7 @@ import {
 } from '#common';
 import type { Account, Container, ObjectSummary, VersionSummary } from '#objects';
 import { versioningOf } from '#objects';
-import { finishNote, listNotes, writeNote } from '../notes.ts';
+import { allNotes, finishNote, writeNote } from '../notes.ts';
 import type { SwiftServices } from '../swift-request.ts';
 
 const deletedSet = 'deleted-account';
@@ -23,8 +24,9 @@ const deletedSet = 'deleted-account';
 /** The system field of a deleted account: the time of the deletion, in microseconds. */
 export const deletedField = 'deleted-us';
 
+const restRatio = 1;
 const pageMax = 1_000;
-const inFlightMax = 8;
+const inFlightMax = 128;
 
 export async function noteDeleted({ objects }: SwiftServices, account: Account): Promise<void> {
   const note = { key: account.name, value: account.system[deletedField] ?? '' };
@@ -33,9 +35,9 @@ export async function noteDeleted({ objects }: SwiftServices, account: Account):
 
 /** Undefined where accounts cannot be deleted. */
 export function startAccountReaper(services: SwiftServices): RunningWorker | undefined {
-  const { clock, log, swift } = services;
+  const { clock, log, swift, isPaused } = services;
   if (!swift.accountManagement) return undefined;
-  const pace = { restRatio: 1, idleMs: swift.reapIntervalMs };
+  const pace = { restRatio, idleMs: swift.reapIntervalMs, isPaused };
   return startWorker(new Reaper(services), { clock, log, ...pace });
 }
 
@@ -52,8 +54,7 @@ class Reaper implements BackgroundWork {
   async step(signal: AbortSignal): Promise<StepOutcome> {
     const { objects, log } = this.services;
     this.lastError = undefined;
-    const page = await listNotes(objects, deletedSet, { limit: pageMax });
-    for (const note of page.entries) {
+    for await (const note of allNotes(objects, deletedSet)) {
       if (signal.aborted) break;
       try {
         await this.reap(note.key, signal);
@@ -92,6 +93,7 @@ class Reaper implements BackgroundWork {
 
   /** False when the container holds something that was written after the deletion. */
   private async empty({ container, deletedUs, signal }: Emptying): Promise<boolean> {
+    const { clock } = this.services;
     const { containers, objects } = this.services.objects;
     const isVersioned = versioningOf(container) !== 'off';
     let isEmpty = true;
@@ -108,19 +110,24 @@ class Reaper implements BackgroundWork {
         else if (!isFailure(error, 'missing')) throw error;
       }
     };
-    // The versions of one name go one after the other.
-    const width = isVersioned ? 1 : inFlightMax;
     for (let after: ObjectSummary | VersionSummary | undefined; ; ) {
       const page = isVersioned
         ? await containers.listVersions(container, { limit: pageMax, ...versionsAfter(after) })
         : await containers.list(container, { limit: pageMax, marker: after?.name ?? '' });
       const entries = page.entries.flatMap((entry) => (entry.name === undefined ? [] : [entry]));
-      for (let at = 0; at < entries.length; at += width) {
-        signal.throwIfAborted();
-        await Promise.all(entries.slice(at, at + width).map(remove));
-      }
+      const startedMs = clock.monotonicMs();
+      // The versions of one name go one after the other, the oldest first, so that none becomes current.
+      const byName = Map.groupBy(entries.toReversed(), ({ name }) => name);
+      await inParallel([...byName.values()], inFlightMax, async (versions) => {
+        for (const entry of versions) {
+          signal.throwIfAborted();
+          await remove(entry);
+        }
+      });
       if (!page.more) return isEmpty;
       after = entries.at(-1) ?? after;
+      // One step may last for days, so it rests as the worker does between steps.
+      await clock.sleep(restRatio * (clock.monotonicMs() - startedMs), signal);
     }
   }
 }

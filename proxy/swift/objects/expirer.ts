@@ -4,22 +4,43 @@
  * A write that sets a time notes the object first, in the set of the hour in which it is due (`stages/expirer.ts`). The worker goes
  * through the hours from where it was, deletes what really has expired (a compare-and-set on the object's row: one that was written
  * again since, without a time or with a later one, stays), and leaves an hour behind once it is empty.
+ *
+ * A step handles one page of notes and stores its position, so a round survives a restart. API nodes of earlier releases ignore that position.
  */
 import {
   type BackgroundWork,
+  inParallel,
   isFailure,
   messageOf,
+  type RoundProgress,
   type RunningWorker,
   type StepOutcome,
   startWorker,
 } from '#common';
-import { finishNote, listNotes, type Note, readNote, writeNote } from '../notes.ts';
+import { countNotes, finishNote, listNotes, type Note, readNote, writeNote } from '../notes.ts';
 import type { SwiftServices } from '../swift-request.ts';
 
 const hourS = 3_600;
 const pageMax = 1_000;
-const inFlightMax = 8;
-const cursor = { set: 'expirer', key: 'hour' } as const;
+const inFlightMax = 128;
+/** The total of a round's progress counts the notes of so many hours. */
+const countedHoursMax = 168;
+const cursorSet = 'expirer';
+/** The first hour that may still have notes. */
+const firstHourKey = 'hour';
+/** `HOUR/KEY` of the last note that the round has read; empty between rounds. */
+const positionKey = 'position';
+
+interface Round {
+  firstHour: number;
+  hour: number;
+  after: string;
+  /** The stored position. */
+  saved: string;
+  notesRead: number;
+  readonly notesTotal: number;
+  error?: unknown;
+}
 
 export interface ExpiringObject {
   readonly account: string;
@@ -51,78 +72,117 @@ export async function noteExpiry(
 
 /** Undefined where objects do not expire. */
 export function startExpirer(services: SwiftServices): RunningWorker | undefined {
-  const { clock, log, offers, swift } = services;
+  const { clock, log, offers, swift, isPaused } = services;
   if (!offers.has('expirer')) return undefined;
-  const pace = { restRatio: 1, idleMs: swift.expireIntervalMs };
+  const pace = { restRatio: 1, idleMs: swift.expireIntervalMs, isPaused };
   return startWorker(new Expirer(services), { clock, log, ...pace });
 }
 
-class Expirer implements BackgroundWork {
-  readonly name = 'expirer';
-  lastError: unknown;
-  private readonly services: SwiftServices;
+type ExpirerParts = Pick<SwiftServices, 'objects' | 'clock' | 'log'>;
 
-  constructor(services: SwiftServices) {
+export class Expirer implements BackgroundWork {
+  readonly name = 'expirer';
+  readonly job = 'expiry';
+  lastError: unknown;
+  private readonly services: ExpirerParts;
+  private round: Round | undefined;
+
+  constructor(services: ExpirerParts) {
     this.services = services;
   }
 
-  /** Works off all that is due. */
-  async step(signal: AbortSignal): Promise<StepOutcome> {
+  progress(): RoundProgress | undefined {
+    const { round } = this;
+    return round && { done: round.notesRead, total: round.notesTotal, unit: 'objects' };
+  }
+
+  async step(): Promise<StepOutcome> {
     const { objects, clock } = this.services;
-    this.lastError = undefined;
-    const nowHour = Math.floor(clock.nowUs() / 1_000_000 / hourS);
-    const known = await readNote(objects, cursor.set, cursor.key);
-    // A moment before the first start nothing was noted yet.
-    let first = known === undefined ? nowHour - 1 : Number(known);
-    // An object that cannot be deleted keeps the cursor at its hour, and holds up no other.
-    for (let hour = first; hour <= nowHour && !signal.aborted; hour++) {
-      const left = await this.passHour(hour, signal);
-      if (!left && hour === first && hour < nowHour) first += 1;
+    this.round ??= await this.openRound();
+    const { round } = this;
+    const range = { after: round.after, limit: pageMax };
+    const { entries, more } = await listNotes(objects, hourSet(round.hour), range);
+    const due = entries.filter(({ value }) => Number(value) * 1_000_000 <= clock.nowUs());
+    await inParallel(due, inFlightMax, (note) => this.expire(round, note));
+    round.notesRead += entries.length;
+    if (more) {
+      round.after = entries.at(-1)?.key ?? '';
+      await this.save(round, `${round.hour}/${round.after}`);
+      return 'busy';
     }
-    const note = { key: cursor.key, value: String(first) };
-    if (note.value !== known) await writeNote(objects, cursor.set, note, { frees: true });
+    if (round.hour < this.nowHour()) {
+      await this.leaveHour(round);
+      return 'busy';
+    }
+    await this.save(round, '');
+    this.lastError = round.error;
+    this.round = undefined;
     return 'idle';
   }
 
-  /** Whether something of the hour is left: not due yet, or not to be deleted. */
-  private async passHour(hour: number, signal: AbortSignal): Promise<boolean> {
-    const { objects, clock } = this.services;
-    let after: string | undefined;
-    let left = false;
-    for (;;) {
-      const page = await listNotes(objects, hourSet(hour), {
-        limit: pageMax,
-        ...(after === undefined ? {} : { after }),
-      });
-      after = page.entries.at(-1)?.key;
-      const due = page.entries.filter(({ value }) => Number(value) * 1_000_000 <= clock.nowUs());
-      if (due.length < page.entries.length) left = true;
-      for (let at = 0; at < due.length && !signal.aborted; at += inFlightMax) {
-        const batch = due.slice(at, at + inFlightMax).map((note) => this.expire(hour, note));
-        if ((await Promise.all(batch)).includes('failed')) left = true;
-      }
-      if (signal.aborted) return true;
-      if (!page.more) return left;
-    }
+  private nowHour(): number {
+    return Math.floor(this.services.clock.nowUs() / 1_000_000 / hourS);
   }
 
-  private async expire(hour: number, note: Note): Promise<'done' | 'failed'> {
+  private async openRound(): Promise<Round> {
+    const { objects } = this.services;
+    const known = await readNote(objects, cursorSet, firstHourKey);
+    // A moment before the first start nothing was noted yet.
+    const firstHour = known === undefined ? this.nowHour() - 1 : Number(known);
+    if (known === undefined) await this.write(firstHourKey, String(firstHour));
+    const saved = (await readNote(objects, cursorSet, positionKey)) ?? '';
+    const savedHour = Number.parseInt(saved, 10);
+    const isResumed = savedHour >= firstHour;
+    const hour = isResumed ? savedHour : firstHour;
+    const after = isResumed ? saved.slice(saved.indexOf('/') + 1) : '';
+    let notesTotal = 0;
+    for (let each = hour; each <= Math.min(this.nowHour(), hour + countedHoursMax); each++)
+      notesTotal += await countNotes(objects, hourSet(each));
+    return { firstHour, hour, after, saved, notesRead: 0, notesTotal };
+  }
+
+  /** An object that cannot be deleted keeps `firstHour` at its hour, and holds up no other. */
+  private async leaveHour(round: Round): Promise<void> {
+    const { hour } = round;
+    if (hour === round.firstHour) {
+      const left = await listNotes(this.services.objects, hourSet(hour), { limit: 1 });
+      if (left.entries.length === 0) {
+        await this.write(firstHourKey, String(hour + 1));
+        round.firstHour += 1;
+      }
+    }
+    round.hour += 1;
+    round.after = '';
+  }
+
+  private async save(round: Round, position: string): Promise<void> {
+    if (position !== round.saved) await this.write(positionKey, position);
+    round.saved = position;
+  }
+
+  private write(key: string, value: string): Promise<void> {
+    return writeNote(this.services.objects, cursorSet, { key, value }, { frees: true });
+  }
+
+  private async expire(round: Round, note: Note): Promise<void> {
     const { objects, log } = this.services;
     const [account = '', container = '', ...rest] = note.key.split('/');
     try {
-      await this.deleteIfDue({ account, container, object: rest.join('/') });
+      await this.deleteIfDue({ account, container, object: rest.join('/') }).catch(
+        (error: unknown) => {
+          if (!isFailure(error, 'missing')) throw error;
+        },
+      );
+      await finishNote(objects, hourSet(round.hour), note);
     } catch (error) {
-      if (!isFailure(error, 'missing')) {
+      if (round.error === undefined)
         log.info(
           { object: note.key, reason: messageOf(error) },
           'failed to delete an expired object; will retry',
         );
-        this.lastError = error;
-        return 'failed';
-      }
+      round.error ??= error;
+      this.lastError = round.error;
     }
-    await finishNote(objects, hourSet(hour), note);
-    return 'done';
   }
 
   private async deleteIfDue(noted: ExpiringObject): Promise<void> {

@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest';
+import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { createObjectService, objectSettings } from '#objects';
+import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
+import { readNote } from '../notes.ts';
+import { Expirer, noteExpiry } from './expirer.ts';
+
+test('a round goes on after a restart, and leaves an empty hour behind', async () => {
+  const [clock, random] = [new VirtualClock(), seededRandom(1)];
+  const parts = { clock, random, log: silentLogger };
+  const cluster = createMemoryCluster(random, clock);
+  const objects = createObjectService({
+    ...cluster,
+    ...parts,
+    settings: defaultsOf(objectSettings),
+  });
+  const { container } = await objects.containers.create({ account: 'a', name: 'c' });
+  const hour = Math.floor(clock.nowUs() / 3_600_000_000) + 1;
+  const add = async (object: string, deleteAtS: number) => {
+    await noteExpiry({ objects }, { account: 'a', container: 'c', object }, deleteAtS, {
+      frees: false,
+    });
+    await objects.objects.put({ container, name: object, body: Buffer.alloc(1), deleteAtS });
+  };
+  // A page of notes that are not due comes first.
+  for (let at = 0; at < 1_000; at++) await add(`later ${at}`, hour * 3_600 + 3_000);
+  await add('soon', hour * 3_600 + 1);
+  await clock.advance(hour * 3_600_000 + 10_000 - clock.nowUs() / 1_000);
+  const start = () => new Expirer({ ...parts, objects });
+  const count = async () => (await objects.containers.usage(container)).objects;
+
+  const first = start();
+  while (!first.progress()?.done) await first.step();
+  expect(first.progress()).toMatchObject({ done: 1_000, total: 1_001 });
+  expect(await start().step()).toBe('idle');
+  expect(await count()).toBe(1_000);
+
+  await clock.advance(3_600_000);
+  const last = start();
+  while ((await last.step()) === 'busy');
+  expect(await count()).toBe(0);
+  expect(await readNote(objects, 'expirer', 'hour')).toBe(String(hour + 1));
+});
