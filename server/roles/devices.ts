@@ -93,7 +93,7 @@ export async function openDevices(
   context: DeviceContext,
 ): Promise<Map<number, OwnDevice>> {
   const opened = new Map<number, OwnDevice>();
-  const inUse = disksInUse(folder, context.clusterId);
+  const inUse = await disksInUse(folder, context.clusterId);
   const marks = new Map(inUse);
   const broken = new Map<number, Failure>();
   const outcomes = await Promise.allSettled(
