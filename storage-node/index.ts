@@ -1,5 +1,11 @@
 /** One machine's disks: table rows and blobs. */
 export { ReadCache } from './blobs/read-cache.ts';
+export { DiskCalls } from './health/disk-calls.ts';
+export { type DiskFacts, DiskMonitor, type Quorums } from './health/disk-monitor.ts';
+export { SharedDisk, sharedDiskWords } from './health/shared-disk.ts';
+export { watchedDisk } from './health/watched-disk.ts';
+export { watchedStore } from './health/watched-store.ts';
+export type { IndexSite } from './index/level-index.ts';
 export { createMemoryDevice, type MemoryDevice } from './memory/memory-device.ts';
 export { type StorageNodeSettings, storageNodeSettings } from './settings.ts';
 export { openSlices, type WholeDevice } from './slices/open-slices.ts';

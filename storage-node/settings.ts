@@ -75,6 +75,12 @@ export const storageNodeSettings = declareSettings({
     max: 1024 * mebibyte,
     about: 'Size of the LevelDB write buffer per device. Up to two buffers are in memory.',
   },
+  indexFolder: {
+    type: 'text',
+    default: '',
+    about:
+      'Existing folder on a faster disk that holds the indexes of all devices of this machine. Indexes are moved at the next start. Empty keeps each index on its device.',
+  },
   indexBatchEntries: {
     type: 'integer',
     default: 256,
@@ -157,7 +163,30 @@ export const storageNodeSettings = declareSettings({
     min: 1,
     max: 64,
     about:
-      'Maximum number of concurrent blob reads and writes per device, and separately of row reads, so that a hung disk cannot occupy all threads.',
+      'Maximum number of concurrent blob reads and writes per store of a device, and separately of row reads.',
+  },
+  diskHungMs: {
+    type: 'integer',
+    default: 2000,
+    min: 500,
+    max: 600_000,
+    about:
+      'Time without progress after which a disk is set aside as hung, provided that the other disks of the machine respond.',
+  },
+  diskSlowMs: {
+    type: 'integer',
+    default: 250,
+    min: 10,
+    max: 600_000,
+    about:
+      'Mean latency above which a disk is set aside as slow, provided that it lasts five seconds and is eight times that of the other disks of the machine.',
+  },
+  smartIntervalMs: {
+    type: 'integer',
+    default: 1_800_000,
+    min: 0,
+    max: 604_800_000,
+    about: 'Interval at which `smartctl`, if installed, checks each drive. 0 turns the checks off.',
   },
   scansMax: {
     type: 'integer',

@@ -1,0 +1,195 @@
+/**
+ * One thread's calls to one disk. It limits the calls of all threads together, measures them, and
+ * reports at every tick how long the oldest has waited.
+ *
+ * A call takes a ticket from shared memory, and starts when fewer than `callsMax` earlier tickets
+ * are unfinished. Calls therefore start in order, and no thread starves another. A call is never
+ * cancelled or failed here: to its store, a hung disk is only a very slow one.
+ */
+import { type Clock, isFailure, type Timer } from '#common';
+import { type SharedDisk, tickMs, word } from './shared-disk.ts';
+
+/** What a call says about the disk. The kernel may answer `other` calls from its caches. */
+export type CallKind = 'sync' | 'transfer' | 'other';
+
+interface Queued {
+  readonly ticket: number;
+  readonly start: () => void;
+}
+
+/** A transfer of this size is expected to take twice as long as a small one. */
+const doublingBytes = 1024 * 1024;
+/** One call that spans a pause of the process must not overflow the sums. */
+const sampleUsMax = 10_000_000;
+
+export class DiskCalls {
+  readonly shared: SharedDisk;
+  /** The disk has been stalled for two ticks, as of this thread's last tick. */
+  isBehind = false;
+  private readonly thread: number;
+  private readonly clock: Clock;
+  private readonly calls = new Ages();
+  private readonly indexWaits = new Ages();
+  /** The gates of the stores bound it. */
+  private readonly queue: Queued[] = [];
+  /** Each returns whether it needs another tick. */
+  private readonly listeners = new Set<() => boolean>();
+  private isAwaitingTurn = false;
+  private timer: Timer | undefined;
+  private seenSyncs = 0;
+  private ticksWithoutSync = 0;
+
+  constructor(shared: SharedDisk, { thread, clock }: { thread: number; clock: Clock }) {
+    this.shared = shared;
+    this.thread = thread;
+    this.clock = clock;
+  }
+
+  run<T>(kind: CallKind, bytes: number, work: () => Promise<T>): Promise<T> {
+    const ticket = this.shared.add(word.issued, 1);
+    if (this.queue.length === 0 && this.mayStart(ticket)) return this.start(kind, bytes, work);
+    return new Promise((resolve) => {
+      this.queue.push({ ticket, start: () => resolve(this.start(kind, bytes, work)) });
+      this.startQueued();
+    });
+  }
+
+  /** Counts a wait that needs none of this process's threads, such as a lookup in an index. */
+  readonly watch = <T>(work: Promise<T>): Promise<T> => {
+    const cohort = this.indexWaits.begin();
+    this.keepTicking();
+    work.then(
+      () => cohort.count--,
+      (error: unknown) => {
+        cohort.count--;
+        this.noteError(error);
+      },
+    );
+    return work;
+  };
+
+  /** Returns what ends the listening. Ticks stop when nothing waits; `keepTicking` resumes them. */
+  onTick(listener: () => boolean): () => void {
+    this.listeners.add(listener);
+    return () => this.listeners.delete(listener);
+  }
+
+  keepTicking(): void {
+    this.timer ??= this.clock.after(tickMs, this.tick);
+  }
+
+  private mayStart(ticket: number): boolean {
+    const callsMax = this.shared.get(word.callsMax);
+    return callsMax === 0 || ((ticket - this.shared.get(word.ended)) | 0) < callsMax;
+  }
+
+  private async start<T>(kind: CallKind, bytes: number, work: () => Promise<T>): Promise<T> {
+    const cohort = this.calls.begin();
+    const startedMs = kind === 'other' ? 0 : this.clock.monotonicMs();
+    this.keepTicking();
+    try {
+      const result = await work();
+      if (kind === 'sync') this.shared.add(word.syncs, 1);
+      if (kind !== 'other') this.measure(this.clock.monotonicMs() - startedMs, bytes);
+      return result;
+    } catch (error) {
+      this.noteError(error);
+      throw error;
+    } finally {
+      cohort.count--;
+      this.end();
+    }
+  }
+
+  /** The service time is the latency shared among the calls in flight, so load does not raise it. */
+  private measure(latencyMs: number, bytes: number): void {
+    const { shared } = this;
+    const latencyUs = Math.min(sampleUsMax, (latencyMs * 1000) / (1 + bytes / doublingBytes));
+    const unfinished = (shared.get(word.issued) - shared.get(word.ended)) | 0;
+    const depth = Math.min(unfinished, shared.get(word.callsMax) || unfinished);
+    shared.add(word.latencyUs, latencyUs);
+    shared.add(word.serviceUs, latencyUs / depth);
+    shared.add(word.measured, 1);
+  }
+
+  private noteError(error: unknown): void {
+    if (isDiskError(error)) this.shared.add(word.errors, 1);
+  }
+
+  private end(): void {
+    const { shared } = this;
+    const ended = shared.add(word.ended, 1);
+    const callsMax = shared.get(word.callsMax);
+    if (callsMax > 0 && ((shared.get(word.issued) - ended) | 0) > callsMax)
+      Atomics.notify(shared.words, word.ended);
+    if (this.queue.length > 0) this.startQueued();
+  }
+
+  private startQueued(): void {
+    for (let next = this.queue[0]; next !== undefined; next = this.queue[0]) {
+      // Read before the check, so that a call that ends in between is not slept through.
+      const ended = this.shared.get(word.ended);
+      if (this.mayStart(next.ticket)) this.queue.shift()?.start();
+      else if (this.awaitTurn(ended)) return;
+    }
+  }
+
+  /** False when a call has ended since `ended` was read. */
+  private awaitTurn(ended: number): boolean {
+    if (this.isAwaitingTurn) return true;
+    const waiting = Atomics.waitAsync(this.shared.words, word.ended, ended);
+    if (!waiting.async) return false;
+    this.isAwaitingTurn = true;
+    this.keepTicking();
+    void waiting.value.then(() => {
+      this.isAwaitingTurn = false;
+      this.startQueued();
+    });
+    return true;
+  }
+
+  private readonly tick = (): void => {
+    this.timer = undefined;
+    const syncs = this.shared.get(word.syncs);
+    this.ticksWithoutSync = syncs === this.seenSyncs ? this.ticksWithoutSync + 1 : 0;
+    this.seenSyncs = syncs;
+    const ofCalls = this.calls.tick();
+    const waited = Math.max(ofCalls, this.indexWaits.tick());
+    this.shared.report(this.thread, { waited, stalled: Math.min(ofCalls, this.ticksWithoutSync) });
+    this.isBehind = this.shared.stalledMs >= 2 * tickMs;
+    this.startQueued();
+    let needsTick = waited > 0 || this.isBehind || this.queue.length > 0;
+    for (const listener of this.listeners) needsTick = listener() || needsTick;
+    if (needsTick) this.keepTicking();
+  };
+}
+
+export function isDiskError(error: unknown): boolean {
+  return isFailure(error) && error.code === 'disk-error';
+}
+
+/** The unfinished waits that began between two ticks. */
+interface Cohort {
+  count: number;
+  ticks: number;
+}
+
+/** Finds the age of the oldest wait without a timer or an allocation for each. */
+class Ages {
+  private current: Cohort = { count: 0, ticks: 0 };
+  private older: Cohort[] = [];
+
+  /** The caller lowers `count` when its wait ends. */
+  begin(): Cohort {
+    this.current.count++;
+    return this.current;
+  }
+
+  /** Returns the ticks that the oldest wait has seen. */
+  tick(): number {
+    this.older = [...this.older, this.current].filter(({ count }) => count > 0);
+    this.current = { count: 0, ticks: 0 };
+    for (const cohort of this.older) cohort.ticks++;
+    return this.older[0]?.ticks ?? 0;
+  }
+}

@@ -1,0 +1,197 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { DiskBay, type Slot } from '../testing/disk-bay.ts';
+
+const healthy = { health: 'healthy', isSetAside: false };
+const aside = (health: string) => ({ health, isSetAside: true });
+const inService = (health: string) => ({ health, isSetAside: false });
+const blob = { id: 'a'.repeat(32), hash: 1 };
+
+let bay: DiskBay;
+let bad: Slot;
+let other: Slot;
+let all: Slot[];
+
+beforeEach(async () => {
+  bay = new DiskBay();
+  [bad, other] = [await bay.add(), await bay.add()];
+  all = [bad, other, await bay.add(), await bay.add()];
+  await bay.serve(1);
+});
+
+describe('a hung disk', () => {
+  test('is set aside within 2.5 s, and its requests fail, those in flight included', async () => {
+    bad.calls.pause();
+    const inFlight = bay.write(bad);
+    await bay.clock.advance(1500);
+    expect(bad.health()).toEqual(healthy);
+    await bay.clock.advance(1000);
+    expect(all.map((one) => one.health())).toEqual([aside('hung'), healthy, healthy, healthy]);
+    expect(await inFlight).toBe('deadline-passed');
+    expect(await bay.write(bad)).toBe('device-aside');
+    expect(await bay.write(other)).toBe('ok');
+  });
+
+  test('answers `status` before and after it is found, and is named with a remedy', async () => {
+    await bad.store.status();
+    bad.calls.pause();
+    const early = bad.store.status();
+    await bay.clock.advance(900);
+    expect(await early).toMatchObject({ state: 'ok', rows: 2 });
+    await bay.serve(2);
+    expect(await bad.store.status()).toMatchObject({
+      state: 'failed',
+      rows: 2,
+      disk: { ...aside('hung'), timeouts: 1 },
+      notice: expect.stringMatching(/\/dev\/sdb \(serial Z1\) has been hung since .*Remedy: /),
+    });
+  });
+
+  test('is found when only its index waits', async () => {
+    bad.calls.watch(new Promise(() => {}));
+    await bay.serve(29);
+    expect(bad.health()).toEqual(healthy);
+    await bay.serve(2);
+    expect(bad.health()).toEqual(aside('hung'));
+  });
+
+  test('gets no more calls however long it hangs', async () => {
+    bad.calls.pause();
+    await bay.serve(5);
+    const { threadsInUse } = bad.calls;
+    await bay.serve(20);
+    expect(bad.calls.threadsInUse).toBe(threadsInUse);
+  });
+
+  test('returns by itself, and later at each relapse', async () => {
+    const secondsAway: number[] = [];
+    for (let round = 0; round < 3; round++) {
+      bad.calls.pause();
+      await bay.serve(3);
+      bad.calls.resume();
+      let seconds = 0;
+      for (; bad.health().isSetAside && seconds < 60; seconds++) await bay.serve(1);
+      secondsAway.push(seconds);
+      expect(await bay.write(bad)).toBe('ok');
+    }
+    expect(secondsAway).toEqual([5, 10, 20]);
+  });
+
+  test('commits no blob that lost a part while it was set aside', async () => {
+    const writer = await bad.store.openBlob(blob, {});
+    await writer.append([Buffer.from('first')]);
+    bad.calls.pause();
+    await bay.serve(3);
+    await expect(writer.append([Buffer.from('second')])).rejects.toThrow('set aside');
+    bad.calls.resume();
+    await bay.serve(6);
+    await expect(writer.commit()).rejects.toMatchObject({ kind: 'unreachable' });
+    await writer.abort();
+    expect(await bad.store.statBlob(blob)).toBeUndefined();
+  });
+
+  test('does not hold up `close`, and is not written to when it wakes', async () => {
+    bad.calls.pause();
+    await bay.serve(3);
+    const closed = bad.store.close();
+    await bay.clock.advance(100);
+    await closed;
+    bad.calls.resume();
+    await expect(bad.disk.open('/device/new', 'create')).rejects.toMatchObject({ kind: 'closed' });
+  });
+});
+
+describe('a failing disk', () => {
+  test('is set aside, and returns when it works again', async () => {
+    bad.calls.isFailing = true;
+    await bay.serve(4);
+    expect(bad.health()).toEqual(aside('failing'));
+    expect((await bad.store.status()).disk?.ioErrors).toBeGreaterThan(2);
+    await bay.serve(10);
+    expect(bad.health()).toEqual(aside('failing'));
+    bad.calls.isFailing = false;
+    await bay.serve(12);
+    expect(bad.health()).toEqual(healthy);
+    expect(await bay.write(bad)).toBe('ok');
+  });
+
+  test('stays in service after a single error', async () => {
+    bad.calls.isFailing = true;
+    expect(await bay.write(bad)).toBe('disk-error');
+    bad.calls.isFailing = false;
+    for (let second = 0; second < 6; second++) {
+      await bay.serve(1);
+      expect(bad.health()).toEqual(healthy);
+    }
+  });
+});
+
+describe('a slow disk', () => {
+  beforeEach(() => {
+    bad.calls.latencyMs = 400;
+  });
+
+  test('is set aside for as long as it is slow', async () => {
+    await bay.serve(8);
+    for (let second = 0; second < 15; second++) {
+      expect(bad.health()).toEqual(aside('slow'));
+      await bay.serve(1);
+    }
+    bad.calls.latencyMs = 10;
+    await bay.serve(3);
+    expect(bad.health()).toEqual(healthy);
+  });
+
+  test('returns to service when another disk hangs', async () => {
+    await bay.serve(8);
+    other.calls.pause();
+    await bay.serve(3);
+    expect([bad.health(), other.health()]).toEqual([inService('slow'), aside('hung')]);
+  });
+
+  test.each([[[7]], [undefined]])('stays while the unusable devices are %j', async (unusable) => {
+    bay.unusable = unusable;
+    await bay.serve(8);
+    expect(bad.health()).toEqual(inService('slow'));
+  });
+});
+
+describe('no disk is set aside', () => {
+  test('when all are slow', async () => {
+    for (const { calls } of all) calls.latencyMs = 400;
+    await bay.serve(12);
+    expect(all.map((one) => one.health())).toEqual(all.map(() => healthy));
+  });
+
+  test('when all stall, and resume one after the other', async () => {
+    for (const { calls } of all) calls.pause();
+    await bay.serve(10);
+    for (const { calls } of all) {
+      calls.resume();
+      await bay.clock.advance(100);
+    }
+    await bay.serve(1);
+    for (const { store } of all) expect((await store.status()).disk?.timeouts).toBe(0);
+  });
+
+  test('when all hang, though they are named', async () => {
+    for (const { calls } of all) calls.pause();
+    await bay.serve(31);
+    expect(all.map((one) => one.health())).toEqual(all.map(() => inService('hung')));
+  });
+
+  test('without another replica', async () => {
+    bay.spareDevices = 0;
+    bad.calls.pause();
+    await bay.serve(3);
+    expect(bad.health()).toEqual(inService('hung'));
+    expect(await bad.store.status()).toMatchObject({ state: 'ok', disk: { health: 'hung' } });
+  });
+
+  test('beyond what quorums allow', async () => {
+    bad.calls.pause();
+    await bay.serve(3);
+    other.calls.pause();
+    await bay.serve(3);
+    expect([bad.health(), other.health()]).toEqual([aside('hung'), inService('hung')]);
+  });
+});

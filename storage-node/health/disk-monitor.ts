@@ -1,0 +1,191 @@
+/**
+ * Watches the disks of a process from its main thread. At each step it
+ *
+ * 1. samples the counters that all threads keep, once a second;
+ * 2. probes the unhealthy disks, and all disks while one is suspect;
+ * 3. updates each disk's health (`disk-verdict.ts`);
+ * 4. sets unhealthy disks aside as far as quorums allow, those that cannot serve first.
+ */
+import { type Clock, type Disk, joinPath, type Logger, type Timer } from '#common';
+import type { DeviceStatus, DiskStatus } from '#wire';
+import { DiskSigns } from './disk-signs.ts';
+import { DiskVerdict, type HealthSettings } from './disk-verdict.ts';
+import { type SharedDisk, tickMs } from './shared-disk.ts';
+
+export type DiskFacts = Pick<DiskStatus, 'mountPoint' | 'fileSystem' | 'blockDevice' | 'drives'>;
+
+/** One file system. */
+export interface MonitoredDisk {
+  readonly shared: SharedDisk;
+  /** For probes. Its calls are watched like those of the stores. */
+  readonly disk: Disk;
+  facts(): DiskFacts;
+}
+
+export interface MonitoredDevice {
+  /** The ring's number. */
+  readonly id: number;
+  readonly name: string;
+  readonly folder: string;
+}
+
+export interface Quorums {
+  /** Whether every partition of `devices` keeps a quorum without them and without `lost`. */
+  survive(devices: readonly number[], lost: readonly number[]): boolean;
+  /** The devices of the cluster that cannot serve now; undefined while that is not known. */
+  findUnusable(): readonly number[] | undefined;
+}
+
+export interface DiskMonitorParts {
+  readonly settings: HealthSettings;
+  /** Threads of the process for disk calls. */
+  readonly poolSize: number;
+  readonly quorums: Quorums;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+interface Entry extends MonitoredDisk {
+  readonly devices: Set<MonitoredDevice>;
+  readonly signs: DiskSigns;
+  readonly verdict: DiskVerdict;
+  sinceUs: number;
+}
+
+const calmStepMs = 500;
+const sampleMs = 1000;
+/** However many disks there are, this many can hang and leave a share of the pool to the others. */
+const hungDisksMax = 5;
+const callsMin = 2;
+
+export class DiskMonitor {
+  private readonly parts: DiskMonitorParts;
+  private readonly entries = new Map<SharedDisk, Entry>();
+  private timer: Timer | undefined;
+  private sampledMs = 0;
+  private probedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: DiskMonitorParts) {
+    this.parts = parts;
+  }
+
+  /** Returns what ends the monitoring of the device. */
+  add(disk: MonitoredDisk, device: MonitoredDevice): () => void {
+    const { clock, settings } = this.parts;
+    const { shared } = disk;
+    let entry = this.entries.get(shared);
+    if (entry === undefined) {
+      const signs = new DiskSigns(shared, clock);
+      const verdict = new DiskVerdict(shared, signs, settings);
+      entry = { ...disk, devices: new Set(), signs, verdict, sinceUs: clock.nowUs() };
+      shared.publish('healthy', false);
+      this.entries.set(shared, entry);
+    }
+    const { devices } = entry;
+    devices.add(device);
+    this.sharePool();
+    this.timer ??= clock.after(calmStepMs, () => this.step());
+    return () => {
+      if (devices.delete(device) && devices.size === 0) this.entries.delete(shared);
+    };
+  }
+
+  describe(shared: SharedDisk): Pick<DeviceStatus, 'disk' | 'notice'> {
+    const entry = this.entries.get(shared);
+    if (entry === undefined) return {};
+    const { signs, verdict, sinceUs } = entry;
+    const { health, timeouts } = verdict;
+    const { isSetAside } = shared;
+    const latencyMs = Math.max(signs.latencyMs, health === 'hung' ? shared.waitedMs : 0);
+    const counts = { latencyUs: Math.round(latencyMs * 1000), ioErrors: signs.ioErrors, timeouts };
+    const disk = { health, sinceUs, isSetAside, ...counts, ...entry.facts() };
+    return isSetAside ? { disk, notice: noticeOf(disk) } : { disk };
+  }
+
+  /** A sole disk has no other to keep threads for. */
+  private sharePool(): void {
+    const { size } = this.entries;
+    const share = Math.floor(this.parts.poolSize / (Math.min(size, hungDisksMax) + 1));
+    for (const shared of this.entries.keys())
+      shared.limitCalls(size === 1 ? 0 : Math.max(callsMin, share));
+  }
+
+  private step(): void {
+    const { clock } = this.parts;
+    const nowMs = clock.monotonicMs();
+    const all = [...this.entries.values()];
+    if (nowMs - this.sampledMs >= sampleMs) {
+      this.sampledMs = nowMs;
+      for (const { signs } of all) signs.sample();
+    }
+    const isAnySuspect = all.some(({ verdict }) => verdict.isSuspect);
+    this.probe(isAnySuspect ? all : all.filter(isUnhealthy), nowMs);
+    for (const entry of all) {
+      const others = all.filter((one) => one !== entry).map(({ verdict }) => verdict);
+      if (entry.verdict.update(others, nowMs)) entry.sinceUs = clock.nowUs();
+    }
+    const aside = this.chooseAside(all);
+    for (const entry of all) this.publish(entry, aside.has(entry));
+    const delayMs = isAnySuspect ? tickMs : calmStepMs;
+    this.timer = all.length === 0 ? undefined : clock.after(delayMs, () => this.step());
+  }
+
+  private probe(entries: readonly Entry[], nowMs: number): void {
+    if (entries.length === 0 || nowMs - this.probedMs < this.parts.settings.diskHungMs / 4) return;
+    this.probedMs = nowMs;
+    for (const { signs, disk, devices } of entries) {
+      const [device] = devices;
+      if (device !== undefined) void signs.probe(disk, joinPath(device.folder, 'device.json'));
+    }
+  }
+
+  private chooseAside(all: readonly Entry[]): Set<Entry> {
+    const { quorums } = this.parts;
+    const aside = new Set<Entry>();
+    const unhealthy = all.filter(isUnhealthy);
+    if (unhealthy.length === all.length) return aside;
+    const dead = unhealthy.filter(({ verdict }) => !verdict.isResponsive);
+    const responsive = unhealthy.filter(({ verdict }) => verdict.isResponsive);
+    // Those that are set aside already keep their place.
+    const inOrder = (entries: Entry[]) =>
+      entries.sort((a, b) => Number(b.shared.isSetAside) - Number(a.shared.isSetAside));
+    for (const entry of inOrder(dead))
+      if (quorums.survive(idsOf([entry]), idsOf(aside))) aside.add(entry);
+    // A disk that still answers may be the replica that a quorum needs.
+    const unusable = responsive.length === 0 ? [] : quorums.findUnusable();
+    const own = idsOf(responsive);
+    const others = (unusable ?? []).filter((id) => !own.includes(id));
+    for (const entry of inOrder(responsive)) {
+      if (unusable === undefined && entry.verdict.health === 'slow') continue;
+      const lost = [...others, ...idsOf(dead), ...idsOf(aside)];
+      if (quorums.survive(idsOf([entry]), lost)) aside.add(entry);
+    }
+    return aside;
+  }
+
+  private publish(entry: Entry, isSetAside: boolean): void {
+    const { shared, verdict, devices } = entry;
+    const { health } = verdict;
+    if (health === shared.health && isSetAside === shared.isSetAside) return;
+    shared.publish(health, isSetAside);
+    const { log } = this.parts;
+    const { disk, notice } = this.describe(shared);
+    const facts = { device: [...devices].map(({ name }) => name).join(', '), disk };
+    if (health === 'healthy') log.info(facts, 'the disk is healthy again');
+    else if (isSetAside) log.error(facts, `the device is set aside: ${notice}`);
+    else log.error(facts, `the disk is ${health}, and stays in service for the sake of quorums`);
+  }
+}
+
+const isUnhealthy = ({ verdict }: Entry): boolean => verdict.health !== 'healthy';
+
+const idsOf = (entries: Iterable<Entry>): number[] =>
+  [...entries].flatMap(({ devices }) => [...devices].map(({ id }) => id));
+
+function noticeOf({ health, sinceUs, mountPoint, blockDevice, drives }: DiskStatus): string {
+  const serials = drives.flatMap(({ serial }) => serial ?? []).join(', ');
+  const names = [blockDevice, mountPoint && `at ${mountPoint}`, serials && `(serial ${serials})`];
+  const disk = ['its disk', ...names.filter(Boolean)].join(' ');
+  const since = new Date(sinceUs / 1000).toISOString();
+  return `${disk} has been ${health} since ${since}, and returns to service when it recovers. Remedy: check the kernel log and the disk's connection, and replace the disk if this lasts or recurs (docs/operator/disks.md)`;
+}

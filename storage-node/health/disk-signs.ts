@@ -1,0 +1,89 @@
+/** The evidence about one disk: what its calls did lately, and what probes found. */
+import { alignedPool, type Clock, type Disk, directBlockBytes, giveBack } from '#common';
+import { isDiskError } from './disk-calls.ts';
+import { type SharedDisk, word } from './shared-disk.ts';
+
+export interface Probe {
+  readonly startedMs: number;
+  readonly latencyMs: number;
+  readonly hasFailed: boolean;
+}
+
+/** The calls between two samples. Times are means. */
+export interface Sample {
+  readonly calls: number;
+  readonly errors: number;
+  readonly latencyMs: number;
+  readonly serviceMs: number;
+}
+
+/** Samples are taken once a second. */
+const samplesMax = 10;
+const probesMax = 3;
+
+export class DiskSigns {
+  /** The newest comes last. */
+  samples: readonly Sample[] = [];
+  probes: readonly Probe[] = [];
+  ioErrors = 0;
+  /** Of the last samples that had calls. */
+  latencyMs = 0;
+  private readonly shared: SharedDisk;
+  private readonly clock: Clock;
+  private readonly seen = new Map<number, number>();
+  private isProbing = false;
+
+  constructor(shared: SharedDisk, clock: Clock) {
+    this.shared = shared;
+    this.clock = clock;
+  }
+
+  sample(): void {
+    const [calls, errors] = [this.growthOf(word.measured), this.growthOf(word.errors)];
+    const meanMs = (index: number) => this.growthOf(index) / 1000 / Math.max(1, calls);
+    const [latencyMs, serviceMs] = [meanMs(word.latencyUs), meanMs(word.serviceUs)];
+    this.samples = [...this.samples, { calls, errors, latencyMs, serviceMs }].slice(-samplesMax);
+    this.ioErrors += errors;
+    if (calls > 0) this.latencyMs = (this.latencyMs + latencyMs) / 2;
+  }
+
+  /** Forgets what a verdict was based on, so that the next one needs new evidence. */
+  reset(): void {
+    this.samples = [];
+    this.probes = [];
+  }
+
+  /** Reads a block past the page cache, unless the last probe is still waiting. */
+  async probe(disk: Disk, path: string): Promise<void> {
+    if (this.isProbing) return;
+    this.isProbing = true;
+    const startedMs = this.clock.monotonicMs();
+    // Other failures, such as a missing file, are answers of a disk that works.
+    const hasFailed = await readBlock(disk, path).then(() => false, isDiskError);
+    const probe = { startedMs, latencyMs: this.clock.monotonicMs() - startedMs, hasFailed };
+    this.probes = [...this.probes, probe].slice(-probesMax);
+    this.isProbing = false;
+  }
+
+  /** Whether the last three probes all were like this. */
+  probesWere(is: (probe: Probe) => boolean): boolean {
+    return this.probes.length === probesMax && this.probes.every(is);
+  }
+
+  private growthOf(index: number): number {
+    const [before = 0, now] = [this.seen.get(index), this.shared.get(index)];
+    this.seen.set(index, now);
+    return (now - before) >>> 0;
+  }
+}
+
+async function readBlock(disk: Disk, path: string): Promise<void> {
+  const file = await disk.open(path, 'read');
+  const block = alignedPool.take(directBlockBytes);
+  try {
+    await file.read(block, 0, { isDirect: true });
+  } finally {
+    giveBack(block);
+    await file.close();
+  }
+}

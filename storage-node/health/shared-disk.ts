@@ -1,0 +1,87 @@
+/** What all worker threads know of one disk, in shared memory. */
+import { type DiskHealth, slicesMax } from '#wire';
+
+/** Waits are counted in ticks of the waiting thread, so a pause of the process counts as one. */
+export const tickMs = 100;
+
+/** Indexes of the words. Counters wrap around, so only their differences have a meaning. */
+export const word = {
+  /** Calls that have asked for a thread, and calls that have ended. */
+  issued: 0,
+  ended: 1,
+  /** Synced writes that succeeded: proof that the disk moves. */
+  syncs: 2,
+  errors: 3,
+  /** Transfers and syncs, and the sums of their latencies and service times. */
+  measured: 4,
+  latencyUs: 5,
+  serviceUs: 6,
+  // The monitor writes these.
+  callsMax: 7,
+  health: 8,
+  isSetAside: 9,
+} as const;
+
+const firstWait = 16;
+const firstStall = firstWait + slicesMax;
+export const sharedDiskWords = firstStall + slicesMax;
+
+const healths: readonly DiskHealth[] = ['healthy', 'slow', 'hung', 'failing'];
+
+export class SharedDisk {
+  readonly words: Int32Array;
+
+  constructor(words = new Int32Array(new SharedArrayBuffer(4 * sharedDiskWords))) {
+    this.words = words;
+  }
+
+  get(index: number): number {
+    return Atomics.load(this.words, index);
+  }
+
+  /** Returns the value before. */
+  add(index: number, amount: number): number {
+    return Atomics.add(this.words, index, amount);
+  }
+
+  get health(): DiskHealth {
+    return healths[this.get(word.health)] ?? 'healthy';
+  }
+
+  get isSetAside(): boolean {
+    return this.get(word.isSetAside) === 1;
+  }
+
+  publish(health: DiskHealth, isSetAside: boolean): void {
+    Atomics.store(this.words, word.health, healths.indexOf(health));
+    Atomics.store(this.words, word.isSetAside, Number(isSetAside));
+  }
+
+  /** 0 means no limit. */
+  limitCalls(callsMax: number): void {
+    Atomics.store(this.words, word.callsMax, callsMax);
+    Atomics.notify(this.words, word.ended);
+  }
+
+  report(thread: number, ticks: { readonly waited: number; readonly stalled: number }): void {
+    Atomics.store(this.words, firstWait + thread, ticks.waited);
+    Atomics.store(this.words, firstStall + thread, ticks.stalled);
+  }
+
+  /** The age of the oldest call to the disk or to an index on it, over all threads. */
+  get waitedMs(): number {
+    return this.longestMs(firstWait);
+  }
+
+  /** How long a call to the disk has waited while no synced write succeeded. */
+  get stalledMs(): number {
+    return this.longestMs(firstStall);
+  }
+
+  private longestMs(first: number): number {
+    let ticks = 0;
+    for (let thread = 0; thread < slicesMax; thread++)
+      ticks = Math.max(ticks, this.get(first + thread));
+    return ticks * tickMs;
+  }
+}

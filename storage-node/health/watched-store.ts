@@ -1,0 +1,239 @@
+/**
+ * A store whose callers never wait for a bad disk.
+ *
+ * - While the disk is set aside, requests fail as `unreachable`. Those in flight fail at the next
+ *   tick; like any request past its deadline, they may still take effect.
+ * - `status` falls back to the last answer.
+ * - `close` gives up on a hung disk, which leaves the store as a crash would.
+ */
+import { Failure, type Logger } from '#common';
+import type { BlobWriter, DeviceStatus } from '#wire';
+import type { DeviceStore } from '../store/device-store.ts';
+import type { DiskCalls } from './disk-calls.ts';
+import { tickMs } from './shared-disk.ts';
+
+export interface WatchedStoreParts {
+  /** For messages, such as `d2`. */
+  readonly name: string;
+  readonly calls: DiskCalls;
+  readonly log: Logger;
+  /** What the monitor adds to a status. */
+  describe(): Pick<DeviceStatus, 'disk' | 'notice'>;
+  /** Called once. `isAbandoned`: the store is still waiting for its disk. */
+  onClosed(isAbandoned: boolean): void;
+}
+
+const statusMsMax = 800;
+/** `close` gives up when one call has waited this long, even if the disk was not found hung. */
+const closeCallMsMax = 10_000;
+
+const noCounts = { usedBytes: 0, deadBytes: 0, rows: 0, blobs: 0, quarantined: 0 };
+
+export function watchedStore(store: DeviceStore, parts: WatchedStoreParts): DeviceStore {
+  const requests = new Requests(parts);
+  const ask = <T>(work: () => Promise<T>) => requests.run(work);
+  const status = new LastStatus(store, parts);
+  let closing: Promise<void> | undefined;
+  return {
+    get identity() {
+      return store.identity;
+    },
+    readRow: (key, want) => ask(() => store.readRow(key, want)),
+    acceptRow: (write) => ask(() => store.acceptRow(write)),
+    prepareRow: (key, ballot) => ask(() => store.prepareRow(key, ballot)),
+    scanRows: (request) => ask(() => store.scanRows(request)),
+    aggregate: (...values) => ask(() => store.aggregate(...values)),
+    putBlob: (key, chunks, options) => ask(() => store.putBlob(key, chunks, options)),
+    openBlob: async (key, options) =>
+      watchedWriter(await ask(() => store.openBlob(key, options)), requests),
+    readBlob: (key, offset, length) => ask(() => store.readBlob(key, offset, length)),
+    statBlob: (key) => ask(() => store.statBlob(key)),
+    deleteBlob: (key) => ask(() => store.deleteBlob(key)),
+    listBlobs: (request) => ask(() => store.listBlobs(request)),
+    raiseFence: (fence) => ask(() => store.raiseFence(fence)),
+    survey: (request) => ask(() => store.survey(request)),
+    listQuarantined: (limit) => ask(() => store.listQuarantined(limit)),
+    compactNow: () => ask(() => store.compactNow()),
+    status: () => status.get(),
+    close: () => {
+      closing ??= close(store, parts).finally(() => requests.end());
+      return closing;
+    },
+  };
+}
+
+function watchedWriter(writer: BlobWriter, requests: Requests): BlobWriter {
+  /** The last step that the store was given, until it has ended there. */
+  let step: Promise<unknown> = Promise.resolve();
+  let failure: unknown;
+  const run = async (work: () => Promise<void>) => {
+    // Invariant: a blob that lacks a part is never committed, even if the disk has returned.
+    if (failure !== undefined) throw failure;
+    try {
+      await requests.run(() => {
+        const started = work();
+        step = started;
+        return started;
+      });
+    } catch (error) {
+      failure = error;
+      throw error;
+    }
+  };
+  return {
+    append: (chunks, onReleased) => run(() => writer.append(chunks, onReleased)),
+    commit: () => run(() => writer.commit()),
+    abort: async () => {
+      // The store frees the writer's file when the disk lets it, whether or not the caller waits.
+      const aborted = Promise.allSettled([step]).then(() => writer.abort());
+      await Promise.allSettled([requests.run(() => aborted)]);
+    },
+  };
+}
+
+interface Request {
+  readonly reject: (error: unknown) => void;
+  older: Request | undefined;
+  newer: Request | undefined;
+}
+
+/** The requests in flight, in a linked list, which costs no hashing. */
+class Requests {
+  readonly end: () => void;
+  private readonly parts: WatchedStoreParts;
+  private newest: Request | undefined;
+
+  constructor(parts: WatchedStoreParts) {
+    this.parts = parts;
+    const stop = parts.calls.onTick(() => {
+      if (parts.calls.shared.isSetAside) this.failAll();
+      return this.newest !== undefined;
+    });
+    this.end = () => {
+      stop();
+      if (parts.calls.shared.health === 'hung') this.failAll();
+    };
+  }
+
+  run<T>(work: () => Promise<T>): Promise<T> {
+    const { calls } = this.parts;
+    // Quorums know this code as a request that had no effect.
+    if (calls.shared.isSetAside) return Promise.reject(this.failure('device-aside'));
+    calls.keepTicking();
+    return new Promise((resolve, reject) => {
+      const started = work();
+      const request: Request = { reject, older: this.newest, newer: undefined };
+      if (this.newest !== undefined) this.newest.newer = request;
+      this.newest = request;
+      started.then(
+        (result) => {
+          this.unlink(request);
+          resolve(result);
+        },
+        (error: unknown) => {
+          this.unlink(request);
+          reject(error);
+        },
+      );
+    });
+  }
+
+  /** Harmless for a request that is no longer in the list. */
+  private unlink(request: Request): void {
+    const { older, newer } = request;
+    if (older !== undefined) older.newer = newer;
+    if (newer !== undefined) newer.older = older;
+    if (this.newest === request) this.newest = older;
+    request.older = undefined;
+    request.newer = undefined;
+  }
+
+  private failAll(): void {
+    for (let request = this.newest; request !== undefined; request = this.newest) {
+      this.unlink(request);
+      request.reject(this.failure('deadline-passed'));
+    }
+  }
+
+  private failure(code: 'device-aside' | 'deadline-passed'): Failure {
+    const { name, calls } = this.parts;
+    const message = `Device ${name} is set aside because its disk is ${calls.shared.health}. See \`pileus status\``;
+    return new Failure('unreachable', code, message);
+  }
+}
+
+class LastStatus {
+  private readonly store: DeviceStore;
+  private readonly parts: WatchedStoreParts;
+  private last: DeviceStatus = { state: 'failed', totalBytes: 0, freeBytes: 0, ...noCounts };
+  /** One call at a time, so that none pile up behind a hung disk. */
+  private asking: Promise<unknown> | undefined;
+
+  constructor(store: DeviceStore, parts: WatchedStoreParts) {
+    this.store = store;
+    this.parts = parts;
+    // The next caller asks again, and is told of a failure.
+    void Promise.allSettled([this.ask()]);
+  }
+
+  async get(): Promise<DeviceStatus> {
+    const { shared } = this.parts.calls;
+    if (!shared.isSetAside && shared.health !== 'hung') await this.ask();
+    return {
+      ...this.last,
+      ...(shared.isSetAside && { state: 'failed' }),
+      ...this.parts.describe(),
+    };
+  }
+
+  private ask(): Promise<unknown> {
+    if (this.asking !== undefined) return this.asking;
+    const { calls } = this.parts;
+    const answered = this.store
+      .status()
+      .then((status) => {
+        this.last = status;
+      })
+      .finally(() => {
+        this.asking = undefined;
+      });
+    const isLate = (ticks: number) =>
+      ticks * tickMs >= statusMsMax && calls.shared.waitedMs >= statusMsMax;
+    this.asking = endsBefore(answered, calls, isLate);
+    return this.asking;
+  }
+}
+
+async function close(store: DeviceStore, { calls, log, onClosed }: WatchedStoreParts) {
+  const { shared } = calls;
+  let isAbandoned = false;
+  try {
+    const isStuck = () => shared.waitedMs >= (shared.health === 'hung' ? 1000 : closeCallMsMax);
+    isAbandoned = !(await endsBefore(store.close(), calls, isStuck));
+    if (isAbandoned) log.warn({}, 'the disk does not answer; the next start will replay the log');
+  } catch (error) {
+    if (shared.health === 'healthy') throw error;
+    log.warn(
+      { err: error },
+      'the device did not close cleanly; the next start will replay the log',
+    );
+  } finally {
+    onClosed(isAbandoned);
+  }
+}
+
+/** False when `isLate` holds at a tick before `work` has ended. */
+function endsBefore(
+  work: Promise<void>,
+  calls: DiskCalls,
+  isLate: (ticks: number) => boolean,
+): Promise<boolean> {
+  const late = Promise.withResolvers<boolean>();
+  let ticks = 0;
+  const stop = calls.onTick(() => {
+    if (isLate(++ticks)) late.resolve(false);
+    return true;
+  });
+  calls.keepTicking();
+  return Promise.race([work.then(() => true), late.promise]).finally(stop);
+}
