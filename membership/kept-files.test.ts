@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { dataFolder } from './data-folder.ts';
-import { keepFiles, restoredFiles } from './kept-files.ts';
+import { keepDeviceFiles, keepFiles, restoredFiles } from './kept-files.ts';
 
 const files = {
   'pileus.json': '{"formatVersion": 1}\n',
@@ -25,31 +25,32 @@ function flip(path: string, at: number, bit: number): void {
   fs.utimesSync(path, atime, mtime);
 }
 
-test('a flipped byte in any of the small files is put right and named', () => {
+test('a flipped byte in any of the small files is put right and named', async () => {
   const root = fs.mkdtempSync(join(os.tmpdir(), 'pileus-kept-'));
   try {
     const folder = dataFolder(root);
+    const keepAll = async () => [...keepFiles(folder), ...(await keepDeviceFiles(folder))];
     for (const [name, text] of Object.entries(files)) {
       fs.mkdirSync(join(root, name, '..'), { recursive: true });
       fs.writeFileSync(join(root, name), text);
       // Times that a test can set again.
       fs.utimesSync(join(root, name), 1_700_000_000, 1_700_000_000);
     }
-    expect(keepFiles(folder)).toEqual([]);
+    expect(await keepAll()).toEqual([]);
     const random = seededRandom(3);
     for (const [name, text] of Object.entries(files)) {
       flip(join(root, name), random.below(text.length), random.below(8));
-      expect(keepFiles(folder)).toEqual([name]);
+      expect(await keepAll()).toEqual([name]);
       expect(fs.readFileSync(join(root, name), 'utf8')).toBe(text);
       expect(restoredFiles(folder).at(-1)).toMatch(new RegExp(`^\\S+ ${name}$`));
       fs.utimesSync(join(root, name), 1_700_000_000, 1_700_000_000);
-      expect(keepFiles(folder)).toEqual([]);
+      expect(await keepAll()).toEqual([]);
     }
     const copy = join(root, 'kept', 'files', 'ring/map.json');
     flip(copy, 40, 2);
-    expect(keepFiles(folder)).toEqual([]);
+    expect(await keepAll()).toEqual([]);
     fs.writeFileSync(join(root, 'ring/map.json'), '{"epoch": 13}\n');
-    expect(keepFiles(folder)).toEqual([]);
+    expect(await keepAll()).toEqual([]);
     expect(fs.readFileSync(join(root, 'ring/map.json'), 'utf8')).toBe('{"epoch": 13}\n');
   } finally {
     fs.rmSync(root, { recursive: true });

@@ -14,6 +14,7 @@ import {
   systemCodeOf,
 } from '#common';
 import { type DataFolder, writePrivate } from './data-folder.ts';
+import { unlessHung } from './device-access.ts';
 
 const magic = 'pileus-kept 1';
 const keptBytesMax = 16 * 1024 * 1024;
@@ -29,12 +30,32 @@ interface Version {
 
 /** Restores what rotted and copies what is new; returns the names of what was restored. */
 export function keepFiles(folder: DataFolder): string[] {
-  const isOurs = ['pileus.json', 'ring/map.json'].some((name) => fs.existsSync(folder.path(name)));
-  if (!isOurs) return [];
-  const restored = namesIn(folder).filter((name) => keepFile(folder, name));
+  if (!isOurs(folder)) return [];
+  const restored = namesIn(folder).filter((name) =>
+    keepFile(folder, name, readFile(folder.path(name))),
+  );
   if (restored.length > 0) noteRestored(folder, restored);
   return restored;
 }
+
+/** The same for the devices' identities. A disk that hangs or fails is passed over. */
+export async function keepDeviceFiles(folder: DataFolder): Promise<string[]> {
+  if (!isOurs(folder)) return [];
+  const restored: string[] = [];
+  await Promise.all(
+    list(folder.path('devices')).map(async (device) => {
+      const name = `devices/${device}/device.json`;
+      const read = () => readDeviceFile(folder.path(name));
+      if (keepFile(folder, name, await unlessHung(folder.path('devices', device), read)))
+        restored.push(name);
+    }),
+  );
+  if (restored.length > 0) noteRestored(folder, restored);
+  return restored;
+}
+
+const isOurs = (folder: DataFolder): boolean =>
+  ['pileus.json', 'ring/map.json'].some((name) => fs.existsSync(folder.path(name)));
 
 export function noteRestored(folder: DataFolder, names: readonly string[]): void {
   const now = new Date(systemClock.nowUs() / 1000).toISOString();
@@ -52,7 +73,7 @@ export function restoredFiles(folder: DataFolder): string[] {
 
 export function startKeeping(folder: DataFolder, clock: Clock, log: Logger): RunningWorker {
   const step = async () => {
-    for (const name of keepFiles(folder))
+    for (const name of [...keepFiles(folder), ...(await keepDeviceFiles(folder))])
       log.error({ name }, 'restored a corrupt file of the data folder from its copy');
     return 'idle' as const;
   };
@@ -61,7 +82,6 @@ export function startKeeping(folder: DataFolder, clock: Clock, log: Logger): Run
 
 function namesIn(folder: DataFolder): string[] {
   const below = (part: string) => list(folder.path(part)).map((name) => `${part}/${name}`);
-  const devices = below('devices').map((name) => `${name}/device.json`);
   const files = [
     'pileus.json',
     'member-id',
@@ -69,7 +89,7 @@ function namesIn(folder: DataFolder): string[] {
     ...below('secrets'),
     ...below('replicator'),
   ];
-  return [...files, ...devices].filter((name) => !name.endsWith('.new'));
+  return files.filter((name) => !name.endsWith('.new'));
 }
 
 function list(path: string): string[] {
@@ -77,10 +97,9 @@ function list(path: string): string[] {
 }
 
 /** True when it had to be restored. */
-function keepFile(folder: DataFolder, name: string): boolean {
+function keepFile(folder: DataFolder, name: string, found: Version | undefined): boolean {
   const path = folder.path(name);
   const copyPath = folder.path('kept', 'files', name);
-  const found = readFile(path);
   if (found === undefined) return false;
   const copy = readCopy(copyPath);
   const isSame = copy?.content.equals(found.content) === true;
@@ -111,6 +130,23 @@ function readFile(path: string): Version | undefined {
     return { changed: String(stat.mtimeNs), content: fs.readFileSync(file) };
   } finally {
     fs.closeSync(file);
+  }
+}
+
+async function readDeviceFile(path: string): Promise<Version | undefined> {
+  try {
+    const file = await fs.promises.open(path, 'r');
+    try {
+      const stat = await file.stat({ bigint: true });
+      if (!stat.isFile() || stat.size > keptBytesMax) return undefined;
+      return { changed: String(stat.mtimeNs), content: await file.readFile() };
+    } finally {
+      await file.close();
+    }
+  } catch (error) {
+    // The device itself reports what is wrong with its disk.
+    if (systemCodeOf(error) === undefined) throw error;
+    return undefined;
   }
 }
 

@@ -95,11 +95,11 @@ test('a disk that was replaced after the backup is the one in use, and the one b
   putDisk('d2', 'd2-second');
   await goBy(mapOf(1, 3), { d1: 'd1-first', d2: 'd2-second' });
   const current = folder.path('devices', 'd2');
-  expect(disksInUse(folder, clusterId).get('d2')).toBe('d2-second');
+  expect((await disksInUse(folder, clusterId)).get('d2')).toBe('d2-second');
   restore();
-  expect(disksInUse(folder, clusterId).get('d2')).toBe('d2-second');
-  await writeDevicesInUse(folder, disksInUse(folder, clusterId));
+  expect((await disksInUse(folder, clusterId)).get('d2')).toBe('d2-second');
+  await writeDevicesInUse(folder, await disksInUse(folder, clusterId));
   fs.rmSync(current, { recursive: true });
   fs.renameSync(old, current);
-  expect(disksInUse(folder, clusterId).get('d2')).toBe('d2-second');
+  expect((await disksInUse(folder, clusterId)).get('d2')).toBe('d2-second');
 });

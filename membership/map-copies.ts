@@ -6,11 +6,12 @@
 import * as fs from 'node:fs';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { type Logger, messageOf, replaceWhole, systemDisk } from '#common';
+import { joinPath, KeyedLocks, type Logger, messageOf, replaceWhole, systemDisk } from '#common';
 import { type ClusterMap, decodeMap, encodeMap, loadMap, MapFile, saveMap } from './cluster-map.ts';
 import type { DataFolder } from './data-folder.ts';
+import { unlessHung } from './device-access.ts';
 import { type DevicesInUse, readDevicesInUse, writeDevicesInUse } from './devices-in-use.ts';
-import { noteRestored } from './kept-files.ts';
+import { keepDeviceFiles, noteRestored } from './kept-files.ts';
 
 const Copy = Type.Object({
   version: Type.Literal(1),
@@ -25,31 +26,52 @@ interface FoundCopy extends Copy {
   readonly device: string;
 }
 
+/** What a device's folder says. A file that is missing, unreadable or late is left out. */
+interface DeviceFiles {
+  readonly device: string;
+  readonly copy: unknown;
+  readonly identity: Static<typeof Identity> | undefined;
+}
+
+/** An older map must not be written after a newer one. */
+const copying = new KeyedLocks();
+
 /** Before the disks are written down in `ring/`, so that no copy is ever behind that. A device that takes no copy is named in the log; the others have it. */
-export async function copyMap(
+export function copyMap(
   folder: DataFolder,
   map: ClusterMap,
   log: Logger,
   disks = readDevicesInUse(folder),
 ): Promise<void> {
-  const found = copiesIn(folder, map.clusterId);
+  return copying.within(folder.root, () => copyNow(folder, { map, disks }, log));
+}
+
+async function copyNow(
+  folder: DataFolder,
+  { map, disks }: { readonly map: ClusterMap; readonly disks: DevicesInUse },
+  log: Logger,
+): Promise<void> {
+  const files = await readDevices(folder);
+  const found = copiesIn(files, map.clusterId);
   const newest = newestOf(found);
   const wanted = Object.fromEntries(disks);
   const isSame = newest !== undefined && textOf(newest.disks) === textOf(wanted);
   const serial = (newest?.serial ?? 0) + (isSame ? 0 : 1);
   const copy: Copy = { version: 1, serial, disks: wanted, map: encodeMap(map) };
-  const lacking = devicesIn(folder).filter((device) => {
+  const lacking = files.filter(({ device, identity }) => {
     const own = found.find((one) => one.device === device);
     if (own?.serial === serial && own.map.epoch === map.epoch) return false;
-    const identity = identityIn(folder, device);
     // Another cluster's, or a disk that was replaced and is back.
     return identity?.cluster === map.clusterId && (identity.mark ?? '') === (wanted[device] ?? '');
   });
   const text = `${JSON.stringify(copy)}\n`;
   await Promise.all(
-    lacking.map(async (device) => {
+    lacking.map(async ({ device }) => {
+      const path = folder.path('devices', device);
+      const write = () => writeLast(joinPath(path, 'ring.json'), text).then(() => true);
       try {
-        await writeLast(folder.path('devices', device, 'ring.json'), text);
+        if ((await unlessHung(path, write)) === undefined)
+          log.warn({ device }, 'could not copy the ring to the device: its disk does not answer');
       } catch (error) {
         log.warn({ device }, `could not copy the ring to the device: ${messageOf(error)}`);
       }
@@ -75,13 +97,17 @@ async function writeLast(path: string, text: string): Promise<void> {
   }
 }
 
-/** Puts the map and the disks in use back when the devices have newer ones, and says so in the log and in `status`. */
+/**
+ * Runs before devices open. Restores their identities from `kept/`, and puts the map and the disks
+ * in use back when the devices have newer ones, which it says in the log and in `status`.
+ */
 export async function takeNewerMap(
   folder: DataFolder,
   clusterId: string,
   log: Logger,
 ): Promise<void> {
-  const newest = newestOf(copiesIn(folder, clusterId));
+  await keepDeviceFiles(folder);
+  const newest = newestOf(copiesIn(await readDevices(folder), clusterId));
   const epoch = loadMap(folder)?.epoch ?? 0;
   if (newest === undefined || newest.map.epoch <= epoch) return;
   saveMap(folder, decodeMap(newest.map, newest.device));
@@ -94,9 +120,12 @@ export async function takeNewerMap(
 }
 
 /** As `ring/` has them; where a disk is the one that the newest copy names, `ring/` is what is out of date. */
-export function disksInUse(folder: DataFolder, clusterId: string): DevicesInUse {
-  const known = Object.entries(newestOf(copiesIn(folder, clusterId))?.disks ?? {});
-  const present = known.filter(([device, mark]) => identityIn(folder, device)?.mark === mark);
+export async function disksInUse(folder: DataFolder, clusterId: string): Promise<DevicesInUse> {
+  const files = await readDevices(folder);
+  const known = Object.entries(newestOf(copiesIn(files, clusterId))?.disks ?? {});
+  const present = known.filter(([name, mark]) =>
+    files.some(({ device, identity }) => device === name && identity?.mark === mark),
+  );
   return new Map([...known, ...readDevicesInUse(folder), ...present]);
 }
 
@@ -104,18 +133,23 @@ function newestOf(copies: readonly FoundCopy[]): FoundCopy | undefined {
   return copies.toSorted((a, b) => b.map.epoch - a.map.epoch || b.serial - a.serial)[0];
 }
 
-function copiesIn(folder: DataFolder, clusterId: string): FoundCopy[] {
-  return devicesIn(folder).flatMap((device) => {
-    const copy = read(folder.path('devices', device, 'ring.json'));
-    return Value.Check(Copy, copy) && copy.map.clusterId === clusterId ? [{ ...copy, device }] : [];
-  });
+function copiesIn(files: readonly DeviceFiles[], clusterId: string): FoundCopy[] {
+  return files.flatMap(({ device, copy }) =>
+    Value.Check(Copy, copy) && copy.map.clusterId === clusterId ? [{ ...copy, device }] : [],
+  );
 }
 
 const Identity = Type.Object({ cluster: Type.String(), mark: Type.Optional(Type.String()) });
 
-function identityIn(folder: DataFolder, device: string): Static<typeof Identity> | undefined {
-  const identity = read(folder.path('devices', device, 'device.json'));
-  return Value.Check(Identity, identity) ? identity : undefined;
+function readDevices(folder: DataFolder): Promise<DeviceFiles[]> {
+  return Promise.all(
+    devicesIn(folder).map(async (device) => {
+      const path = folder.path('devices', device);
+      const readFile = (name: string) => unlessHung(path, () => read(joinPath(path, name)));
+      const [copy, identity] = [await readFile('ring.json'), await readFile('device.json')];
+      return { device, copy, identity: Value.Check(Identity, identity) ? identity : undefined };
+    }),
+  );
 }
 
 function devicesIn(folder: DataFolder): string[] {
@@ -125,9 +159,9 @@ function devicesIn(folder: DataFolder): string[] {
 }
 
 /** Undefined for what is not there or cannot be read: then other devices tell. */
-function read(path: string): unknown {
+async function read(path: string): Promise<unknown> {
   try {
-    return JSON.parse(fs.readFileSync(path, 'utf8'));
+    return JSON.parse(await fs.promises.readFile(path, 'utf8'));
   } catch {
     return undefined;
   }

@@ -21,7 +21,8 @@ export async function findUnhealthy(
 
 async function whyUnhealthy(device: DeviceService): Promise<string | undefined> {
   try {
-    const { refilling } = await device.status();
+    const { refilling, disk } = await device.status();
+    if (disk?.isSetAside === true) return `is set aside because its disk is ${disk.health}`;
     return refilling === true ? 'is being refilled' : undefined;
   } catch (error) {
     return `does not answer: ${messageOf(error)}`;

@@ -1,0 +1,26 @@
+/** Work on the small files in a device's folder, which must not wait long for a hung disk. */
+import { type Clock, systemClock } from '#common';
+
+const waitMsMax = 3000;
+
+/** For each device folder, how many calls are past their deadline and still hold a thread. */
+const overdue = new Map<string, number>();
+
+/** Undefined when `work` is late, and at once while earlier work on that folder is. */
+export async function unlessHung<T>(
+  deviceFolder: string,
+  work: () => Promise<T>,
+  clock: Clock = systemClock,
+): Promise<T | undefined> {
+  if ((overdue.get(deviceFolder) ?? 0) > 0) return undefined;
+  const count = (change: number) =>
+    overdue.set(deviceFolder, (overdue.get(deviceFolder) ?? 0) + change);
+  const started = work();
+  const late = Promise.withResolvers<undefined>();
+  const timer = clock.after(waitMsMax, () => {
+    count(1);
+    void Promise.allSettled([started]).then(() => count(-1));
+    late.resolve(undefined);
+  });
+  return await Promise.race([started, late.promise]).finally(() => timer.cancel());
+}
