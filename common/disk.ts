@@ -9,6 +9,7 @@ import { type FileHandle, open as openHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Failure, isFailure, systemCodeOf } from './failure.ts';
 import { readCached } from './system/cached-reads.ts';
+import { openFile } from './system/open-file.ts';
 import { ReopenedFile } from './system/reopened-file.ts';
 
 export type OpenMode =
@@ -67,7 +68,7 @@ export interface DiskSpace {
 export interface Disk {
   open(path: string, mode: OpenMode): Promise<DiskFile>;
   exists(path: string): Promise<boolean>;
-  /** Which file or directory a path names now; undefined when there is none. While a file is open, no other has its value. Blocks for one `stat`. */
+  /** Which file or directory a path names now; undefined when there is none. While a file is open, no other has its value. Blocks for one `stat`, which needs no disk while the file is open. */
   identify(path: string): string | undefined;
   /** Creates the directory and its parents; existing ones are fine. */
   makeDirectory(path: string): Promise<void>;
@@ -180,8 +181,6 @@ async function guarded<T>(path: string, work: () => Promise<T>): Promise<T> {
     throw diskFailure(error, path);
   }
 }
-
-const flagsOf: Readonly<Record<OpenMode, string>> = { read: 'r', write: 'r+', create: 'wx+' };
 
 const { O_DIRECT, O_DSYNC, O_RDONLY, O_WRONLY } = fs.constants;
 const isLinux = O_DIRECT !== undefined;
@@ -351,9 +350,9 @@ class SystemFile implements DiskFile {
   }
 
   close(): Promise<void> {
-    return guarded(this.path, () => {
-      for (const file of this.reopened.values()) file.close();
-      return this.handle.close();
+    return guarded(this.path, async () => {
+      await Promise.all([...this.reopened.values()].map((file) => file.close()));
+      await this.handle.close();
     });
   }
 }
@@ -402,8 +401,7 @@ function withoutFirst(chunks: readonly Uint8Array[], count: number): Uint8Array[
 }
 
 export const systemDisk: Disk = {
-  open: (path, mode) =>
-    guarded(path, async () => new SystemFile(path, await openHandle(path, flagsOf[mode], 0o600))),
+  open: (path, mode) => guarded(path, async () => new SystemFile(path, await openFile(path, mode))),
 
   async exists(path) {
     try {

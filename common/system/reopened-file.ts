@@ -5,12 +5,16 @@ import { systemCodeOf } from '../failure.ts';
 
 const idleMs = 10_000;
 
+/** The last close on each file system. A close can wait for the disk, so each takes one thread. */
+const closing = new Map<number, Promise<void>>();
+
 export class ReopenedFile {
   private readonly original: { readonly fd: number };
   private readonly flags: number;
   private descriptor: number | undefined;
   /** Invariant: the descriptor stays open while a call uses it, since its number could be given to another file. */
   private users = 0;
+  private fileSystem = 0;
   private wasUsed = false;
   private isClosed = false;
   private timer: Timer | undefined;
@@ -33,19 +37,20 @@ export class ReopenedFile {
 
   release(): void {
     this.users -= 1;
-    if (this.isClosed) this.closeIfUnused();
+    if (this.isClosed) void this.closeIfUnused();
   }
 
-  close(): void {
+  close(): Promise<void> {
     this.isClosed = true;
     this.timer?.cancel();
-    this.closeIfUnused();
+    return this.closeIfUnused();
   }
 
   /** The same file, whatever became of its name. The kernel has its inode, so this waits for no disk. */
   private open(): number | undefined {
     if (process.platform !== 'linux') return undefined;
     try {
+      this.fileSystem = fs.fstatSync(this.original.fd).dev;
       return fs.openSync(`/proc/self/fd/${this.original.fd}`, this.flags);
     } catch (error) {
       // The caller falls back to the original descriptor, which reports what is wrong with the file.
@@ -55,7 +60,7 @@ export class ReopenedFile {
   }
 
   private closeIfIdle(): void {
-    if (!this.wasUsed) this.closeIfUnused();
+    if (!this.wasUsed) void this.closeIfUnused();
     this.wasUsed = false;
     this.timer =
       this.descriptor === undefined
@@ -63,15 +68,16 @@ export class ReopenedFile {
         : systemClock.after(idleMs, () => this.closeIfIdle());
   }
 
-  private closeIfUnused(): void {
-    const { descriptor } = this;
+  private async closeIfUnused(): Promise<void> {
+    const { descriptor, fileSystem } = this;
     if (descriptor === undefined || this.users > 0) return;
     this.descriptor = undefined;
-    try {
-      fs.closeSync(descriptor);
-    } catch (error) {
-      // Linux frees the descriptor regardless, and a write that needed to be durable has reported its own error.
-      if (systemCodeOf(error) === undefined) throw error;
-    }
+    // Linux frees the descriptor even if it reports an error, and a write that needed to be durable
+    // has reported its own.
+    const close = () => new Promise<void>((resolve) => fs.close(descriptor, () => resolve()));
+    const closed = closing.get(fileSystem)?.then(close) ?? close();
+    closing.set(fileSystem, closed);
+    await closed;
+    if (closing.get(fileSystem) === closed) closing.delete(fileSystem);
   }
 }

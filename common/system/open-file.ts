@@ -1,0 +1,17 @@
+/** Opens a file without updates of its access time, which make a cached read wait for the journal. */
+import { constants } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+import { systemCodeOf } from '../failure.ts';
+
+const { O_CREAT, O_EXCL, O_NOATIME = 0, O_RDONLY, O_RDWR } = constants;
+const flagsOf = { read: O_RDONLY, write: O_RDWR, create: O_RDWR | O_CREAT | O_EXCL };
+
+export async function openFile(path: string, mode: keyof typeof flagsOf): Promise<FileHandle> {
+  try {
+    return await open(path, flagsOf[mode] | O_NOATIME, 0o600);
+  } catch (error) {
+    // Only the file's owner may use the flag.
+    if (systemCodeOf(error) !== 'EPERM') throw error;
+    return await open(path, flagsOf[mode], 0o600);
+  }
+}
