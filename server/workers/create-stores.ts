@@ -1,5 +1,5 @@
 /** How a worker opens its stores. */
-import { type Metrics, systemClock, systemDisk, type ThreadCalls } from '#common';
+import { assert, type Metrics, systemClock, type ThreadCalls } from '#common';
 import { type ClusterMap, loadMap } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/data-folder';
 import { deviceName } from '#membership/device-ids';
@@ -10,6 +10,8 @@ import {
   type StorePlace,
   WorkerStores,
 } from '#storage-node';
+import { ProcessDisks } from '../disks/process-disks.ts';
+import type { KnownCluster } from '../disks/ring-quorums.ts';
 import type { RoleContext } from '../roles/context.ts';
 import { descriptorLimit, OpenFileShares, openBlobFilesMin } from './open-files.ts';
 import { thisMachine } from './worker-count.ts';
@@ -17,7 +19,10 @@ import { thisMachine } from './worker-count.ts';
 export type StoreContext = Pick<RoleContext, 'settings' | 'random' | 'log' | 'metrics'>;
 
 /** What the stores of one worker share. Each worker has its own metrics. */
-const ofWorker = new WeakMap<Metrics, { readCache: ReadCache; openFiles: OpenFileShares }>();
+const ofWorker = new WeakMap<
+  Metrics,
+  { readCache: ReadCache; openFiles: OpenFileShares; disks: ProcessDisks }
+>();
 
 export function createStores(
   threads: ThreadCalls,
@@ -40,6 +45,7 @@ export function createStores(
     ofWorker.set(context.metrics, {
       readCache: new ReadCache({ bytesMax, clock: systemClock }),
       openFiles: new OpenFileShares(share(descriptorLimit())),
+      disks: new ProcessDisks(threads, folder, context),
     });
   const settings = { ...context.settings, storage: { ...storage, ...shares } };
   return new WorkerStores(threads, (place) => openStore(folder, place, { ...context, settings }));
@@ -47,22 +53,32 @@ export function createStores(
 
 export function openStore(
   folder: DataFolder,
-  { device, store, ...place }: StorePlace,
+  storePlace: StorePlace,
   { settings, random, log, metrics }: StoreContext,
 ): Promise<DeviceStore> {
+  const { device, store, ...place } = storePlace;
   const shared = ofWorker.get(metrics);
-  return openDevice({
-    ...place,
-    hasPeers: () => isReplicated(loadMap(folder)),
-    settings: settings.storage,
-    disk: systemDisk,
-    clock: systemClock,
-    random,
-    log: log.child({ room: 'storage', device: deviceName(device), ...(store > 0 && { store }) }),
-    metrics,
-    readCache: shared?.readCache,
-    openFilesShare: shared?.openFiles.join(place.folder),
-  });
+  assert(shared !== undefined, 'a worker calls createStores before it opens a store');
+  return shared.disks.open(storePlace, ({ disk }) =>
+    openDevice({
+      ...place,
+      hasPeers: () => isReplicated(loadMap(folder)),
+      settings: settings.storage,
+      disk,
+      clock: systemClock,
+      random,
+      log: log.child({ room: 'storage', device: deviceName(device), ...(store > 0 && { store }) }),
+      metrics,
+      readCache: shared.readCache,
+      openFilesShare: shared.openFiles.join(place.folder),
+    }),
+  );
+}
+
+/** Lets the main thread set a slow disk aside, which takes knowing that the other replicas serve. */
+export function followCluster({ metrics }: StoreContext, cluster: KnownCluster): void {
+  const quorums = ofWorker.get(metrics)?.disks.quorums;
+  if (quorums !== undefined) quorums.cluster = cluster;
 }
 
 /** By the ring, since `cloud.replicas` only shapes the first one. A node that has no map yet assumes replicas. */

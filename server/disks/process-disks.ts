@@ -1,0 +1,164 @@
+/**
+ * The disks of this process, as one worker sees them. The main thread finds the file system of each
+ * device, gives it a place in shared memory, and monitors it (`storage-node/health/`).
+ */
+import * as fs from 'node:fs';
+import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
+import { type Disk, Failure, ifThere, systemClock, systemDisk, type ThreadCalls } from '#common';
+import { loadMap, viewOf } from '#membership/cluster-map';
+import type { DataFolder } from '#membership/data-folder';
+import { deviceName } from '#membership/device-ids';
+import type { RingView } from '#ring';
+import {
+  type DeviceStore,
+  DiskCalls,
+  DiskMonitor,
+  SharedDisk,
+  type StorePlace,
+  sharedDiskWords,
+  watchedDisk,
+  watchedStore,
+} from '#storage-node';
+import type { RoleContext } from '../roles/context.ts';
+import { ifReadable } from './block-devices.ts';
+import { DiskInventory } from './disk-inventory.ts';
+import { findMount } from './mount-table.ts';
+import { RingQuorums } from './ring-quorums.ts';
+
+/** What a store uses to reach its disk. */
+export interface DiskAccess {
+  readonly disk: Disk;
+  readonly watch: DiskCalls['watch'];
+}
+
+interface FileSystem {
+  readonly place: number;
+  readonly inventory: DiskInventory;
+  devices: number;
+}
+
+/** File systems that a process opens in its lifetime. A place is never reused. */
+const placesMax = 1024;
+const tableName = 'pileus disks';
+
+const newTable = () => new SharedArrayBuffer(4 * sharedDiskWords * placesMax);
+
+// The main thread loads this module before it starts the workers, which inherit the table.
+const inherited = getEnvironmentData(tableName);
+const processTable = inherited instanceof SharedArrayBuffer ? inherited : newTable();
+setEnvironmentData(tableName, processTable);
+
+export class ProcessDisks {
+  readonly quorums: RingQuorums;
+  private readonly threads: ThreadCalls;
+  private readonly context: Pick<RoleContext, 'settings' | 'log'>;
+  private readonly table: SharedArrayBuffer;
+  private readonly calls = new Map<number, DiskCalls>();
+  // These are used in the main thread only.
+  private readonly monitor: DiskMonitor;
+  private readonly fileSystems = new Map<string, FileSystem>();
+  private readonly placeOfDevice = new Map<number, number>();
+  private places = 0;
+
+  constructor(threads: ThreadCalls, folder: DataFolder, context: ProcessDisks['context']) {
+    this.threads = threads;
+    this.context = context;
+    this.table = threads.count > 1 ? processTable : newTable();
+    this.quorums = new RingQuorums(savedView(folder), systemClock);
+    this.monitor = new DiskMonitor({
+      settings: context.settings.storage,
+      // libuv's default, where the launcher has not set it.
+      poolSize: Number(process.env.UV_THREADPOOL_SIZE) || 4,
+      quorums: this.quorums,
+      clock: systemClock,
+      log: context.log.child({ room: 'storage' }),
+    });
+    threads.offer('place of disk', (device: number) => this.placeOfDevice.get(device));
+  }
+
+  /** A device's store 0 is opened first, in the main thread. */
+  async open(
+    { device, store, folder }: StorePlace,
+    openStore: (access: DiskAccess) => Promise<DeviceStore>,
+  ): Promise<DeviceStore> {
+    const forget = store === 0 ? await this.monitorDevice(device, folder) : () => {};
+    const calls = this.callsAt(await this.threads.call<number>(0, 'place of disk', [device]));
+    const disk = watchedDisk(systemDisk, calls);
+    const name = deviceName(device);
+    try {
+      return watchedStore(await openStore({ disk, watch: calls.watch }), {
+        name,
+        calls,
+        log: this.context.log.child({ room: 'storage', device: name, store }),
+        describe: () => this.monitor.describe(calls.shared),
+        onClosed: (isAbandoned) => {
+          if (isAbandoned) disk.fence();
+          forget();
+        },
+      });
+    } catch (error) {
+      forget();
+      throw error;
+    }
+  }
+
+  /** Returns what ends it. */
+  private async monitorDevice(id: number, folder: string): Promise<() => void> {
+    const path = (await ifReadable(fs.promises.realpath(folder))) ?? folder;
+    const table = await ifReadable(fs.promises.readFile('/proc/self/mountinfo', 'utf8'));
+    const mount = findMount(table ?? '', path);
+    const key = mount?.number ?? 'unknown';
+    const { log, settings } = this.context;
+    const parts = { clock: systemClock, log, smartIntervalMs: settings.storage.smartIntervalMs };
+    const system = this.fileSystems.get(key) ?? {
+      place: this.takePlace(),
+      inventory: new DiskInventory(mount, parts),
+      devices: 0,
+    };
+    system.devices += 1;
+    this.fileSystems.set(key, system);
+    this.placeOfDevice.set(id, system.place);
+    const calls = this.callsAt(system.place);
+    const facts = () => system.inventory.facts;
+    const disk = { shared: calls.shared, disk: watchedDisk(systemDisk, calls), facts };
+    const remove = this.monitor.add(disk, { id, name: deviceName(id), folder });
+    return () => {
+      remove();
+      if (--system.devices > 0) return;
+      system.inventory.close();
+      this.fileSystems.delete(key);
+    };
+  }
+
+  private takePlace(): number {
+    if (this.places < placesMax) return this.places++;
+    const message = `This process has opened ${placesMax} file systems. Restart it to add another`;
+    throw new Failure('busy', 'too-many-open-files', message);
+  }
+
+  private callsAt(place: number): DiskCalls {
+    let calls = this.calls.get(place);
+    if (calls === undefined) {
+      const words = new Int32Array(this.table, 4 * sharedDiskWords * place, sharedDiskWords);
+      calls = new DiskCalls(new SharedDisk(words), {
+        thread: this.threads.self,
+        clock: systemClock,
+      });
+      this.calls.set(place, calls);
+    }
+    return calls;
+  }
+}
+
+/** The ring in the data folder, which is decoded again only when its file has changed. */
+function savedView(folder: DataFolder): () => RingView | undefined {
+  let known: { changedMs: number | undefined; view: RingView | undefined } | undefined;
+  return () => {
+    const changedMs = ifThere(() => fs.statSync(folder.path('ring', 'map.json')).mtimeMs);
+    if (known === undefined || known.changedMs !== changedMs) {
+      const map = loadMap(folder);
+      known = { changedMs, view: map && viewOf(map) };
+    }
+    return known.view;
+  };
+}

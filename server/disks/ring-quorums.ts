@@ -1,0 +1,89 @@
+/** Tells the disk monitor which devices the quorums of the ring can do without. */
+import type { Clock } from '#common';
+import type { RingView } from '#ring';
+import type { Quorums } from '#storage-node';
+import type { DeviceService, DeviceStatus } from '#wire';
+
+/** What a process with a cluster client knows. */
+export interface KnownCluster {
+  readonly view: RingView;
+  readonly devices: ReadonlyMap<number, DeviceService>;
+}
+
+/** While a disk that still answers is unhealthy, all devices are asked this often. */
+const pollMs = 1000;
+/** A device that has not answered for this long counts as unusable. */
+const answerMsMax = 3000;
+const answersMax = 64;
+
+export class RingQuorums implements Quorums {
+  /** Unknown in a storage node, and while the process starts. */
+  cluster: KnownCluster | undefined;
+  private readonly findView: () => RingView | undefined;
+  private readonly clock: Clock;
+  private readonly answers = new WeakMap<RingView, Map<string, boolean>>();
+  /** When each device last reported that it serves. */
+  private readonly usableMs = new Map<number, number>();
+  private readonly asked = new Set<number>();
+  private polledMs = Number.NEGATIVE_INFINITY;
+  private pollingSinceMs = 0;
+
+  /** `findView` is used without a `cluster`. It returns the same object until the ring changes. */
+  constructor(findView: () => RingView | undefined, clock: Clock) {
+    this.findView = findView;
+    this.clock = clock;
+  }
+
+  survive(devices: readonly number[], lost: readonly number[]): boolean {
+    const view = this.cluster?.view ?? this.findView();
+    if (view === undefined) return false;
+    const answers = this.answers.get(view) ?? new Map<string, boolean>();
+    this.answers.set(view, answers);
+    if (answers.size > answersMax) answers.clear();
+    const key = `${devices} ${lost}`;
+    const answer = answers.get(key) ?? quorumsSurvive(view, devices, lost);
+    answers.set(key, answer);
+    return answer;
+  }
+
+  findUnusable(): readonly number[] | undefined {
+    if (this.cluster === undefined) return undefined;
+    const { view, devices } = this.cluster;
+    const nowMs = this.clock.monotonicMs();
+    if (nowMs - this.polledMs > answerMsMax) this.pollingSinceMs = nowMs;
+    if (nowMs - this.polledMs >= pollMs) {
+      this.polledMs = nowMs;
+      for (const [id, device] of devices) void this.ask(id, device);
+    }
+    // The first answers are still on their way.
+    if (nowMs - this.pollingSinceMs < pollMs) return undefined;
+    const isUsable = (id: number) =>
+      devices.get(id)?.contact?.isResponsive !== false &&
+      nowMs - (this.usableMs.get(id) ?? Number.NEGATIVE_INFINITY) <= answerMsMax;
+    return view.devices.flatMap((one) => (one === undefined || isUsable(one.id) ? [] : one.id));
+  }
+
+  private async ask(id: number, device: DeviceService): Promise<void> {
+    if (this.asked.has(id)) return;
+    this.asked.add(id);
+    const [answer] = await Promise.allSettled([device.status()]);
+    this.asked.delete(id);
+    if (answer.status === 'fulfilled' && servesAll(answer.value))
+      this.usableMs.set(id, this.clock.monotonicMs());
+    else this.usableMs.delete(id);
+  }
+}
+
+/** Two machines that each have an unhealthy disk must not both rely on the other's. */
+const servesAll = ({ state, refilling, disk }: DeviceStatus): boolean =>
+  state === 'ok' && refilling !== true && (disk?.health ?? 'healthy') === 'healthy';
+
+function quorumsSurvive(view: RingView, devices: readonly number[], lost: readonly number[]) {
+  const [own, gone] = [new Set(devices), new Set([...devices, ...lost])];
+  for (let partition = 0; partition < view.partitionCount; partition++) {
+    const primaries = view.primaries(partition);
+    if (!primaries.some(({ id }) => own.has(id))) continue;
+    if (2 * primaries.filter(({ id }) => !gone.has(id)).length <= primaries.length) return false;
+  }
+  return true;
+}
