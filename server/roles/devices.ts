@@ -2,16 +2,18 @@
 
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
-import { absentDevice } from '#cluster';
 import {
   Failure,
   type FailureKind,
   isFailure,
+  joinPath,
+  KeyedLocks,
   type Logger,
   type Metrics,
   type Random,
   randomHex,
   soleThread,
+  systemClock,
   systemDisk,
 } from '#common';
 import { type ClusterMap, loadMap, saveMap, viewOf } from '#membership/cluster-map';
@@ -20,8 +22,17 @@ import { deviceName } from '#membership/device-ids';
 import { writeDevicesInUse } from '#membership/devices-in-use';
 import { copyMap, disksInUse } from '#membership/map-copies';
 import { buildRing, decodeRingFile, parseRingSpec, type RingSpec } from '#ring';
-import { type DeviceStore, openSlices, type WholeDevice, type WorkerStores } from '#storage-node';
+import {
+  awaitDevices,
+  type DeviceStore,
+  type DeviceStores,
+  OpeningDevice,
+  openSlices,
+  type WholeDevice,
+  type WorkerStores,
+} from '#storage-node';
 import type { DeviceService } from '#wire';
+import { unlessLate } from '../planes/unless-late.ts';
 import type { Settings } from '../settings.ts';
 import type { StartChoice } from '../start-check.ts';
 import { createStores, isReplicated, openStore } from '../workers/create-stores.ts';
@@ -84,87 +95,144 @@ export interface DeviceContext {
 export type OwnDevice = DeviceService & Pick<DeviceStore, 'close'>;
 
 /**
- * Opens the devices with these ids below `devices/`. One whose disk does not work answers nothing and keeps no other from its work; when a folder is
- * another's, or none opens, those that opened are closed again.
+ * Opens the devices with these ids below `devices/`. One that takes long goes on opening in the background, and one whose disk does not work is tried
+ * again; until then they refuse requests. After an operator's error, or when all have failed, those that opened are closed again.
  */
 export async function openDevices(
   folder: DataFolder,
   ids: readonly number[],
   context: DeviceContext,
 ): Promise<Map<number, OwnDevice>> {
-  const opened = new Map<number, OwnDevice>();
-  const inUse = await disksInUse(folder, context.clusterId);
-  const marks = new Map(inUse);
-  const broken = new Map<number, Failure>();
-  const outcomes = await Promise.allSettled(
-    ids.map(async (id) => {
-      try {
-        const name = deviceName(id);
-        const device = await openOne(folder, id, context, inUse.get(name));
-        opened.set(id, device);
-        marks.set(name, device.identity.mark);
-      } catch (error) {
-        if (!isFailure(error) || operatorErrors.has(error.kind)) throw error;
-        broken.set(id, error);
-      }
+  const marks = new Marks(folder, context, await disksInUse(folder, context.clusterId));
+  const stores = context.workers?.stores ?? createStores(soleThread(), folder, context);
+  const devices = new Map<number, OwnDevice>();
+  const attempts = await Promise.all(
+    ids.map(async (device) => {
+      const name = deviceName(device);
+      const log = context.log.child({ room: 'storage', device: name });
+      const opening = await OpeningDevice.begin({
+        device,
+        name,
+        stores,
+        log,
+        clock: systemClock,
+        open: (stores, { isRetry }) =>
+          openOne({ folder, device, stores, marks, log, isRetry }, context),
+      });
+      devices.set(device, { ...opening.service, close: () => opening.close() });
+      return { opened: opening.opened };
     }),
   );
-  const failed = outcomes.find((outcome) => outcome.status === 'rejected');
-  const [first] = broken.values();
-  const reason: unknown = failed?.reason ?? (opened.size === 0 ? first : undefined);
-  if (reason !== undefined) {
-    await closeDevices(opened);
-    throw reason;
+  try {
+    const { failures, pending } = await awaitDevices(
+      attempts.map(({ opened }) => opened),
+      { clock: systemClock, absentMax: absentMaxOf(loadMap(folder), ids) },
+    );
+    const refusal = failures.find((error) => !isFailure(error) || operatorErrors.has(error.kind));
+    if (refusal !== undefined) throw refusal;
+    if (failures.length > 0 && failures.length === ids.length) throw failures[0];
+    if (pending > 0) context.log.warn({ pending }, 'devices go on opening in the background');
+    await marks.write();
+  } catch (error) {
+    // The first failure is the one to report.
+    await Promise.allSettled([closeDevices(devices)]);
+    throw error;
   }
-  for (const [id, failure] of broken) {
-    context.log.error({ device: deviceName(id), err: failure }, 'cannot open a device');
-    opened.set(id, { ...absentDevice(doesNotOpen(id, failure)), close: async () => undefined });
-  }
-  const map = loadMap(folder);
-  if (map !== undefined) await copyMap(folder, map, context.log, marks);
-  await writeDevicesInUse(folder, marks);
-  return opened;
+  return devices;
 }
 
 /** What is wrong with more than a disk. */
 const operatorErrors: ReadonlySet<FailureKind> = new Set(['invalid', 'denied', 'bug', 'closed']);
 
-function doesNotOpen(id: number, cause: Failure): Failure {
-  const message = `Cannot open device ${deviceName(id)}: ${cause.message}`;
-  return new Failure('unreachable', 'device-broken', message, { cause });
+/** How many of these devices the start can do without. Where other machines hold replicas, one device shows that this one works. */
+function absentMaxOf(map: ClusterMap | undefined, ids: readonly number[]): number {
+  if (map === undefined || map.nodes.length > 0) return ids.length - 1;
+  return Math.min(ids.length - 1, Math.floor((map.ring.replicaCount - 1) / 2));
 }
 
-async function openOne(
-  folder: DataFolder,
-  id: number,
-  context: DeviceContext,
-  mark: string | undefined,
-): Promise<WholeDevice> {
-  const path = folder.path('devices', deviceName(id));
+const writingMarks = new KeyedLocks();
+
+/** Which disk is in each device's place. */
+class Marks {
+  private readonly folder: DataFolder;
+  private readonly context: DeviceContext;
+  private readonly known: Map<string, string>;
+  private readonly unwritten = new Map<string, string>();
+
+  constructor(folder: DataFolder, context: DeviceContext, known: ReadonlyMap<string, string>) {
+    this.folder = folder;
+    this.context = context;
+    this.known = new Map(known);
+  }
+
+  get(name: string): string | undefined {
+    return this.known.get(name);
+  }
+
+  /** Records a new disk durably, before it serves. Devices that open together share a write. */
+  async record(name: string, mark: string): Promise<void> {
+    if (this.known.get(name) !== mark) this.unwritten.set(name, mark);
+    this.known.set(name, mark);
+    if (this.unwritten.has(name)) await this.write(() => this.unwritten.has(name));
+  }
+
+  /** Also gives the devices their copies of the map. */
+  write(isNeeded = () => true): Promise<void> {
+    const { folder, context, unwritten } = this;
+    return writingMarks.within(folder.root, async () => {
+      if (!isNeeded()) return;
+      const inUse = await disksInUse(folder, context.clusterId);
+      const names = [...unwritten.keys()];
+      const marks = new Map([...inUse, ...unwritten]);
+      const map = loadMap(folder);
+      if (map !== undefined) await copyMap(folder, map, context.log, marks);
+      await writeDevicesInUse(folder, marks);
+      for (const name of names) unwritten.delete(name);
+    });
+  }
+}
+
+interface Attempt {
+  readonly folder: DataFolder;
+  readonly device: number;
+  readonly stores: DeviceStores;
+  readonly marks: Marks;
+  readonly log: Logger;
+  readonly isRetry: boolean;
+}
+
+async function openOne(attempt: Attempt, context: DeviceContext): Promise<WholeDevice> {
+  const { folder, device, stores, marks, log } = attempt;
+  const name = deviceName(device);
+  const path = folder.path('devices', name);
+  const mark = marks.get(name);
+  if (attempt.isRetry && mark !== undefined) await refuseEmptied(path);
   await systemDisk.makeDirectory(path);
   const hasPeers = isReplicated(loadMap(folder));
   const place = {
-    device: id,
+    device,
     store: 0,
     folder: path,
-    deviceId: identityOf(context.clusterId, id),
+    deviceId: identityOf(context.clusterId, device),
     clusterId: context.clusterId,
     // With one copy of everything there is nobody to refill it from.
     replaced: mark !== undefined && hasPeers,
     newMark: randomHex(context.random, 16),
     ...(mark === undefined || mark === '' ? {} : { mark }),
   };
-  const stores = context.workers?.stores ?? createStores(soleThread(), folder, context);
-  const log = context.log.child({ room: 'storage', device: deviceName(id) });
-  const first = await openStore(folder, place, context);
-  return await openSlices(first, {
-    device: id,
-    folder: path,
-    stores,
-    hasPeers,
-    log,
-    disk: systemDisk,
+  const first = await openStore(folder, { ...place, ...stores.watch }, context);
+  await marks.record(name, first.identity.mark).catch(async (error: unknown) => {
+    await first.close();
+    throw error;
   });
+  return await openSlices(first, { device, folder: path, stores, hasPeers, log, disk: systemDisk });
+}
+
+/** A retry must not fill the mount point of a disk that was taken out. */
+async function refuseEmptied(path: string): Promise<void> {
+  if (await systemDisk.exists(joinPath(path, 'device.json'))) return;
+  const message = `${path} holds no device. Mount its disk again, or replace the disk (docs/operator/disks.md)`;
+  throw new Failure('missing', 'device-files-lost', message);
 }
 
 /** A disk mounted in another's place, or another cluster's, is noticed by this. */
@@ -175,8 +243,17 @@ function identityOf(clusterId: string, id: number): string {
     .slice(0, 32);
 }
 
+const closeMsMax = 15_000;
+
+async function closeInTime(id: number, device: OwnDevice): Promise<void> {
+  const closed = device.close().then(() => true);
+  if ((await unlessLate(closeMsMax, closed)) === true) return;
+  const message = `Device ${deviceName(id)} did not close within ${closeMsMax / 1000} s. Check its disk and the kernel log`;
+  throw new Failure('unreachable', 'disk-error', message);
+}
+
 export async function closeDevices(devices: ReadonlyMap<number, OwnDevice>): Promise<void> {
-  const outcomes = await Promise.allSettled([...devices.values()].map((device) => device.close()));
+  const outcomes = await Promise.allSettled([...devices].map(([id, one]) => closeInTime(id, one)));
   const failed = outcomes.filter((outcome) => outcome.status === 'rejected');
   if (failed.length > 0)
     throw new AggregateError(

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { descriptorLimit, OpenFileShares } from './open-files.ts';
+import { checkDescriptors, descriptorLimit, OpenFileShares } from './open-files.ts';
 
 it('reads the limit that a child process inherits', () => {
   expect(descriptorLimit()).toBe(Number(execFileSync('sh', ['-c', 'ulimit -n'])));
@@ -13,5 +13,10 @@ it('divides the descriptors among the stores, also those that are added later', 
   for (const folder of ['d1', 'd2', 'd3', 'd4']) shares.join(folder);
   expect(first()).toBe(128);
   for (let device = 5; device <= 60; device++) shares.join(`d${device}`);
-  expect(first()).toBe(32);
+  expect(first()).toBe(8);
+});
+
+it('names the limit when nearly all descriptors are in use', async () => {
+  await checkDescriptors(1_000_000);
+  await expect(checkDescriptors(3)).rejects.toThrow(/has \d+ of its 3 file descriptors open/);
 });

@@ -1,9 +1,23 @@
-/** How many blob files each store may keep open within the process's limit on descriptors. */
+/** How many blob and log files each store may keep open within the process's limit on descriptors, and a warning when the process nears that limit. */
 import { existsSync, readFileSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
+import {
+  Failure,
+  type Logger,
+  type RunningWorker,
+  startWorker,
+  systemClock,
+  systemCodeOf,
+} from '#common';
 
+/** The least that dividing `openBlobFilesMax` among workers leaves. */
 export const openBlobFilesMin = 32;
-/** An open blob file has up to five descriptors, and connections need the rest. */
+const shareMin = 4;
+/** An open blob file has up to five descriptors, the half of a log file that goes with it one, and connections need the rest. */
 const descriptorsPerFile = 8;
+const usedShareMax = 0.9;
+const checkEveryMs = 10_000;
+const descriptorsPath = '/proc/self/fd';
 const limitsPath = '/proc/self/limits';
 const usualLimit = 4096;
 
@@ -25,6 +39,35 @@ export class OpenFileShares {
   /** Returns the store's share, which falls when devices are added. */
   join(folder: string): () => number {
     this.stores.add(folder);
-    return () => Math.max(openBlobFilesMin, Math.floor(this.files / this.stores.size));
+    return () => Math.max(shareMin, Math.floor(this.files / this.stores.size));
   }
+}
+
+/** Throws when the process has nearly no descriptor left. */
+export async function checkDescriptors(limit: number): Promise<void> {
+  const used = await readdir(descriptorsPath).then(
+    (names) => names.length,
+    (error: unknown) => {
+      if (systemCodeOf(error) === 'EMFILE') return limit;
+      throw error;
+    },
+  );
+  if (used <= limit * usedShareMax) return;
+  const message = `The process has ${used} of its ${limit} file descriptors open, and requests fail when none is left`;
+  throw new Failure('busy', 'too-many-open-files', message);
+}
+
+/** `status` shows a lasting shortage as failing background work. */
+export function watchDescriptors(log: Logger): RunningWorker {
+  const limit = descriptorLimit();
+  const isKnown = existsSync(descriptorsPath);
+  const work = {
+    name: 'open-files',
+    remedy: 'raise the limit (ulimit -n, or LimitNOFILE in the systemd unit) and restart',
+    step: async () => {
+      if (isKnown) await checkDescriptors(limit);
+      return 'idle' as const;
+    },
+  };
+  return startWorker(work, { clock: systemClock, log, restRatio: 0, idleMs: checkEveryMs });
 }

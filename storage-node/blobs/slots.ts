@@ -54,8 +54,8 @@ export class Slots {
   freeBytes = 0;
   /** Below this number there may be files that no blob names. Invariant: no such slot is handed out. 0 once they are removed. */
   strayBelow: number;
-  /** Bytes of the blobs in those slots that were deleted since the start. */
-  retiredBytes = 0;
+  /** Told when a blob in such a slot is deleted. */
+  onRetired: ((slot: FreeSlot) => void) | undefined;
 
   constructor(options: SlotsOptions, start: SlotsStart) {
     this.options = options;
@@ -169,7 +169,7 @@ export class Slots {
   /** The slot's blob is gone: keep the file for another, or remove it. */
   async release(slot: FreeSlot, keep: boolean): Promise<void> {
     const isRetired = slot.slot < this.strayBelow;
-    if (isRetired) this.retiredBytes += slot.bytes;
+    if (isRetired) this.onRetired?.(slot);
     await this.releaseWhenIdle(slot, keep && !isRetired);
   }
 

@@ -160,6 +160,13 @@ describe('new stores', () => {
     for (const slice of [0, 1, 3, 6, 9]) expect(await read(refilled, slice)).toBeUndefined();
   });
 
+  test("end their refill when the operator deletes the device's marker", async () => {
+    const world = new DeviceWorld();
+    await (await open(world, 4, { replaced: true })).close();
+    await world.disk.remove('/device/refilling');
+    expect(await (await open(world, 4)).status()).not.toHaveProperty('refilling');
+  });
+
   test('that an earlier start left unrecorded are refilled with the device', async () => {
     const world = new DeviceWorld();
     world.disk.faults.before = fullAt(mapPath);

@@ -8,12 +8,12 @@
  *
  * Steps 3 and 4 also precede the first write to any other slice.
  */
-import { assert, type Disk, Failure, isFailure, joinPath, KeyedLocks, type Logger } from '#common';
+import { type Disk, Failure, isFailure, joinPath, KeyedLocks, type Logger } from '#common';
 import type { DeviceService } from '#wire';
 import { refusalOf } from '../failures.ts';
 import type { DeviceStore } from '../store/device-store.ts';
 import { type DeviceIdentity, deviceFormat, hasIdentity, raiseFormat } from '../store/identity.ts';
-import { RefillMark } from '../store/refill-mark.ts';
+import { dropInheritedMark, RefillMark } from '../store/refill-mark.ts';
 import { asDeviceFailure } from '../store/space.ts';
 import {
   findSliceMap,
@@ -24,13 +24,13 @@ import {
   storesIn,
   writeSliceMap,
 } from './slice-map.ts';
-import type { WorkerStores } from './worker-stores.ts';
+import type { DeviceStores } from './worker-stores.ts';
 
 export interface SlicesOptions {
   /** The ring's number. */
   readonly device: number;
   readonly folder: string;
-  readonly stores: WorkerStores;
+  readonly stores: DeviceStores;
   /** Other devices can refill a store whose folder is lost. */
   readonly hasPeers: boolean;
   readonly disk: Disk;
@@ -43,19 +43,17 @@ const fencesPage = 1_000;
 
 /** `first` is store 0. It is closed with the result, or when this fails. */
 export async function openSlices(first: DeviceStore, options: SlicesOptions): Promise<WholeDevice> {
-  const { device, stores } = options;
+  const { stores } = options;
   const { identity } = first;
   const slices = new Slices(first, options);
   try {
     const map = await slices.open();
-    await stores.share(device, map, (slice) => slices.record(slice));
+    await stores.share(map, (slice) => slices.record(slice));
   } catch (error) {
     await slices.close();
     throw error;
   }
-  const whole = stores.devices.get(device);
-  assert(whole !== undefined, 'the main thread has a view of a shared device');
-  return { ...whole, identity, close: () => slices.close() };
+  return { ...stores.view, identity, close: () => slices.close() };
 }
 
 class Slices {
@@ -71,7 +69,7 @@ class Slices {
     this.first = first;
     this.identity = first.identity;
     this.options = options;
-    options.stores.adopt(options.device, first);
+    options.stores.adopt(first);
   }
 
   async open(): Promise<SliceMap> {
@@ -102,11 +100,11 @@ class Slices {
   }
 
   async close(): Promise<void> {
-    const { stores, device } = this.options;
+    const { stores } = this.options;
     this.isClosed = true;
     // Nothing may write to the folder once the next process can lock it.
     await this.writing.within('', async () => {});
-    await allDone([...this.opened].map((store) => stores.close({ device, store })));
+    await allDone([...this.opened].map((store) => stores.close(store)));
   }
 
   /** A device that has no space for more stores keeps working with those that it has. */
@@ -135,7 +133,7 @@ class Slices {
     const folder = this.folderOf(store);
     await disk.makeDirectory(folder);
     // What the device has lost may have been in this slice, or a fence.
-    if (isRefilling) await (await RefillMark.open(disk, folder, false)).begin();
+    if (isRefilling) await (await RefillMark.open(disk, folder, false)).inherit();
     const service = await this.openStore(store, false);
     await disk.syncDirectory(folder);
     return service;
@@ -148,6 +146,7 @@ class Slices {
       const message = `${folder} is missing and there is no other replica. Put it back, or create it empty to continue without its data`;
       throw new Failure('corrupt', 'log-missing', message);
     }
+    await dropInheritedMark(disk, { store: folder, device: this.options.folder });
     await this.openStore(store, hasPeers);
   }
 

@@ -1,9 +1,12 @@
 /** One worker's part of the devices: the stores that it has open, and its view of each whole device. Store n belongs to worker n modulo their number. */
-import type { ThreadCalls } from '#common';
+import { Failure, type ThreadCalls } from '#common';
 import { type DeviceService, slicesMax } from '#wire';
 import { refusalOf } from '../failures.ts';
 import type { DeviceStore } from '../store/device-store.ts';
 import type { OpenDeviceOptions } from '../store/open-device.ts';
+import type { ReplayProgress } from '../store/recovery.ts';
+import type { OpeningWatch } from '../store/reindexing-device.ts';
+import { DeviceView } from './device-view.ts';
 import { withOlderBlobs } from './older-blobs.ts';
 import { remoteStore, serveStores } from './remote-store.ts';
 import type { SliceMap } from './slice-map.ts';
@@ -15,75 +18,163 @@ export interface StoreName {
   readonly store: number;
 }
 
-export type StorePlace = StoreName &
+type FolderPlace = StoreName &
   Pick<OpenDeviceOptions, 'folder' | 'deviceId' | 'clusterId' | 'mark' | 'newMark' | 'replaced'>;
+
+export type StorePlace = FolderPlace & OpeningWatch;
+
+/** The main thread's hold on one device in all workers, from `announce` to `retire`. A device that is opened again gets a new one. */
+export interface DeviceStores {
+  readonly workers: number;
+  /** The main thread's. */
+  readonly view: DeviceService;
+  /** For store 0, which the main thread opens itself and then hands to `adopt`. */
+  readonly watch: OpeningWatch;
+  adopt(first: DeviceStore): void;
+  open(place: FolderPlace): Promise<DeviceService>;
+  close(store: number): Promise<void>;
+  /** The stores are open: every view begins to serve. */
+  share(map: SliceMap, record: (slice: number) => Promise<void>): Promise<void>;
+  /** What the views answer until then. */
+  refuse(reason: Failure): Promise<void>;
+  /** Summed over the stores; undefined unless one is replaying its log. */
+  progress(): Promise<ReplayProgress | undefined>;
+  /** The views refuse for good, and replays stop. The stores remain to be closed. */
+  retire(): Promise<void>;
+}
 
 interface Opened {
   readonly service: DeviceService;
   readonly store: DeviceStore;
 }
 
-const handleOf = ({ device, store }: StoreName): number => device * slicesMax + store;
+/** What each worker has of an announced device. */
+interface Announced {
+  readonly view: DeviceView;
+  readonly stop: AbortController;
+  readonly replays: Map<number, ReplayProgress>;
+}
+
+/** What the main thread does for the others. */
+interface Offered {
+  readonly explain: () => Promise<never>;
+  record?: (slice: number) => Promise<void>;
+}
+
+const handleOf = (generation: number, store: number): number => generation * slicesMax + store;
 
 export class WorkerStores {
   /** By the ring's number. */
   readonly devices = new Map<number, DeviceService>();
-  readonly workers: number;
   private readonly threads: ThreadCalls;
   private readonly opened = new Map<number, Opened>();
-  /** In the main thread only. */
-  private readonly recorders = new Map<number, (slice: number) => Promise<void>>();
+  /** By generation, which numbers the announcements of this process. */
+  private readonly announced = new Map<number, Announced>();
+  private readonly offered = new Map<number, Offered>();
+  private lastGeneration = 0;
 
   constructor(threads: ThreadCalls, openStore: (place: StorePlace) => Promise<DeviceStore>) {
     this.threads = threads;
-    this.workers = threads.count;
     serveStores(threads, (handle) => this.local(handle));
-    threads.offer('open store', async (place: StorePlace) => {
-      const store = await openStore(place);
-      const service = withOlderBlobs(store, this.store({ ...place, store: 0 }));
-      this.opened.set(handleOf(place), { service, store });
+    threads.offer('open store', async (generation: number, place: FolderPlace) => {
+      const first = this.store(generation, 0);
+      const store = await openStore({ ...place, ...this.watch(generation, place.store) });
+      const service = withOlderBlobs(store, first);
+      this.opened.set(handleOf(generation, place.store), { service, store });
     });
-    threads.offer('close store', (name: StoreName) =>
-      this.opened.get(handleOf(name))?.store.close(),
-    );
-    threads.offer('add device', (device: number, map: SliceMap) => {
-      const store = (number: number) => this.store({ device, store: number });
-      const record = (slice: number) => threads.call<void>(0, 'record slice', [device, slice]);
-      this.devices.set(device, slicedDevice({ map, workers: threads.count, store, record }));
+    threads.offer('close store', (generation: number, store: number) => {
+      const found = this.opened.get(handleOf(generation, store));
+      if (!this.announced.has(generation)) this.opened.delete(handleOf(generation, store));
+      return found?.store.close();
     });
-    threads.offer('record slice', (device: number, slice: number) =>
-      this.recorders.get(device)?.(slice),
+    threads.offer('record slice', (generation: number, slice: number) =>
+      (this.offered.get(generation)?.record ?? closed)(slice),
     );
+    threads.offer('explain device', (generation: number) =>
+      (this.offered.get(generation)?.explain ?? closed)(),
+    );
+    this.offerViews(threads);
   }
 
-  /** Store 0 is opened by the main thread itself. */
-  adopt(device: number, store: DeviceStore): void {
-    this.opened.set(handleOf({ device, store: 0 }), { service: store, store });
+  private offerViews(threads: ThreadCalls): void {
+    threads.offer('announce device', (generation: number, device: number) => {
+      const explain = () => threads.call<never>(0, 'explain device', [generation]);
+      const view = new DeviceView(stillOpening('The device is not open yet. Retry later'), explain);
+      this.announced.set(generation, { view, stop: new AbortController(), replays: new Map() });
+      this.devices.set(device, view.service);
+    });
+    threads.offer('share device', (generation: number, map: SliceMap) => {
+      const store = (number: number) => this.store(generation, number);
+      const record = (slice: number) => threads.call<void>(0, 'record slice', [generation, slice]);
+      const { view, replays } = this.partOf(generation);
+      view.serve(slicedDevice({ map, workers: threads.count, store, record }));
+      replays.clear();
+    });
+    threads.offer('refuse device', (generation: number, code: string, message: string) => {
+      const found = this.announced.get(generation);
+      found?.view.refuse(new Failure('unreachable', code, message));
+      found?.replays.clear();
+    });
+    threads.offer('replays of device', (generation: number) => [
+      ...(this.announced.get(generation)?.replays.values() ?? []),
+    ]);
+    threads.offer('retire device', (generation: number) => {
+      const found = this.announced.get(generation);
+      this.announced.delete(generation);
+      this.offered.delete(generation);
+      found?.view.refuse(refusalOf('closed'));
+      found?.stop.abort();
+    });
   }
 
-  async open(place: StorePlace): Promise<DeviceService> {
-    await this.threads.call(place.store % this.workers, 'open store', [place]);
-    return this.store(place);
+  /** In the main thread. Gives every worker a view of the device. Until that serves, its `status` rejects as `explain` does. */
+  async announce(device: number, explain: () => Promise<never>): Promise<DeviceStores> {
+    const { threads } = this;
+    const generation = ++this.lastGeneration;
+    const offered: Offered = { explain };
+    this.offered.set(generation, offered);
+    const tellAll = async (name: string, ...values: unknown[]) => {
+      await threads.callAll(name, [generation, ...values]);
+    };
+    await tellAll('announce device', device);
+    return {
+      workers: threads.count,
+      view: this.partOf(generation).view.service,
+      watch: this.watch(generation, 0),
+      adopt: (store) => void this.opened.set(handleOf(generation, 0), { service: store, store }),
+      open: async (place) => {
+        await threads.call(place.store % threads.count, 'open store', [generation, place]);
+        return this.store(generation, place.store);
+      },
+      close: (store) => threads.call(store % threads.count, 'close store', [generation, store]),
+      share: (map, record) => {
+        offered.record = record;
+        return tellAll('share device', map);
+      },
+      refuse: ({ code, message }) => tellAll('refuse device', code, message),
+      progress: async () =>
+        sumOf((await threads.callAll<ReplayProgress[]>('replays of device', [generation])).flat()),
+      retire: () => tellAll('retire device'),
+    };
   }
 
-  close({ device, store }: StoreName): Promise<void> {
-    return this.threads.call(store % this.workers, 'close store', [{ device, store }]);
+  private partOf(generation: number): Announced {
+    const found = this.announced.get(generation);
+    if (found === undefined) throw refusalOf('closed');
+    return found;
   }
 
-  /** Gives every worker a view of the device, once its stores are open. */
-  async share(
-    device: number,
-    map: SliceMap,
-    record: (slice: number) => Promise<void>,
-  ): Promise<void> {
-    this.recorders.set(device, record);
-    await this.threads.callAll('add device', [device, map]);
+  private watch(generation: number, store: number): OpeningWatch {
+    const { stop, replays } = this.partOf(generation);
+    return { signal: stop.signal, onProgress: (progress) => void replays.set(store, progress) };
   }
 
-  private store(name: StoreName): DeviceService {
-    const worker = name.store % this.workers;
-    if (worker === this.threads.self) return this.local(handleOf(name));
-    return remoteStore(this.threads, worker, handleOf(name));
+  private store(generation: number, store: number): DeviceService {
+    const worker = store % this.threads.count;
+    const handle = handleOf(generation, store);
+    return worker === this.threads.self
+      ? this.local(handle)
+      : remoteStore(this.threads, worker, handle);
   }
 
   private local(handle: number): DeviceService {
@@ -91,4 +182,19 @@ export class WorkerStores {
     if (found === undefined) throw refusalOf('closed');
     return found.service;
   }
+}
+
+/** Like a broken device it is `unreachable`, so that writes go to a handoff. */
+export function stillOpening(message: string): Failure {
+  return new Failure('unreachable', 'device-opening', message);
+}
+
+const closed = (): Promise<never> => Promise.reject(refusalOf('closed'));
+
+function sumOf(replays: readonly ReplayProgress[]): ReplayProgress | undefined {
+  if (replays.every(({ doneBytes, totalBytes }) => doneBytes >= totalBytes)) return undefined;
+  return replays.reduce((a, b) => ({
+    doneBytes: a.doneBytes + b.doneBytes,
+    totalBytes: a.totalBytes + b.totalBytes,
+  }));
 }

@@ -315,7 +315,7 @@ export class DiskDevice implements DeviceStore {
     if (!this.parts.space.isOpen(bytes)) await this.admit(bytes, classOfBlob(options));
     this.turns.served();
     const bounded = bytes > blobBytesMax ? { ...options, lengthHint: blobBytesMax } : options;
-    const writer = this.parts.blobs.open(key, bounded);
+    const writer = await this.parts.blobs.open(key, bounded);
     let refusal: unknown;
     return {
       append: async (chunks, onReleased) => {

@@ -374,6 +374,7 @@ async function replayLog(
   // An index that is being rebuilt is valid as far as it has come, so a restart continues it.
   if (isNew && !opened.isMiscounted) await index.apply(new Map([[formatKey, indexFormat]]));
   ledger.nextSlot = isNew ? 1 : await findNextSlot(index);
+  let hasGap = false;
   const job = trackJob(logger, { name: 'index rebuild', subject: folder });
   const recovered = await recover(
     {
@@ -387,7 +388,8 @@ async function replayLog(
       checkpointBytes: settings.checkpointBytes,
       checkpoint: () => checkpoint(index, committer.lastBatch),
       onGap: async () => {
-        if (options.hasPeers && !refill.active) await refill.begin();
+        if (options.hasPeers && !hasGap) await refill.begin();
+        hasGap = true;
       },
       onSlot: (slot) => {
         if (ledger.nextSlot !== undefined) ledger.nextSlot = Math.max(ledger.nextSlot, slot + 1);

@@ -103,6 +103,7 @@ export async function recover(options: RecoveryOptions, from: LogPosition): Prom
     await options.checkpoint();
     uncheckedBytes = 0;
   }
+  options.onProgress({ doneBytes: log.sizeBytes, totalBytes: log.sizeBytes });
   return { end, records };
 }
 

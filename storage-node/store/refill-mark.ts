@@ -1,10 +1,11 @@
 /** The marker file of a replaced device. It is written before `device.json` and deleted when the refill is complete. */
-import { type Clock, type Disk, joinPath, replaceWhole } from '#common';
+import { type Clock, type Disk, joinPath, readWhole, replaceWhole } from '#common';
 import type { RowWrite } from '#wire';
 import { refilling } from '../failures.ts';
 
 const fileName = 'refilling';
 const text = 'This device has lost data. It serves no reads until it is refilled.\n';
+const inheritedText = 'This store is refilled with its device.\n';
 /** Longer than any write waits for its answer, and far shorter than tombstones are kept. */
 const lateUs = 3_600_000_000;
 
@@ -37,6 +38,12 @@ export class RefillMark {
     this.active = true;
   }
 
+  /** For a new store of a device that is being refilled. */
+  async inherit(): Promise<void> {
+    await replaceWhole(this.disk, this.path, Buffer.from(inheritedText));
+    this.active = true;
+  }
+
   /** For questions whose answer may have been forgotten. */
   check(): void {
     if (this.active) throw refilling();
@@ -55,4 +62,15 @@ export class RefillMark {
     await this.disk.syncDirectory(this.folder);
     this.active = false;
   }
+}
+
+/** An operator accepts a loss by deleting the device's marker. That covers the markers which its stores inherited, but no store's own. */
+export async function dropInheritedMark(
+  disk: Disk,
+  folders: { readonly store: string; readonly device: string },
+): Promise<void> {
+  const path = joinPath(folders.store, fileName);
+  if (!(await disk.exists(path)) || (await disk.exists(joinPath(folders.device, fileName)))) return;
+  if ((await readWhole(disk, path, 64 * 1024)).toString() !== inheritedText) return;
+  await (await RefillMark.open(disk, folders.store, false)).end();
 }

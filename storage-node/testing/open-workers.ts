@@ -1,6 +1,7 @@
 /** Opens a device as a process with several workers does, all in one thread. */
 import type { ThreadCalls } from '#common';
 import type { DeviceService } from '#wire';
+import { refusalOf } from '../failures.ts';
 import type { IndexPlace } from '../index/index-store.ts';
 import { openSlices, type WholeDevice } from '../slices/open-slices.ts';
 import { findSliceMap, firstSliceOnly } from '../slices/slice-map.ts';
@@ -36,7 +37,10 @@ export async function openWithWorkers(options: WorkersOptions): Promise<WorkersD
     return opened;
   };
   const workers = threads.map((calls) => new WorkerStores(calls, (at) => open(at.store, at)));
-  const parts = { device: 0, folder, disk, log, hasPeers, stores: present(workers[0]) };
+  const announced = await present(workers[0]).announce(0, () =>
+    Promise.reject(refusalOf('failed')),
+  );
+  const parts = { device: 0, folder, disk, log, hasPeers, stores: announced };
   const { close } = await openSlices(await open(0, {}), parts);
   const direct = slicedDevice({
     map: (await findSliceMap(disk, folder)) ?? firstSliceOnly,

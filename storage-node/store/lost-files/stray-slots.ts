@@ -42,10 +42,17 @@ interface Range {
 export class StraySlots {
   private readonly parts: StraySlotsParts;
   private range: Range | undefined;
+  /** Of blobs that were deleted since the start. */
+  private retiredBytes = 0;
 
   constructor(parts: StraySlotsParts) {
     this.parts = parts;
     this.begin(0);
+    parts.slots.onRetired = ({ slot, bytes }) => {
+      this.retiredBytes += bytes;
+      // Counted twice, it would make up for a lost entry.
+      if (this.range !== undefined && isNamed(this.range, slot)) this.range.namedBytes -= bytes;
+    };
   }
 
   get isDone(): boolean {
@@ -99,7 +106,7 @@ export class StraySlots {
       range.after = name;
     }
     if (entries.length > 0) return;
-    const foundBytes = range.namedBytes + slots.retiredBytes;
+    const foundBytes = range.namedBytes + this.retiredBytes;
     if (foundBytes < blobFileBytes) {
       this.begin(range.from);
       const message =
@@ -121,13 +128,15 @@ export class StraySlots {
     );
   }
 
-  private async sweep({ from, until, named }: Range, folder: number): Promise<void> {
+  private async sweep(range: Range, folder: number): Promise<void> {
     const { slots } = this.parts;
-    const isUnnamed = (slot: number) =>
-      slot >= from &&
-      slot < until &&
-      ((named[(slot - from) >>> 3] ?? 0) & (1 << ((slot - from) & 7))) === 0;
-    for (const slot of (await slots.list(folder)).filter(isUnnamed))
-      await slots.release({ slot, bytes: 0 }, false);
+    for (const slot of await slots.list(folder))
+      if (slot >= range.from && slot < range.until && !isNamed(range, slot))
+        await slots.release({ slot, bytes: 0 }, false);
   }
+}
+
+function isNamed({ from, until, named }: Range, slot: number): boolean {
+  const bit = slot - from;
+  return bit >= 0 && slot < until && ((named[bit >>> 3] ?? 0) & (1 << (bit & 7))) !== 0;
 }

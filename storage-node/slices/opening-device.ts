@@ -1,0 +1,113 @@
+/**
+ * Opens a device in the background, so that a rebuild or a hung disk delays no other device.
+ *
+ * 1. Every worker gets a view of the device at once. It refuses requests, and its status tells how far the opening has come.
+ * 2. When all stores are open, the views serve.
+ * 3. After a failure that may pass, the opening is tried again at growing intervals.
+ */
+import { type Clock, Failure, isFailure, type Logger, messageOf } from '#common';
+import type { DeviceService } from '#wire';
+import { percentOf } from '../store/reindexing-device.ts';
+import type { WholeDevice } from './open-slices.ts';
+import { type DeviceStores, stillOpening, type WorkerStores } from './worker-stores.ts';
+
+export interface OpeningParts {
+  /** The ring's number, and the name for messages. */
+  readonly device: number;
+  readonly name: string;
+  readonly stores: WorkerStores;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** Leaves nothing open when it fails. */
+  readonly open: (stores: DeviceStores, attempt: { isRetry: boolean }) => Promise<WholeDevice>;
+}
+
+const retryMsMin = 2000;
+const retryMsMax = 60_000;
+
+export class OpeningDevice {
+  readonly service: DeviceService;
+  /** Settles with the first attempt. */
+  readonly opened: Promise<void>;
+  private readonly parts: OpeningParts;
+  private readonly stores: DeviceStores;
+  private readonly stop = new AbortController();
+  private readonly startedMs: number;
+  private readonly whole: Promise<WholeDevice | undefined>;
+  /** Of the last attempt. */
+  private failure: Failure | undefined;
+  private closing: Promise<void> | undefined;
+
+  static async begin(parts: OpeningParts): Promise<OpeningDevice> {
+    const begun = Promise.withResolvers<OpeningDevice>();
+    const explain = async () => await (await begun.promise).explain();
+    begun.resolve(new OpeningDevice(parts, await parts.stores.announce(parts.device, explain)));
+    return await begun.promise;
+  }
+
+  private constructor(parts: OpeningParts, stores: DeviceStores) {
+    this.parts = parts;
+    this.stores = stores;
+    this.service = stores.view;
+    this.startedMs = parts.clock.monotonicMs();
+    const first = Promise.withResolvers<void>();
+    this.opened = first.promise;
+    // The failure is logged and shown in the status, even if nobody waits for it any more.
+    this.opened.catch(() => {});
+    this.whole = this.run(first);
+  }
+
+  private async run(first: PromiseWithResolvers<void>): Promise<WholeDevice | undefined> {
+    const { clock, log, open } = this.parts;
+    const { signal } = this.stop;
+    for (let retryMs = retryMsMin; !signal.aborted; retryMs = Math.min(2 * retryMs, retryMsMax)) {
+      const isRetry = this.failure !== undefined;
+      try {
+        const whole = await open(this.stores, { isRetry });
+        if (isRetry) log.info({}, 'the device has opened');
+        first.resolve();
+        return whole;
+      } catch (error) {
+        if (!signal.aborted) await this.failed(error);
+        first.reject(error);
+        if (!mayPass(error)) break;
+      }
+      await clock.sleep(retryMs, signal).catch((error: unknown) => {
+        if (!isFailure(error, 'closed')) throw error;
+      });
+    }
+    return undefined;
+  }
+
+  private async failed(cause: unknown): Promise<void> {
+    const message = `Cannot open device ${this.parts.name}: ${messageOf(cause)}`;
+    if (message !== this.failure?.message)
+      this.parts.log.error({ err: cause }, 'cannot open a device');
+    this.failure = new Failure('unreachable', 'device-broken', message, { cause });
+    await this.stores.refuse(this.failure);
+  }
+
+  private async explain(): Promise<never> {
+    const progress = await this.stores.progress();
+    const seconds = Math.round((this.parts.clock.monotonicMs() - this.startedMs) / 1000);
+    if (progress !== undefined) {
+      const message = `Its index is being rebuilt from its log (${percentOf(progress)} % after ${seconds} s). It serves again when that has ended`;
+      throw stillOpening(message);
+    }
+    const message = `It has been opening for ${seconds} s. If this lasts, check its disk and the kernel log`;
+    throw this.failure ?? stillOpening(message);
+  }
+
+  /** Ends when no store is open or opening, which a hung disk may prevent. */
+  close(): Promise<void> {
+    this.stop.abort();
+    this.closing ??= this.stores.retire().then(async () => (await this.whole)?.close());
+    return this.closing;
+  }
+}
+
+/** Damage and a wrong disk wait for the operator, who may be copying files into the folder. */
+function mayPass(error: unknown): boolean {
+  if (!isFailure(error)) return false;
+  return ['unreachable', 'busy', 'missing'].includes(error.kind) || error.code === 'device-in-use';
+}
