@@ -132,6 +132,24 @@ describe('erasure-coded blobs over devices', () => {
     });
   });
 
+  it('are replicated instead when the code needs a device that is down', async () => {
+    const world = new World({ devices: 4, fragments: 4 });
+    const { blobs } = world.cluster();
+    const [data, options] = [seededRandom(5).bytes(100_000), { code: { k: 3, m: 1 } }];
+    const stream = async () => {
+      const writer = await blobs.open(options);
+      await writer.append([data]);
+      return writer.commit();
+    };
+    expect((await world.run(stream())).id).toHaveLength(38);
+    take(world, [1]);
+    for (const write of [stream, () => blobs.put([data], options), stream]) {
+      const { id } = await world.run(write());
+      expect(id).toHaveLength(32);
+      expect((await world.run(blobs.read(id, 0, data.length))).equals(data)).toBe(true);
+    }
+  });
+
   it('go to handoffs of devices that fail, and are found there', async () => {
     const world = worldOf();
     const { blobs } = world.cluster();

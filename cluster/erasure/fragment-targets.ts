@@ -1,4 +1,5 @@
 /** Where the fragments of one write go, and when they are enough. */
+import { largestGroup } from '#ring';
 import type { Core } from '../core.ts';
 import { type Dispersion, isFragmentQuorum } from '../failure-domains.ts';
 import { chooseHandoffs, counted, type HandoffChoice, type Spare } from '../handoff.ts';
@@ -13,6 +14,7 @@ export class FragmentTargets {
   readonly needed: number;
   private readonly code: Code;
   private readonly dispersion: Dispersion | undefined;
+  private readonly mayReplicate: boolean;
   private readonly choice: HandoffChoice;
 
   constructor(core: Core, places: FragmentPlaces, key: CodedKey) {
@@ -21,10 +23,13 @@ export class FragmentTargets {
     this.owners = places.owners(key);
     const devices = this.owners.map(({ device }) => device);
     // A single replica is no substitute for fragments.
-    const dispersion =
-      core.ownersOf(hash).length > 1 ? core.domains.ofFragments(code, devices) : undefined;
+    const hasReplicas = core.ownersOf(hash).length > 1;
+    const dispersion = hasReplicas ? core.domains.ofFragments(code, devices) : undefined;
     this.dispersion = dispersion;
-    this.needed = dispersion === undefined ? fragmentsToWrite(code) : code.k;
+    // As with 3+1, whose writes one bad disk would stop where the ring has no handoff.
+    const needsEveryDevice = devices.length - largestGroup(devices) < fragmentsToWrite(code);
+    this.mayReplicate = dispersion !== undefined || (hasReplicas && needsEveryDevice);
+    this.needed = this.mayReplicate ? code.k : fragmentsToWrite(code);
     this.choice = { targets: this.owners, dispersion, candidates: () => places.handoffs(key) };
     this.spare = counted(core, 'blob', chooseHandoffs(this.choice));
   }
@@ -35,7 +40,7 @@ export class FragmentTargets {
 
   /** Too many devices are known to be down or slow for a quorum, so the blob is better replicated from the start. */
   get isFutile(): boolean {
-    if (this.dispersion === undefined) return false;
+    if (!this.mayReplicate) return false;
     const spare = chooseHandoffs(this.choice);
     const usable = this.owners
       .flatMap((owner) => (owner.aside || owner.isSilent ? (spare(owner) ?? []) : owner))
