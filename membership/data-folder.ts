@@ -156,7 +156,7 @@ export function occupiedFailure(folder: DataFolder): Failure {
   const pid = findRunning(folder);
   const message =
     pid === undefined
-      ? 'Another process runs on this folder, in another container or PID namespace. Stop it there, or use another --data'
+      ? 'Another process runs on this folder, in another container or PID namespace. Stop it there, or use another --data. A process that was stopped keeps the folder while it waits for a hung disk (docs/operator/disks.md)'
       : 'Another process runs on this folder. Stop it with `pileus down`, or use another --data';
   return new Failure('conflict', 'already-running', message, {
     facts: { ...(pid !== undefined && { pid }), folder: folder.root },

@@ -12,6 +12,7 @@ import {
 } from '#membership/data-folder';
 import { self } from '#server/command-name';
 import { call } from '#server/control/client';
+import { findPlane, waitsForDisk } from '#server/planes/pid-files';
 import { type DataOptions, dataOption, folderOf, integerArgument, print } from './options.ts';
 
 const waitMsMax = 60_000;
@@ -69,6 +70,7 @@ async function findStoppable(folder: DataFolder): Promise<number | undefined> {
 async function stopCloud(folder: DataFolder): Promise<void> {
   const pid = await findStoppable(folder);
   if (pid === undefined) return print(`No cloud runs on ${folder.root}.`);
+  const dataPlane = findPlane(folder, 'data-plane');
   process.kill(pid, 'SIGTERM');
   const startedMs = performance.now();
   while (findRunning(folder) !== undefined) {
@@ -83,6 +85,10 @@ async function stopCloud(folder: DataFolder): Promise<void> {
     }
     await sleep(50);
   }
+  if (dataPlane !== undefined && (await waitsForDisk(dataPlane)))
+    return print(
+      `Stopped, but process ${dataPlane} waits for a hung disk and keeps the data folder locked. It ends when the disk answers or is detached (docs/operator/disks.md).`,
+    );
   // A service manager may have started it again already.
   if ((await findOccupant(folder)) === undefined) releaseRunning(folder);
   print('Stopped.');

@@ -2,12 +2,14 @@
 import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ifThere } from '#common/if-there';
+import { readProcessFile } from '#common/system/tools';
 import { type DataFolder, findRunning, startTimeOf } from '#membership/data-folder';
 
 const planes = ['data-plane', 'control-plane'] as const;
 export type Plane = (typeof planes)[number];
 
 const waitMsMax = 10_000;
+const diskWaitMsMax = 3000;
 
 export const pidFileOf = (folder: DataFolder, plane: Plane): string =>
   folder.path('run', `${plane}.pid`);
@@ -31,4 +33,19 @@ export async function waitForKilledPlanes(folder: DataFolder): Promise<void> {
   const isOthers = () => ![undefined, process.ppid].includes(findRunning(folder));
   const endMs = performance.now() + waitMsMax;
   while (planes.some(isLeft) && !isOthers() && performance.now() < endMs) await sleep(20);
+}
+
+export function findPlane(folder: DataFolder, plane: Plane): number | undefined {
+  return Number(ifThere(() => fs.readFileSync(pidFileOf(folder, plane), 'utf8'))) || undefined;
+}
+
+/** For a process that is ending: whether it still has a thread in uninterruptible sleep after 3 s. */
+export async function waitsForDisk(pid: number): Promise<boolean> {
+  const isAsleep = (thread: string) => /\) D /.test(readProcessFile(pid, `task/${thread}/stat`));
+  const endMs = performance.now() + diskWaitMsMax;
+  while (ifThere(() => fs.readdirSync(`/proc/${pid}/task`))?.some(isAsleep) === true) {
+    if (performance.now() > endMs) return true;
+    await sleep(50);
+  }
+  return false;
 }
