@@ -15,4 +15,4 @@ export { type Handoff, Ring, type RingParts } from './placement.ts';
 export { type ByteOrder, decodeRingFile, encodeRingFile } from './ring-file.ts';
 export { parseRingSpec, type RingSpec } from './spec.ts';
 export { type DeviceSummary, type RingSummary, summarizeRing } from './summary.ts';
-export { countWaves, nextWave, type WaveOptions } from './waves.ts';
+export { countWaves, nextWave, type WaveOptions, waveSizeOf } from './waves.ts';

@@ -5,7 +5,7 @@ import { JointRing } from './joint-ring.ts';
 import { planMoves } from './moves.ts';
 import type { Ring } from './placement.ts';
 import { parseRingSpec } from './spec.ts';
-import { countWaves, nextWave } from './waves.ts';
+import { countWaves, nextWave, waveSizeOf } from './waves.ts';
 
 interface Wanted {
   readonly weights: readonly (number | undefined)[];
@@ -85,6 +85,69 @@ describe('waves', () => {
       expect(waves).toBe(countWaves(current, target, { partitionsMax: 10 }));
       expect(waves).toBeGreaterThan(0);
     });
+
+  test('partitions with the most replicas on removed devices move first', () => {
+    const current = buildRing(specOf(start)).ring;
+    const weights = [undefined, 100, undefined, 100, 100, 100, 300, 300];
+    let target = current;
+    for (let round = 0; round < 3; round++)
+      target = buildRing(specOf({ ...start, weights }), target).ring;
+    const lostIn = (ring: Ring, partition: number) =>
+      holders(ring, partition).filter((id) => weights[id] === undefined).length;
+    const order: number[] = [];
+    for (let ring = current; ; ) {
+      const next = nextWave(ring, target, { partitionsMax: 1 });
+      if (next === undefined) break;
+      for (const partition of planMoves(ring, next).partitions) order.push(lostIn(ring, partition));
+      ring = next;
+    }
+    expect([...new Set(order)]).toEqual([2, 1, 0]);
+    expect(order).toEqual(order.toSorted((a, b) => b - a));
+  });
+
+  test('the count of waves is exact for random changes', () => {
+    const random = seededRandom(3);
+    const wanted = (): Wanted => ({
+      weights: Array.from({ length: 9 }, (_, id) => [0, 50, 100, 300][random.below(4)] || id >> 2),
+      replicas: 1 + random.below(7) / 2,
+    });
+    for (let round = 0; round < 40; round++) {
+      const [current, target] = [
+        buildRing(specOf(wanted())).ring,
+        buildRing(specOf(wanted())).ring,
+      ];
+      const options = { partitionsMax: 1 + random.below(70) };
+      let waves = 0;
+      for (let ring = nextWave(current, target, options); ring !== undefined; waves++)
+        ring = nextWave(ring, target, options);
+      expect(countWaves(current, target, options)).toBe(waves);
+    }
+  });
+
+  test('counting waves reads the rings no more often for many waves than for one', () => {
+    const current = buildRing(specOf(start)).ring;
+    const target = buildRing(specOf({ ...start, weights: [1, 1, 1, 1, 1, 1, 6] }), current).ring;
+    const readsFor = (partitionsMax: number) => {
+      let reads = 0;
+      const counted = new Proxy(target, {
+        get: (ring, name) => {
+          reads += 1;
+          return Reflect.get(ring, name);
+        },
+      });
+      return { waves: countWaves(current, counted, { partitionsMax }), reads };
+    };
+    expect(readsFor(1).waves).toBeGreaterThan(30);
+    expect(readsFor(1).reads).toBe(readsFor(64).reads);
+  });
+
+  test('by default a wave grows with the number of devices', () => {
+    const sizeWith = (length: number, partitionsMax = 0) => {
+      const weights = Array.from({ length }, () => 1);
+      return waveSizeOf(buildRing(specOf({ ...start, weights })).ring, { partitionsMax });
+    };
+    expect([sizeWith(4), sizeWith(100), sizeWith(100, 8)]).toEqual([64, 400, 8]);
+  });
 
   test('a change may turn round in its middle', () => {
     const random = seededRandom(7);

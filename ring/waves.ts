@@ -2,28 +2,31 @@
  * A change from one ring to another in waves: each wave is a ring that differs from the one before in one replica of each of some partitions, and
  * in nothing else. Pure, like the builder: where a change was stopped, the next wave follows from the ring then in force.
  */
-import { Failure } from '#common';
+import { assert, Failure } from '#common';
+import { replicasMax } from './limits.ts';
 import { largestGroup, machineOf } from './machines.ts';
 import { Ring } from './placement.ts';
 
 export interface WaveOptions {
-  /** How many partitions a wave may touch. */
+  /** How many partitions a wave may touch; 0 for a number that grows with the ring. */
   readonly partitionsMax: number;
 }
 
+/** A wave ends with its slowest partition, so each device needs several to stay busy. */
+const partitionsPerDevice = 4;
+const partitionsMin = 64;
+/** In a partition's rank, one replica on a removed device outweighs any number of other moves. */
+const removedRank = replicasMax + 1;
+
 /** The ring after the next wave; undefined when `current` holds what `target` does: then `target` itself may take its place. */
 export function nextWave(current: Ring, target: Ring, options: WaveOptions): Ring | undefined {
-  if (current.partPower !== target.partPower) {
-    const message = 'The part power of a ring cannot change. Use the same part_power in the spec';
-    throw new Failure('invalid', 'part-power-differs', message, {
-      facts: { current: current.partPower, target: target.partPower },
-    });
-  }
+  checkPartPower(current, target);
+  const size = waveSizeOf(target, options);
   const rows: readonly Uint16Array[] | undefined =
-    replaced(current, target, options) ??
+    replaced(current, target, size) ??
     (slotsOf(target) < slotsOf(current)
-      ? shrunk(current, target, options)
-      : grown(current, target, options)) ??
+      ? shrunk(current, target, size)
+      : grown(current, target, size)) ??
     // Fragments go by weights alone.
     (hasOtherWeights(current, target) ? current.rows : undefined);
   if (rows === undefined) return undefined;
@@ -36,37 +39,97 @@ export function nextWave(current: Ring, target: Ring, options: WaveOptions): Rin
   });
 }
 
-/** How many waves there are between two rings. */
+/** How many waves there are between two rings. It builds none of them, and reads each partition once. */
 export function countWaves(current: Ring, target: Ring, options: WaveOptions): number {
+  checkPartPower(current, target);
+  const size = waveSizeOf(target, options);
+  let waves = countReplacingWaves(pendingMoves(current, target), size);
+  for (let row = 0; row < Math.max(current.rows.length, target.rows.length); row++) {
+    const slots = (current.rows[row]?.length ?? 0) - (target.rows[row]?.length ?? 0);
+    waves += Math.ceil(Math.abs(slots) / size);
+  }
+  return waves === 0 && hasOtherWeights(current, target) ? 1 : waves;
+}
+
+export function waveSizeOf({ devices }: Ring, { partitionsMax }: WaveOptions): number {
+  if (partitionsMax > 0) return partitionsMax;
+  const used = devices.filter((device) => (device?.weight ?? 0) > 0);
+  return Math.max(partitionsMin, partitionsPerDevice * used.length);
+}
+
+function checkPartPower(current: Ring, target: Ring): void {
+  if (current.partPower === target.partPower) return;
+  const message = 'The part power of a ring cannot change. Use the same part_power in the spec';
+  throw new Failure('invalid', 'part-power-differs', message, {
+    facts: { current: current.partPower, target: target.partPower },
+  });
+}
+
+/**
+ * The partitions in which replicas have to move, by rank. The highest rank goes first: the most
+ * replicas on devices that are being removed, since those may be dead, and then the most moves.
+ */
+function pendingMoves(current: Ring, target: Ring): Map<number, number[]> {
+  const byRank = new Map<number, number[]>();
+  for (let partition = 0; partition < current.partitionCount; partition++) {
+    if (current.rows.every((row, at) => row[partition] === target.rows[at]?.[partition])) continue;
+    const { leaving, arriving } = differenceAt(current, target, partition);
+    const moves = Math.min(leaving.length, arriving.length);
+    if (moves === 0) continue;
+    const rank = Math.min(moves, removedOf(leaving, target).length) * removedRank + moves;
+    const partitions = byRank.get(rank) ?? [];
+    partitions.push(partition);
+    byRank.set(rank, partitions);
+  }
+  return byRank;
+}
+
+const highestFirst = <T>(byRank: ReadonlyMap<number, T>) =>
+  [...byRank].sort(([one], [other]) => other - one);
+
+function countReplacingWaves(pending: ReadonlyMap<number, number[]>, size: number): number {
+  const counts = new Map([...pending].map(([rank, { length }]) => [rank, length]));
+  const add = (rank: number, count: number) => {
+    const sum = (counts.get(rank) ?? 0) + count;
+    if (sum === 0 || rank === 0) counts.delete(rank);
+    else counts.set(rank, sum);
+  };
   let waves = 0;
-  for (let ring: Ring | undefined = current; ring !== undefined; waves++)
-    ring = nextWave(ring, target, options);
-  return waves - 1;
+  for (; counts.size > 0; waves++) {
+    let room = size;
+    for (const [rank, count] of highestFirst(counts)) {
+      const moved = Math.min(room, count);
+      room -= moved;
+      add(rank, -moved);
+      add(rank - 1 - (rank > removedRank ? removedRank : 0), moved);
+    }
+  }
+  return waves;
 }
 
 /** One replica of a partition goes to another device. */
-function replaced(current: Ring, target: Ring, options: WaveOptions): Uint16Array[] | undefined {
-  let rows: Uint16Array[] | undefined;
-  let touched = 0;
-  for (let partition = 0; partition < current.partitionCount; partition++) {
-    if (touched >= options.partitionsMax) break;
+function replaced(current: Ring, target: Ring, size: number): Uint16Array[] | undefined {
+  const pending = highestFirst(pendingMoves(current, target)).flatMap(([, some]) => some);
+  if (pending.length === 0) return undefined;
+  const rows = current.rows.map((row) => Uint16Array.from(row));
+  for (const partition of pending.slice(0, size)) {
     const move = safestMove(current, target, partition);
-    if (move === undefined) continue;
-    const { from, to } = move;
-    rows ??= current.rows.map((row) => Uint16Array.from(row));
     // A device that stands twice in a partition (a ring of too few devices) leaves one slot after the other.
-    const row = rows.find((one) => one[partition] === from) as Uint16Array;
-    row[partition] = to;
-    touched += 1;
+    const row = rows.find((one) => one[partition] === move?.from);
+    assert(move !== undefined && row !== undefined, 'a pending partition has a replica to move');
+    row[partition] = move.to;
   }
   return rows;
 }
+
+const removedOf = (ids: readonly number[], target: Ring) =>
+  ids.filter((id) => (target.devices[id]?.weight ?? 0) === 0);
 
 /** Where several replicas of a partition have to move: the move that leaves fewest on one machine, and then in one region. */
 function safestMove(current: Ring, target: Ring, partition: number) {
   const { leaving, arriving } = differenceAt(current, target, partition);
   // A device that is being removed or drained may be dead, and no other replica can move while it is an owner.
-  const removed = leaving.filter((id) => (target.devices[id]?.weight ?? 0) === 0);
+  const removed = removedOf(leaving, target);
   const moves = (removed.length > 0 ? removed : leaving).flatMap((from) =>
     arriving.map((to) => ({ from, to })),
   );
@@ -81,14 +144,14 @@ function safestMove(current: Ring, target: Ring, partition: number) {
 }
 
 /** The last row gets longer, or another one begins: partitions in order, as the file wants it. */
-function grown(current: Ring, target: Ring, options: WaveOptions): Uint16Array[] | undefined {
+function grown(current: Ring, target: Ring, size: number): Uint16Array[] | undefined {
   const length = current.rows.at(-1)?.length ?? 0;
   const isWhole = length === current.partitionCount;
   const index = isWhole ? current.rows.length : current.rows.length - 1;
   const until = target.rows[index]?.length ?? 0;
   const from = isWhole ? 0 : length;
   if (until <= from) return undefined;
-  const end = Math.min(until, from + options.partitionsMax);
+  const end = Math.min(until, from + size);
   const added = new Uint16Array(end);
   if (!isWhole) added.set(current.rows[index] as Uint16Array);
   for (let partition = from; partition < end; partition++) {
@@ -99,11 +162,11 @@ function grown(current: Ring, target: Ring, options: WaveOptions): Uint16Array[]
 }
 
 /** The last row gets shorter or goes: what leaves a partition is put there first. */
-function shrunk(current: Ring, target: Ring, options: WaveOptions): Uint16Array[] | undefined {
+function shrunk(current: Ring, target: Ring, size: number): Uint16Array[] | undefined {
   const index = current.rows.length - 1;
   const last = current.rows[index] as Uint16Array;
   const until = target.rows[index]?.length ?? 0;
-  const start = Math.max(until, last.length - options.partitionsMax);
+  const start = Math.max(until, last.length - size);
   if (start >= last.length) return undefined;
   const rows = current.rows.map((row) => Uint16Array.from(row));
   for (let partition = start; partition < last.length; partition++) {

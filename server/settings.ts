@@ -67,10 +67,11 @@ const cloudSettings = declareSettings({
   },
   waveMovesMax: {
     type: 'integer',
-    default: 64,
-    min: 1,
+    default: 0,
+    min: 0,
     max: 65_536,
-    about: 'Maximum number of partitions that move in one wave of a ring change.',
+    about:
+      'Maximum number of partitions that move in one wave of a ring change. 0 means four per device, and at least 64.',
   },
   processes: {
     type: 'choice',

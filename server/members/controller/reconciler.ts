@@ -18,7 +18,7 @@ import {
   withoutMembers,
 } from '#membership/record/cluster-record';
 import { formRing } from '#membership/record/form-ring';
-import { planMoves, type Ring } from '#ring';
+import { planMoves, type Ring, waveSizeOf } from '#ring';
 import { addressOf } from '../../ports.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { DataPlaneInternals } from '../member-hooks.ts';
@@ -189,7 +189,7 @@ export class Reconciler {
     const plannedBytes = Math.round((sampleBytes / Math.max(1, sizes.size)) * moving.length);
     const fitting = Math.floor((waveBytes * moving.length) / Math.max(1, plannedBytes));
     const partitionsMax = Math.max(
-      context.settings.cloud.waveMovesMax,
+      waveSizeOf(target, { partitionsMax: context.settings.cloud.waveMovesMax }),
       Math.min(fitting, target.partitionCount),
     );
     return { target, plannedBytes, partitionsMax };
