@@ -87,8 +87,10 @@ export class Core {
   }
 
   /**
-   * The replicas of which an operation needs a majority. A replica that moves between two disks of one machine gives that machine two of four
-   * owners. While both are down, the owners that stay are used alone: their majority intersects every quorum before, during and after the move.
+   * The replicas of which an operation needs a majority. While the leaving or the arriving device
+   * of a move is down, these are the owners that stay: their majority intersects every quorum
+   * before, during and after the move. Otherwise, during a rebuild, every write would wait for the
+   * device that is being filled, and every read and listing would first copy its rows there.
    */
   primariesOf(hash: number): ReplicaSet {
     const owners = this.ownersOf(hash);
@@ -96,8 +98,9 @@ export class Core {
     const staying = this.placement.stayingOf?.(hash);
     if (staying === undefined) return owners;
     const stays = ({ device }: Replica) => staying.includes(device);
-    if (owners.some((owner) => stays(owner) === owner.isDown)) return owners;
-    return Object.assign(owners.filter(stays), { newcomers: 0 });
+    if (owners.some((owner) => stays(owner) && owner.isDown)) return owners;
+    const nonVoting = owners.filter((owner) => !stays(owner) && !owner.aside && !owner.isSilent);
+    return Object.assign(owners.filter(stays), { newcomers: 0, nonVoting });
   }
 
   /** All primaries, those of both rings while a replica moves. */

@@ -13,11 +13,13 @@ const nearMs = 5;
 /** The primaries of a key. While one of its replicas moves: the last `newcomers` of them (none, when one just leaves) are being filled. */
 export interface ReplicaSet extends ReadonlyArray<Replica> {
   readonly newcomers?: number;
+  /** Further owners, which are sent what a quorum of these has accepted. Nobody waits for them. */
+  readonly nonVoting?: readonly Replica[];
 }
 
 export interface Gathering<T> {
   readonly quorum: Quorum<unknown>;
-  readonly replicas: readonly Replica[];
+  readonly replicas: ReplicaSet;
   readonly send: (replica: Replica) => Promise<T>;
   /** Sorts one reply into the quorum. What it throws counts as the replica's failure. */
   readonly sort: (replica: Replica, reply: T) => void;
@@ -60,6 +62,7 @@ export function gather<T>(gathering: Gathering<T>): Promise<Verdict> {
   const { quorum, send, sort, spare } = gathering;
   const waiting: Replica[] = [];
   let { onLastSent } = gathering;
+  let { nonVoting } = gathering.replicas;
   let grace: Deadline | undefined;
   let isStarted = false;
   return new Promise((resolve) => {
@@ -68,11 +71,17 @@ export function gather<T>(gathering: Gathering<T>): Promise<Verdict> {
       decide();
     };
     const decide = () => {
+      const verdict = quorum.verdict();
+      if (verdict === 'enough' && nonVoting !== undefined) {
+        // Not earlier: an attempt that the others refuse is retried as one that nobody accepted.
+        // A failure counts against the device in `Replica`, and repair brings what it missed.
+        void Promise.allSettled(nonVoting.map(send));
+        nonVoting = undefined;
+      }
       if (waiting.length === 0 && isStarted) {
         onLastSent?.();
         onLastSent = undefined;
       }
-      const verdict = quorum.verdict();
       if (verdict !== 'wait') {
         grace?.cancel();
         resolve(verdict);

@@ -26,7 +26,10 @@ export class ReplicatedBlobWriter implements ClusterBlobWriter {
     this.repair = repair;
     this.key = key;
     this.placement = core.placement;
-    const primaries = core.primariesOf(key.hash);
+    const voting = core.primariesOf(key.hash);
+    // A stream cannot be sent again after its commit, so it goes to all owners at once.
+    const hasOthers = voting.nonVoting?.some(({ isDown }) => !isDown) === true;
+    const primaries = hasOthers ? core.ownersOf(key.hash) : voting;
     // A fenced blob goes to primaries only: fences are counted over sets of primaries.
     const spare =
       options.fence === undefined ? handoffSpare(core, key.hash, 'blob') : () => undefined;
