@@ -19,6 +19,9 @@ export interface LeaseOptions {
 }
 
 const pauseMsMax = 3000;
+/** Every write of the volume waits for the lease, and a retry costs only the read of one row. */
+const firstRetryMs = 10;
+const retryMsMax = 500;
 
 export class Lease {
   private readonly options: LeaseOptions;
@@ -46,12 +49,13 @@ export class Lease {
 
   /** Resolves when the volume is known to be ours; fails when it isn't. A store that can't say is asked again. */
   async confirm(): Promise<void> {
-    while (!this.holds()) {
+    for (let delayMs = firstRetryMs; !this.holds(); ) {
       try {
         await (this.pause ?? this.ask());
       } catch (error) {
         if (!isFailure(error, 'unreachable') && !isFailure(error, 'busy')) throw error;
-        await this.options.clock.sleep(this.options.retryMs);
+        await this.options.clock.sleep(delayMs);
+        delayMs = Math.min(2 * delayMs, retryMsMax, this.options.retryMs);
       }
     }
   }
