@@ -1,5 +1,6 @@
 /**
- * Keeps an acknowledged write from depending on one machine or, in a ring with three regions, on one region. Pure.
+ * Keeps an acknowledged write from depending on one machine or, in a ring with three racks or regions, on one of those. Pure.
+ * A rack is a zone, in a ring in which machines share zones.
  *
  * If no domain holds a majority of a write's targets, every majority of them spans two domains. The ring ensures that for primaries, and a
  * `Dispersion` for handoffs. Where the ring itself gives one machine a majority, that machine alone can acknowledge.
@@ -22,6 +23,7 @@ export class FailureDomains {
   private readonly machines: number;
   /** The kinds of domain of which the ring has enough to lose one, the largest first. */
   private readonly levels: readonly DomainOf[];
+  private readonly rackOf: DomainOf;
 
   /** `devices` are by ID. */
   constructor(devices: readonly (FragmentDevice | undefined)[] = []) {
@@ -31,7 +33,18 @@ export class FailureDomains {
     const count = (domainOf: DomainOf) => new Set(ids.map(domainOf)).size;
     this.machineOf = (device) => machines[device];
     this.machines = count(this.machineOf);
-    this.levels = [regionOf, this.machineOf].filter((one) => count(one) >= redundantDomainsMin);
+    const racks = devices.map((device) => device && `${device.region}/${device.zone}`);
+    this.rackOf = (device) => racks[device];
+    const isEachInOne = count((id) => `${racks[id]} ${machines[id]}`) === this.machines;
+    const hasRacks = isEachInOne && count(this.rackOf) < this.machines;
+    const levels = [regionOf, ...(hasRacks ? [this.rackOf] : []), this.machineOf];
+    this.levels = levels.filter((one) => count(one) >= redundantDomainsMin);
+  }
+
+  /** The domains in which reads search handoffs. Never racks: all releases must search the same devices. */
+  ofSearches(primaries: readonly number[]): DomainOf | undefined {
+    const domainOf = this.ofReplicas(primaries)?.domainOf;
+    return domainOf === this.rackOf ? this.machineOf : domainOf;
   }
 
   /** Undefined on one machine. */

@@ -1,5 +1,5 @@
 /**
- * Handoffs for failed primaries, in ring order. Each is asked once. Devices that are down are skipped, and so are those whose machine or region
+ * Handoffs for failed primaries, in ring order. Each is asked once. Devices that are down are skipped, and so are those whose machine, rack or region
  * already has its share of the write (`failure-domains.ts`).
  *
  * Rows are not handed off from a `busy` (full or read-only) primary: it still serves reads and would outvote the
@@ -76,7 +76,7 @@ export function searchedHandoffs(core: Core, hash: number): readonly Replica[] {
   const owners = core.ownersOf(hash);
   const known = searched.get(owners);
   if (known !== undefined) return known;
-  const domainOf = core.domains.ofReplicas(owners.map(({ device }) => device))?.domainOf;
+  const domainOf = core.domains.ofSearches(owners.map(({ device }) => device));
   const wanted = new Map(
     domainOf && owners.map(({ device }) => [domainOf(device), handoffsPerDomain]),
   );

@@ -17,14 +17,24 @@ const several = [0, 1, 2, 3, 4, 5];
 interface Shape {
   /** The region of each machine. */
   readonly regions: readonly number[];
+  /** The zone of each machine; by default each disk has its own. */
+  readonly zones?: readonly number[];
   readonly disks?: number;
   readonly settings?: Partial<ClusterSettings>;
 }
 
-function cloudOf({ regions, disks = 2, settings = {} }: Shape) {
+function cloudOf({ regions, zones, disks = 2, settings = {} }: Shape) {
   const devices = Array.from({ length: regions.length * disks }, (_, id) => {
     const port = Math.floor(id / disks);
-    return { id, region: regions[port], zone: id, ip: 'host', port, device: 'd', weight: 1 };
+    return {
+      id,
+      region: regions[port],
+      zone: zones?.[port] ?? id,
+      ip: 'host',
+      port,
+      device: 'd',
+      weight: 1,
+    };
   });
   const spec = parseRingSpec({ part_power: 4, replicas: 3, devices });
   const ring = buildClusterRing(spec, undefined, { majorityOn: 'host:0' });
@@ -77,6 +87,25 @@ describe('quorums', () => {
     expect(await outcomes(cloud)).toEqual(['fulfilled']);
     cloud.set(3, { down: true });
     expect(await outcomes(cloud)).toEqual(['rejected']);
+  });
+
+  it('need two racks of three', async () => {
+    const cloud = cloudOf({ regions: [1, 1, 1, 1, 1, 1], zones: [1, 1, 2, 2, 3, 3] });
+    for (const machine of [4, 5]) cloud.set(machine, { down: true });
+    expect(await outcomes(cloud)).toEqual(['fulfilled']);
+    for (const machine of [2, 3]) cloud.set(machine, { down: true });
+    expect(await outcomes(cloud)).toEqual(['rejected']);
+  });
+
+  it('of fragments survive a rack, although a machine elsewhere missed the write', async () => {
+    const zones = [1, 1, 2, 2, 3, 3, 4, 4];
+    const { world, blobs, set } = cloudOf({ regions: zones.map(() => 1), zones, disks: 1 });
+    set(0, { down: true });
+    world.device(2).faults.hanging = true;
+    const puts = Array.from({ length: 12 }, () => blobs.put([body.subarray(0, 1e5)], { code }));
+    const stored = await world.run(Promise.all(puts));
+    for (const machine of [6, 7]) set(machine, { down: true });
+    for (const { id } of stored) expect(await world.run(blobs.read(id, 0, 1e5))).toHaveLength(1e5);
   });
 
   it.each([

@@ -33,3 +33,14 @@ test('a plan names the machines that will have most copies of something', async 
   expect(needed.map(({ node }) => node).sort()).toEqual(['machine 2', 'machine 3']);
   for (const { partitions } of needed) expect(partitions).toBeGreaterThan(5);
 });
+
+test('members keep one replica in each of three racks when a disk is removed', () => {
+  const devices = Array.from({ length: 12 }, (_, id) => {
+    const place = { region: 1, zone: id >> 2, ip: `10.0.0.${id >> 1}`, port: 8090 };
+    return { id, ...place, device: `d${id + 1}`, weight: 100 };
+  });
+  const { ring } = buildRing(parseRingSpec({ part_power: 6, replicas: 3, overload: 0, devices }));
+  const target = targetOf(ring, { weights: {}, remove: ['d3'] }, '10.0.0.0:8090');
+  for (let partition = 0; partition < target.partitionCount; partition++)
+    expect(new Set(target.primaries(partition).map(({ zone }) => zone)).size).toBe(3);
+});

@@ -11,6 +11,7 @@ import {
   type Ring,
   type RingDevice,
 } from '#ring';
+import { memberOverload } from './record/form-ring.ts';
 import type { UnhealthyDevices } from './unhealthy-devices.ts';
 
 const DeviceName = Type.String({ pattern: '^d[1-9][0-9]{0,4}$' });
@@ -80,7 +81,7 @@ export interface PlanParts {
   readonly bytesPerSecond: number;
 }
 
-/** The ring that is wanted, with as little moved as that allows. `majorityOn`: see `buildClusterRing`. */
+/** The ring that is wanted, with as little moved as that allows. `majorityOn` is the first member, in a cluster of members: see `buildClusterRing`. */
 export function targetOf(ring: Ring, wish: RingChangeRequest, majorityOn?: string): Ring {
   const present = ring.devices.filter((device) => device !== undefined);
   for (const name of [...Object.keys(wish.weights), ...wish.remove])
@@ -100,7 +101,7 @@ export function targetOf(ring: Ring, wish: RingChangeRequest, majorityOn?: strin
     });
   }
   const { partPower } = ring;
-  const { overload = 0 } = wish;
+  const { overload = majorityOn === undefined ? 0 : memberOverload } = wish;
   const spec = { partPower, replicas, overload, minPartHours: 0, seed: 0, devices };
   return buildClusterRing(spec, ring, { majorityOn });
 }

@@ -21,7 +21,7 @@ export interface FormOptions {
 const replicasMin = 3;
 const gib = 2 ** 30;
 /** Spreading over zones comes before balance. */
-const overload = 10;
+export const memberOverload = 10;
 
 /** Undefined if these machines have too few devices for all replicas, or for a spare that may fail. */
 export function formRing(options: FormOptions): Ring | undefined {
@@ -37,7 +37,8 @@ export function formRing(options: FormOptions): Ring | undefined {
   const first = used.filter(({ id }) => owns(members[0], id));
   if (used.length < replicas || (machines === 2 && 2 * first.length <= replicas)) return undefined;
   if (used.length < weightedDevices(ring) && options.isTooNarrow?.(used.length)) return undefined;
-  const spec = { partPower: ring.partPower, replicas, overload, minPartHours: 0, seed: 0, devices };
+  const { partPower } = ring;
+  const spec = { partPower, replicas, overload: memberOverload, minPartHours: 0, seed: 0, devices };
   return buildClusterRing(spec, ring, { majorityOn: first.map(machineOf)[0] });
 }
 
