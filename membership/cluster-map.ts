@@ -5,6 +5,7 @@ import { Value } from 'typebox/value';
 import { Failure } from '#common';
 import { decodeRingFile, encodeRingFile, JointRing, type Ring, type RingView } from '#ring';
 import { type DataFolder, writePrivate } from './data-folder.ts';
+import { savePrivate } from './save-private.ts';
 
 const Name = Type.String({ pattern: '^[a-z0-9-]{1,63}$' });
 
@@ -93,9 +94,20 @@ export function loadMap(folder: DataFolder): ClusterMap | undefined {
   return decodeMap(JSON.parse(fs.readFileSync(path, 'utf8')), path);
 }
 
+/** Blocks, so it is for a process that serves no clients yet. */
 export function saveMap(folder: DataFolder, map: ClusterMap): void {
   fs.mkdirSync(folder.path('ring'), { recursive: true });
-  writePrivate(pathIn(folder), `${JSON.stringify(encodeMap(map), null, 2)}\n`);
-  // For those who look at rings with Swift's tools.
-  writePrivate(folder.path('ring', 'storage.ring.gz'), encodeRingFile(map.next ?? map.ring));
+  for (const [path, content] of filesOf(folder, map)) writePrivate(path, content);
+}
+
+export async function saveNextMap(folder: DataFolder, map: ClusterMap): Promise<void> {
+  for (const [path, content] of filesOf(folder, map)) await savePrivate(path, content);
+}
+
+function filesOf(folder: DataFolder, map: ClusterMap): (readonly [string, string | Buffer])[] {
+  return [
+    [pathIn(folder), `${JSON.stringify(encodeMap(map), null, 2)}\n`],
+    // For those who look at rings with Swift's tools.
+    [folder.path('ring', 'storage.ring.gz'), encodeRingFile(map.next ?? map.ring)],
+  ];
 }

@@ -30,7 +30,7 @@ export interface Follower {
 export interface MembershipParts {
   readonly map: ClusterMap;
   /** Puts another one on disk, before anybody goes by it. */
-  keep(map: ClusterMap): void;
+  keep(map: ClusterMap): Promise<void> | void;
   /** Devices of this process, by ring id. */
   readonly local: Map<number, DeviceService>;
   connect(node: ClusterNode, ringEpoch: number): NodeClient;
@@ -183,7 +183,7 @@ export class Membership {
   }
 
   private async takeUp(map: ClusterMap): Promise<void> {
-    this.parts.keep(map);
+    await this.parts.keep(map);
     const view = viewOf(map);
     this.takeWays(map, view);
     await Promise.all(this.followers.map((one) => one.follow(view, this.devices, map)));

@@ -3,7 +3,8 @@ import * as fs from 'node:fs';
 import { crc32 } from 'node:zlib';
 import { Failure, ifThere } from '#common';
 import type { MapFile } from '../cluster-map.ts';
-import { type DataFolder, writePrivate } from '../data-folder.ts';
+import type { DataFolder } from '../data-folder.ts';
+import { savePrivate } from '../save-private.ts';
 import type { RecordState } from './replicated-record.ts';
 
 export interface MemberDevice {
@@ -110,7 +111,6 @@ export function loadRecord(folder: DataFolder): RecordState<ClusterRecord> {
   return decodeRecord(ifThere(() => fs.readFileSync(path, 'utf8')) ?? '', path);
 }
 
-export function saveRecord(folder: DataFolder, state: RecordState<ClusterRecord>): void {
-  fs.mkdirSync(folder.path('ring'), { recursive: true });
-  writePrivate(pathIn(folder), encodeRecord(state));
+export function saveRecord(folder: DataFolder, state: RecordState<ClusterRecord>): Promise<void> {
+  return savePrivate(pathIn(folder), encodeRecord(state));
 }

@@ -44,8 +44,8 @@ export interface RecordCalls<Value> {
 export interface RecordParts<Value> {
   readonly self: string;
   readonly state: RecordState<Value>;
-  /** Durable when it returns. */
-  save(state: RecordState<Value>): void;
+  /** Durable when it resolves. One call runs at a time. */
+  save(state: RecordState<Value>): Promise<void>;
   /** Every call must settle within a bounded time. */
   peer(name: string): RecordCalls<Value>;
   membersOf(value: Value): readonly string[];
@@ -71,9 +71,11 @@ const isTransition = ({ voters, formerVoters }: Entry<unknown>) =>
   voters.join() !== formerVoters.join();
 
 export class ReplicatedRecord<Value> {
+  /** Invariant: it changes only after the new state is durable. */
   state: RecordState<Value>;
   private readonly parts: RecordParts<Value>;
   private readonly turns = new Gate({ name: 'cluster record', inFlightMax: 1, waitingMax: 1_000 });
+  private readonly saves = new Gate({ name: 'record file', inFlightMax: 1, waitingMax: 10_000 });
   private led: Ballot | undefined;
 
   constructor(parts: RecordParts<Value>) {
@@ -91,41 +93,50 @@ export class ReplicatedRecord<Value> {
 
   readonly calls: RecordCalls<Value> = {
     promise: async (ballot) => {
-      this.hear(ballot);
+      await this.hear(ballot);
       return this.state;
     },
     accept: async (entry) => {
-      this.hear(entry);
+      await this.hear(entry);
       if (isTransition(entry) && entry.controller !== this.parts.self)
         await this.parts.catchUp(entry.controller);
-      const { promised, accepted } = this.state;
-      if (isSame(entry, promised) && isNewer(entry, accepted)) this.store({ accepted: entry });
-      return promised;
-    },
-    learn: async (entry) => {
-      const { promised, accepted, committed } = this.state;
-      if (!isNewer(entry, committed)) return;
-      const { term, controller } = entry;
-      this.store({
-        // A rival in the same term has lost.
-        promised: term >= promised.term ? { term, controller } : promised,
-        accepted: isNewer(entry, accepted) ? entry : accepted,
-        committed: entry,
+      return this.betweenSaves(async () => {
+        const { promised, accepted } = this.state;
+        if (isSame(entry, promised) && isNewer(entry, accepted))
+          await this.store({ accepted: entry });
+        return promised;
       });
-      this.parts.changed();
     },
+    learn: (entry) =>
+      this.betweenSaves(async () => {
+        const { promised, accepted, committed } = this.state;
+        if (!isNewer(entry, committed)) return;
+        const { term, controller } = entry;
+        await this.store({
+          // A rival in the same term has lost.
+          promised: term >= promised.term ? { term, controller } : promised,
+          accepted: isNewer(entry, accepted) ? entry : accepted,
+          committed: entry,
+        });
+        this.parts.changed();
+      }),
   };
+
+  /** Runs `work` while the disk holds exactly `state`. */
+  betweenSaves<T>(work: () => Promise<T>): Promise<T> {
+    return this.saves.within(work);
+  }
 
   /** Returns the position at which the term begins. `force` rewrites the newest value that can be found, and only its voters count: for a majority that is lost for good. */
   lead(term: number, force?: (value: Value) => Value): Promise<Position> {
     return this.turns.within(async () => {
       const ballot = { term, controller: this.parts.self };
       this.led = undefined;
-      this.hear(ballot);
+      await this.hear(ballot);
       this.checkPromised(ballot);
       const states = await this.askOthers(this.state.accepted, (peer) => peer.promise(ballot));
       for (const { promised, committed } of states.values()) {
-        this.hear(promised);
+        await this.hear(promised);
         await this.calls.learn(committed);
       }
       this.checkPromised(ballot);
@@ -195,7 +206,7 @@ export class ReplicatedRecord<Value> {
     this.checkPromised(entry);
     const promises = await this.askOthers(entry, (peer) => peer.accept(entry));
     promises.set(this.parts.self, own);
-    for (const promised of promises.values()) this.hear(promised);
+    for (const promised of promises.values()) await this.hear(promised);
     this.checkPromised(entry);
     checkQuorum(entry, entry, (name) => promises.get(name));
     await this.calls.learn(entry);
@@ -216,10 +227,12 @@ export class ReplicatedRecord<Value> {
     return answers;
   }
 
-  private hear({ term, controller }: Ballot): void {
-    if (term <= this.state.promised.term) return;
-    this.store({ promised: { term, controller } });
-    this.parts.changed();
+  private hear({ term, controller }: Ballot): Promise<void> {
+    return this.betweenSaves(async () => {
+      if (term <= this.state.promised.term) return;
+      await this.store({ promised: { term, controller } });
+      this.parts.changed();
+    });
   }
 
   private checkPromised(ballot: Ballot): void {
@@ -229,9 +242,9 @@ export class ReplicatedRecord<Value> {
     throw new Failure('conflict', 'stale-term', message);
   }
 
-  private store(change: Partial<RecordState<Value>>): void {
+  private async store(change: Partial<RecordState<Value>>): Promise<void> {
     const state = { ...this.state, ...change };
-    this.parts.save(state);
+    await this.parts.save(state);
     this.state = state;
   }
 }

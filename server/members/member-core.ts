@@ -25,7 +25,7 @@ import { Listeners } from './listeners.ts';
 import type { MemberCertificate } from './mesh/member-tls.ts';
 import { Mesh, memberOf } from './mesh/mesh.ts';
 import type { Heartbeat } from './mesh/peer.ts';
-import { SharedFiles, withEdits } from './shared-files.ts';
+import { type FileEdit, SharedFiles, withEdits } from './shared-files.ts';
 
 export interface CoreParts {
   readonly folder: DataFolder;
@@ -69,6 +69,8 @@ export class MemberCore {
   readonly changes: Listeners;
   readonly closing = new AbortController();
   certificate: MemberCertificate;
+  /** Members whose last heartbeat showed an older record, and that were not sent this one. */
+  private readonly behind = new Set<string>();
   private wasExpelled = false;
 
   constructor(parts: CoreParts) {
@@ -98,10 +100,10 @@ export class MemberCore {
       membersOf: ({ members }) => members.map(({ name }) => name),
       peer: (name) => this.mesh.of(name, 'record'),
       catchUp: (member) => inTime(this.identity.replica.catchUpWith(member)),
-      save: (state) => {
+      save: async (state) => {
         // The files first: after a crash in between, the record is learned again.
-        this.files.apply(this.record.value.files, state.committed.value.files);
-        saveRecord(folder, state);
+        await this.files.apply(this.record.value.files, state.committed.value.files);
+        await saveRecord(folder, state);
       },
       changed: () => {
         this.mesh.update(this.record.value.members);
@@ -147,6 +149,12 @@ export class MemberCore {
     );
   }
 
+  /** On any other member: restores the shared files that it may not change, and returns its edits. */
+  scanFiles(): Promise<FileEdit[]> {
+    const { record, files } = this;
+    return record.betweenSaves(async () => files.scan(record.value.files, { isController: false }));
+  }
+
   /** False if `isDone` does not hold within `limitMs`, or the member closes first. */
   async waitUntil(isDone: () => boolean | Promise<boolean>, limitMs: number): Promise<boolean> {
     const endMs = systemClock.monotonicMs() + limitMs;
@@ -174,7 +182,13 @@ export class MemberCore {
 
   private heard(member: string, heartbeat: Heartbeat, sentMs: number): void {
     const { committed } = this.record.state;
-    if (isNewer(committed, heartbeat.record))
+    // Otherwise every member would send the whole record to each one that is a moment behind.
+    const teaches =
+      this.record.isLeading || this.controller === undefined || this.behind.has(member);
+    const isBehind = isNewer(committed, heartbeat.record);
+    if (isBehind && !teaches) this.behind.add(member);
+    else this.behind.delete(member);
+    if (isBehind && teaches)
       void this.mesh.of<RecordCalls<ClusterRecord>>(member, 'record').learn(committed);
     if (heartbeat.isMember) void this.identity.replica.heard(member, heartbeat, sentMs);
     else if (isNewer(heartbeat.record, committed) && !this.wasExpelled) this.expel();

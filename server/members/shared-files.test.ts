@@ -14,11 +14,11 @@ const shared = {
   'ring/next-device': btoa('5'),
 };
 
-function member() {
+async function member() {
   const folder = dataFolder(fs.mkdtempSync(join(tmpdir(), 'pileus-shared-')));
   onTestFinished(() => fs.rmSync(folder.root, { recursive: true }));
   const files = new SharedFiles(folder, silentLogger);
-  files.apply({}, shared);
+  await files.apply({}, shared);
   return {
     folder,
     files,
@@ -28,8 +28,8 @@ function member() {
   };
 }
 
-test('a changed or missing key is restored, and a new one is proposed', () => {
-  const { folder, read, write, edited } = member();
+test('a changed or missing key is restored, and a new one is proposed', async () => {
+  const { folder, read, write, edited } = await member();
   write('secrets/salt', 'other');
   write('secrets/volume-key-new', 'key');
   write('secrets/member.key', 'its own');
@@ -38,8 +38,8 @@ test('a changed or missing key is restored, and a new one is proposed', () => {
   expect(['secrets/salt', 'secrets/admin.json'].map(read)).toEqual(['salt', '{}']);
 });
 
-test('invalid settings stay on their machine', () => {
-  const { files, write, edited } = member();
+test('invalid settings stay on their machine', async () => {
+  const { files, write, edited } = await member();
   write('settings.yaml', 'cloud: {logLevel: loud}');
   expect(edited()).toEqual([]);
   expect(files.refusals.join()).toContain('logLevel');
@@ -47,24 +47,24 @@ test('invalid settings stay on their machine', () => {
   expect(edited()).toEqual(['settings.yaml']);
 });
 
-test('of two edits, the one that loses is kept', () => {
-  const { files, read, write } = member();
+test('of two edits, the one that loses is kept', async () => {
+  const { files, read, write } = await member();
   write('settings.yaml', 'mine');
-  files.apply(shared, { ...shared, 'settings.yaml': btoa('theirs') });
+  await files.apply(shared, { ...shared, 'settings.yaml': btoa('theirs') });
   expect(['settings.yaml', 'settings.yaml.conflict'].map(read)).toEqual(['theirs', 'mine']);
 });
 
-test("the controller's file is not set back by the commit of its earlier content", () => {
-  const { files, read, write, edited } = member();
+test("the controller's file is not set back by the commit of its earlier content", async () => {
+  const { files, read, write, edited } = await member();
   write('ring/next-device', '6');
   expect(edited(true)).toEqual(['ring/next-device']);
   write('ring/next-device', '7');
-  files.apply(shared, { ...shared, 'ring/next-device': btoa('6') });
+  await files.apply(shared, { ...shared, 'ring/next-device': btoa('6') });
   expect(read('ring/next-device')).toBe('7');
 });
 
-test('local settings override shared ones, and are not shared', () => {
-  const { folder, write, edited } = member();
+test('local settings override shared ones, and are not shared', async () => {
+  const { folder, write, edited } = await member();
   write('settings.local.yaml', 'cloud: {logLevel: debug}');
   expect(readSettings(folder).cloud).toMatchObject({ logLevel: 'debug', devices: 2 });
   expect(edited()).toEqual([]);

@@ -6,6 +6,7 @@ import { Failure, ifThere, isFailure, type Logger } from '#common';
 import { type DataFolder, writePrivate } from '#membership/data-folder';
 import { keepFiles } from '#membership/kept-files';
 import type { ClusterRecord } from '#membership/record/cluster-record';
+import { savePrivate } from '#membership/save-private';
 import { readSettings } from '../settings.ts';
 import { readYamlFile } from '../yaml-file.ts';
 import { sharedDocuments, sharedKeys } from './shared-paths.ts';
@@ -45,7 +46,7 @@ export class SharedFiles {
   }
 
   /** Writes what changed between two records. An operator's edit that loses is kept as `NAME.conflict`. */
-  apply(before: Files, after: Files): void {
+  async apply(before: Files, after: Files): Promise<void> {
     for (const path of Object.keys({ ...before, ...after })) {
       if (before[path] === after[path] || !isShared(path)) continue;
       const isOwn = this.proposed.has(path) && this.proposed.get(path) === after[path];
@@ -53,7 +54,9 @@ export class SharedFiles {
       const local = this.read(path);
       if (isOwn || local === after[path]) continue;
       if (local !== before[path]) this.setAside(path, local);
-      this.write(path, after[path]);
+      const content = after[path];
+      if (content === undefined) this.write(path, content);
+      else await savePrivate(this.folder.path(path), Buffer.from(content, 'base64'));
     }
   }
 

@@ -13,7 +13,7 @@ interface SharedCalls {
 const valueBytesMax = 65_536;
 
 export function openSharedState(core: MemberCore, controller: ControllerClient): SharedState {
-  const { record, files } = core;
+  const { record } = core;
   core.mesh.offer<SharedCalls>('shared', {
     edit: (edits) => core.commit((known) => withEdits(known, edits)),
     set: (key, json) =>
@@ -39,7 +39,7 @@ export function openSharedState(core: MemberCore, controller: ControllerClient):
     },
     shareFiles: async () => {
       if (record.isLeading) return core.commit();
-      const edits = files.scan(record.value.files, { isController: false });
+      const edits = await core.scanFiles();
       if (edits.length > 0) await (await controller.of<SharedCalls>('shared')).edit(edits);
     },
   };

@@ -93,7 +93,7 @@ export class MemberLeadership implements Leadership {
       if (lost.length === 0) requireQuorum(record.state.accepted, (name) => mesh.isReachable(name));
       await this.stop('orderly');
       this.hasResigned = false;
-      core.files.scan(record.value.files, { isController: false });
+      await core.scanFiles();
       const force = (known: ClusterRecord) =>
         withLost(known, { self: mesh.self.name, lost, rewriteMap });
       const position = await record.lead(term, lost.length === 0 ? undefined : force);

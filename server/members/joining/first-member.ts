@@ -44,7 +44,7 @@ export async function writeFirstMember(
   const value = withEdits(empty, new SharedFiles(folder, log).scan({}, { isController: true }));
   const promised = { term: 1, controller: name };
   const entry = { ...promised, serial: 1, voters: [name], formerVoters: [name], value };
-  saveRecord(folder, { promised, accepted: entry, committed: entry });
+  await saveRecord(folder, { promised, accepted: entry, committed: entry });
   await saveCopyVersion(folder, { term: 1, serial: 1, count: 0 });
   saveMemberId(folder, self.id);
 }

@@ -75,8 +75,8 @@ export async function writeMemberFolder(
   const state = decodeRecord(record, 'from the controller');
   const { files, map, members } = state.committed.value;
   const ids = members.find(({ id }) => id === application.id)?.devices.map(({ id }) => id) ?? [];
-  new SharedFiles(folder, silentLogger).apply({}, files);
-  saveRecord(folder, state);
+  await new SharedFiles(folder, silentLogger).apply({}, files);
+  await saveRecord(folder, state);
   saveMap(folder, decodeMap(map, 'the controller'));
   linkDevices(folder, choice.devices, ids);
   const cluster = { formatVersion: dataFormatVersion, clusterId: map.clusterId, ...place };

@@ -29,6 +29,9 @@ export interface SimCluster {
   tookEffect(map: SimMap): void;
 }
 
+/** Most saves are quick. Calls arrive while one is running. */
+const saveMsMax = 200;
+
 export const unreachable = () => new Failure('unreachable', 'member-unreachable', 'no answer');
 
 export class SimMember {
@@ -46,7 +49,11 @@ export class SimMember {
     this.record = new ReplicatedRecord<SimMap>({
       self: name,
       state: disk.record,
-      save: (record) => this.write({ record }),
+      save: async (record) => {
+        const { clock, random } = cluster.scene;
+        await clock.sleep(saveMsMax * random.unit() ** 8);
+        this.write({ record });
+      },
       catchUp: (member) => this.identity.catchUpWith(member),
       membersOf: ({ members }) => members,
       votersOf: ({ members }) => (members.length < 3 ? members.slice(0, 1) : members),
