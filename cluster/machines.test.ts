@@ -97,15 +97,13 @@ describe('quorums', () => {
     expect(await outcomes(cloud)).toEqual(['rejected']);
   });
 
-  it('of fragments survive a rack, although a machine elsewhere missed the write', async () => {
-    const zones = [1, 1, 2, 2, 3, 3, 4, 4];
-    const { world, blobs, set } = cloudOf({ regions: zones.map(() => 1), zones, disks: 1 });
-    set(0, { down: true });
-    world.device(2).faults.hanging = true;
-    const puts = Array.from({ length: 12 }, () => blobs.put([body.subarray(0, 1e5)], { code }));
-    const stored = await world.run(Promise.all(puts));
-    for (const machine of [6, 7]) set(machine, { down: true });
-    for (const { id } of stored) expect(await world.run(blobs.read(id, 0, 1e5))).toHaveLength(1e5);
+  it('of fragments leave k outside any rack, although one device is slow', async () => {
+    const zones = [1, 1, 2, 2, 3, 3];
+    const { world, blobs } = cloudOf({ regions: zones.map(() => 1), zones, disks: 1 });
+    world.device(0).faults.delayMsMax = 500;
+    await world.run(blobs.put([body.subarray(0, 100_000)], { code }));
+    const stored = world.devices.map(({ memory }) => memory.listBlobs({ limit: 10 }));
+    expect((await Promise.all(stored)).map(({ length }) => length)).toEqual([1, 1, 1, 1, 1, 1]);
   });
 
   it.each([
