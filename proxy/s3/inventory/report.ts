@@ -1,9 +1,12 @@
-/** Writes one inventory: a listing as compressed CSV objects, and a manifest that names them. */
+/**
+ * Writes one inventory: a listing as compressed CSV objects, and a manifest that names them. It is
+ * written file by file, and each file may be written again after a restart.
+ */
 
 import { createHash } from 'node:crypto';
-import { Readable } from 'node:stream';
-import { createGzip } from 'node:zlib';
-import { type Clock, type Random, randomUuid } from '#common';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
+import { type Clock, inParallel, isFailure, type Random, randomUuid } from '#common';
 import type { Container, ObjectService, VersionSummary } from '#objects';
 import type { Inventory, InventoryField } from '../config/inventory.ts';
 import { untilDate } from '../config/object-lock.ts';
@@ -17,7 +20,21 @@ export interface ReportContext {
   readonly random: Random;
 }
 
+/** An inventory that is being written. */
+export interface Report {
+  /** Begins the names of its files. */
+  readonly id: string;
+  readonly startedMs: number;
+  readonly files: number;
+  /** The last version in those files. */
+  readonly after?: { readonly nameMarker: string; readonly versionMarker: string };
+}
+
 const pageMax = 1_000;
+/** A file ends with the page that reaches one of these. Its text is held in memory. */
+const filePagesMax = 100;
+const fileBytesMax = 16 * 1024 * 1024;
+const readsInFlightMax = 32;
 
 /** Fields that the listing's rows do not show. */
 const ofTheRow: ReadonlySet<InventoryField> = new Set([
@@ -29,43 +46,100 @@ const ofTheRow: ReadonlySet<InventoryField> = new Set([
   'ChecksumAlgorithm',
 ]);
 
-export async function writeReport(
+export function newReport({ clock, random }: ReportContext): Report {
+  return { id: randomUuid(random), startedMs: clock.nowUs() / 1000, files: 0 };
+}
+
+interface Writing {
+  readonly source: Container;
+  readonly inventory: Inventory;
+  readonly report: Report;
+}
+
+/** Writes the next file, and after the last one the manifest. Undefined when that is done. */
+export async function continueReport(
   context: ReportContext,
-  source: Container,
-  inventory: Inventory,
-): Promise<void> {
-  const { objects, clock, random } = context;
+  writing: Writing,
+): Promise<Report | undefined> {
+  const { objects } = context;
+  const { source, inventory, report } = writing;
   const target = await objects.containers.open(source.account, inventory.bucket);
-  const nowMs = clock.nowUs() / 1000;
-  const folder = inventory.prefix === '' ? '' : `${inventory.prefix.replace(/\/$/, '')}/`;
-  const base = `${folder}${source.name}/${inventory.id}`;
-  const data = `${base}/data/${randomUuid(random)}.csv.gz`;
-  const rows = Readable.from(csvRows(context, source, inventory), { objectMode: false });
-  const written = await objects.objects.put({
+  const { text, after } = await readFile(context, writing);
+  await objects.objects.put({
     container: target,
-    name: data,
-    body: rows.pipe(createGzip()),
+    name: `${dataPrefix(writing)}${report.files === 0 ? '' : `${report.files}.`}csv.gz`,
+    body: await promisify(gzip)(text),
     contentType: 'application/gzip',
     mode: 'strict',
   });
+  if (after !== undefined) return { ...report, files: report.files + 1, after };
+  const files = await listFiles(context, target, dataPrefix(writing));
+  // Somebody has deleted a file, and a manifest without it would hide objects.
+  if (files.length !== report.files + 1) throw new IncompleteReport();
+  await writeManifest(context, writing, { target, files });
+  return undefined;
+}
+
+export class IncompleteReport extends Error {
+  constructor() {
+    super('A data file was deleted before the inventory was complete. Keep them for longer');
+  }
+}
+
+function baseOf({ source, inventory }: Writing): string {
+  const folder = inventory.prefix === '' ? '' : `${inventory.prefix.replace(/\/$/, '')}/`;
+  return `${folder}${source.name}/${inventory.id}`;
+}
+
+const dataPrefix = (writing: Writing): string => `${baseOf(writing)}/data/${writing.report.id}.`;
+
+interface DataFile {
+  readonly key: string;
+  readonly size: number;
+  readonly MD5checksum: string;
+}
+
+async function listFiles(
+  { objects }: ReportContext,
+  target: Container,
+  prefix: string,
+): Promise<DataFile[]> {
+  const files: DataFile[] = [];
+  for (let more = true; more; ) {
+    const marker = files.at(-1)?.key ?? '';
+    const page = await objects.containers.list(target, { prefix, marker, limit: pageMax });
+    for (const entry of page.entries)
+      if (entry.name !== undefined)
+        files.push({ key: entry.name, size: entry.size, MD5checksum: entry.etag });
+    more = page.more;
+  }
+  return files;
+}
+
+async function writeManifest(
+  { objects }: ReportContext,
+  writing: Writing,
+  { target, files }: { readonly target: Container; readonly files: readonly DataFile[] },
+): Promise<void> {
+  const { source, inventory, report } = writing;
   const manifest = JSON.stringify(
     {
       sourceBucket: source.name,
       destinationBucket: `arn:aws:s3:::${inventory.bucket}`,
       version: '2016-11-30',
-      creationTimestamp: String(Math.floor(nowMs)),
+      creationTimestamp: String(Math.floor(report.startedMs)),
       fileFormat: 'CSV',
       fileSchema: columnsOf(inventory).join(', '),
-      files: [{ key: data, size: written.info.size, MD5checksum: written.info.etag }],
+      files,
     },
     undefined,
     2,
   );
-  const stamp = `${new Date(nowMs).toISOString().slice(0, 16).replace(':', '-')}Z`;
+  const stamp = `${new Date(report.startedMs).toISOString().slice(0, 16).replace(':', '-')}Z`;
   const put = (name: string, text: string) =>
     objects.objects.put({
       container: target,
-      name: `${base}/${stamp}/${name}`,
+      name: `${baseOf(writing)}/${stamp}/${name}`,
       body: Buffer.from(text),
       contentType: 'application/json',
       mode: 'strict',
@@ -79,28 +153,35 @@ function columnsOf({ allVersions, fields }: Inventory): readonly string[] {
   return ['Bucket', 'Key', ...versions, ...fields];
 }
 
-async function* csvRows(
+/** The text of the next file, and where the one after it begins. */
+async function readFile(
   context: ReportContext,
-  source: Container,
-  inventory: Inventory,
-): AsyncGenerator<Buffer, void, undefined> {
-  let at: { nameMarker?: string; versionMarker?: string } = {};
-  for (;;) {
+  { source, inventory, report }: Writing,
+): Promise<{ readonly text: string; readonly after: Report['after'] }> {
+  let { after } = report;
+  let text = '';
+  for (let pages = 0; pages < filePagesMax && text.length < fileBytesMax; pages++) {
     const page = await context.objects.containers.listVersions(source, {
       limit: pageMax,
       ...(inventory.filterPrefix === '' ? {} : { prefix: inventory.filterPrefix }),
-      ...at,
+      ...after,
     });
-    let text = '';
-    for (const entry of page.entries) {
-      if (entry.prefix !== undefined) continue;
-      at = { nameMarker: entry.name, versionMarker: entry.position };
-      if (inventory.allVersions || (entry.isLatest && !entry.isDeleteMarker))
-        text += await csvRow(context, source, { entry, inventory });
-    }
-    if (text !== '') yield Buffer.from(text);
-    if (!page.more) return;
+    const entries = page.entries.flatMap((entry) => (entry.prefix === undefined ? [entry] : []));
+    const lines = entries.map(() => '');
+    await inParallel([...entries.entries()], readsInFlightMax, async ([at, entry]) => {
+      if (!inventory.allVersions && (!entry.isLatest || entry.isDeleteMarker)) return;
+      lines[at] = await csvRow(context, source, { entry, inventory }).catch((error: unknown) => {
+        // Deleted since it was listed.
+        if (isFailure(error, 'missing')) return '';
+        throw error;
+      });
+    });
+    text += lines.join('');
+    const last = entries.at(-1);
+    if (!page.more || last === undefined) return { text, after: undefined };
+    after = { nameMarker: last.name, versionMarker: last.position };
   }
+  return { text, after };
 }
 
 interface Row {

@@ -1,12 +1,23 @@
-/** Writes inventories that are due: nightly or weekly, and at once when a configuration is put. One a step. */
+/** Writes inventories that are due: nightly or weekly, and at once when a configuration is put. One file a step. */
 
 import { hash } from 'node:crypto';
 import { type BackgroundWork, isFailure, type Logger, messageOf, type StepOutcome } from '#common';
 import type { Container, DutyPlace } from '#objects';
 import { isAtHome } from '#objects';
-import { inventoriesOf, inventoryField, parseInventory } from '../config/inventory.ts';
+import {
+  type Inventory,
+  inventoriesOf,
+  inventoryField,
+  parseInventory,
+} from '../config/inventory.ts';
 import { parseStoredXml } from '../xml/parse.ts';
-import { type ReportContext, writeReport } from './report.ts';
+import {
+  continueReport,
+  IncompleteReport,
+  newReport,
+  type Report,
+  type ReportContext,
+} from './report.ts';
 
 export const inventoryDuty = 'inventory';
 
@@ -22,15 +33,16 @@ export function inventoryWork(context: ReportContext & { readonly log: Logger })
     lastError: undefined as Error | undefined,
     step: async (): Promise<StepOutcome> => {
       const [place] = (await context.objects.duties.list(inventoryDuty, after, 1)).entries;
-      after = place;
       if (place === undefined) {
+        after = undefined;
         work.lastError = failedInRound;
         failedInRound = undefined;
         return 'idle';
       }
       try {
-        await visit(context, place);
+        if (await visit(context, place)) after = place;
       } catch (error) {
+        after = place;
         context.log.warn(
           { err: error, bucket: place.name },
           'failed to write an S3 inventory report',
@@ -43,7 +55,8 @@ export function inventoryWork(context: ReportContext & { readonly log: Logger })
   return work;
 }
 
-async function visit(context: ReportContext, place: DutyPlace): Promise<void> {
+/** False while the bucket has an inventory that is not finished. */
+async function visit(context: ReportContext, place: DutyPlace): Promise<boolean> {
   const { objects } = context;
   objects.containers.forget(place.account, place.name);
   let source: Container;
@@ -52,11 +65,11 @@ async function visit(context: ReportContext, place: DutyPlace): Promise<void> {
   } catch (error) {
     if (!isFailure(error, 'missing')) throw error;
     await objects.duties.drop(inventoryDuty, place);
-    return;
+    return true;
   }
   const all = Object.values(inventoriesOf(source.system[inventoryField]));
   if (all.length === 0) await objects.duties.drop(inventoryDuty, place);
-  if (!isAtHome(source)) return;
+  if (!isAtHome(source)) return true;
   for (const inner of all) {
     const inventory = parseInventory(parseStoredXml(inner));
     const note = `inventory ${source.id} ${inventory.id}`;
@@ -67,7 +80,40 @@ async function visit(context: ReportContext, place: DutyPlace): Promise<void> {
     // A changed configuration is written at once.
     const mark = hash('md5', inner);
     if (!inventory.enabled || (!isDue && written === mark)) continue;
-    await writeReport(context, source, inventory);
+    if (!(await writeFile(context, { source, inventory, mark }))) return false;
     await objects.duties.note(note, `${mark} ${nowMs}`);
   }
+  return true;
+}
+
+/** Continues the stored report of this configuration, or begins one. True when it is finished. */
+async function writeFile(
+  context: ReportContext,
+  { source, inventory, mark }: { source: Container; inventory: Inventory; mark: string },
+): Promise<boolean> {
+  const { duties } = context.objects;
+  const note = `inventory-report ${source.id} ${inventory.id}`;
+  const stored = (await duties.recall(note)) ?? '';
+  const report = parseReport(stored, mark) ?? newReport(context);
+  const next = await continueReport(context, { source, inventory, report }).catch(
+    async (error: unknown) => {
+      if (error instanceof IncompleteReport) await duties.note(note, '');
+      throw error;
+    },
+  );
+  if (next !== undefined) await duties.note(note, encodeReport(next, mark));
+  else if (stored !== '') await duties.note(note, '');
+  return next === undefined;
+}
+
+function parseReport(text: string, mark: string): Report | undefined {
+  const parsed: unknown = JSON.parse(text || 'null');
+  if (!Array.isArray(parsed) || parsed[0] !== mark) return undefined;
+  const [, id = '', startedMs, files, nameMarker = '', versionMarker = ''] = parsed.map(String);
+  const after = { nameMarker, versionMarker };
+  return { id, startedMs: Number(startedMs), files: Number(files), after };
+}
+
+function encodeReport({ id, startedMs, files, after }: Report, mark: string): string {
+  return JSON.stringify([mark, id, startedMs, files, after?.nameMarker, after?.versionMarker]);
 }
