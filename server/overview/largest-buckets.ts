@@ -1,4 +1,7 @@
-/** The largest buckets of all projects. Each bucket costs a read, so the scan is bounded and its result is reused. */
+/**
+ * The largest buckets of all projects. Each bucket costs a read, so a scan's result is reused. A
+ * request waits for the first buckets only; the scan goes on behind it, and keeps only the largest.
+ */
 import type { Identity } from '#cloud/identity';
 import type { Clock } from '#common';
 import { accountOf } from '#proxy/authenticator';
@@ -11,59 +14,76 @@ export interface LargestBuckets {
     readonly objects: number;
     readonly bytes: number;
   }[];
-  /** False if the scan stopped at its limit. */
+  /** False while the first scan is still running. */
   readonly complete: boolean;
 }
 
+type Buckets = LargestBuckets['buckets'];
+
 interface ScanParts {
   readonly identity: Pick<Identity, 'projectIds'>;
-  readonly objects: Pick<ObjectStore, 'accounts'>;
+  readonly objects: { readonly accounts: Pick<ObjectStore['accounts'], 'listContainers'> };
   readonly clock: Clock;
 }
 
-const scannedMax = 20_000;
+/** Buckets and projects that a request waits for. */
+const awaitedMax = 20_000;
 const listedMax = 1_000;
 /** A result is reused for so many times as long as its scan took. */
 const reuseRatio = 20;
-const reuseMsMax = 600_000;
 
 export function largestBuckets(
   parts: ScanParts,
 ): (page: { readonly limit: number }) => Promise<LargestBuckets> {
   const { clock } = parts;
-  let result: Promise<LargestBuckets> | undefined;
+  let result: LargestBuckets = { buckets: [], complete: false };
+  /** Settles when requests need not wait for the latest scan any longer. */
+  let awaited: Promise<void> | undefined;
   let expiresMs = 0;
-  const rescan = async (): Promise<LargestBuckets> => {
+  const rescan = async (answer: () => void): Promise<void> => {
     const startedMs = clock.monotonicMs();
-    let reuseMs = 0;
-    expiresMs = Number.POSITIVE_INFINITY;
-    try {
-      const found = await scan(parts);
-      reuseMs = Math.min(reuseRatio * (clock.monotonicMs() - startedMs), reuseMsMax);
-      return found;
-    } finally {
-      expiresMs = clock.monotonicMs() + reuseMs;
+    let largest: Buckets = [];
+    let scanned = 0;
+    for await (const page of pagesOf(parts)) {
+      largest = [...largest, ...page].sort((a, b) => b.bytes - a.bytes).slice(0, listedMax);
+      if (!result.complete) result = { buckets: largest, complete: false };
+      scanned += page.length + 1;
+      if (scanned >= awaitedMax) answer();
     }
+    result = { buckets: largest, complete: true };
+    expiresMs = clock.monotonicMs() + reuseRatio * (clock.monotonicMs() - startedMs);
   };
+  let failure: { readonly error: unknown } | undefined;
   return async ({ limit }) => {
-    if (result === undefined || clock.monotonicMs() >= expiresMs) result = rescan();
-    const { buckets, complete } = await result;
-    return { buckets: buckets.slice(0, limit), complete };
+    if (failure === undefined && clock.monotonicMs() >= expiresMs) {
+      expiresMs = Number.POSITIVE_INFINITY;
+      awaited = new Promise<void>((resolve) => {
+        rescan(resolve).then(resolve, (error: unknown) => {
+          [failure, expiresMs] = [{ error }, 0];
+          resolve();
+        });
+      });
+    }
+    await awaited;
+    // The next request is told of a scan that failed behind its own.
+    const failed = failure;
+    failure = undefined;
+    if (failed !== undefined) throw failed.error;
+    return { buckets: result.buckets.slice(0, limit), complete: result.complete };
   };
 }
 
-async function scan({ identity, objects: { accounts } }: ScanParts): Promise<LargestBuckets> {
-  const all: LargestBuckets['buckets'][number][] = [];
+async function* pagesOf({ identity, objects: { accounts } }: ScanParts): AsyncIterable<Buckets> {
   for (const project_id of await identity.projectIds())
-    for (let marker = '', more = true; more && all.length < scannedMax; ) {
+    for (let marker = '', more = true; more; ) {
       const request = { limit: listedMax, usage: true, ...(marker !== '' && { marker }) };
       const page = await accounts.listContainers(accountOf(project_id), request);
-      for (const entry of page.entries)
-        if (entry.name !== undefined)
-          all.push({ name: entry.name, project_id, objects: entry.objects, bytes: entry.bytes });
+      yield page.entries.flatMap((entry) =>
+        entry.name === undefined
+          ? []
+          : { name: entry.name, project_id, objects: entry.objects, bytes: entry.bytes },
+      );
       marker = page.entries.at(-1)?.name ?? marker;
       more = page.more;
     }
-  const buckets = all.sort((one, other) => other.bytes - one.bytes).slice(0, listedMax);
-  return { buckets, complete: all.length < scannedMax };
 }
