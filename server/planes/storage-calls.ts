@@ -33,13 +33,14 @@ export function objectCalls(
   service: ObjectService,
   rules: Pick<ObjectReader, 'settings' | 'authenticator'>,
 ) {
-  const { accounts, containers, objects, keys } = service;
+  const { accounts, containers, duties, objects, keys } = service;
   return {
     /** What a GET would be told. Without a container: whether everything in the account may be read. */
     mayRead: (identity: Identity, account: string, container: Container | undefined) =>
       mayReadObject({ ...rules, objects: service, identity }, account, container),
     accounts: methodsOf(accounts, ['usage', 'listContainers']),
     containers: methodsOf(containers, ['open', 'resolve', 'create', 'list']),
+    duties: methodsOf(duties, ['recall', 'note']),
     objects: methodsOf(objects, ['get', 'put', 'delete', 'lend', 'hold']),
     keys: methodsOf(keys, ['makeKey', 'openKey']),
   };

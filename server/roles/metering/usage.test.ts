@@ -1,11 +1,45 @@
 import { expect, it } from 'vitest';
 import { listUsage, usageMigrations } from '#cloud/usage';
-import { silentLogger, systemClock } from '#common';
+import { Failure, silentLogger, systemClock, VirtualClock } from '#common';
 import { TrafficCounts } from '#proxy';
 import { TestDatabase } from '../../../cloud/state/testing/engines.ts';
 import { OutsideWatch } from './outside.ts';
 import { ObjectTraffic } from './traffic.ts';
 import { writeStoredBytes } from './usage.ts';
+
+function memoryNotes() {
+  const notes = new Map<string, string>();
+  return {
+    recall: async (name: string) => notes.get(name),
+    note: async (name: string, text: string) => void notes.set(name, text),
+  };
+}
+
+it('an interrupted round of stored bytes resumes, and one failing account stops no other', async () => {
+  const database = new TestDatabase('sqlite');
+  try {
+    const [clock, stopping] = [new VirtualClock(), new AbortController()];
+    const counted: string[] = [];
+    const usage = async (account: string) => {
+      counted.push(account.slice(-1));
+      await clock.advance(20_000);
+      if (counted.length === 2) stopping.abort();
+      if (account === 'AUTH_c') throw new Failure('unreachable', 'no-quorum', 'No quorum');
+      return { containers: 0, objects: 0, bytes: 0, policies: new Map() };
+    };
+    const parts = {
+      clock,
+      state: await database.open([usageMigrations]),
+      identity: { projectIds: async () => ['a', 'b', 'c', 'd'] },
+      objects: { duties: memoryNotes(), accounts: { usage } },
+    };
+    await writeStoredBytes(parts, { signal: stopping.signal });
+    await expect(writeStoredBytes(parts)).rejects.toThrow('No quorum');
+    expect(counted.join('')).toBe('abcdab');
+  } finally {
+    await database.remove();
+  }
+});
 
 it('the totals of the object store are spans of their project, until nothing is left', async () => {
   const database = new TestDatabase('sqlite');
@@ -19,7 +53,10 @@ it('the totals of the object store are spans of their project, until nothing is 
         state,
         clock: systemClock,
         identity: { projectIds: async () => projects },
-        objects: { accounts: { usage: async (account) => totals.get(account) ?? nothing } },
+        objects: {
+          duties: memoryNotes(),
+          accounts: { usage: async (account) => totals.get(account) ?? nothing },
+        },
       });
     const told = async () => {
       const all = { fromUs: 0, toUs: Number.MAX_SAFE_INTEGER, limit: 100 };

@@ -2,15 +2,25 @@
 
 import type { Identity } from '#cloud/identity';
 import type { State } from '#cloud/state';
-import { endUsage, listUsage, setUsage } from '#cloud/usage';
-import { type Clock, type Logger, startWorker, type Undo } from '#common';
+import { endUsage, listUsage, setUsage, type UsageSpan } from '#cloud/usage';
+import {
+  type Clock,
+  isFailure,
+  type Logger,
+  type RoundProgress,
+  startWorker,
+  trackJob,
+  type Undo,
+} from '#common';
 import { accountOf } from '#proxy/authenticator';
 import type { ObjectStore } from '../../planes/storage-calls.ts';
 
 export interface StoredBytesParts {
   readonly state: State;
   readonly identity: Pick<Identity, 'projectIds'>;
-  readonly objects: { readonly accounts: Pick<ObjectStore['accounts'], 'usage'> };
+  readonly objects: Pick<ObjectStore, 'duties'> & {
+    readonly accounts: Pick<ObjectStore['accounts'], 'usage'>;
+  };
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -19,11 +29,18 @@ const hourUs = 3_600_000_000;
 /** A cloud that has just started, or whose storage is away, has other things to do. */
 const restUs = 300_000_000;
 const lookEveryMs = 10_000;
+const cursorNote = 'stored bytes';
+/** The cursor is stored this often, so a short round stores none. */
+const saveEveryMs = 10_000;
+/** More failures than this mean that the store is away, and not that one account is. */
+const failuresMax = 10;
+const pageSpans = 1_000;
 const kind = 'object-storage';
 
 /** At each full hour, what each project has in the object store. Several controllers may do so: the same totals change nothing. */
 export function followStoredBytes(parts: StoredBytesParts, opened: Undo): void {
   let dueUs = parts.clock.nowUs() + restUs;
+  const job = trackJob(parts.log, { name: 'usage' });
   const worker = startWorker(
     {
       name: 'stored-bytes',
@@ -32,36 +49,75 @@ export function followStoredBytes(parts: StoredBytesParts, opened: Undo): void {
         // More than an hour ahead: the clock was set back.
         if (nowUs < dueUs && dueUs - nowUs <= hourUs) return 'idle';
         dueUs = nowUs + restUs;
-        await writeStoredBytes(parts, signal);
+        await writeStoredBytes(parts, { signal, report: job.report }).finally(() =>
+          job.report(undefined),
+        );
         dueUs = (Math.floor(nowUs / hourUs) + 1) * hourUs;
         return 'idle';
       },
     },
     { clock: parts.clock, log: parts.log, restRatio: 1, idleMs: lookEveryMs },
   );
-  opened.add(() => worker.stop());
+  opened.add(() => worker.stop().then(job.close));
 }
 
+interface Round {
+  readonly signal?: AbortSignal;
+  readonly report?: (progress: RoundProgress) => void;
+}
+
+/** Visits every project once, beginning where an interrupted round stopped. */
 export async function writeStoredBytes(
-  { state, identity, objects, clock }: Omit<StoredBytesParts, 'log'>,
-  signal?: AbortSignal,
+  parts: Omit<StoredBytesParts, 'log'>,
+  { signal, report }: Round = {},
 ): Promise<void> {
-  const nowUs = clock.nowUs();
-  const query = { kind, fromUs: nowUs, toUs: Number.MAX_SAFE_INTEGER, limit: 100_000 } as const;
-  const before = (await listUsage(state.db, query)).map(({ projectId }) => projectId);
-  for (const projectId of new Set([...(await identity.projectIds()), ...before])) {
+  const { identity, objects, clock } = parts;
+  const recorded = await recordedProjects(parts);
+  const all = [...new Set([...(await identity.projectIds()), ...recorded])].sort();
+  let cursor = (await objects.duties.recall(cursorNote)) ?? '';
+  const projects = [...all.filter((id) => id > cursor), ...all.filter((id) => id <= cursor)];
+  const failures: unknown[] = [];
+  let savedMs = clock.monotonicMs();
+  for (const [done, projectId] of projects.entries()) {
     if (signal?.aborted) return;
-    const {
-      containers,
-      objects: count,
-      bytes,
-    } = await objects.accounts.usage(accountOf(projectId));
-    if (containers === 0 && !before.includes(projectId)) continue;
-    const resource = { kind, id: projectId, projectId } as const;
-    await state.transaction((tx) =>
-      containers === 0
-        ? endUsage(tx, resource, clock.nowUs())
-        : setUsage(tx, resource, { containers, objects: count, bytes }, clock.nowUs()),
-    );
+    report?.({ done, total: projects.length, unit: 'projects' });
+    await writeProject(parts, projectId, recorded.has(projectId)).catch((error: unknown) => {
+      if (!isFailure(error) || failures.push(error) > failuresMax) throw error;
+    });
+    if (clock.monotonicMs() - savedMs < saveEveryMs) continue;
+    await objects.duties.note(cursorNote, projectId);
+    [cursor, savedMs] = [projectId, clock.monotonicMs()];
   }
+  if (cursor !== '') await objects.duties.note(cursorNote, '');
+  if (failures.length > 0) throw failures[0];
+}
+
+async function recordedProjects({
+  state,
+  clock,
+}: Pick<StoredBytesParts, 'state' | 'clock'>): Promise<ReadonlySet<string>> {
+  const fromUs = clock.nowUs();
+  const query = { kind, fromUs, toUs: Number.MAX_SAFE_INTEGER, limit: pageSpans } as const;
+  const projects = new Set<string>();
+  for (let after: UsageSpan | undefined; ; ) {
+    const spans = await listUsage(state.db, { ...query, ...(after && { after }) });
+    for (const { projectId } of spans) projects.add(projectId);
+    if (spans.length < pageSpans) return projects;
+    after = spans.at(-1);
+  }
+}
+
+async function writeProject(
+  { state, objects, clock }: Omit<StoredBytesParts, 'log'>,
+  projectId: string,
+  isRecorded: boolean,
+): Promise<void> {
+  const { containers, objects: count, bytes } = await objects.accounts.usage(accountOf(projectId));
+  if (containers === 0 && !isRecorded) return;
+  const resource = { kind, id: projectId, projectId } as const;
+  await state.transaction((tx) =>
+    containers === 0
+      ? endUsage(tx, resource, clock.nowUs())
+      : setUsage(tx, resource, { containers, objects: count, bytes }, clock.nowUs()),
+  );
 }
