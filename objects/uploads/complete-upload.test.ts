@@ -43,3 +43,32 @@ test('another worker repeats a failed completion at once, and another process wa
   await second.uploads.complete(request);
   expect(await second.containers.usage(container)).toMatchObject({ objects: 1, bytes: 100 });
 });
+
+test('completing an upload that has ended reads no versions from before its start', async () => {
+  const [clock, random] = [new VirtualClock(), seededRandom(3)];
+  const cluster = createMemoryCluster(random, clock);
+  const settings = defaultsOf(objectSettings);
+  const parts = { clock, random, settings, log: silentLogger };
+  const { containers, objects, uploads } = createObjectService({ ...cluster, ...parts });
+  const system = { versioning: 'enabled' };
+  const { container } = await containers.create({ account: 'a', name: 'box', system });
+  const key = { container, name: 'k' };
+  for (let at = 0; at < 350; at++) await objects.put({ ...key, body: Buffer.alloc(1) });
+  await clock.advance(7_200_000);
+  const [done, aborted] = [await uploads.create(key, {}), await uploads.create(key, {})];
+  const ref = { ...key, uploadId: done.uploadId };
+  const { etag } = await uploads.putPart({ ...ref, number: 1, body: Buffer.alloc(100) });
+  const request = { ...ref, parts: [{ number: 1, etag }] };
+  const { info } = await uploads.complete(request);
+  await uploads.abort({ ...key, uploadId: aborted.uploadId });
+  await objects.put({ ...key, body: Buffer.alloc(1) });
+  expect((await uploads.complete(request)).info.versionId).toBe(info.versionId);
+
+  let pages = 0;
+  cluster.fault = (operation) => {
+    if (operation === 'list') pages += 1;
+  };
+  const late = uploads.complete({ ...request, uploadId: aborted.uploadId });
+  await expect(late).rejects.toMatchObject({ code: 'upload-missing' });
+  expect(pages).toBe(1);
+});

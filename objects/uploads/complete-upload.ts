@@ -23,6 +23,7 @@ import type { PutOutcome } from '../object-service.ts';
 import { writeRow } from '../objects.ts';
 import { decodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
 import { claimLifeUs, objectRef, partRef, uploadRef } from '../rows/tables.ts';
+import { orderTimeUs } from '../rows/version-block.ts';
 import { writeAgain } from '../rows/write-again.ts';
 import { readVersions } from '../versions/find-version.ts';
 import { chooseParts, combinedEtag } from './upload-parts.ts';
@@ -38,6 +39,13 @@ import {
   uploadMissing,
 } from './upload-rows.ts';
 import type { CompleteUpload, Upload, UploadRef } from './upload-service.ts';
+
+const clockSkewUsMax = 3_600_000_000;
+
+/** An upload's ID begins with its start time. No version is as new as an ID that does not. */
+function startTimeUs(uploadId: string): number {
+  return /^[0-9a-f]{14}/.test(uploadId) ? Number.parseInt(uploadId.slice(0, 14), 16) : Infinity;
+}
 
 export async function completeUpload(
   context: ObjectContext,
@@ -79,7 +87,9 @@ async function findCompleted(
   const stored = await context.tables.get(uploadRef(ref.container, ref.name, ref.uploadId));
   const upload = stored && decodeUpload(stored);
   if (upload?.state === 'open') return undefined;
-  const row = await findObject(context, ref);
+  // Only the answer depends on an upload that has ended, so its search may trust the clocks.
+  const sinceUs = upload === undefined ? startTimeUs(ref.uploadId) - clockSkewUsMax : 0;
+  const row = await findObject(context, ref, sinceUs);
   if (row === undefined) return undefined;
   if (upload !== undefined) {
     const parts = await allParts(context, ref.uploadId);
@@ -90,11 +100,20 @@ async function findCompleted(
   return { info: row.info, replaced: false };
 }
 
-async function findObject(context: ObjectContext, ref: UploadRef): Promise<ObjectRow | undefined> {
+/** Versions from before `sinceUs` are not read: a key may have millions. */
+async function findObject(
+  context: ObjectContext,
+  ref: UploadRef,
+  sinceUs: number,
+): Promise<ObjectRow | undefined> {
   const versions = await readVersions(context, ref, false);
   const { head } = versions;
   if (head?.uploadId === ref.uploadId) return decodeObjectRow(head.stored);
-  return await versions.first(({ uploadId }) => uploadId === ref.uploadId);
+  for await (const row of versions.all()) {
+    if (row.uploadId === ref.uploadId) return row;
+    if (orderTimeUs(row.version.order) < sinceUs) break;
+  }
+  return undefined;
 }
 
 function objectOf(
