@@ -9,7 +9,15 @@
  * The progress row is the lease: its holder rewrites it every second, and another process takes it after seeing it unchanged for `leaseMs`.
  * Two holders at once only repeat work.
  */
-import { type Gate, isFailure, messageOf, reportFailure, reportSuccess } from '#common';
+import {
+  type Gate,
+  isFailure,
+  type JobTracker,
+  messageOf,
+  reportFailure,
+  reportSuccess,
+  trackJob,
+} from '#common';
 import { Pace } from '#common/shares/pace';
 import { sameVersion } from '#wire';
 import type { Container, ContainerService } from '../containers/container-service.ts';
@@ -61,10 +69,11 @@ export class ImportJob {
     if (!(await this.takeLease(closing))) return;
     const ended = new AbortController();
     const signal = AbortSignal.any([closing, ended.signal]);
-    const tasks = [this.runPasses(signal), this.renewLease(signal)];
+    const job = trackJob(this.parts.context.log, { ...workOf(this.container), name: 'import' });
+    const tasks = [this.runPasses(signal), this.renewLease(job, signal)];
     await Promise.race(tasks).finally(() => {
       ended.abort();
-      return Promise.allSettled(tasks);
+      return Promise.allSettled(tasks).then(job.close);
     });
   }
 
@@ -87,7 +96,7 @@ export class ImportJob {
     return changed && (await this.refresh());
   }
 
-  private async renewLease(signal: AbortSignal): Promise<void> {
+  private async renewLease(job: JobTracker, signal: AbortSignal): Promise<void> {
     const { clock, log } = this.parts.context;
     for (let renewedMs = clock.monotonicMs(); ; ) {
       await clock.sleep(renewMs, signal);
@@ -97,6 +106,8 @@ export class ImportJob {
       } catch (error) {
         if (!isFailure(error) || clock.monotonicMs() - renewedMs > leaseMs) throw error;
       }
+      const { pass, lastPass } = this.progress;
+      job.report({ done: pass.objects, total: lastPass.objects || undefined, unit: 'objects' });
       const problem = this.progress.error || this.progress.lastPass.failures[0]?.reason;
       if (problem) reportFailure(log, workOf(this.container), new Error(problem));
       else reportSuccess(log, workOf(this.container));
