@@ -4,9 +4,10 @@
  * A deletion writes its record and then rewrites the key's head. A copy reads the head, then the record, and writes only if the head is unchanged.
  * So a copy either sees the record, or is stored before the deletion looks for it.
  */
-import { afterPrefix, inParallel } from '#common';
+import { afterPrefix } from '#common';
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
+import { deleteRows } from '../rows/delete-rows.ts';
 import { encodeJsonRow } from '../rows/json-row.ts';
 import { listAll } from '../rows/list-all.ts';
 import { objectRef } from '../rows/tables.ts';
@@ -21,7 +22,6 @@ interface Scope {
 export const maybeMarker = '';
 
 const pageMax = 1_000;
-const inFlightMax = 16;
 const noBody = Buffer.alloc(0);
 
 const rowsOf = ({ id }: Container) => ({ table: importTable, partition: `deleted ${id}` });
@@ -94,12 +94,6 @@ export async function withRecords(
 
 /** Removes the rows of a deleted container's imports. */
 export async function purgeImport({ tables }: ObjectContext, container: Container): Promise<void> {
-  const rows = rowsOf(container);
   await tables.delete(progressRef(container));
-  for (let marker = '', more = true; more; ) {
-    const page = await tables.list({ ...rows, marker, limit: pageMax });
-    const sorts = page.entries.flatMap(({ row }) => row?.sort ?? []);
-    await inParallel(sorts, inFlightMax, (sort) => tables.delete({ ...rows, sort }));
-    [marker, more] = [sorts.at(-1) ?? '', page.more];
-  }
+  await deleteRows(tables, rowsOf(container));
 }

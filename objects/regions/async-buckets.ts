@@ -6,7 +6,7 @@ import { allPlaces, createDuties, type DutyPlace } from '../duties.ts';
 import type { Page } from '../fields.ts';
 import type { ObjectRef } from '../object-service.ts';
 import type { Progress } from '../replication/replication-service.ts';
-import { listAll } from '../rows/list-all.ts';
+import { deleteRows } from '../rows/delete-rows.ts';
 import { type AnswerParts, answerPeer } from './answer-peer.ts';
 import { cleanupDuty, createBucket, deleteBucket, setRegions } from './buckets/bucket-copies.ts';
 import { type BucketLag, bucketLags, objectStatus } from './buckets/bucket-lag.ts';
@@ -135,10 +135,7 @@ export class AsyncBuckets {
     await expireHeldRows(context, signal);
     for await (const place of allPlaces(duties, cleanupDuty)) {
       const records = deletionsOf({ self: place.name });
-      for await (const { sort } of listAll(context.tables, records)) {
-        signal.throwIfAborted();
-        await context.tables.delete({ ...records, sort });
-      }
+      await deleteRows(context.tables, records, { signal });
       await duties.drop(cleanupDuty, place);
     }
     return 'idle';

@@ -11,7 +11,7 @@ import { checkName } from '../../live-rows.ts';
 import { rewriteBlobs } from '../../move-object.ts';
 import type { ObjectRef } from '../../object-service.ts';
 import { writeRow } from '../../objects.ts';
-import { listAll } from '../../rows/list-all.ts';
+import { deleteRows } from '../../rows/delete-rows.ts';
 import { decodeObjectRow, encodeObjectRow } from '../../rows/object-row.ts';
 import type { Entry } from '../../versions/version-rows.ts';
 import { stampOf } from '../stamps/stamp.ts';
@@ -111,9 +111,6 @@ export async function expireHeldRows(
   { tables, clock }: ObjectContext,
   signal: AbortSignal,
 ): Promise<void> {
-  for (const place of [conflicts, transfers])
-    for await (const { sort, version } of listAll(tables, place)) {
-      signal.throwIfAborted();
-      if (version.timeUs + lifeUs < clock.nowUs()) await tables.delete({ ...place, sort });
-    }
+  const isDue = ({ version }: StoredRow) => version.timeUs + lifeUs < clock.nowUs();
+  for (const place of [conflicts, transfers]) await deleteRows(tables, place, { signal, isDue });
 }

@@ -1,0 +1,25 @@
+/** Deletes rows of a partition key in one pass, many at once so that they share the devices' syncs. */
+import type { RowRef, StoredRow, Tables } from '#cluster';
+import { inParallel } from '#common';
+
+const pageRows = 1_000;
+const inFlightMax = 64;
+
+export async function deleteRows(
+  tables: Tables,
+  place: Pick<RowRef, 'table' | 'partition'>,
+  options: { readonly signal?: AbortSignal; readonly isDue?: (row: StoredRow) => boolean } = {},
+): Promise<void> {
+  const { signal, isDue = () => true } = options;
+  for (let range: { readonly marker?: string } = {}; ; ) {
+    signal?.throwIfAborted();
+    const page = await tables.list({ ...place, ...range, limit: pageRows });
+    const rows = page.entries.flatMap(({ row }) => row ?? []);
+    await inParallel(rows.filter(isDue), inFlightMax, ({ sort }) =>
+      tables.delete({ ...place, sort }),
+    );
+    const last = rows.at(-1);
+    if (!page.more || last === undefined) return;
+    range = { marker: last.sort };
+  }
+}
