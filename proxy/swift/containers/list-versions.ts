@@ -65,6 +65,7 @@ async function readEntries(
     ...(delimiter === undefined ? {} : { delimiter }),
     ...(marker === undefined ? {} : { nameMarker: marker }),
     ...(versionMarker === undefined ? {} : { versionMarker }),
+    limit,
   })) {
     if (endMarker !== undefined && (entry.name ?? entry.prefix) >= endMarker) break;
     entries.push(entry);
@@ -73,10 +74,8 @@ async function readEntries(
   return entries;
 }
 
-type ForwardRange = Omit<
-  Parameters<SwiftServices['objects']['containers']['listVersions']>[1],
-  'limit'
->;
+/** Its limit is the size of each page that is read. */
+type ForwardRange = Parameters<SwiftServices['objects']['containers']['listVersions']>[1];
 
 async function* listForward(
   { objects }: SwiftServices,
@@ -89,7 +88,7 @@ async function* listForward(
   }
   let at = range;
   for (;;) {
-    const page = await objects.containers.listVersions(container, { ...at, limit: listingMax });
+    const page = await objects.containers.listVersions(container, at);
     yield* page.entries;
     const last = page.entries.at(-1);
     if (!page.more || last === undefined) return;
@@ -113,7 +112,6 @@ async function* listUnversioned(
       await objects.containers.list(container, {
         ...range,
         ...(marker === undefined ? {} : { marker }),
-        limit: listingMax,
       });
     for (const entry of page.entries)
       yield entry.name === undefined
@@ -136,6 +134,7 @@ async function readReversed(
   for await (const entry of listForward(services, container, {
     ...(prefix === undefined ? {} : { prefix }),
     ...(delimiter === undefined ? {} : { delimiter }),
+    limit: listingMax,
   })) {
     all.push(entry);
     if (all.length > reversedMax)
