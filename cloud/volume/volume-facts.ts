@@ -41,8 +41,9 @@ export async function volumeFacts(
   ]);
   const consistent = new Set(groups.map(({ id }) => id));
   const given = new Set(transfers.map((transfer) => transfer.volume_id));
+  const attachmentsOf = Map.groupBy(attachments, ({ volume_id }) => volume_id);
   return rows.map((row) => {
-    const own = attachments.filter((attachment) => attachment.volume_id === row.id);
+    const own = attachmentsOf.get(row.id) ?? [];
     const transferring = given.has(row.id);
     return {
       row,
