@@ -12,22 +12,30 @@ export interface ReferringRow {
 export type RowReferences = (
   row: ReferringRow,
   found: (blobId: string) => void,
+  /** Lets the caller write what was found to disk. Await it between batches of many IDs. */
+  drain?: () => Promise<void>,
 ) => Promise<void> | void;
 
 /** By table; `nothing` where rows never refer to blobs. */
 export type Referrers = Readonly<Record<string, RowReferences | 'nothing'>>;
 
-/** Finds rows that have outlived their owner, in the passes in which reclaim reads every row, and deletes them. */
+/**
+ * Deletes rows that have outlived their owner, in the passes in which garbage collection reads
+ * every row. An owner's row must be written before any row that names it, must never move, and its
+ * key must never be used again.
+ */
 export interface RowSweep {
-  /** A pass may fail, and may overlap another. */
-  begin(): SweepPass;
+  /** Where replicas differ, a row is seen in each of its versions. */
+  see(row: ReferringRow, notes: OwnerNotes): void;
+  /** Deletes the rows of an owner that two passes did not find. May be repeated. `rest` paces the work. */
+  sweep(key: string, rest: () => Promise<void>): Promise<void>;
 }
 
-export interface SweepPass {
-  /** Where replicas differ, a row is seen in each of its versions. */
-  see(row: ReferringRow): void;
-  /** The pass has seen every row that existed throughout it. `rest` paces the work. */
-  sweep(rest: () => Promise<void>): Promise<void>;
+export interface OwnerNotes {
+  /** The row is the owner with this key. */
+  found(key: string): void;
+  /** The row belongs to the owner with this key. */
+  named(key: string): void;
 }
 
 export function joinReferrers(...parts: readonly Referrers[]): Referrers {

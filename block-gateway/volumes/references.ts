@@ -16,6 +16,7 @@ type Found = (blobId: string) => void;
 interface Store {
   readonly tables: Tables;
   readonly blobs: Blobs;
+  readonly drain?: (() => Promise<void>) | undefined;
 }
 
 /** A checkpoint may be replaced while it is read; more often than this in a row it is damage. */
@@ -23,10 +24,11 @@ const attemptsMax = 5;
 /** Checkpoints that the head may be made to name next. */
 const serialsAhead = 3;
 
-export function volumeReferrers(store: Store): Referrers {
+export function volumeReferrers({ tables, blobs }: Store): Referrers {
   return {
-    volume: (row, found) => ofHead(store, row.partition, found),
-    'volume-pin': (row, found) => ofPin(store, row.partition, row.sort, found),
+    volume: (row, found, drain) => ofHead({ tables, blobs, drain }, row.partition, found),
+    'volume-pin': (row, found, drain) =>
+      ofPin({ tables, blobs, drain }, row.partition, row.sort, found),
     'volume-pin-user': 'nothing',
     'volume-attach': 'nothing',
     'volume-boot': 'nothing',
@@ -116,6 +118,7 @@ async function walkCheckpoint(store: Store, walk: Walk, ref: CheckpointRef): Pro
     const source = await readBlob(store.blobs, id, checkpointPartBytesMax);
     for (const blobId of segmentBlobsOf(source, { volumeId, epoch, serial }, part))
       walk.found(blobId);
+    await store.drain?.();
   }
 }
 

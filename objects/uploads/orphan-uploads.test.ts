@@ -89,23 +89,21 @@ test('an upload that begins while another process deletes the container is refus
 });
 
 describe('rows that were left behind', () => {
-  /** A pass of reclaim. `meanwhile` happens after it has read the containers. */
-  async function pass(orphans: OrphanUploads, meanwhile?: () => Promise<unknown>) {
-    const begun = orphans.begin();
-    const read = (wanted: string) => {
-      for (const [key, rows] of cluster.rows) {
-        const [table = '', partition = ''] = key.split(/\/(.*)/);
-        if (table === wanted)
-          for (const row of rows.values()) begun.see({ table, partition, ...row });
-      }
+  /** The owners that rows name and no row is. */
+  function missingOwners(orphans: OrphanUploads): string[] {
+    const [found, named] = [new Set<string>(), new Set<string>()];
+    const notes = {
+      found: (key: string) => found.add(key),
+      named: (key: string) => named.add(key),
     };
-    read('container');
-    await meanwhile?.();
-    for (const table of ['upload', 'upload-part']) read(table);
-    await begun.sweep(async () => undefined);
+    for (const [key, rows] of cluster.rows) {
+      const [table = '', partition = ''] = key.split(/\/(.*)/);
+      for (const row of rows.values()) orphans.see({ table, partition, ...row }, notes);
+    }
+    return [...named].filter((key) => !found.has(key));
   }
 
-  test('go in the second pass; those of a new container of the same name stay', async () => {
+  test('are deleted; those of a new container of the same name stay', async () => {
     const service = start(1);
     await upload(service, await create(service, 'box'));
     await cluster.tables.delete(containerRef('a', 'box'));
@@ -114,20 +112,9 @@ describe('rows that were left behind', () => {
     await cluster.tables.delete(uploadRef(container, 'k', ended.uploadId));
     const live = await upload(service, container);
     const orphans = new OrphanUploads(cluster.tables);
-    await pass(orphans);
     expect(rowCount()).toBe(5);
-    await pass(orphans);
+    for (const key of missingOwners(orphans)) await orphans.sweep(key, async () => undefined);
     expect(rowCount()).toBe(2);
     expect((await service.uploads.listParts(live, { limit: 9 })).entries).toHaveLength(1);
-  });
-
-  test('a container that is created during a pass, or missed by one that overlaps and fails, keeps its uploads', async () => {
-    const service = start(1);
-    const orphans = new OrphanUploads(cluster.tables);
-    await pass(orphans, async () => upload(service, await create(service, 'box')));
-    await pass(orphans);
-    await pass(orphans, async () => orphans.begin());
-    await pass(orphans);
-    expect(rowCount()).toBe(2);
   });
 });

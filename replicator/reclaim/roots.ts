@@ -1,99 +1,132 @@
 /**
- * Reads every row on all devices and reports blob references and tombstones.
+ * Reads every row of all devices once, page by page, and finds the blob references in rows.
  *
- * Invariant: an unreadable row or an unregistered table throws, and the caller then deletes nothing.
+ * Invariant: an unreadable row or an unregistered table throws, and the pass does not get past it.
  */
 import type { Referrers, ReferringRow } from '#cluster';
-import { Failure } from '#common';
-import type { PartitionName, Row, RowKey, SurveyedPartition, Version } from '#wire';
-import { merged, paged } from '../compare/merge.ts';
-import { comparePartitions, partitionPages } from '../compare/row-differences.ts';
+import { compareUtf8, Failure } from '#common';
+import { type Row, sameVersion } from '#wire';
+import { comparePartitions } from '../compare/row-differences.ts';
 import type { Layout } from '../layout.ts';
-import type { Peer } from '../peer.ts';
+import { mergeBatches, type Pages, prefetched } from './merge-batches.ts';
+import { type HeldPartition, listPartitionKeys } from './partition-keys.ts';
+import type { RowPosition } from './state.ts';
 
-export interface RootsRequest {
-  readonly layout: Layout;
+export interface RootsPage {
+  /** Reading continues after this. */
+  readonly position: RowPosition;
+  /** Every version that a device holds, since an older one may still win. */
+  readonly live: readonly Row[];
+  /** In order: those that all primaries have, of rows that no other device holds. */
+  readonly tombstones: readonly Row[];
+  /** Set if they were read from one replica that has changed since the digests agreed. */
+  readonly unchecked?: HeldPartition;
+}
+
+export interface Marker {
   readonly referrers: Referrers;
   readonly found: (blobId: string) => void;
-  readonly onRow: (row: ReferringRow) => void;
-  /** A tombstone that all owners have, of a partition key of which no other device holds anything. */
-  readonly onTombstone: (key: RowKey, version: Version) => void;
-  /** Called between pages: waits for its turn. */
-  readonly rest: () => Promise<void>;
+  readonly drain: () => Promise<void>;
 }
 
-const pageRows = 1000;
-const textIds = /[0-9a-f]{32}/g;
-const codedTextIds = /[0-9a-f]{38}/g;
-
-export async function readRoots(request: RootsRequest): Promise<number> {
-  const { layout } = request;
-  let rows = 0;
-  const lists = layout.peers.map((peer) => paged(partitionPages(peer, [0, 2 ** 32])));
-  for await (const found of merged(lists, comparePartitions)) {
-    const name = found.find((one) => one !== undefined);
-    if (name === undefined) continue;
-    const sources = sourcesOf(layout, name.hash, found);
-    for (const peer of sources.peers)
-      rows += await readPartition(request, { peer, name, agreed: sources.agreed });
-  }
-  return rows;
+interface Reading {
+  readonly held: HeldPartition;
+  readonly lists: readonly Pages<Row>[];
+  /** A page came with another digest than the one listed. */
+  readonly hasChanged: () => boolean;
 }
 
-/** One owner where all agree and nobody else has anything; otherwise all who have something: an older row may win yet. */
-function sourcesOf(
+/** Devices answer scans of this size without queueing them behind large listings. */
+export const pageRows = 256;
+/** Partition keys whose first pages are requested together: most have few rows. */
+const keysAtOnce = 8;
+const hexRuns = /[0-9a-f]{32,}/g;
+
+export async function* readRoots(
   layout: Layout,
-  hash: number,
-  found: readonly (SurveyedPartition | undefined)[],
-): { readonly peers: readonly Peer[]; readonly agreed: boolean } {
-  const owners = layout.primariesOfHash(hash);
-  const holders = layout.peers.filter((_, at) => found[at] !== undefined);
-  const digests = new Set(found.flatMap((one) => (one === undefined ? [] : one.aggregate.digest)));
-  const agreed =
-    digests.size === 1 &&
-    holders.length === owners.length &&
-    holders.every(({ device }) => owners.includes(device));
-  return { peers: agreed ? holders.slice(0, 1) : holders, agreed };
-}
-
-async function readPartition(
-  request: RootsRequest,
-  source: { readonly peer: Peer; readonly name: PartitionName; readonly agreed: boolean },
-): Promise<number> {
-  const { peer, agreed } = source;
-  const { table, partition, hash } = source.name;
-  let from: string | undefined;
-  let rows = 0;
-  for (;;) {
-    const start = from === undefined ? {} : { from };
-    const scan = { table, partition, hash, limit: pageRows, ...start };
-    const page = await peer.call((service) => service.scanRows(scan));
-    for (const row of page.rows) {
-      if (!row.deleted)
-        await readRow(request, { table, partition, sort: row.sort, meta: row.meta });
-      else if (agreed) request.onTombstone({ table, partition, hash, sort: row.sort }, row.version);
+  after: RowPosition | undefined,
+): AsyncGenerator<RootsPage, void> {
+  const orderOf = ({ name }: HeldPartition) => (after ? comparePartitions(name, after) : 1);
+  for await (const batch of listPartitionKeys(layout, { from: after?.hash ?? 0, until: 2 ** 32 })) {
+    const unread = batch.filter((held) => orderOf(held) >= (after?.sort === undefined ? 1 : 0));
+    for (let at = 0; at < unread.length; at += keysAtOnce) {
+      const opened = unread.slice(at, at + keysAtOnce).map((held) => {
+        const from = orderOf(held) === 0 ? after?.sort : undefined;
+        return openPartition(held, from);
+      });
+      for (const reading of opened) yield* readPartition(reading);
     }
-    rows += page.rows.length;
-    await request.rest();
-    const last: Row | undefined = page.rows.at(-1);
-    if (!page.more || last === undefined) return rows;
-    from = last.sort;
   }
 }
 
-async function readRow(
-  { referrers, found, onRow }: RootsRequest,
-  row: ReferringRow,
-): Promise<void> {
+/** Returns a promise only if the table's referrer does. */
+export function markReferences(marker: Marker, row: ReferringRow): Promise<void> | void {
+  const { referrers, found, drain } = marker;
   const references = Object.hasOwn(referrers, row.table) ? referrers[row.table] : undefined;
   if (references === undefined) {
     const message = 'Garbage collection found an unknown table. Finish the upgrade';
     throw new Failure('bug', 'table-unregistered', message, { facts: { table: row.table } });
   }
-  onRow(row);
-  // Whatever else looks like a blob's id counts as well: better to keep too much.
-  const text = row.meta.toString('latin1');
-  for (const [id] of text.matchAll(textIds)) found(id);
-  for (const [id] of text.matchAll(codedTextIds)) found(id);
-  if (references !== 'nothing') await references(row, found);
+  // Anything else that looks like a blob ID counts too. Each is copied, since a slice of the text
+  // would keep all of it in memory.
+  for (const run of row.meta.toString('latin1').match(hexRuns) ?? [])
+    for (const digits of [32, 38])
+      for (let at = 0; at + digits <= run.length; at += digits)
+        found(Buffer.from(run.slice(at, at + digits), 'hex').toString('hex'));
+  if (references !== 'nothing') return references(row, found, drain);
+}
+
+function openPartition(held: HeldPartition, first: string | undefined): Reading {
+  const { name, holders, agreed } = held;
+  const sources = agreed ? holders.slice(0, 1) : holders;
+  let hasChanged = false;
+  const lists = sources.map((peer) =>
+    prefetched<Row>(async (last) => {
+      const from = last?.sort ?? first;
+      const scan = { ...name, limit: pageRows, ...(from === undefined ? {} : { from }) };
+      const { rows, more, aggregate } = await peer.call((service) => service.scanRows(scan));
+      hasChanged ||= aggregate.digest !== held.digest;
+      return { items: rows, more };
+    }),
+  );
+  return { held, lists, hasChanged: () => hasChanged };
+}
+
+async function* readPartition(reading: Reading): AsyncGenerator<RootsPage, void> {
+  const { held, lists, hasChanged } = reading;
+  for await (const { items, last } of mergeBatches(lists, (a, b) => compareUtf8(a.sort, b.sort))) {
+    const position = { ...held.name, sort: last.sort };
+    const [rows = []] = items;
+    if (held.agreed) {
+      const live = rows.filter((row) => !row.deleted);
+      const tombstones = rows.filter((row) => row.deleted);
+      yield { position, live, tombstones, ...(hasChanged() && { unchecked: held }) };
+    } else yield { position, ...compareReplicas(held, items) };
+  }
+  yield { position: held.name, live: [], tombstones: [] };
+}
+
+/** The digests of a busy partition key rarely agree, so its rows are compared one by one. */
+export function compareReplicas(
+  { holders, primaries }: HeldPartition,
+  pages: readonly (readonly Row[])[],
+): Pick<RootsPage, 'live' | 'tombstones'> {
+  const live: Row[] = [];
+  const tombstones: Row[] = [];
+  const copies = holders.flatMap(({ device }, at) =>
+    (pages[at] ?? []).map((row) => ({ row, isPrimary: primaries.includes(device) })),
+  );
+  for (const same of Map.groupBy(copies, ({ row }) => row.sort).values()) {
+    const versions = same.filter(
+      ({ row }, at) => same.findIndex((one) => sameVersion(one.row.version, row.version)) === at,
+    );
+    const isAgreed =
+      versions.length === 1 &&
+      same.length === primaries.length &&
+      same.every(({ isPrimary }) => isPrimary);
+    for (const { row } of versions)
+      if (!row.deleted) live.push(row);
+      else if (isAgreed) tombstones.push(row);
+  }
+  return { live, tombstones };
 }

@@ -1,97 +1,140 @@
-/** Candidates for deletion, with their age on a monotonic clock and the number of passes since their grace period ended. */
-import type { Clock } from '#common';
+/**
+ * Judges all blobs in one merge of sorted lines. The lines of a blob are adjacent, in this order:
+ *
+ *   ID                                       a row refers to it
+ *   ID HASH                                  a primary holds it
+ *   ID HASH at DEVICE:ID                     another device holds this replica or fragment
+ *   ID HASH since MS CONFIRMATIONS COPY…     the pass before found it unreferenced
+ */
+import { countJournalsOnce } from '#cluster';
+import type { BlobKey } from '#wire';
 import type { CursorStore } from '../cursor.ts';
+import type { Copy } from './blob-listing.ts';
+import { mergeLines } from './line-sorter.ts';
+import type { Scratch } from './scratch.ts';
+import type { PassState } from './state.ts';
 
-interface Suspect {
-  readonly id: string;
-  readonly hash: number;
-  /** How long it has been under suspicion, without the times at which this process did not run. */
-  ageMs: number;
-  confirmations: number;
+export interface DueBlob extends BlobKey {
+  /** Copies outside its primaries. */
+  readonly strays: readonly Copy[];
 }
 
-const cursorName = 'reclaim-suspects';
+interface Suspicion {
+  readonly sinceMs: number;
+  readonly confirmations: number;
+}
 
-export class Suspects {
-  private readonly clock: Clock;
-  private readonly cursors: CursorStore;
-  private readonly most: number;
-  private entries = new Map<string, Suspect>();
-  private countedMs: number;
-  private loaded = false;
+interface Listed extends BlobKey {
+  isStored: boolean;
+  readonly isReferenced: boolean;
+  strays: string;
+  before: Suspicion | undefined;
+}
 
-  constructor({ clock, cursors, most }: { clock: Clock; cursors: CursorStore; most: number }) {
-    this.clock = clock;
-    this.cursors = cursors;
-    this.most = most;
-    this.countedMs = clock.monotonicMs();
+export const blobIdPattern = /^[0-9a-f]{32}(?:[0-9a-f]{6})?$/;
+const confirmationsNeeded = 2;
+
+/** Replaces `suspects` and `due` of the state, and sets the counts of the pass. */
+export async function judgeBlobs(
+  scratch: Scratch,
+  pass: PassState,
+  { graceMs, rest }: { readonly graceMs: number; readonly rest: () => Promise<void> },
+): Promise<void> {
+  const { state } = scratch;
+  const files = [...pass.blobRuns.map(({ file }) => file), state.suspects, state.due];
+  const [judged, dueCount] = [new BlobCount(), new BlobCount()];
+  const nowMs = scratch.runningMs();
+  const confirm = (before: Suspicion | undefined): Suspicion => {
+    if (before === undefined) return { sinceMs: nowMs, confirmations: 0 };
+    const { sinceMs } = before;
+    if (pass.markedMs - sinceMs < graceMs) return { sinceMs, confirmations: 0 };
+    return { sinceMs, confirmations: state.isStale ? 1 : before.confirmations + 1 };
+  };
+  let due: typeof state.due;
+  const suspects = await scratch.write(async (addSuspects) => {
+    due = await scratch.write(async (addDue) => {
+      for await (const blobs of storedBlobs(mergeLines(files.map((file) => scratch.read(file))))) {
+        const orphans = blobs
+          .filter(({ isReferenced }) => !isReferenced)
+          .map((blob) => ({ ...blob, ...confirm(blob.before) }));
+        const isDue = ({ confirmations }: Suspicion) => confirmations >= confirmationsNeeded;
+        judged.add(blobs);
+        dueCount.add(orphans.filter(isDue));
+        await addDue(orphans.filter(isDue).map((blob) => lineOf(blob) + blob.strays));
+        await addSuspects(orphans.filter((blob) => !isDue(blob)).map(lineOf));
+        await rest();
+      }
+    });
+  });
+  Object.assign(state, { suspects, due, isStale: false });
+  Object.assign(pass, { blobRuns: [], judgedCount: judged.count, dueCount: dueCount.count });
+}
+
+export function parseDue(line: string): DueBlob {
+  const [id = '', hash, , , , ...strays] = line.split(' ');
+  const copyOf = ([device, copyId = '']: string[]) => ({ device: Number(device), id: copyId });
+  return { id, hash: Number(hash), strays: strays.map((text) => copyOf(text.split(':'))) };
+}
+
+/** Takes over the suspects of a release that kept them in a cursor, with their ages. */
+export async function importSuspects(scratch: Scratch, cursors: CursorStore): Promise<void> {
+  const text = await cursors.load('reclaim-suspects');
+  if (text !== undefined && scratch.state.epoch === 0) {
+    const lines = String(text)
+      .split('\n')
+      .flatMap((line) => {
+        const [id = '', ...fields] = line.split(' ');
+        const [hash = -1, ageMs = -1, confirmations = -1] = fields.map(Number);
+        // An unreadable line only restarts that blob's grace period.
+        const isValid = [hash, ageMs, confirmations].every((n) => Number.isInteger(n) && n >= 0);
+        if (!isValid || !blobIdPattern.test(id)) return [];
+        return lineOf({ id, hash, sinceMs: scratch.runningMs() - ageMs, confirmations });
+      });
+    Object.assign(scratch.state, { suspects: await scratch.write((add) => add(lines.sort())) });
+    await scratch.save();
   }
+  for (const name of ['reclaim-suspects', 'reclaim'])
+    if ((await cursors.load(name)) !== undefined) await cursors.save(name, undefined);
+}
 
-  /** How many could go, but for what the settings say. */
-  due(confirmations: number): number {
-    let count = 0;
-    for (const one of this.entries.values()) if (one.confirmations >= confirmations) count += 1;
-    return count;
-  }
+const lineOf = ({ id, hash, sinceMs, confirmations }: BlobKey & Suspicion): string =>
+  `${id} ${hash} since ${sinceMs} ${confirmations}`;
 
-  get size(): number {
-    return this.entries.size;
-  }
-
-  async load(): Promise<void> {
-    if (this.loaded) return;
-    this.loaded = true;
-    const text = await this.cursors.load(cursorName);
-    for (const line of String(text ?? '').split('\n')) {
-      const [id = '', hash, ageMs, confirmations] = line.split(' ');
-      if (!/^[0-9a-f]{32}(?:[0-9a-f]{6})?$/.test(id)) continue;
-      const numbers = [hash, ageMs, confirmations].map(Number);
-      // An unreadable line only restarts that blob's grace period.
-      if (numbers.some((one) => !Number.isFinite(one) || one < 0)) continue;
-      const [hashNumber = 0, age = 0, times = 0] = numbers;
-      this.entries.set(id, { id, hash: hashNumber, ageMs: age, confirmations: times });
-    }
-  }
-
-  /** After a whole look at the roots: which of those that were looked for nothing refers to. Returns whom the time of grace is over for. */
-  judge(
-    [from, until]: readonly [number, number],
-    unreferenced: ReadonlyMap<string, number>,
-    { graceMs, confirmations }: { readonly graceMs: number; readonly confirmations: number },
-  ): { readonly id: string; readonly hash: number }[] {
-    this.grow();
-    const over: { id: string; hash: number }[] = [];
-    for (const { id, hash } of this.entries.values())
-      if (hash >= from && hash < until && !unreferenced.has(id)) this.entries.delete(id);
-    for (const [id, hash] of unreferenced) {
-      const known = this.entries.get(id);
-      if (known === undefined) {
-        if (this.entries.size < this.most)
-          this.entries.set(id, { id, hash, ageMs: 0, confirmations: 0 });
+/** Joins the lines of each blob, and leaves out blobs that no device holds. */
+async function* storedBlobs(batches: AsyncIterable<string[]>): AsyncGenerator<Listed[], void> {
+  let referenced = '';
+  let open: Listed | undefined;
+  for await (const lines of batches) {
+    const blobs: Listed[] = [];
+    for (const line of lines) {
+      if (!line.includes(' ')) {
+        referenced = line;
         continue;
       }
-      if (known.ageMs < graceMs) continue;
-      known.confirmations += 1;
-      if (known.confirmations >= confirmations) over.push({ id, hash });
+      const [id = '', hashText, kind, first, second] = line.split(' ');
+      const hash = Number(hashText);
+      if (open?.id !== id || open.hash !== hash) {
+        if (open?.isStored === true) blobs.push(open);
+        const isReferenced = id === referenced;
+        open = { id, hash, isStored: false, isReferenced, strays: '', before: undefined };
+      }
+      if (kind === 'since') open.before = { sinceMs: Number(first), confirmations: Number(second) };
+      else open.isStored = true;
+      if (kind === 'at') open.strays += ` ${first}`;
     }
-    return over;
+    yield blobs;
   }
+  if (open?.isStored === true) yield [open];
+}
 
-  remove(id: string): void {
-    this.entries.delete(id);
-  }
+/** `countJournalsOnce` over consecutive batches. */
+class BlobCount {
+  count = 0;
+  private last: BlobKey[] = [];
 
-  async save(): Promise<void> {
-    this.grow();
-    const lines = [...this.entries.values()].map(
-      ({ id, hash, ageMs, confirmations }) => `${id} ${hash} ${Math.floor(ageMs)} ${confirmations}`,
-    );
-    await this.cursors.save(cursorName, lines.length === 0 ? undefined : lines.join('\n'));
-  }
-
-  private grow(): void {
-    const nowMs = this.clock.monotonicMs();
-    for (const entry of this.entries.values()) entry.ageMs += nowMs - this.countedMs;
-    this.countedMs = nowMs;
+  add(blobs: readonly BlobKey[]): void {
+    const joined = [...this.last, ...blobs];
+    this.count += countJournalsOnce(joined) - this.last.length;
+    this.last = joined.slice(-1);
   }
 }

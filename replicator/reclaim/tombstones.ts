@@ -1,17 +1,36 @@
 /**
- * Purges tombstones that are older than `tombstoneAgeMs` and were found on all primaries and no other device twice, `tombstoneSettleMs` apart on a monotonic clock.
- * Each device's purge fence rejects delayed writes.
+ * Purges tombstones.
+ *
+ * 1. A pass queues each tombstone that is older than `tombstoneAgeMs`, on all primaries and on no other device.
+ * 2. It waits in a scratch file for `tombstoneSettleMs` of running time, which outlasts read repairs in flight.
+ * 3. Every device is fenced against older writes of unknown rows.
+ * 4. If the devices still agree on the tombstone, the primaries forget exactly that version.
  */
-import { type Clock, isFailure, type Logger } from '#common';
-import { compareVersions, forgottenScope, type RowKey, type Version } from '#wire';
-import { rowName } from '../irreparable.ts';
+import { type Clock, compareUtf8, isFailure, type Logger } from '#common';
+import {
+  epochOf,
+  type ForgottenRow,
+  forgottenMax,
+  forgottenScope,
+  inEpoch,
+  type PartitionName,
+  type Row,
+  sameVersion,
+} from '#wire';
 import type { Layout } from '../layout.ts';
 import type { Peer } from '../peer.ts';
+import type { Tally } from '../tally.ts';
+import { type HeldPartition, listPartitionKeys, nameKey } from './partition-keys.ts';
+import { compareReplicas, pageRows, type RootsPage } from './roots.ts';
+import type { Scratch } from './scratch.ts';
 
 export interface TombstoneParts {
   readonly layout: Layout;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly tally: Tally;
+  readonly scratch: Scratch;
+  readonly rest: () => Promise<void>;
   readonly settings: {
     readonly tombstoneAgeMs: number;
     readonly tombstoneSettleMs: number;
@@ -19,96 +38,168 @@ export interface TombstoneParts {
   };
 }
 
-interface Seen {
-  readonly key: RowKey;
-  readonly version: Version;
-  readonly sinceMs: number;
+/** Tombstones of one partition key, in order: one line of a file. */
+interface Group {
+  readonly name: PartitionName;
+  readonly rows: readonly Pick<Row, 'sort' | 'version'>[];
 }
+
+/** Groups whose rows are read at once, where digests differ. */
+const groupsAtOnce = 8;
 
 export class Tombstones {
   private readonly parts: TombstoneParts;
-  private before = new Map<string, Seen>();
-  private now = new Map<string, Seen>();
+  private lines: string[] = [];
+  private count = 0;
 
   constructor(parts: TombstoneParts) {
     this.parts = parts;
   }
 
-  begin(): void {
-    this.before = this.now.size > 0 ? this.now : this.before;
-    this.now = new Map();
+  get isFull(): boolean {
+    return this.count >= this.parts.settings.reclaimCandidatesMax;
   }
 
-  note(key: RowKey, version: Version): void {
+  async note({ position: name, tombstones, unchecked }: RootsPage): Promise<void> {
     const { clock, settings } = this.parts;
-    if (version.timeUs > clock.nowUs() - settings.tombstoneAgeMs * 1000) return;
-    if (this.now.size >= settings.reclaimCandidatesMax) return;
-    const name = `${rowName(key)} ${version.timeUs} ${version.coordinator}`;
-    const seen = this.before.get(name) ?? { key, version, sinceMs: clock.monotonicMs() };
-    this.now.set(name, seen);
+    const newestUs = clock.nowUs() - settings.tombstoneAgeMs * 1000;
+    const old = { name, rows: tombstones.filter(({ version }) => version.timeUs <= newestUs) };
+    const { rows } = unchecked ? await agreedRows(unchecked, old) : old;
+    if (rows.length > 0) this.lines.push(encodeGroup({ name, rows }));
+    this.count += rows.length;
   }
 
-  /** Returns how many went. */
-  async forget(rest: () => Promise<void>): Promise<number> {
-    const { clock, settings } = this.parts;
-    const dueMs = clock.monotonicMs() - settings.tombstoneSettleMs;
-    const due = [...this.now].filter(([, { sinceMs }]) => sinceMs <= dueMs);
-    const newestUs = due.reduce((most, [, { version }]) => Math.max(most, version.timeUs), 0);
-    if (due.length === 0 || !(await this.fenceAll(newestUs))) return 0;
-    let count = 0;
-    for (const [name, { key, version }] of due) {
-      this.now.delete(name);
-      if (await this.forgetOne(key, version)) count += 1;
+  async spill(): Promise<void> {
+    const { scratch } = this.parts;
+    const { lines, count } = this;
+    const file = await scratch.write((add) => add(lines));
+    if (file) scratch.state.tombstones.push({ file, count, seenMs: scratch.runningMs() });
+    this.lines = [];
+    this.count = 0;
+  }
+
+  /** Purges the oldest file of the queue. Returns false if none has settled. */
+  async purgeOldest(): Promise<boolean> {
+    const { scratch, settings, rest } = this.parts;
+    const [oldest] = scratch.state.tombstones;
+    if (!oldest || scratch.runningMs() - oldest.seenMs < settings.tombstoneSettleMs) return false;
+    for await (const lines of scratch.read(oldest.file)) {
+      if (!(await this.tryPurge(lines.map(decodeGroup)))) break;
       await rest();
     }
-    return count;
+    scratch.state.tombstones.shift();
+    return true;
   }
 
-  /**
-   * Not only the owners must refuse what is older: a handoff that took a late write would hand it back as a copy, which owners let through. False when a
-   * device could not be told; the next pass tries again.
-   */
-  private async fenceAll(timeUs: number): Promise<boolean> {
-    const fence = { scope: forgottenScope, epoch: timeUs };
+  /** A device that refuses must not hold up the pass. The next pass finds these tombstones again. */
+  private async tryPurge(groups: readonly Group[]): Promise<boolean> {
+    let what = 'the fence';
     try {
-      const { peers } = this.parts.layout;
-      await Promise.all(peers.map((peer) => peer.call((service) => service.raiseFence(fence))));
+      await this.fenceAll(groups);
+      what = 'a request';
+      await this.forget(await this.stillAgreed(groups));
       return true;
-    } catch (error) {
-      if (!isFailure(error)) throw error;
-      this.parts.log.warn({ err: error }, 'tombstones not purged: a device rejected the fence');
+    } catch (err) {
+      if (!isFailure(err) || err.kind === 'unreachable' || err.kind === 'closed') throw err;
+      this.parts.log.warn({ err }, `tombstones not purged: a device rejected ${what}`);
       return false;
     }
   }
 
-  /** Invariant: a tombstone goes only when at that moment every owner has it, and no other device has anything of the row. */
-  private async forgetOne(key: RowKey, version: Version): Promise<boolean> {
-    const { layout } = this.parts;
-    const owners = layout.primariesOfHash(key.hash);
-    const held = await Promise.all(layout.peers.map((peer) => lookAt(peer, key)));
-    const may = layout.peers.every((peer, at) => {
-      const one = held[at];
-      if (one === undefined) return false;
-      if (!owners.includes(peer.device)) return one.version === undefined;
-      return one.version !== undefined && compareVersions(one.version, version) === 0;
+  /** Handoffs are fenced too: one that took a late write would hand it back as a copy, which primaries accept. */
+  private async fenceAll(groups: readonly Group[]): Promise<void> {
+    const times = groups.flatMap(({ rows }) => rows.map(({ version }) => version.timeUs));
+    const fence = { scope: forgottenScope, epoch: Math.max(...times) };
+    const { peers } = this.parts.layout;
+    await Promise.all(peers.map((peer) => peer.call((service) => service.raiseFence(fence))));
+  }
+
+  /**
+   * Invariant: a tombstone goes only when every primary has it, and no other device has the row.
+   * With equal digests all primaries have it or none has, and `forget` leaves other versions alone.
+   */
+  private async stillAgreed(groups: readonly Group[]): Promise<Group[]> {
+    const byName = Map.groupBy(groups, ({ name }) => nameKey(name));
+    const hashes = groups.map(({ name }) => name.hash);
+    const range = { from: Math.min(...hashes), until: Math.max(...hashes) + 1 };
+    const agreed: Group[] = [];
+    const differing: { readonly held: HeldPartition; readonly group: Group }[] = [];
+    for await (const batch of listPartitionKeys(this.parts.layout, range))
+      for (const held of batch)
+        for (const group of byName.get(nameKey(held.name)) ?? [])
+          if (held.agreed) agreed.push(group);
+          else differing.push({ held, group });
+    for (let at = 0; at < differing.length; at += groupsAtOnce) {
+      const some = differing.slice(at, at + groupsAtOnce);
+      agreed.push(...(await Promise.all(some.map(({ held, group }) => agreedRows(held, group)))));
+    }
+    return agreed;
+  }
+
+  private async forget(groups: readonly Group[]): Promise<void> {
+    const { layout, tally } = this.parts;
+    const copies = groups.flatMap(({ name, rows }) => {
+      const forgotten = rows.map(({ sort, version }) => ({ key: { ...name, sort }, version }));
+      return layout.peersOf(layout.primariesOfHash(name.hash)).map((peer) => ({ peer, forgotten }));
     });
-    if (!may || layout.peersOf(owners).length < owners.length) return false;
-    const rows = [{ key, version }];
-    await Promise.all(layout.peersOf(owners).map((peer) => peer.survey({ what: 'forget', rows })));
-    return true;
+    const counts = await Promise.all(
+      [...Map.groupBy(copies, ({ peer }) => peer)].map(([peer, own]) =>
+        forgetOn(
+          peer,
+          own.flatMap(({ forgotten }) => forgotten),
+        ),
+      ),
+    );
+    if (copies.length === 0) return;
+    const replicas = copies.length / groups.length;
+    tally.forgottenRows += Math.round(counts.reduce((sum, count) => sum + count) / replicas);
   }
 }
 
-/** Undefined when it cannot be said. */
-async function lookAt(
-  peer: Peer,
-  key: RowKey,
-): Promise<{ readonly version: Version | undefined } | undefined> {
-  try {
-    const row = await peer.call((service) => service.readRow(key, { body: false }));
-    return { version: row?.version };
-  } catch (error) {
-    if (!isFailure(error)) throw error;
-    return undefined;
+async function forgetOn(peer: Peer, rows: readonly ForgottenRow[]): Promise<number> {
+  let count = 0;
+  for (let at = 0; at < rows.length; at += forgottenMax)
+    count += (await peer.survey({ what: 'forget', rows: rows.slice(at, at + forgottenMax) }))
+      .records;
+  return count;
+}
+
+async function agreedRows(held: HeldPartition, group: Group): Promise<Group> {
+  const pages = await Promise.all(held.holders.map((peer) => readRows(peer, group)));
+  const { tombstones } = compareReplicas(held, pages);
+  const versions = new Map(tombstones.map(({ sort, version }) => [sort, version]));
+  const rows = group.rows.filter(({ sort, version }) => sameVersion(versions.get(sort), version));
+  return { name: group.name, rows };
+}
+
+/** Reads at least the group's rows: dense ones in one scan, and sparse ones without most rows between them. */
+async function readRows(peer: Peer, { name, rows }: Group): Promise<Row[]> {
+  const found: Row[] = [];
+  for (let wanted = rows; wanted[0] !== undefined; ) {
+    const limit = Math.min(pageRows, 2 * wanted.length);
+    const { table, partition, hash } = name;
+    const scan = { table, partition, hash, from: wanted[0].sort, inclusive: true, limit };
+    const page = await peer.call((service) => service.scanRows(scan));
+    found.push(...page.rows);
+    const last = page.more ? page.rows.at(-1) : undefined;
+    wanted = last ? wanted.filter(({ sort }) => compareUtf8(sort, last.sort) > 0) : [];
   }
+  return found;
+}
+
+function encodeGroup({ name, rows }: Group): string {
+  const fields = rows.map(({ sort, version }) =>
+    [encodeURIComponent(sort), version.timeUs, version.coordinator, epochOf(version)].join(),
+  );
+  return [name.hash, name.table, encodeURIComponent(name.partition), ...fields].join(' ');
+}
+
+function decodeGroup(line: string): Group {
+  const [hash, table = '', partition = '', ...fields] = line.split(' ');
+  const rows = fields.map((field) => {
+    const [sort = '', timeUs, coordinator, epoch] = field.split(',');
+    const version = { timeUs: Number(timeUs), coordinator: Number(coordinator) };
+    return { sort: decodeURIComponent(sort), version: inEpoch(version, Number(epoch)) };
+  });
+  return { name: { table, partition: decodeURIComponent(partition), hash: Number(hash) }, rows };
 }

@@ -1,50 +1,26 @@
-/**
- * Frees what nothing needs: blobs that no row refers to, and tombstones that have done their work.
- *
- * One pass:
- * 1. All devices must be at home, whole, and hold no row that cannot be read; otherwise nothing is done, and `blocked` says why.
- * 2. Blobs on any device, up to so many from the cursor on, are candidates. What is written from now on is none.
- * 3. All rows of all devices are read (`readRoots`); what they refer to is no candidate any more. Any failure ends the pass without effect.
- * 4. What is left is under suspicion. Only what stays so for `orphanGraceMs`, and is found so by two more whole passes after that, is deleted, from all devices.
- *
- * Why three passes: a reference may move from one row to another while a pass reads (a part becomes an object, an object a version, or back), and that
- * pass sees neither place if the move falls between its looks at the two, in the right direction. It would have to do so in every pass within the grace and
- * twice after it. What is lent from object to object, as fast as anybody likes, is looked at once more, by name, before it goes (`stillNeeded`).
- * Why the grace: a body's blobs are there before its row.
- */
+/** Schedules and paces the passes of garbage collection, and resumes them after failures (`../reclaim/DESIGN.md`). */
+import type { Referrers } from '#cluster';
 import {
-  codeOfId,
-  countJournalsOnce,
-  fragmentId,
-  fragmentOf,
-  isFragmentId,
-  type Referrers,
-  type RowSweep,
-} from '#cluster';
-import { type Clock, Failure, isFailure, type Logger, messageOf, type StepOutcome } from '#common';
+  isFailure,
+  type JobTracker,
+  KeyedLocks,
+  MemoryDisk,
+  messageOf,
+  type StepOutcome,
+  trackJob,
+} from '#common';
 import type { WorkFolder } from '#common/work/line-file';
-import type { BlobKey } from '#wire';
-import { blobPages, compareBlobs } from '../compare/blob-differences.ts';
-import { merged, paged } from '../compare/merge.ts';
 import type { CursorStore } from '../cursor.ts';
-import type { Layout } from '../layout.ts';
-import { readRoots } from '../reclaim/roots.ts';
-import { Suspects } from '../reclaim/suspects.ts';
-import { Tombstones } from '../reclaim/tombstones.ts';
+import { checkDevices, readEpoch } from '../reclaim/devices.ts';
+import { type PassOutcome, type PassParts, runPass } from '../reclaim/pass.ts';
+import { Scratch } from '../reclaim/scratch.ts';
+import { importSuspects } from '../reclaim/suspects.ts';
 import type { ReplicatorSettings } from '../settings.ts';
-import type { Tally } from '../tally.ts';
 
-export interface ReclaimParts {
-  readonly layout: Layout;
-  readonly clock: Clock;
+export interface ReclaimParts extends Omit<PassParts, 'referrers' | 'scratch' | 'rest'> {
   readonly cursors: CursorStore;
-  readonly tally: Tally;
-  readonly log: Logger;
-  readonly settings: ReplicatorSettings;
-  /** Undefined where the rows of nobody are known: then nothing is ever reclaimed. */
+  /** Without them nothing is collected. */
   readonly referrers: Referrers | undefined;
-  readonly stillNeeded: (blobId: string) => Promise<boolean>;
-  readonly orphanRows: RowSweep | undefined;
   /** For the files of a pass; by default they are kept in memory. */
   readonly scratch?: WorkFolder | undefined;
 }
@@ -61,216 +37,201 @@ export interface ReclaimProgress {
   readonly blocked: string | undefined;
 }
 
-const cursorName = 'reclaim';
-const confirmations = 2;
-/** So few are deleted whatever share of all they are. */
-const dueAlways = 1000;
-const reportedMax = 100;
-const passRestMsMax = 86_400_000;
+/** An interrupted pass is resumed after this, or after `reclaimEveryMs` if that is shorter. */
+const resumeMsMax = 60_000;
+const workMsMin = 10;
+const restMsMax = 60_000;
 
 export class Reclaim {
   /** Why the last pass freed nothing, unless it only waits for a device or a ring change. */
   lastError: unknown;
   private readonly parts: ReclaimParts;
-  private readonly suspects: Suspects;
-  private readonly tombstones: Tombstones;
-  private passes = 0;
+  private readonly scratch: Scratch;
+  private readonly turns = new KeyedLocks();
+  private readonly jobs: { readonly blobs: JobTracker; readonly tombstones: JobTracker };
+  private isLoaded = false;
+  private isVerified = false;
+  private running: ReturnType<typeof runPass> | undefined;
+  private signal: AbortSignal | undefined;
+  private workingSinceMs = 0;
   private nextPassMs: number;
+  private passes = 0;
   private wholeSinceMs: number | undefined;
   private blocked: string | undefined;
+  private refusal: unknown;
+  private purgedBefore = 0;
 
   constructor(parts: ReclaimParts) {
-    const { clock, cursors, settings } = parts;
     this.parts = parts;
-    this.suspects = new Suspects({ clock, cursors, most: settings.reclaimCandidatesMax });
-    this.tombstones = new Tombstones(parts);
+    const folder = parts.scratch ?? { disk: new MemoryDisk(), path: '/garbage' };
+    this.scratch = new Scratch(folder, parts);
+    this.jobs = {
+      blobs: trackJob(parts.log, { name: 'garbage collection' }),
+      tombstones: trackJob(parts.log, { name: 'tombstone purging' }),
+    };
     // Nothing here is urgent: a start has enough to do.
-    this.nextPassMs = clock.monotonicMs() + settings.reclaimEveryMs;
+    this.nextPassMs = parts.clock.monotonicMs() + parts.settings.reclaimEveryMs;
   }
 
   progress(): ReclaimProgress {
     const { passes, wholeSinceMs, blocked } = this;
-    const lagMs =
-      wholeSinceMs === undefined ? undefined : this.parts.clock.monotonicMs() - wholeSinceMs;
-    const { size: suspects } = this.suspects;
-    const mode = this.parts.settings.reclaim;
-    return { passes, lagMs, suspects, due: this.suspects.due(confirmations), mode, blocked };
-  }
-
-  async step(signal: AbortSignal): Promise<StepOutcome> {
-    if (this.parts.clock.monotonicMs() < this.nextPassMs) return 'idle';
-    await this.pass(signal);
-    return 'idle';
-  }
-
-  /** One pass, now. */
-  async pass(signal: AbortSignal): Promise<void> {
-    const { clock, settings, log, referrers } = this.parts;
-    if (referrers === undefined || settings.reclaim === 'off') return;
-    const startedMs = clock.monotonicMs();
-    try {
-      await this.run(referrers, signal);
-      this.blocked = undefined;
-      this.lastError = undefined;
-      this.wholeSinceMs = startedMs;
-      this.passes += 1;
-    } catch (error) {
-      if (signal.aborted || !isFailure(error)) throw error;
-      this.blocked = messageOf(error);
-      const isWaiting = error.code === 'reclaim-waits' || error.kind === 'unreachable';
-      this.lastError = isWaiting ? undefined : error;
-      log.info({ reason: this.blocked }, 'garbage collection pass skipped');
-    }
-    const endedMs = clock.monotonicMs();
-    const restMs = Math.max(settings.reclaimEveryMs, (endedMs - startedMs) * 2);
-    this.nextPassMs = endedMs + Math.min(restMs, passRestMsMax);
-  }
-
-  private async run(referrers: Referrers, signal: AbortSignal): Promise<void> {
-    const { settings, cursors, orphanRows } = this.parts;
-    const rest = this.resting(signal);
-    await this.suspects.load();
-    const { generation } = this.parts.layout;
-    await this.checkHome();
-    const { candidates, next, within } = await this.listCandidates(rest);
-    const lookedAt = countJournalsOnce(Array.from(candidates, ([id, hash]) => ({ id, hash })));
-    this.tombstones.begin();
-    const orphans = orphanRows?.begin();
-    await readRoots({
-      layout: this.parts.layout,
-      referrers,
-      rest,
-      found: (id) => candidates.delete(id),
-      onRow: (row) => orphans?.see(row),
-      onTombstone: (key, version) => this.tombstones.note(key, version),
-    });
-    // A device that left or was replaced meanwhile may have taken a root with it.
-    await this.checkHome();
-    if (generation !== this.parts.layout.generation) throw ringChanged();
-    const grace = { graceMs: settings.orphanGraceMs, confirmations };
-    const over = this.suspects.judge(within, candidates, grace);
-    await this.suspects.save();
-    if (settings.reclaim === 'report') this.report(over);
-    else {
-      this.checkShare(countJournalsOnce(over), lookedAt);
-      await this.freeAll(over, rest);
-      this.parts.tally.forgottenRows += await this.tombstones.forget(rest);
-      await orphans?.sweep(rest);
-    }
-    await this.suspects.save();
-    await cursors.save(cursorName, next);
-  }
-
-  private async freeAll(blobs: readonly BlobKey[], rest: () => Promise<void>): Promise<void> {
-    for (const blob of blobs) {
-      if (!(await this.parts.stillNeeded(blob.id))) await this.free(blob);
-      this.suspects.remove(blob.id);
-      await rest();
-    }
-  }
-
-  private report(blobs: readonly BlobKey[]): void {
-    const ids = blobs.slice(0, reportedMax).map(({ id }) => id);
-    if (ids.length > 0) this.parts.log.info({ count: blobs.length, ids }, 'unreferenced blobs');
-  }
-
-  /** So much garbage at once is more likely a mistake of ours. A journal counts as one blob, since one missed trim orphans thousands of records. */
-  private checkShare(due: number, lookedAt: number): void {
-    const { reclaimShareMax } = this.parts.settings;
-    if (due <= dueAlways || due * 100 <= lookedAt * reclaimShareMax) return;
-    const message =
-      'Too large a share of all blobs would be deleted. If that is intended, raise replicator.reclaimShareMax';
-    throw new Failure('busy', 'reclaim-share', message, {
-      facts: { due, lookedAt, reclaimShareMax },
-    });
-  }
-
-  /** Works for a tenth of the time, or whatever `reclaimRestRatio` says. */
-  private resting(signal: AbortSignal): () => Promise<void> {
     const { clock, settings } = this.parts;
-    let sinceMs = clock.monotonicMs();
-    return async () => {
-      signal.throwIfAborted();
-      const workedMs = clock.monotonicMs() - sinceMs;
-      if (workedMs < 10) return;
-      await clock.sleep(Math.min(workedMs * settings.reclaimRestRatio, 60_000), signal);
-      sinceMs = clock.monotonicMs();
+    const { state } = this.scratch;
+    const lagMs = wholeSinceMs === undefined ? undefined : clock.monotonicMs() - wholeSinceMs;
+    const due = (state.due?.lines ?? 0) - (state.pass?.sweptBlobs ?? 0);
+    const suspects = (state.suspects?.lines ?? 0) + due;
+    return { passes, lagMs, suspects, due, mode: settings.reclaim, blocked };
+  }
+
+  /** Works until the next checkpoint. */
+  step(signal: AbortSignal): Promise<StepOutcome> {
+    return this.turns.within('', () => this.advance(signal, false));
+  }
+
+  /** Runs one pass now, or the rest of an interrupted one. */
+  pass(signal: AbortSignal): Promise<void> {
+    return this.turns.within('', async () => {
+      while ((await this.advance(signal, true)) === 'busy');
+    });
+  }
+
+  /** Another member collects now. The scratch files may be stale when this one takes over again. */
+  standBy(): void {
+    this.isVerified = false;
+    this.jobs.blobs.close();
+    this.jobs.tombstones.close();
+  }
+
+  private async advance(signal: AbortSignal, isForced: boolean): Promise<StepOutcome> {
+    const { clock, settings, referrers } = this.parts;
+    if (referrers === undefined || settings.reclaim === 'off') return 'idle';
+    const isDue = () => isForced || clock.monotonicMs() >= this.nextPassMs;
+    this.signal = signal;
+    this.workingSinceMs = clock.monotonicMs();
+    try {
+      if (!this.isLoaded && (this.blocked === undefined || isDue())) await this.load();
+      if (this.running === undefined && !isDue()) return 'idle';
+      if (!this.isVerified) await this.verify();
+      const { scratch } = this;
+      this.running ??= runPass({ ...this.parts, referrers, scratch, rest: () => this.rest() });
+      const step = await this.running.next();
+      if (step.done === true) this.finish(step.value);
+      this.setBlocked(this.refusal);
+      return step.done === true ? 'idle' : 'busy';
+    } catch (error) {
+      await this.interrupt(error);
+      if (signal.aborted || !isFailure(error)) throw error;
+      this.setBlocked(error);
+      return 'idle';
+    } finally {
+      this.reportJobs();
+    }
+  }
+
+  private async load(): Promise<void> {
+    await this.scratch.load();
+    await importSuspects(this.scratch, this.parts.cursors);
+    this.isLoaded = true;
+    if (this.scratch.state.pass !== undefined)
+      this.nextPassMs = Math.min(this.nextPassMs, this.parts.clock.monotonicMs() + resumeMsMax);
+  }
+
+  /**
+   * The devices store the epoch of the last pass. Another epoch means that the data folder or the
+   * devices were restored, or that another member has collected. Only the suspects' ages stay valid.
+   */
+  private async verify(): Promise<void> {
+    const { layout, log } = this.parts;
+    this.running = undefined;
+    await this.scratch.rollBack();
+    await checkDevices(layout);
+    const { state } = this.scratch;
+    if ((await readEpoch(layout)) !== state.epoch) {
+      if (state.pass !== undefined) log.info('the interrupted garbage collection pass is outdated');
+      delete state.pass;
+      delete state.missingOwners;
+      Object.assign(state, { isStale: true, tombstones: [] });
+      await this.scratch.save();
+    }
+    this.isVerified = true;
+  }
+
+  private finish({ startedMs, refusal }: PassOutcome): void {
+    const { clock, settings } = this.parts;
+    const tookMs = this.scratch.runningMs() - startedMs;
+    const restMs = Math.min(2 * tookMs, settings.reclaimPassTargetMs - tookMs);
+    this.nextPassMs = clock.monotonicMs() + Math.max(settings.reclaimEveryMs, restMs);
+    this.running = undefined;
+    this.refusal = refusal;
+    if (refusal !== undefined) return;
+    this.passes += 1;
+    this.wholeSinceMs = clock.monotonicMs() - tookMs;
+  }
+
+  private async interrupt(error: unknown): Promise<void> {
+    const { clock, settings } = this.parts;
+    this.running = undefined;
+    if (this.isLoaded) await this.scratch.rollBack(error);
+    const isResumed = this.scratch.state.pass !== undefined || this.isWait(error);
+    const waitMs = Math.min(settings.reclaimEveryMs, isResumed ? resumeMsMax : Infinity);
+    this.nextPassMs = clock.monotonicMs() + waitMs;
+  }
+
+  /** Devices and ring changes are reported elsewhere. */
+  private isWait(error: unknown): boolean {
+    if (!isFailure(error) || this.scratch.isAbout(error)) return false;
+    return error.code === 'reclaim-waits' || error.kind === 'unreachable';
+  }
+
+  private setBlocked(error: unknown): void {
+    const reason = error === undefined ? undefined : messageOf(error);
+    if (reason !== undefined && reason !== this.blocked)
+      this.parts.log.info({ reason }, 'garbage collection is waiting');
+    this.blocked = reason;
+    this.lastError = this.isWait(error) ? undefined : error;
+  }
+
+  /** Pauses for `reclaimRestRatio` times the working time, or at most once that while the pass is behind schedule. */
+  private async rest(): Promise<void> {
+    const { clock, settings } = this.parts;
+    this.signal?.throwIfAborted();
+    const workedMs = clock.monotonicMs() - this.workingSinceMs;
+    if (workedMs < workMsMin) return;
+    const ratio = Math.min(settings.reclaimRestRatio, this.isBehind() ? 1 : Infinity);
+    await clock.sleep(Math.min(workedMs * ratio, restMsMax), this.signal);
+    this.workingSinceMs = clock.monotonicMs();
+  }
+
+  /** The schedule leaves a tenth of the target for a slow start, and a tenth for judging and sweeping. */
+  private isBehind(): boolean {
+    const { pass } = this.scratch.state;
+    if (pass === undefined) return false;
+    const share = 0.1 + 0.8 * Math.min(1, pass.done / Math.max(1, pass.total));
+    return (
+      this.scratch.runningMs() - pass.startedMs > this.parts.settings.reclaimPassTargetMs * share
+    );
+  }
+
+  private reportJobs(): void {
+    const { pass, tombstones } = this.scratch.state;
+    const pausedBecause = this.running === undefined ? this.blocked : undefined;
+    const read = Math.floor(pass?.done ?? 0);
+    const done = read + (pass?.sweptBlobs ?? 0);
+    const total =
+      pass?.phase === 'sweep' ? done + this.progress().due : Math.max(read, pass?.total ?? 0);
+    const isIdle = pass === undefined && pausedBecause === undefined;
+    this.jobs.blobs.report(isIdle ? undefined : { done, total, unit: 'records', pausedBecause });
+    const queued = tombstones.reduce((sum, { count }) => sum + count, 0);
+    const { forgottenRows } = this.parts.tally;
+    if (queued === 0) this.purgedBefore = forgottenRows;
+    const purged = forgottenRows - this.purgedBefore;
+    const waits = this.running === undefined ? 'they are purged in the next pass' : undefined;
+    const round = {
+      done: purged,
+      total: purged + queued,
+      unit: 'tombstones',
+      pausedBecause: waits,
     };
+    this.jobs.tombstones.report(queued === 0 ? undefined : round);
   }
-
-  private async checkHome(): Promise<void> {
-    const { layout } = this.parts;
-    if (layout.moves.size > 0) throw ringChanged();
-    for (const peer of layout.peers) {
-      const { device } = peer;
-      const status = await peer.call((service) => service.status());
-      if (status.refilling === true) throw notHome('is being refilled', device);
-      const { quarantined } = await peer.survey({ what: 'quarantined', limit: 1000 });
-      if (quarantined.some(({ row }) => row !== undefined))
-        throw notHome('holds a row that cannot be read', device);
-      // Bad blobs may hide bad rows behind them.
-      if (quarantined.length === 1000) throw notHome('holds too many corrupt records', device);
-    }
-    for (let partition = 0; partition < layout.partitionCount; partition++)
-      for (const device of layout.primariesOf(partition))
-        if (layout.peersOf([device]).length === 0) throw notHome('cannot be reached', device);
-  }
-
-  private async listCandidates(rest: () => Promise<void>): Promise<{
-    readonly candidates: Map<string, number>;
-    readonly next: string | undefined;
-    readonly within: readonly [from: number, until: number];
-  }> {
-    const { layout, settings, cursors } = this.parts;
-    const most = settings.reclaimCandidatesMax;
-    const from = Number((await cursors.load(cursorName)) ?? 0);
-    const found = new Map<string, number>();
-    let until = 2 ** 32;
-    const lists = layout.peers.map((peer) => paged(blobPages(peer, [from, 2 ** 32])));
-    for await (const held of merged(lists, compareBlobs)) {
-      const blob = held.find((one) => one !== undefined);
-      if (blob === undefined) continue;
-      // Shares end between two hashes, and hold one at the least.
-      if (found.size >= most && blob.hash > from) {
-        until = blob.hash;
-        break;
-      }
-      // A blob in fragments goes as a whole.
-      found.set(isFragmentId(blob.id) ? fragmentOf(blob.id).blobId : blob.id, blob.hash);
-      await rest();
-    }
-    for (const [id, hash] of found) if (hash >= until) found.delete(id);
-    const next = until === 2 ** 32 ? undefined : String(until);
-    return { candidates: found, next, within: [from, until] };
-  }
-
-  private async free({ id, hash }: BlobKey): Promise<void> {
-    const { layout, tally } = this.parts;
-    const code = codeOfId(id);
-    const ids =
-      code === undefined
-        ? [id]
-        : Array.from({ length: code.k + code.m }, (_, index) => fragmentId(id, index));
-    let bytes = 0;
-    for (const peer of layout.peers)
-      for (const one of ids) {
-        const key = { id: one, hash };
-        const info = await peer.call((service) => service.statBlob(key));
-        if (info === undefined) continue;
-        await peer.call((service) => service.deleteBlob(key));
-        bytes += info.length;
-      }
-    tally.freedBlobs += 1;
-    tally.freedBytes += bytes;
-  }
-}
-
-function ringChanged(): Failure {
-  const message = 'A ring change is in progress. Garbage collection resumes after it';
-  return new Failure('busy', 'reclaim-waits', message);
-}
-
-function notHome(why: string, device: number): Failure {
-  const message = `A device ${why}. Garbage collection resumes when it is healthy`;
-  return new Failure('busy', 'reclaim-waits', message, { facts: { device } });
 }

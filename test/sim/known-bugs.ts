@@ -110,14 +110,14 @@ export const bugs: readonly Bug[] = [
   {
     name: 'early reclaim: no time of grace',
     file: 'replicator/reclaim/suspects.ts',
-    from: 'if (known.ageMs < graceMs) continue;',
+    from: 'if (pass.markedMs - sinceMs < graceMs) return { sinceMs, confirmations: 0 };',
     to: '',
   },
   {
     name: 'reclaim overlooks what one device alone holds',
     file: 'replicator/reclaim/roots.ts',
-    from: 'return { peers: agreed ? holders.slice(0, 1) : holders, agreed };',
-    to: 'return { peers: holders.slice(0, 1), agreed };',
+    from: 'const sources = agreed ? holders.slice(0, 1) : holders;',
+    to: 'const sources = holders.slice(0, 1);',
   },
   {
     name: 'lost hand-back: a stand-in lets go before the owners have it',
@@ -151,7 +151,7 @@ export const bugs: readonly Bug[] = [
   {
     name: 'a stand-in takes a late write of what was deleted and forgotten',
     file: 'replicator/reclaim/tombstones.ts',
-    from: 'if (due.length === 0 || !(await this.fenceAll(newestUs))) return 0;',
+    from: 'await this.fenceAll(groups);',
     to: '',
   },
   {

@@ -12,6 +12,7 @@ import {
   createMetrics,
   defaultsOf,
   isFailure,
+  MemoryDisk,
   type Random,
   silentLogger,
   type ThreadCalls,
@@ -84,6 +85,8 @@ export class ApiNode {
   private readonly paces: Paces;
   /** What outlives it: the replicator's cursors. */
   private readonly kept = new Map<string, string | number>();
+  /** Holds the scratch files of garbage collection, and loses power with every life. */
+  private disk = new MemoryDisk();
   private map: ClusterMap;
   private life: Life;
   /** A change of the ring is under way, its last part included, in which devices are emptied. */
@@ -194,8 +197,10 @@ export class ApiNode {
       return { threads, cluster: { tables, blobs: own.blobs } };
     });
     const { orphanGraceMs, tombstoneAgeMs, tombstoneSettleMs } = this.paces;
+    this.disk = this.disk.crash(random);
     const replicator = createReplicator({
       ...common,
+      scratch: { disk: this.disk, path: '/garbage' },
       cursors: {
         load: async (name) => this.kept.get(name),
         save: async (name, text) => {

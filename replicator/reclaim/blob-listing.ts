@@ -1,0 +1,64 @@
+/** Lists the blobs of all devices as lines for the sorter (`suspects.ts` describes them). */
+import { codeOfId, fragmentId, fragmentOf, isFragmentId } from '#cluster';
+import type { BlobKey } from '#wire';
+import { compareBlobs } from '../compare/blob-differences.ts';
+import type { Layout } from '../layout.ts';
+import type { Peer } from '../peer.ts';
+import { mergeBatches, pageEntriesFor, prefetched } from './merge-batches.ts';
+
+/** A replica or a fragment on a device. */
+export interface Copy {
+  readonly device: number;
+  readonly id: string;
+}
+
+export async function* listBlobs(
+  layout: Layout,
+  after: BlobKey | undefined,
+): AsyncGenerator<{
+  readonly lines: Set<string>;
+  readonly copies: number;
+  readonly last: BlobKey;
+}> {
+  const { peers } = layout;
+  const limit = pageEntriesFor(peers.length);
+  const lists = peers.map((peer) => blobPages(peer, limit, after));
+  for await (const { items, last } of mergeBatches(lists, compareBlobs)) {
+    const lines = new Set<string>();
+    let copies = 0;
+    for (const [at, { device }] of peers.entries())
+      for (const blob of items[at] ?? []) {
+        lines.add(lineOf(layout, device, blob));
+        copies += 1;
+      }
+    yield { lines, copies, last: { id: last.id, hash: last.hash } };
+  }
+}
+
+/** Where the ring places a blob. */
+export function primaryCopies(layout: Layout, { id, hash }: BlobKey): Copy[] {
+  const code = codeOfId(id);
+  if (code === undefined) return layout.primariesOfHash(hash).map((device) => ({ device, id }));
+  return layout
+    .fragmentOwners(code, hash)
+    .flatMap((peer, index) => (peer ? { device: peer.device, id: fragmentId(id, index) } : []));
+}
+
+function blobPages(peer: Peer, limit: number, first: BlobKey | undefined) {
+  return prefetched<BlobKey>(async (last = first) => {
+    const after = last && { after: { id: last.id, hash: last.hash } };
+    const items = await peer.call((service) => service.listBlobs({ limit, ...after }));
+    return { items, more: items.length === limit };
+  });
+}
+
+function lineOf(layout: Layout, device: number, { id, hash }: BlobKey): string {
+  const code = isFragmentId(id) ? codeOfId(id) : undefined;
+  const fragment = code && fragmentOf(id);
+  const isPrimary =
+    code && fragment
+      ? layout.fragmentOwners(code, hash)[fragment.index]?.device === device
+      : layout.primariesOfHash(hash).includes(device);
+  const key = `${fragment?.blobId ?? id} ${hash}`;
+  return isPrimary ? key : `${key} at ${device}:${id}`;
+}

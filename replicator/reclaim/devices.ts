@@ -1,0 +1,65 @@
+/** What garbage collection requires of the devices, and the epoch by which they identify the last pass. */
+import { Failure, isFailure, type Logger } from '#common';
+import type { DeviceStatus } from '#wire';
+import type { Layout } from '../layout.ts';
+
+/** Only stores a number: no request carries this fence. */
+const epochScope = 'garbage-collection';
+const quarantinedMax = 1000;
+
+/** Throws unless every device answers, is complete and can read all its rows. */
+export async function checkDevices(layout: Layout): Promise<DeviceStatus[]> {
+  if (layout.moves.size > 0) throw ringChanged();
+  return await Promise.all(
+    layout.peers.map(async (peer) => {
+      const status = await peer.call((service) => service.status());
+      if (status.refilling === true) throw unhealthy('is being refilled', peer.device);
+      const { quarantined } = await peer.survey({ what: 'quarantined', limit: quarantinedMax });
+      if (quarantined.some(({ row }) => row !== undefined))
+        throw unhealthy('holds a row that cannot be read', peer.device);
+      // Corrupt blobs are listed first, and may hide corrupt rows.
+      if (quarantined.length === quarantinedMax)
+        throw unhealthy('holds too many corrupt records', peer.device);
+      return status;
+    }),
+  );
+}
+
+export function checkPrimaries(layout: Layout): void {
+  const known = new Set(layout.peers.map(({ device }) => device));
+  for (let partition = 0; partition < layout.partitionCount; partition++)
+    for (const device of layout.primariesOf(partition))
+      if (!known.has(device)) throw unhealthy('cannot be reached', device);
+}
+
+export async function readEpoch({ peers }: Layout): Promise<number> {
+  const request = { what: 'fences', after: epochScope.slice(0, -1), limit: 1 } as const;
+  const replies = await Promise.all(peers.map((peer) => peer.survey(request)));
+  const fences = replies.flatMap((reply) => reply.fences);
+  return Math.max(0, ...fences.map(({ scope, epoch }) => (scope === epochScope ? epoch : 0)));
+}
+
+/** One device is enough. If none stores it, a restart takes the scratch files for stale. */
+export async function writeEpoch({ peers }: Layout, epoch: number, log: Logger): Promise<void> {
+  const fence = { scope: epochScope, epoch };
+  await Promise.all(
+    peers.map((peer) =>
+      peer
+        .call((service) => service.raiseFence(fence))
+        .catch((err: unknown) => {
+          if (!isFailure(err)) throw err;
+          log.info({ err, device: peer.device }, 'the epoch of garbage collection was not stored');
+        }),
+    ),
+  );
+}
+
+export function ringChanged(): Failure {
+  const message = 'A ring change is in progress. Garbage collection resumes after it';
+  return new Failure('busy', 'reclaim-waits', message);
+}
+
+function unhealthy(why: string, device: number): Failure {
+  const message = `A device ${why}. Garbage collection resumes when it is healthy`;
+  return new Failure('busy', 'reclaim-waits', message, { facts: { device } });
+}

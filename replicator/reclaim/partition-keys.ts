@@ -1,0 +1,64 @@
+/** Lists partition keys with the devices that hold rows of them. */
+import type { PartitionName, SurveyedPartition } from '#wire';
+import { comparePartitions } from '../compare/row-differences.ts';
+import type { Layout } from '../layout.ts';
+import type { Peer } from '../peer.ts';
+import { mergeBatches, pageEntriesFor, prefetched } from './merge-batches.ts';
+
+export interface HeldPartition {
+  readonly name: PartitionName;
+  readonly primaries: readonly number[];
+  /** In the ring's order, which spreads reads evenly over the devices. */
+  readonly holders: readonly Peer[];
+  /** All primaries hold the same rows, and no other device holds any. */
+  readonly agreed: boolean;
+  /** Of one holder. */
+  readonly digest: string;
+}
+
+export const nameKey = ({ hash, table, partition }: PartitionName): string =>
+  `${hash} ${table} ${partition}`;
+
+/** Yields batches in the devices' order, for hashes from `from` and below `until`. */
+export async function* listPartitionKeys(
+  layout: Layout,
+  range: { readonly from: number; readonly until: number },
+): AsyncGenerator<HeldPartition[], void> {
+  const { peers } = layout;
+  const limit = pageEntriesFor(peers.length);
+  const lists = peers.map((peer) =>
+    prefetched<SurveyedPartition>(async (last) => {
+      const after = last && { after: nameOf(last) };
+      const reply = await peer.survey({ what: 'partitions', ...range, limit, ...after });
+      return { items: reply.partitions, more: reply.next !== undefined };
+    }),
+  );
+  for await (const { items } of mergeBatches<SurveyedPartition>(lists, comparePartitions)) {
+    const copies = peers.flatMap((peer, at) => (items[at] ?? []).map((one) => ({ peer, one })));
+    const byName = Map.groupBy(copies, ({ one }) => nameKey(one));
+    yield [...byName.values()]
+      .flatMap((same) => heldOf(layout, same))
+      .sort((a, b) => comparePartitions(a.name, b.name));
+  }
+}
+
+const nameOf = ({ table, partition, hash }: PartitionName) => ({ table, partition, hash });
+
+function heldOf(
+  layout: Layout,
+  copies: readonly { readonly peer: Peer; readonly one: SurveyedPartition }[],
+): HeldPartition[] {
+  const first = copies[0]?.one;
+  if (first === undefined) return [];
+  const primaries = layout.primariesOfHash(first.hash);
+  const holders = copies
+    .map(({ peer }) => peer)
+    .sort((a, b) => primaries.indexOf(a.device) - primaries.indexOf(b.device));
+  const agreed =
+    copies.length === primaries.length &&
+    copies.every(
+      ({ peer, one }) =>
+        primaries.includes(peer.device) && one.aggregate.digest === first.aggregate.digest,
+    );
+  return [{ name: nameOf(first), primaries, holders, agreed, digest: first.aggregate.digest }];
+}
