@@ -1,37 +1,31 @@
 /**
- * Deletes the blobs of replaced and deleted objects, after a delay for running reads and a quorum check that the row no longer refers to them.
- * Overflow, failures and entries pending at shutdown are left to garbage collection.
+ * The deletion queue. Deletes the blobs of replaced and deleted objects, after a delay for running reads and a quorum check that no row refers to them.
+ * Entries outlive the process in a journal, which also takes those that do not fit in memory or have failed.
  */
 import type { Blobs, RowRef, StoredRow, Tables } from '#cluster';
-import { type Clock, type Logger, messageOf } from '#common';
+import {
+  type Clock,
+  isFailure,
+  type JobTracker,
+  type Logger,
+  messageOf,
+  type Random,
+  randomHex,
+  trackJob,
+} from '#common';
+import type { WorkFolder } from '#common/work/line-file';
 import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
 import { listAll } from '../rows/list-all.ts';
 import { type BodyBlob, blobsOf } from '../rows/object-row.ts';
-import { claimLifeUs, objectTable, uploadOf, versionTable } from '../rows/tables.ts';
+import { claimLifeUs, objectTable, partTable, uploadOf, versionTable } from '../rows/tables.ts';
 import { writeAgain } from '../rows/write-again.ts';
 import type { ObjectSettings } from '../settings.ts';
+import { partBlobs } from '../uploads/upload-rows.ts';
 import { type BlobHolds, localHolds } from './blob-holds.ts';
 import { BlobShares } from './blob-shares.ts';
 import { DelayQueue } from './delay-queue.ts';
-
-interface Waiting {
-  readonly refs: readonly RowRef[];
-  /** Other rows than those may refer to them: any version of the same objects. */
-  readonly isShared: boolean;
-  readonly blobs: readonly BodyBlob[];
-  /** The row that had borrowed them. */
-  readonly borrower: RowRef | undefined;
-  /** The upload that they came from. */
-  readonly upload: FromUpload | undefined;
-}
-
-interface FromUpload {
-  readonly row: RowRef;
-  /** The row that its completions write. */
-  readonly object: RowRef;
-  /** Its row was gone so long ago that no completion is under way any more. */
-  readonly hasEnded: boolean;
-}
+import { type DeletionEntry, parseEntry, storedRef } from './deletion-entry.ts';
+import { DeletionJournal } from './deletion-journal.ts';
 
 interface Origin {
   readonly own?: boolean;
@@ -49,10 +43,24 @@ export interface BlobGarbageOptions {
   /** No other process writes or reads these rows: then `holds` knows of everybody who uses a blob. By default `sole`. */
   readonly soleProcess?: Pick<SoleCoordinator, 'isActive'>;
   readonly holds?: BlobHolds | undefined;
+  /** For the journal, with `random`. Without it, overflow, failures and a stop leave entries to garbage collection. */
+  readonly deletions?: WorkFolder | undefined;
+  readonly random?: Random;
+  readonly workers?:
+    | { readonly threads: { readonly self: number; readonly count: number } }
+    | undefined;
+}
+
+interface Waiting {
+  readonly entry: DeletionEntry;
+  /** Tells the journal. */
+  readonly done: () => void;
 }
 
 /** For a request of this very process that has read the row and not yet begun to read its blobs. */
 const soonMsMax = 2_000;
+/** With the default delay, an outage of an hour loses no entry. */
+const failuresMax = 60;
 
 export class BlobGarbage {
   private readonly options: BlobGarbageOptions;
@@ -61,25 +69,28 @@ export class BlobGarbage {
   private readonly late: DelayQueue<Waiting>;
   /** Of uploads whose rows have gone, while another process may still be completing them. */
   private readonly ended: DelayQueue<Waiting>;
-  private closed = false;
+  private readonly journal: DeletionJournal | undefined;
+  private readonly job: JobTracker;
   private readonly held: BlobHolds;
-  /** Entries that did not fit and were left to reclaim. */
+  private closed = false;
+  /** Since the queue was last empty. */
+  private handled = 0;
+  /** Entries that did not fit and were left to garbage collection. */
   overflowed = 0;
 
   constructor(options: BlobGarbageOptions) {
     this.options = options;
     this.held = options.holds ?? localHolds();
     this.shares = new BlobShares(options.tables);
-    const { clock, settings } = options;
-    const soonMs = Math.min(settings.blobDeleteDelayMs, soonMsMax);
-    this.late = new DelayQueue(clock, settings.blobDeleteDelayMs, (entry) =>
-      this.handle(this.late, entry),
-    );
-    this.soon = new DelayQueue(clock, soonMs, (entry) => this.handle(this.soon, entry));
-    const endedMs = Math.max(settings.blobDeleteDelayMs, claimLifeUs / 1000);
-    this.ended = new DelayQueue(clock, endedMs, (entry) => this.handle(this.ended, entry));
+    this.job = trackJob(options.log, { name: 'deletion queue' });
+    const delayMs = options.settings.blobDeleteDelayMs;
+    this.late = this.openQueue(delayMs);
+    this.soon = this.openQueue(Math.min(delayMs, soonMsMax));
+    this.ended = this.openQueue(Math.max(delayMs, claimLifeUs / 1000));
+    this.journal = this.openJournal();
   }
 
+  /** Entries in memory. */
   get length(): number {
     return this.soon.length + this.late.length + this.ended.length;
   }
@@ -91,21 +102,17 @@ export class BlobGarbage {
   add(
     refs: RowRef | readonly RowRef[] | undefined,
     blobs: readonly BodyBlob[],
-    options: Origin = {},
+    { own, borrower, uploadId }: Origin = {},
   ): void {
     if (blobs.length === 0) return;
-    const { sole, soleProcess = sole } = this.options;
-    const isSoon = options.own === true && soleProcess.isActive;
-    const rows = refs === undefined ? [] : 'table' in refs ? [refs] : refs;
-    const isShared = options.own !== true;
-    const { borrower, uploadId } = options;
+    const rows = (refs === undefined ? [] : 'table' in refs ? [refs] : refs).map(storedRef);
     const [object] = rows;
-    const upload =
-      object === undefined || uploadId === undefined
-        ? undefined
-        : { row: uploadOf(object, uploadId), object, hasEnded: false };
-    const entry = { refs: rows, isShared, blobs, borrower, upload };
-    this.queue(isSoon ? this.soon : this.late, entry);
+    const entry: DeletionEntry = { blobs: blobs.map(idOf), refs: rows, isShared: own !== true };
+    if (borrower !== undefined) entry.borrower = storedRef(borrower);
+    if (object !== undefined && uploadId !== undefined)
+      entry.upload = { row: storedRef(uploadOf(object, uploadId)), object, hasEnded: false };
+    this.queue(own === true && this.isSoleProcess ? this.soon : this.late, entry);
+    this.reportProgress();
   }
 
   /** Keeps blobs from being deleted by this process while they are read, or written into a row. Returns how to end that. */
@@ -118,28 +125,78 @@ export class BlobGarbage {
 
   async close(): Promise<void> {
     this.closed = true;
-    await Promise.all([this.soon.close(), this.late.close(), this.ended.close()]);
+    const queues = [this.soon, this.late, this.ended];
+    await Promise.all([...queues.map((queue) => queue.close()), this.journal?.stop()]);
+    await this.journal?.close();
+    this.job.close();
   }
 
-  private queue(queue: DelayQueue<Waiting>, entry: Waiting): void {
-    if (this.closed || this.length >= this.options.settings.blobDeletesMax) this.overflowed += 1;
-    else queue.add(entry);
+  private get isSoleProcess(): boolean {
+    return (this.options.soleProcess ?? this.options.sole).isActive;
   }
 
-  private async handle(queue: DelayQueue<Waiting>, entry: Waiting): Promise<void> {
-    if (this.held.has(entry.blobs[0]?.id ?? '')) {
-      this.queue(queue, entry);
-      return;
-    }
+  private openQueue(delayMs: number): DelayQueue<Waiting> {
+    const queue = new DelayQueue<Waiting>(this.options.clock, delayMs, async ({ entry, done }) => {
+      await this.handle(queue, entry);
+      done();
+    });
+    return queue;
+  }
+
+  private openJournal(): DeletionJournal | undefined {
+    const { deletions: folder, random, clock, log, workers } = this.options;
+    if (folder === undefined || random === undefined) return undefined;
+    return new DeletionJournal({
+      folder,
+      clock,
+      log,
+      worker: workers?.threads ?? { self: 0, count: 1 },
+      startId: randomHex(random, 8),
+      // The downloads of a sole process ended with it.
+      recoveryDelayMs: () => (this.isSoleProcess ? this.soon : this.late).delayMs,
+      handle: async (line, isRecovered) => {
+        const entry = parseEntry(line, isRecovered);
+        if (entry !== undefined) await this.handle(this.late, entry);
+        else log.warn('an unknown entry of the deletion queue is left to garbage collection');
+      },
+      onBacklog: () => this.reportProgress(),
+    });
+  }
+
+  private queue(queue: DelayQueue<Waiting>, entry: DeletionEntry): void {
+    if (this.closed || this.length >= this.options.settings.blobDeletesMax)
+      this.defer(entry, queue.delayMs);
+    else queue.add({ entry, done: this.journal?.record(JSON.stringify(entry)) ?? nothing });
+  }
+
+  private defer(entry: DeletionEntry, delayMs: number): void {
+    if (this.journal?.defer(JSON.stringify(entry), delayMs) !== true) this.overflowed += 1;
+  }
+
+  private async handle(queue: DelayQueue<Waiting>, entry: DeletionEntry): Promise<void> {
     try {
+      if (this.held.has(entry.blobs[0] ?? '')) this.queue(queue, entry);
       // Before the object's rows, which a completion writes first.
-      if (entry.upload !== undefined && !(await this.endCompletions(entry, entry.upload))) return;
-      const live = await this.referredTo(entry);
-      for (const blob of entry.blobs)
-        if (!live.has(blob.id) && (await this.shares.giveUp(blob.id, entry.borrower)))
-          await this.options.blobs.delete(blob.id);
+      else if (await this.endCompletions(entry)) await this.deleteBlobs(entry);
     } catch (error) {
-      this.options.log.info({ reason: messageOf(error) }, 'blobs left to garbage collection');
+      const failures = (entry.failures ?? 0) + 1;
+      const mayPass = isFailure(error, 'unreachable') || isFailure(error, 'busy') || this.closed;
+      if (mayPass && failures < failuresMax && this.journal !== undefined)
+        this.defer({ ...entry, failures }, this.ended.delayMs);
+      else this.options.log.info({ reason: messageOf(error) }, 'blobs left to garbage collection');
+    }
+    this.handled += 1;
+    this.reportProgress();
+  }
+
+  private async deleteBlobs(entry: DeletionEntry): Promise<void> {
+    const live = await this.referredTo(entry);
+    for (const [at, id] of entry.blobs.entries()) {
+      // An object may have 10,000 parts, and a stop does not wait for them.
+      if (this.closed && this.journal !== undefined)
+        return this.defer({ ...entry, blobs: entry.blobs.slice(at) }, 0);
+      if (!live.has(id) && (await this.shares.giveUp(id, entry.borrower)))
+        await this.options.blobs.delete(id);
     }
   }
 
@@ -147,8 +204,10 @@ export class BlobGarbage {
    * True when no completion of the upload can come to refer to the blobs any more. Another process may still be at one when the upload's row has just gone:
    * the entry waits once more for it. What a completion left on a single replica is outvoted.
    */
-  private async endCompletions(entry: Waiting, upload: FromUpload): Promise<boolean> {
+  private async endCompletions(entry: DeletionEntry): Promise<boolean> {
     const { tables, sole } = this.options;
+    const { upload } = entry;
+    if (upload === undefined) return true;
     if (!upload.hasEnded) {
       if ((await tables.get(upload.row)) !== undefined) return false;
       if (!sole.isActive) {
@@ -160,21 +219,38 @@ export class BlobGarbage {
     return true;
   }
 
-  /** The older versions come last: what is current may become one of them meanwhile, and is then seen twice. */
-  private async referredTo({ refs, isShared }: Waiting): Promise<ReadonlySet<string>> {
+  /**
+   * The older versions come last: what is current may become one of them meanwhile, and is then seen twice. A recovered
+   * entry may name any live version, which may become current meanwhile, so its rows are read once more.
+   */
+  private async referredTo(entry: DeletionEntry): Promise<ReadonlySet<string>> {
     const { tables } = this.options;
-    const rows = await Promise.all(refs.map((ref) => tables.get(ref)));
-    const live = new Set(rows.flatMap((row) => (row === undefined ? [] : blobIdsOf(row))));
+    const { refs, isShared } = entry;
+    const live = new Set<string>();
+    const note = (table: string, row: StoredRow | undefined) => {
+      if (row === undefined) return;
+      for (const { id } of table === partTable ? partBlobs(row.meta) : blobsOf(row)) live.add(id);
+    };
+    const readRefs = () =>
+      Promise.all(refs.map(async (ref) => note(ref.table, await tables.get(ref))));
+    await readRefs();
     const objects = isShared ? refs.filter(({ table }) => table === objectTable) : [];
     for (const { partition, sort } of objects) {
       const versions = { table: versionTable, partition, prefix: `${sort}\0` };
-      for await (const row of listAll(tables, versions))
-        for (const id of blobIdsOf(row)) live.add(id);
+      for await (const row of listAll(tables, versions)) note(versionTable, row);
     }
+    if (entry.isRecovered === true) await readRefs();
     return live;
+  }
+
+  private reportProgress(): void {
+    const left = this.length + (this.journal?.backlogLength ?? 0);
+    if (left === 0) this.handled = 0;
+    const { handled: done } = this;
+    this.job.report(left === 0 ? undefined : { done, total: done + left, unit: 'objects' });
   }
 }
 
-const blobIdsOf = (row: StoredRow) => blobsOf(row).map(({ id }) => id);
+const idOf = ({ id }: BodyBlob): string => id;
 
 const nothing = (): void => undefined;

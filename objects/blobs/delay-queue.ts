@@ -7,8 +7,8 @@ const atOnceMax = 16;
 const gatherMsMax = 250;
 
 export class DelayQueue<T> {
+  readonly delayMs: number;
   private readonly clock: Clock;
-  private readonly delayMs: number;
   private readonly handle: (entry: T) => Promise<void>;
   private waiting: { readonly entry: T; readonly dueMs: number }[] = [];
   private head = 0;

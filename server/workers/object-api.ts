@@ -2,7 +2,7 @@
 import { performance } from 'node:perf_hooks';
 import { trustedProxiesOf } from '#cloud/api/settings';
 import { type Cluster, createCluster, ownedTables } from '#cluster';
-import { type ServerTls, systemClock, type ThreadCalls, type Undo } from '#common';
+import { type ServerTls, systemClock, systemDisk, type ThreadCalls, type Undo } from '#common';
 import { weightedDevices } from '#membership/code-width';
 import type { DataFolder } from '#membership/data-folder';
 import type { Membership } from '#membership/membership';
@@ -66,6 +66,7 @@ export function createObjects(
     blobs,
     workers: workers && { threads: workers.threads, blobHolds: workers.counters.blobHolds },
     feed: { open: cluster.openFeed },
+    deletions: { disk: systemDisk, path: folder.path('replicator', 'deletions') },
     importHost: async () => {
       const { importHost } = await import('../import/import-host.ts');
       const path = folder.path('import-sources.yaml');

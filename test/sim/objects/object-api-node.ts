@@ -5,6 +5,7 @@ import {
   type Clock,
   defaultsOf,
   isFailure,
+  MemoryDisk,
   type Random,
   silentLogger,
 } from '#common';
@@ -46,6 +47,8 @@ export class ObjectApiNode {
   private readonly deletions: Pick<LifecycleDeletions, 'delete'>;
   private readonly profile: ClusterProfile;
   /** By worker. */
+  /** Holds the deletion queue, and loses power with every life. */
+  private disk = new MemoryDisk();
   private services: readonly ObjectService[];
 
   constructor(
@@ -95,6 +98,7 @@ export class ObjectApiNode {
 
   private begin(): readonly ObjectService[] {
     const blobHolds = new Int32Array(holdCounters);
+    this.disk = this.disk.crash(this.random);
     const services = this.front.workers.map((worker) => this.createService(worker, blobHolds));
     const [main] = services;
     if (main !== undefined) this.startWork(main);
@@ -116,6 +120,7 @@ export class ObjectApiNode {
       log: silentLogger,
       settings,
       secret,
+      deletions: { disk: this.disk, path: '/deletions' },
       withoutEpochs: () => this.profile.nodesWithoutEpochs,
       deviceCount: () => devices().length,
     });

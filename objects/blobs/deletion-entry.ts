@@ -1,0 +1,50 @@
+/** An entry of the deletion queue, as it waits in memory and as a line of a file (docs/formats/deletion-queue.md). */
+import { type Static, Type } from 'typebox';
+import { Value } from 'typebox/value';
+import type { RowRef } from '#cluster';
+
+const Ref = Type.Object({
+  table: Type.String(),
+  partition: Type.String(),
+  sort: Type.String(),
+  epoch: Type.Optional(Type.Number()),
+});
+
+const Entry = Type.Object({
+  blobs: Type.Array(Type.String()),
+  /** The rows that may refer to the blobs. */
+  refs: Type.Array(Ref),
+  /** Any version of the same objects may refer to them too. */
+  isShared: Type.Boolean(),
+  /** The row that had borrowed them. */
+  borrower: Type.Optional(Ref),
+  /** The upload that they came from. */
+  upload: Type.Optional(
+    Type.Object({
+      row: Ref,
+      /** The row that its completions write. */
+      object: Ref,
+      /** Its row was gone so long ago that no completion is under way any more. */
+      hasEnded: Type.Boolean(),
+    }),
+  ),
+  /** Attempts that have failed. */
+  failures: Type.Optional(Type.Number()),
+  /** It comes from an earlier process, or from a restored folder. */
+  isRecovered: Type.Optional(Type.Boolean()),
+});
+
+export type DeletionEntry = Static<typeof Entry>;
+
+export function storedRef({ table, partition, sort, epoch }: RowRef): Static<typeof Ref> {
+  return epoch === undefined ? { table, partition, sort } : { table, partition, sort, epoch };
+}
+
+/** Undefined for a line that is no entry. What an earlier process knew about a row may be outdated, so it is checked again. */
+export function parseEntry(line: string, isRecovered: boolean): DeletionEntry | undefined {
+  const entry: unknown = JSON.parse(line);
+  if (!Value.Check(Entry, entry)) return undefined;
+  if (!isRecovered) return entry;
+  const upload = entry.upload && { upload: { ...entry.upload, hasEnded: false } };
+  return { ...entry, ...upload, isShared: true, isRecovered };
+}

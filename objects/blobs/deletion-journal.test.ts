@@ -1,0 +1,161 @@
+/** The deletion queue outlives its process, takes bursts, and is harmless when it is stale. */
+import { Buffer } from 'node:buffer';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, expect, test } from 'vitest';
+import {
+  defaultsOf,
+  Failure,
+  MemoryDisk,
+  replaceWhole,
+  seededRandom,
+  silentLogger,
+  VirtualClock,
+} from '#common';
+import { createObjectService } from '../create-service.ts';
+import { objectRef, partRef } from '../rows/tables.ts';
+import { objectSettings } from '../settings.ts';
+import { createMemoryCluster, type MemoryCluster } from '../testing/memory-cluster.ts';
+import { BlobGarbage } from './blob-garbage.ts';
+
+const settings = { ...defaultsOf(objectSettings), inlineBytesMax: 0, partBytesMin: 1 };
+const random = seededRandom(1);
+const path = '/deletions';
+
+let clock: VirtualClock;
+let cluster: MemoryCluster;
+let disk: MemoryDisk;
+
+beforeEach(() => {
+  clock = new VirtualClock();
+  cluster = createMemoryCluster(seededRandom(3));
+  disk = new MemoryDisk();
+});
+
+function parts(blobDeletesMax = 1000) {
+  const { tables, blobs } = cluster;
+  const own = { settings: { ...settings, blobDeletesMax }, deletions: { disk, path } };
+  return { tables, blobs, clock, random, log: silentLogger, ...own };
+}
+
+const queueOf = (blobDeletesMax?: number, threads = { self: 0, count: 1 }) =>
+  new BlobGarbage({ ...parts(blobDeletesMax), sole: { isActive: false }, workers: { threads } });
+
+/** The timers of the killed process never fire. */
+function restartWith(next: MemoryDisk): void {
+  disk = next;
+  clock = new VirtualClock(clock.nowUs());
+}
+
+async function addBlobs(queue: BlobGarbage, count: number): Promise<void> {
+  for (let n = 0; n < count; n++)
+    queue.add(undefined, [await cluster.blobs.put([Buffer.alloc(1)])]);
+  await clock.advance(0);
+}
+
+async function withObjects() {
+  const service = createObjectService({ ...parts(), soleCoordinator: true });
+  const { container } = await service.containers.create({ account: 'a', name: 'box' });
+  const ref = { container, name: 'k' };
+  const { uploadId } = await service.uploads.create(ref, {});
+  const putPart = (number: number) =>
+    service.uploads.putPart({ ...ref, uploadId, number, body: Buffer.alloc(9) });
+  return { service, ref, uploadId, putPart };
+}
+
+test.each(['a stop', 'kill -9', 'a power loss'])(
+  'deleted objects are freed after %s',
+  async (how) => {
+    const { service, ref, uploadId, putPart } = await withObjects();
+    const uploaded = [await putPart(1), await putPart(2)];
+    await service.uploads.complete({ ...ref, uploadId, parts: uploaded });
+    await service.objects.delete(ref);
+    await clock.advance(how === 'a power loss' ? 5000 : 0);
+    if (how === 'a stop') await service.close();
+    restartWith(how === 'kill -9' ? disk.survivors() : disk.crash(random));
+    expect(cluster.stored.size).toBe(2);
+    const next = createObjectService({ ...parts(), soleCoordinator: true });
+    await clock.advance(2000);
+    await next.close();
+    expect([cluster.stored.size, await disk.list(path)]).toEqual([0, []]);
+  },
+);
+
+test('a burst beyond the memory is freed after one delay, and not before', async () => {
+  const queue = queueOf(10);
+  await addBlobs(queue, 2500);
+  await clock.advance(59_000);
+  expect([queue.length, queue.overflowed, cluster.stored.size]).toEqual([10, 0, 2500]);
+  await clock.advance(2000);
+  await queue.close();
+  expect([cluster.stored.size, await disk.list(path)]).toEqual([0, []]);
+});
+
+test.each([1, 3, 8])('the entries of four workers are taken over by %i', async (count) => {
+  for (let self = 0; self < 4; self++) await addBlobs(queueOf(1, { self, count: 4 }), 2);
+  restartWith(disk.survivors());
+  let deletions = 0;
+  cluster.fault = (operation) => {
+    if (operation === 'delete-blob') deletions += 1;
+  };
+  for (let self = 0; self < count; self++) queueOf(1, { self, count });
+  await clock.advance(59_000);
+  expect(deletions).toBe(0);
+  await clock.advance(1000);
+  expect([deletions, cluster.stored.size]).toEqual([8, 0]);
+});
+
+test('deletions are repeated after an outage', async () => {
+  await addBlobs(queueOf(), 3);
+  cluster.fault = () => {
+    throw new Failure('unreachable', 'no-quorum', 'Too few answered');
+  };
+  await clock.advance(600_000);
+  cluster.fault = () => {};
+  await clock.advance(70_000);
+  expect(cluster.stored.size).toBe(0);
+});
+
+test('with a full disk the entries in memory are still handled', async () => {
+  disk.faults.capacityBytes = 0;
+  await addBlobs(queueOf(), 3);
+  await clock.advance(61_000);
+  expect(cluster.stored.size).toBe(0);
+});
+
+test('a stale queue spares what an object, an older version or a part refers to', async () => {
+  const { service, ref, uploadId, putPart } = await withObjects();
+  const queue = queueOf();
+  const newest = () => [{ id: [...cluster.stored.keys()].at(-1) ?? '', length: 9 }];
+  const row = objectRef(ref.container, ref.name);
+  await putPart(1);
+  queue.add([row, partRef(uploadId, 1)], newest());
+  await putPart(2);
+  queue.add(row, newest(), { uploadId });
+  await service.objects.put({ ...ref, body: Buffer.alloc(9) });
+  queue.add(row, newest(), { own: true });
+  const enabling = service.containers.update('a', 'box', () => ({
+    system: { versioning: 'enabled' },
+  }));
+  await clock.advance(0);
+  const container = await enabling;
+  await service.objects.put({ container, name: 'k', body: Buffer.alloc(9) });
+  queue.add(row, newest(), { own: true });
+  await addBlobs(queue, 1);
+  restartWith(disk.survivors());
+  createObjectService(parts());
+  await clock.advance(200_000);
+  expect(cluster.stored.size).toBe(4);
+});
+
+test('the golden file of version 1 is read up to a torn end', async () => {
+  await cluster.blobs.put([Buffer.alloc(1)]);
+  const golden = readFileSync(join(import.meta.dirname, 'golden/deletions-1/0-0123456789abcdef-1'));
+  await disk.makeDirectory(path);
+  const torn = Buffer.concat([golden, golden.subarray(8, 30)]);
+  await replaceWhole(disk, `${path}/0-0123456789abcdef-1`, torn);
+  const queue = queueOf();
+  await clock.advance(130_000);
+  await queue.close();
+  expect([cluster.stored.size, await disk.list(path)]).toEqual([0, []]);
+});
