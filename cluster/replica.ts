@@ -7,6 +7,7 @@
  * The device is *suspect* for reads after losing two hedges without a reply in between, and a *straggler* for a while after it has used up a grace period.
  */
 import { type Clock, Failure, isFailure } from '#common';
+import { countClientCall } from '#common/work/client-calls';
 import type { DeviceService } from '#wire';
 import { Latency } from './latency.ts';
 import type { ClusterSettings } from './settings.ts';
@@ -28,6 +29,8 @@ export interface ReplicaParts {
 const overtakenMax = 2;
 /** A straggler's grace period is divided by this, for this many full periods. */
 const stragglerFactor = 10;
+/** After refusing a read because it is being refilled, a device is asked last for so long. */
+const refillingMs = 1000;
 
 export class Replica {
   readonly device: number;
@@ -45,6 +48,7 @@ export class Replica {
   private suspendMs = 0;
   private blobAnsweredMs = Number.NEGATIVE_INFINITY;
   private stragglerUntilMs = Number.NEGATIVE_INFINITY;
+  private refillingUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: ReplicaParts) {
     const { settings } = parts;
@@ -140,7 +144,11 @@ export class Replica {
 
   /** Better asked last for a read. */
   get suspect(): boolean {
-    return this.overtakenInRow >= overtakenMax || this.aside || this.isSilent;
+    return this.overtakenInRow >= overtakenMax || this.aside || this.isSilent || this.isRefilling;
+  }
+
+  private get isRefilling(): boolean {
+    return this.refillingUntilMs > 0 && this.parts.clock.monotonicMs() < this.refillingUntilMs;
   }
 
   /** A hedged read gave up waiting for it. */
@@ -152,6 +160,7 @@ export class Replica {
   call<T>(kind: CallClass, bytes: number, run: (service: DeviceService) => Promise<T>): Promise<T> {
     const refusal = this.refusal(bytes);
     if (refusal !== undefined) return Promise.reject(refusal);
+    countClientCall();
     this.inFlightCalls += 1;
     this.inFlightBytes += bytes;
     const startedMs = this.parts.clock.monotonicMs();
@@ -171,6 +180,8 @@ export class Replica {
         (error: unknown) => {
           this.left(bytes);
           if (!deadline.cancel()) return;
+          if (isFailure(error) && error.code === 'device-refilling')
+            this.refillingUntilMs = this.parts.clock.monotonicMs() + refillingMs;
           if (isReply(error)) this.answered(kind, startedMs);
           else this.failed(error);
           reject(error);

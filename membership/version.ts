@@ -14,6 +14,7 @@ export const abilities: readonly string[] = [
   'version-heads',
   'container-epochs',
   'volume-journal',
+  'repair',
 ];
 
 /** A cluster is upgraded machine by machine, one step at a time: same major version, minor versions at most one apart. */

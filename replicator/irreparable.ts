@@ -40,6 +40,13 @@ export class IrreparableList {
   }
 }
 
+/** Each record once, and at most `most`. */
+export function joinIrreparable(entries: readonly Irreparable[], most: number): Irreparable[] {
+  const joined = new IrreparableList(most);
+  for (const entry of entries) joined.add(entry);
+  return joined.list();
+}
+
 function keyOf({ what, name, device }: Pick<Irreparable, 'what' | 'name' | 'device'>): string {
   return `${device}/${what}/${name}`;
 }

@@ -7,7 +7,7 @@ import {
   ownersOf,
   type PlaceFragments,
 } from '#cluster';
-import type { Clock } from '#common';
+import { type Clock, Failure } from '#common';
 import type { DeviceService } from '#wire';
 import { Peer } from './peer.ts';
 
@@ -27,6 +27,8 @@ export interface LayoutParts {
   readonly devices: ReadonlyMap<number, DeviceService>;
   readonly clock: Clock;
   readonly timeoutMs: number;
+  /** Of the cluster map that the ring is from. */
+  readonly epoch?: number;
 }
 
 /** A partition of which a replica arrives at or leaves a device. */
@@ -42,9 +44,14 @@ export class Layout {
   readonly power: number;
   /** Rises with every ring. */
   generation = 0;
+  epoch: number;
+  /** The last epoch of which it is known that no commit under an earlier one is in flight. */
+  settledEpoch: number;
   peers: readonly Peer[] = [];
   /** By partition; empty while nothing moves. */
   moves: ReadonlyMap<number, Move> = new Map();
+  /** Those of the last wave that has ended. */
+  formerMoves: ReadonlyMap<number, Move> = new Map();
   /** Whether fragments belong elsewhere than before; they are with their former owners as long as the ring is joint. */
   fragmentsMove = false;
   private readonly parts: Pick<LayoutParts, 'clock' | 'timeoutMs'>;
@@ -52,9 +59,13 @@ export class Layout {
   private placeFragments: PlaceFragments = fragmentsOver({});
   private readonly fragmentRings = new Map<number, ReturnType<PlaceFragments>>();
   private byDevice: ReadonlyMap<number, Peer> = new Map();
+  private following = new AbortController();
+  private readonly commits = new Set<Promise<unknown>>();
   private readonly known = new Map<number, readonly number[]>();
 
-  constructor({ ring, devices, clock, timeoutMs }: LayoutParts) {
+  constructor({ ring, devices, clock, timeoutMs, epoch = 0 }: LayoutParts) {
+    this.epoch = epoch;
+    this.settledEpoch = epoch;
     this.parts = { clock, timeoutMs };
     this.ring = ring;
     this.partitionCount = ring.partitionCount;
@@ -67,6 +78,8 @@ export class Layout {
     const { clock, timeoutMs } = this.parts;
     this.ring = ring;
     this.generation += 1;
+    const before = this.following;
+    this.following = new AbortController();
     this.known.clear();
     this.placeFragments = fragmentsOver(ring);
     this.fragmentRings.clear();
@@ -76,8 +89,42 @@ export class Layout {
       return new Peer({ device, service, clock, timeoutMs });
     });
     this.byDevice = new Map(this.peers.map((peer) => [peer.device, peer]));
+    if (ring.before === undefined && this.moves.size > 0) this.formerMoves = this.moves;
     this.moves = movesOf(ring);
     this.fragmentsMove = weightsOf(ring.before) !== weightsOf(ring.after);
+    before.abort(new Failure('closed', 'ring-changed', 'The ring has changed'));
+  }
+
+  /** Aborted by the next ring. */
+  get signal(): AbortSignal {
+    return this.following.signal;
+  }
+
+  /**
+   * Runs what is right only under the ring that it was decided by: a deletion, or the end of a refill.
+   * `signal` includes that ring's. A copy needs no such care, since it is safe under any ring.
+   */
+  async commit<T>(signal: AbortSignal, run: () => Promise<T>): Promise<T> {
+    signal.throwIfAborted();
+    const commit = run();
+    this.commits.add(commit);
+    try {
+      return await commit;
+    } finally {
+      this.commits.delete(commit);
+    }
+  }
+
+  /** Follows a ring, and resolves when no commit under an earlier one is in flight. */
+  async adopt(
+    ring: ReplicatorRing,
+    devices: ReadonlyMap<number, DeviceService>,
+    epoch = this.epoch,
+  ): Promise<void> {
+    this.epoch = epoch;
+    this.follow(ring, devices);
+    await Promise.allSettled([...this.commits]);
+    this.settledEpoch = Math.max(this.settledEpoch, epoch);
   }
 
   /** Two rings are in use, and a primary in one may be a handoff in the other. */

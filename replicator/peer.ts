@@ -1,6 +1,6 @@
 /** A device as the replicator sees it: every call with a deadline, and counted, so that tests can say what comparing costs. */
-import { type Clock, Failure } from '#common';
-import type { DeviceService, SurveyReply, SurveyRequest } from '#wire';
+import { type Clock, Failure, isFailure } from '#common';
+import type { DeviceService, DeviceStatus, SurveyReply, SurveyRequest } from '#wire';
 
 export interface PeerParts {
   readonly device: number;
@@ -14,6 +14,9 @@ const distantMs = 10;
 export class Peer {
   readonly device: number;
   calls = 0;
+  /** Of copies that this machine made. */
+  readBytes = 0;
+  writtenBytes = 0;
   private readonly parts: PeerParts;
 
   constructor(parts: PeerParts) {
@@ -37,6 +40,11 @@ export class Peer {
   /** Calls to it mostly wait for the network. */
   get isDistant(): boolean {
     return (this.parts.service.contact?.roundTripMs ?? 0) > distantMs;
+  }
+
+  /** 0 on this machine, 1 in this region, 2 beyond. */
+  get remoteness(): number {
+    return Number(this.isRemote) + Number(this.isDistant);
   }
 
   /** Rises whenever its node returns. */
@@ -63,9 +71,23 @@ export class Peer {
     });
   }
 
+  /** Undefined if it does not answer. */
+  async findStatus(): Promise<DeviceStatus | undefined> {
+    try {
+      return this.isSilent ? undefined : await this.call((service) => service.status());
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      return undefined;
+    }
+  }
+
   survey(request: SurveyRequest): Promise<SurveyReply> {
     return this.call((service) => service.survey(request));
   }
+}
+
+export function nearFirst(peers: readonly Peer[]): Peer[] {
+  return peers.toSorted((one, other) => one.remoteness - other.remoteness);
 }
 
 async function started<T>(

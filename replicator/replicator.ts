@@ -1,24 +1,36 @@
-/** Joins the duties, each a worker of its own, and tells how far they are. */
+/**
+ * Joins the duties, each a worker of its own, and tells how far they are. Every machine runs a
+ * replicator, which scrubs and heals its devices and runs tasks. The one that is not paused is the
+ * coordinator: it also runs the passes, and collects garbage.
+ */
 import type { Code, Referrers, RowSweep } from '#cluster';
 import {
   type BackgroundWork,
   type Clock,
-  Gauge,
   type Logger,
   type Metrics,
   type RunningWorker,
   startWorker,
+  type WorkerOptions,
 } from '#common';
-import { Pace } from '#common/shares/pace';
 import type { WorkFolder } from '#common/work/line-file';
 import type { DeviceService } from '#wire';
+import { copySlots } from './copy/copy-slots.ts';
 import { PartitionRepairer } from './copy/partition-repairer.ts';
 import type { RenewRow } from './copy/row-copy.ts';
+import { StripeRepairer } from './copy/stripe-repairer.ts';
 import type { CursorStore } from './cursor.ts';
 import { holdsAnything } from './holdings.ts';
-import { type Irreparable, IrreparableList } from './irreparable.ts';
+import { type Irreparable, IrreparableList, joinIrreparable } from './irreparable.ts';
+import { JobReports, refusedBy } from './job-reports.ts';
 import { Layout, type ReplicatorRing } from './layout.ts';
+import { Executor } from './machines/executor.ts';
+import { Machines } from './machines/machines.ts';
+import type { RepairMachine, RepairService } from './machines/protocol.ts';
+import { Scheduler } from './machines/scheduler.ts';
+import { Throttle } from './machines/throttle.ts';
 import { measureMoves } from './measure.ts';
+import { declareMetrics } from './metrics.ts';
 import type { ReplicatorSettings } from './settings.ts';
 import { Tally } from './tally.ts';
 import { Heal } from './workers/heal.ts';
@@ -33,6 +45,8 @@ export interface ReplicatorParts {
   readonly ring: ReplicatorRing;
   /** By the ring's device numbers. */
   readonly devices: ReadonlyMap<number, DeviceService>;
+  /** Of the cluster map that the ring is from. */
+  readonly epoch?: number;
   readonly cursors: CursorStore;
   readonly clock: Clock;
   readonly settings: ReplicatorSettings;
@@ -52,11 +66,15 @@ export interface ReplicatorParts {
   readonly scratch?: WorkFolder;
   /** How often devices are asked for quarantined records; by default every second. */
   readonly healEveryMs?: () => number;
-  /** While true, another process does the background work. */
+  /** Counts the device calls of this machine's clients; without it, copies do not yield to them. */
+  readonly clientCalls?: () => number;
+  /** While true, another process is the coordinator. */
   readonly isPaused?: (() => boolean) | undefined;
 }
 
 export interface ReplicatorStatus extends RepairProgress {
+  /** Devices that lack something for want of space. */
+  readonly full: readonly number[];
   readonly copiedRows: number;
   readonly copiedBlobs: number;
   readonly copiedBytes: number;
@@ -79,6 +97,11 @@ export interface ReplicatorStatus extends RepairProgress {
 }
 
 export interface Replicator {
+  /** What the coordinator calls on this machine. */
+  readonly service: RepairService;
+  /** Lists other machines that run a replicator. It is asked again before each use. */
+  shareWith(machines: () => readonly RepairMachine[]): void;
+  /** On the coordinator, of the whole cluster. */
   status(): ReplicatorStatus;
   /** Everything once, now; for tests and operators who will not wait. */
   runOnce(signal?: AbortSignal): Promise<void>;
@@ -92,8 +115,12 @@ export interface Replicator {
   acceptLoss(devices: readonly number[]): void;
   /** One search for what nothing refers to. */
   reclaimOnce(signal?: AbortSignal): Promise<void>;
-  /** Goes by another ring, over these devices. Resolves when nothing is done by the one before any more. */
-  follow(ring: ReplicatorRing, devices: ReadonlyMap<number, DeviceService>): Promise<void>;
+  /** Goes by another ring, over these devices. Resolves when this machine deletes nothing by the one before any more. */
+  follow(
+    ring: ReplicatorRing,
+    devices: ReadonlyMap<number, DeviceService>,
+    map?: { readonly epoch: number },
+  ): Promise<void>;
   /** Whether something that can be read is stored on this device; false when it does not answer. */
   holds(device: number): Promise<boolean>;
   /** The erasure codes of the blobs on the devices that answer; lists every blob. */
@@ -109,32 +136,49 @@ export interface Replicator {
 }
 
 const idleMs = 1000;
+/** Between passes, the coordinator asks the machines for their counters this often. */
+const reportsEveryMs = 5000;
 
 export function createReplicator(parts: ReplicatorParts): Replicator {
-  const { clock, settings, cursors } = parts;
+  const { clock, settings, cursors, isPaused, clientCalls } = parts;
+  const { callTimeoutMs: timeoutMs, copyBytesPerSecond: bytesPerSecond } = settings;
   const log = parts.log.child({ room: 'replicator' });
-  const layout = new Layout({ ...parts, timeoutMs: settings.callTimeoutMs });
+  const layout = new Layout({ ...parts, timeoutMs });
   const tally = new Tally();
   const irreparable = new IrreparableList(settings.irreparableMax);
-  const pace = new Pace(clock, settings.copyBytesPerSecond);
+  const throttle = new Throttle({ clock, bytesPerSecond, clientCalls });
   const nowUs = () => clock.nowUs();
-  const common = { layout, pace, tally, irreparable, nowUs, clock, cursors, settings };
-  const { copiesInFlightMax } = settings;
+  const common = { layout, throttle, tally, irreparable, nowUs, clock, cursors, settings, log };
+  const slots = copySlots(settings.copiesInFlightMax);
+  const stripes = new StripeRepairer({ ...common, slots });
+  const partitions = new PartitionRepairer({ ...common, slots, renew: parts.renew });
+  const executor = new Executor({ ...common, partitions, stripes });
+  const machines = new Machines({ ...common, own: executor.service, timeoutMs, bytesPerSecond });
+  const isCoordinator = () => isPaused?.() !== true;
+  const covered = () => {
+    const coversOthers = isCoordinator();
+    return layout.peers.filter(
+      ({ device, isRemote }) => !isRemote || (coversOthers && !machines.isElsewhere(device)),
+    );
+  };
   const moves = new Moves(layout);
-  const repair = new Repair({
-    ...common,
+  const scheduler = new Scheduler({ machines, layout, clock });
+  const passParts = { ...common, machines, scheduler, isPaused, onProgress: () => jobs.update() };
+  const rebuild: Rebuild = new Rebuild(passParts);
+  const repair: Repair = new Repair({
+    ...passParts,
     moves,
-    repairer: new PartitionRepairer({ ...common, log, copiesInFlightMax, renew: parts.renew }),
+    onRefill: () => rebuild.passes.hurry(),
   });
-  const rebuild = new Rebuild(common);
+  const jobs = new JobReports({ log, layout, repair, rebuild, moves });
   const heal = new Heal({
     ...common,
-    healFragment: (peer, fragment) => rebuild.heal(peer, fragment),
+    covered,
+    healFragment: (peer, fragment, signal) => stripes.heal(peer, fragment, signal),
   });
   const reclaim = new Reclaim({
     ...common,
     ...(parts.scratch && { scratch: parts.scratch }),
-    log,
     referrers: parts.referrers,
     orphanRows: parts.orphanRows,
     stillNeeded: parts.stillNeeded ?? (async () => false),
@@ -151,31 +195,49 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
       ...new Set([...repair.progress().catchingUp, ...(codes.length > 0 ? withoutFragments : [])]),
     ];
   };
-  const status = (): ReplicatorStatus => ({
-    ...repair.progress(),
-    catchingUp: settings.enabled && parts.isPaused?.() !== true ? catchingUp() : [],
-    copiedRows: tally.rows,
-    copiedBlobs: tally.blobs,
-    copiedBytes: tally.bytes,
-    handedBack: tally.handedBack,
-    healed: tally.healed,
-    scrubbedBytes: tally.scrubbedBytes,
-    foundBad: tally.foundBad,
-    irreparable: irreparable.list(),
-    reclaim: reclaim.progress(),
-    freedBlobs: tally.freedBlobs,
-    freedBytes: tally.freedBytes,
-    forgottenRows: tally.forgottenRows,
-    moves: moves.progress,
-    movesWaitFor: moves.waitsFor,
-    movedBytes: tally.movedBytes,
-    fragments: { ...rebuild.progress(), rebuilt: tally.rebuilt },
-  });
-  declareMetrics(parts.metrics, status);
+  const total = () => {
+    const sum = new Tally();
+    if (isCoordinator()) for (const one of [tally, machines.tally]) sum.addSince({}, one.shared());
+    return sum;
+  };
+  const passes = [repair.passes, rebuild.passes];
+  const listIrreparable = () => {
+    const found = passes.flatMap((one) => [
+      ...one.irreparable,
+      ...(one.current?.irreparable ?? []),
+    ]);
+    const ofOthers = isCoordinator() ? [...machines.irreparable, ...found] : [];
+    return joinIrreparable([...irreparable.list(), ...ofOthers], settings.irreparableMax);
+  };
+  const status = (): ReplicatorStatus => {
+    const sum = total();
+    return {
+      ...repair.progress(),
+      catchingUp: settings.enabled && isCoordinator() ? catchingUp() : [],
+      full: [...new Set(passes.flatMap(refusedBy))],
+      copiedRows: sum.rows,
+      copiedBlobs: sum.blobs,
+      copiedBytes: sum.bytes,
+      handedBack: sum.handedBack,
+      healed: sum.healed,
+      scrubbedBytes: sum.scrubbedBytes,
+      foundBad: sum.foundBad,
+      irreparable: listIrreparable(),
+      reclaim: reclaim.progress(),
+      freedBlobs: tally.freedBlobs,
+      freedBytes: tally.freedBytes,
+      forgottenRows: tally.forgottenRows,
+      moves: moves.progress,
+      movesWaitFor: moves.waitsFor,
+      movedBytes: sum.movedBytes,
+      fragments: { ...rebuild.progress(), rebuilt: sum.rebuilt },
+    };
+  };
+  declareMetrics(parts.metrics, status, layout);
   const start = (
     name: string,
     duty: Pick<BackgroundWork, 'step' | 'lastError'>,
-    restRatio: number,
+    options: Partial<Pick<WorkerOptions, 'restRatio' | 'isPaused' | 'idleMs'>>,
   ) => {
     const work = {
       name,
@@ -184,7 +246,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
         return duty.lastError;
       },
     };
-    return startWorker(work, { clock, log, restRatio, idleMs, isPaused: parts.isPaused });
+    return startWorker(work, { clock, log, restRatio: 0, idleMs, ...options });
   };
   let nextHealMs = 0;
   const healWhenDue: BackgroundWork['step'] = (signal) => {
@@ -192,131 +254,66 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     nextHealMs = clock.monotonicMs() + (parts.healEveryMs?.() ?? 0);
     return heal.step(signal);
   };
-  const workers: RunningWorker[] = settings.enabled
-    ? [
-        // It rests within its steps, less while something is being refilled.
-        start('repair', repair, 0),
-        ...(parts.hasFragments === true ? [start('rebuild', rebuild, 0)] : []),
-        start('heal', { step: healWhenDue }, settings.restRatio),
-        // It rests within its steps as well.
-        start('reclaim', reclaim, 0),
-      ]
-    : [];
   const scrubs = new Scrubs({
     make: (peer) => new ScrubDevice({ ...common, peer, onBad: healNow }),
     start: (scrub) =>
-      settings.enabled ? start(`scrub-${scrub.device}`, scrub, settings.scrubRestRatio) : undefined,
+      settings.enabled
+        ? start(`scrub-${scrub.device}`, scrub, { restRatio: settings.scrubRestRatio })
+        : undefined,
   });
-  scrubs.follow(layout.peers);
-  const repairOnce = async (signal = new AbortController().signal) => {
-    const { passes } = repair;
-    repair.hurry();
-    while (repair.passes === passes) await repair.step(signal);
+  const followMachines = async () => {
+    machines.refresh();
+    await scrubs.follow(covered());
+    if (isCoordinator()) await machines.poll();
+    else jobs.clear();
+    return 'idle' as const;
   };
+  void scrubs.follow(covered());
+  // Repair, rebuild and reclaim rest within their steps.
+  const workers: RunningWorker[] = settings.enabled
+    ? [
+        start('repair', repair.passes, { isPaused }),
+        ...(parts.hasFragments === true ? [start('rebuild', rebuild.passes, { isPaused })] : []),
+        start('heal', { step: healWhenDue }, { restRatio: settings.restRatio }),
+        start('reclaim', reclaim, { isPaused }),
+        start('repair reports', { step: followMachines }, { idleMs: reportsEveryMs }),
+      ]
+    : [];
   return {
     status,
-    repairOnce,
-    scrubOnce: async (signal = new AbortController().signal) => {
+    service: executor.service,
+    shareWith: (source) => machines.add(source),
+    repairOnce: (signal = closing.signal) => repair.passes.once(signal),
+    scrubOnce: async (signal = closing.signal) => {
       await Promise.all(scrubs.all.map((scrub) => scrub.pass(signal)));
     },
     acceptLoss: (devices) => repair.acceptLoss(devices),
-    rebuildOnce: (signal = new AbortController().signal) => rebuild.pass(signal),
+    rebuildOnce: (signal = closing.signal) => rebuild.passes.once(signal),
     reclaimOnce: (signal = new AbortController().signal) => reclaim.pass(signal),
-    runOnce: async (signal = new AbortController().signal) => {
-      await repairOnce(signal);
+    runOnce: async (signal = closing.signal) => {
+      if (isCoordinator()) await repair.passes.once(signal);
+      await scrubs.follow(covered());
       for (const scrub of scrubs.all) while ((await scrub.step(signal)) === 'busy');
       await heal.step(signal);
-      if (parts.hasFragments === true) await rebuild.pass(signal);
+      if (isCoordinator() && parts.hasFragments === true) await rebuild.passes.once(signal);
     },
-    follow: async (ring, devices) => {
-      layout.follow(ring, devices);
-      await scrubs.follow(layout.peers);
-      await Promise.all([repair.changed(), rebuild.changed()]);
+    follow: async (ring, devices, map) => {
+      const adopted = layout.adopt(ring, devices, map?.epoch);
+      for (const one of passes) one.hurry();
+      await Promise.all([adopted, scrubs.follow(covered())]);
     },
     holds: (device) => holdsAnything(layout, device),
-    storedCodes: () => rebuild.storedCodes(),
+    storedCodes: () => rebuild.storedCodes(closing.signal),
     bringFences: () => moves.bringFences(),
     measure: (partitions, signal = new AbortController().signal) =>
       measureMoves(layout, partitions, signal),
     close: async () => {
       closing.abort();
       await Promise.all([...workers.map((worker) => worker.stop()), scrubs.close()]);
+      await executor.close();
+      machines.close();
+      throttle.close();
+      jobs.clear();
     },
   };
-}
-
-function declareMetrics(metrics: Metrics, status: () => ReplicatorStatus): void {
-  const gauge = (name: string, help: string, of: (now: ReplicatorStatus) => number) =>
-    new Gauge({
-      name: `pileus_replicator_${name}`,
-      help,
-      registers: [metrics],
-      collect() {
-        this.set(of(status()));
-      },
-    });
-  gauge(
-    'lag_seconds',
-    'Time since the last complete replication pass started; -1 before the first',
-    (now) => (now.lagMs === undefined ? -1 : now.lagMs / 1000),
-  );
-  gauge('partitions_compared', 'Ring partitions compared in this pass', ({ done }) => done);
-  gauge('partitions', 'Ring partitions', ({ partitions }) => partitions);
-  gauge(
-    'refilling_devices',
-    'Replaced devices that are being refilled',
-    ({ refilling }) => refilling.length,
-  );
-  gauge(
-    'catching_up_devices',
-    'Devices of returned machines that repair has not finished',
-    (now) => now.catchingUp.length,
-  );
-  gauge('irreparable', 'Records without an intact replica', (now) => now.irreparable.length);
-  gauge('copied_rows', 'Rows copied to repair replicas', (now) => now.copiedRows);
-  gauge('copied_blobs', 'Blobs copied to repair replicas', (now) => now.copiedBlobs);
-  gauge('copied_bytes', 'Bytes copied from device to device', (now) => now.copiedBytes);
-  gauge(
-    'fragments_rebuilt',
-    'Erasure-coded fragments that were reconstructed',
-    (now) => now.fragments.rebuilt,
-  );
-  gauge(
-    'fragments_missing',
-    'Fragments missing from their primary device',
-    (now) => now.fragments.lacking,
-  );
-  gauge(
-    'rebuild_lag_seconds',
-    'Time since the last complete fragment pass started; -1 before the first',
-    (now) => (now.fragments.lagMs === undefined ? -1 : now.fragments.lagMs / 1000),
-  );
-  gauge(
-    'handed_back',
-    'Rows and blobs removed from handoff devices after replication',
-    (now) => now.handedBack,
-  );
-  gauge('healed', 'Corrupt replicas that were repaired', (now) => now.healed);
-  gauge('scrubbed_bytes', 'Bytes verified by the scrub', (now) => now.scrubbedBytes);
-  gauge(
-    'reclaim_lag_seconds',
-    'Time since the last complete garbage collection started; -1 before the first',
-    (now) => (now.reclaim.lagMs === undefined ? -1 : now.reclaim.lagMs / 1000),
-  );
-  gauge('reclaim_suspects', 'Unreferenced blobs under observation', (now) => now.reclaim.suspects);
-  gauge('reclaim_due', 'Unreferenced blobs that are due for deletion', (now) => now.reclaim.due);
-  gauge('freed_blobs', 'Unreferenced blobs that were deleted', (now) => now.freedBlobs);
-  gauge(
-    'freed_bytes',
-    'Bytes freed by garbage collection, over all replicas',
-    (now) => now.freedBytes,
-  );
-  gauge('forgotten_rows', 'Tombstones that were purged', (now) => now.forgottenRows);
-  gauge('moved_bytes', 'Bytes moved by ring changes', (now) => now.movedBytes);
-  gauge(
-    'moving_partitions',
-    'Partitions with a replica that is still moving',
-    ({ moves }) => moves.partitions - moves.settled,
-  );
-  gauge('found_bad', 'Corrupt records found by the scrub', (now) => now.foundBad);
 }

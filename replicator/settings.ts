@@ -36,14 +36,15 @@ export const replicatorSettings = declareSettings({
     min: 0,
     max: 1000,
     about:
-      'Replaces `restRatio` while a replaced device is being refilled or a returned machine catches up. A lower value restores redundancy sooner.',
+      'Replaces `restRatio` while a replaced device is being refilled, a returned machine catches up, or data moves. A lower value restores redundancy sooner.',
   },
   copyBytesPerSecond: {
     type: 'integer',
-    default: 100 * 1024 * 1024,
-    min: 1024,
+    default: 0,
+    min: 0,
     max: 100 * 1024 * 1024 * 1024,
-    about: 'Bandwidth limit for copying data between devices.',
+    about:
+      'Bandwidth limit for copying data between devices, for the whole cluster. With 0, repair takes what the disks and the clients leave.',
   },
   copiesInFlightMax: {
     type: 'integer',
@@ -51,7 +52,7 @@ export const replicatorSettings = declareSettings({
     min: 1,
     max: 1024,
     about:
-      'Maximum number of rows and blobs below 128 KiB that are copied concurrently. A large blob counts as eight.',
+      'Maximum number of rows and blobs below 128 KiB that one machine copies concurrently. A large blob counts as eight.',
   },
   callTimeoutMs: {
     type: 'integer',
@@ -166,3 +167,8 @@ export const replicatorSettings = declareSettings({
 });
 
 export type ReplicatorSettings = SettingsOf<typeof replicatorSettings>;
+
+/** For estimates of a ring change. Without a limit it assumes the speed of one hard disk. */
+export function expectedBytesPerSecond({ copyBytesPerSecond }: ReplicatorSettings): number {
+  return copyBytesPerSecond || 100 * 1024 * 1024;
+}

@@ -1,4 +1,20 @@
 /** Counters since startup, for metrics and status. */
+
+/** Those that every machine has. The others count garbage collection, which only the coordinator runs. */
+const sharedNames = [
+  'rows',
+  'blobs',
+  'bytes',
+  'movedBytes',
+  'handedBack',
+  'rebuilt',
+  'healed',
+  'scrubbedBytes',
+  'scrubbedRecords',
+  'foundBad',
+] as const;
+type Counters = Readonly<Record<string, number>>;
+
 export class Tally {
   rows = 0;
   blobs = 0;
@@ -17,6 +33,15 @@ export class Tally {
   /** Of all copies. */
   freedBytes = 0;
   forgottenRows = 0;
+
+  shared(): Counters {
+    return Object.fromEntries(sharedNames.map((name) => [name, this[name]]));
+  }
+
+  /** Adds what another machine has counted between two reports. */
+  addSince(before: Counters, now: Counters): void {
+    for (const name of sharedNames) this[name] += (now[name] ?? 0) - (before[name] ?? 0);
+  }
 
   copied(what: 'row' | 'blob', bytes: number): void {
     if (what === 'row') this.rows += 1;

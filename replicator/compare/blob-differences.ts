@@ -18,7 +18,7 @@ export async function* blobDifferences(
   const lists = [...owners, ...strangers].map((peer) => paged(blobPages(peer, hashes)));
   for await (const found of merged(lists, compareBlobs)) {
     const blob = found.find((one) => one !== undefined);
-    // Fragments are no copies of each other: `workers/rebuild.ts`.
+    // Fragments are no copies of each other: `copy/stripe-repairer.ts`.
     if (blob === undefined || isFragmentId(blob.id)) continue;
     const behind = owners.filter((_, at) => found[at] === undefined);
     const keepers = strangers.filter((_, at) => found[owners.length + at] !== undefined);

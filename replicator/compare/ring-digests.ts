@@ -1,77 +1,58 @@
-/** Compares the digests of up to 4,096 ring partitions with one message per device. */
-import { digestBytes, digestsMax } from '#wire';
+/**
+ * Compares the digests of ring partitions. A device sends those of up to 4,096 in one message, and
+ * its machine passes on the ones that are not empty, so the coordinator's work grows with the
+ * replicas and not with devices × partitions.
+ */
+import { digestBytes } from '#wire';
 import type { Layout } from '../layout.ts';
-import type { Peer } from '../peer.ts';
-
-/** One device's digests of a range of partitions; undefined when it did not answer. */
-export type DigestsByDevice = ReadonlyMap<number, Buffer>;
-
-export interface Chunk {
-  readonly first: number;
-  readonly count: number;
-}
-
-export function chunkAt(layout: Layout, first: number): Chunk {
-  return { first, count: Math.min(digestsMax, layout.partitionCount - first) };
-}
-
-export interface Asked {
-  readonly digests: DigestsByDevice;
-  readonly failures: ReadonlyMap<number, unknown>;
-}
-
-export async function askDigests(layout: Layout, chunk: Chunk): Promise<Asked> {
-  const digests = new Map<number, Buffer>();
-  const failures = new Map<number, unknown>();
-  const ask = async (peer: Peer) => {
-    if (peer.isSilent) {
-      failures.set(peer.device, 'its node is silent');
-      return;
-    }
-    try {
-      const reply = await peer.survey({ what: 'digests', power: layout.power, ...chunk });
-      digests.set(peer.device, reply.digests);
-    } catch (error) {
-      failures.set(peer.device, error);
-    }
-  };
-  await Promise.all(layout.peers.map(ask));
-  return { digests, failures };
-}
+import type { ReplicaDigest, Survey, Surveyed } from '../machines/protocol.ts';
+import { surveyDevices } from './survey-devices.ts';
 
 export interface Difference {
   readonly partition: number;
   readonly rows: boolean;
   readonly blobs: boolean;
+  /** By primary that answered; `emptyDigest` where it holds nothing. */
+  readonly owners: ReadonlyMap<number, string>;
   /** Devices that hold something of it without being a primary. */
   readonly strangers: readonly number[];
 }
 
 const step = 2 * digestBytes;
-const none = Buffer.alloc(step);
+export const emptyDigest = '0'.repeat(2 * step);
 
-export function differencesIn(
-  layout: Layout,
-  chunk: Chunk,
-  digests: DigestsByDevice,
-): Difference[] {
-  const found: Difference[] = [];
-  for (let at = 0; at < chunk.count; at++) {
-    const partition = chunk.first + at;
-    const primaries = layout.primariesOf(partition);
-    const pieceOf = (device: number) => digests.get(device)?.subarray(at * step, (at + 1) * step);
-    const pieces = primaries.flatMap((device) => pieceOf(device) ?? []);
-    const strangers = layout.peers
-      .map(({ device }) => device)
-      .filter((device) => !primaries.includes(device) && !(pieceOf(device) ?? none).equals(none));
-    const rows = !agree(pieces, 0);
-    const blobs = !agree(pieces, digestBytes);
-    if (rows || blobs || strangers.length > 0) found.push({ partition, rows, blobs, strangers });
-  }
-  return found;
+export function replicaDigests(layout: Layout, survey: Survey): Promise<Surveyed<ReplicaDigest>> {
+  return surveyDevices(layout, survey, async (peer, { first, count }) => {
+    const { digests } = await peer.survey({ what: 'digests', power: layout.power, first, count });
+    const entries: ReplicaDigest[] = [];
+    for (let at = 0; at < count; at++) {
+      let bits = 0;
+      for (let byte = at * step; byte < (at + 1) * step; byte++) bits |= digests[byte] ?? 0;
+      if (bits === 0) continue;
+      const digest = digests.toString('hex', at * step, (at + 1) * step);
+      entries.push({ device: peer.device, partition: first + at, digest });
+    }
+    return entries;
+  });
 }
 
-function agree(pieces: readonly Buffer[], skip: number): boolean {
-  const [first, ...others] = pieces.map((piece) => piece.subarray(skip, skip + digestBytes));
-  return first === undefined || others.every((other) => other.equals(first));
+export function differencesIn(layout: Layout, surveyed: Surveyed<ReplicaDigest>): Difference[] {
+  const answered = new Set(surveyed.answered);
+  const found: Difference[] = [];
+  for (const [partition, held] of Map.groupBy(surveyed.entries, (one) => one.partition)) {
+    const primaries = layout.primariesOf(partition);
+    const digestOf = (device: number) => held.find((one) => one.device === device)?.digest;
+    const owners = new Map(
+      primaries
+        .filter((one) => answered.has(one))
+        .map((one) => [one, digestOf(one) ?? emptyDigest]),
+    );
+    const strangers = held.map(({ device }) => device).filter((one) => !primaries.includes(one));
+    const differ = (from: number) =>
+      new Set([...owners.values()].map((digest) => digest.slice(from, from + step))).size > 1;
+    const [rows, blobs] = [differ(0), differ(step)];
+    if (rows || blobs || strangers.length > 0)
+      found.push({ partition, rows, blobs, owners, strangers });
+  }
+  return found;
 }

@@ -50,6 +50,8 @@ export interface RowSides {
 
 /** Above so many rows buckets are asked for first; below, a page or two of versions cost less. */
 const listedRowsMax = 2000;
+/** A device reads all rows of a key for one reply of buckets. Above so many, that could outlast the deadline. */
+const bucketedRowsMax = 1_000_000;
 const bucketPower = 12;
 const noRows = Buffer.alloc(digestBytes);
 /** With more buckets than this different, a list of everything is as good. */
@@ -126,7 +128,7 @@ async function* differencesOf(
   { most, giver }: Counts,
 ): AsyncGenerator<RowDifference, void> {
   const all = [...sides.owners, ...sides.strangers];
-  const isLong = most > listedRowsMax && giver === undefined;
+  const isLong = most > listedRowsMax && most <= bucketedRowsMax && giver === undefined;
   const buckets = isLong ? await differingBuckets(sides, name) : undefined;
   if (buckets?.length === 0) return;
   const lists = all.map((peer) => {
@@ -183,6 +185,7 @@ function versionPages(peer: Peer, { of, buckets, contentBytesMax }: VersionsAske
     });
     const more = reply.next !== undefined;
     if (contentBytesMax === undefined) return { items: reply.versions, more };
+    peer.readBytes += reply.bytes;
     return { items: reply.versions.map((version) => ({ ...version, askedMs })), more };
   };
 }

@@ -16,13 +16,12 @@ export interface Stripe {
   readonly holders: ReadonlyMap<number, readonly Peer[]>;
 }
 
-/** All stripes that these devices know of, in order of place; `hash`: of this hash only. */
+/** The stripes that these devices know of in a range of hashes, in order of place. */
 export async function* stripesOn(
   peers: readonly Peer[],
-  hash?: number,
+  hashes: readonly [from: number, until: number],
 ): AsyncGenerator<Stripe, void> {
-  const range = hash === undefined ? ([0, 2 ** 32] as const) : ([hash, hash + 1] as const);
-  const lists = peers.map((peer) => paged<BlobInfo>(blobPages(peer, range)));
+  const lists = peers.map((peer) => paged<BlobInfo>(blobPages(peer, hashes)));
   let open: { blobId: string; first: BlobInfo; holders: Map<number, Peer[]> } | undefined;
   for await (const found of merged(lists, compareBlobs)) {
     const fragment = found.find((one) => one !== undefined);

@@ -1,7 +1,7 @@
 /** Copies a blob from the first that has a good copy: a small one in one piece, others a mebibyte at a time. */
 import { giveBack, isFailure } from '#common';
 import { type BlobInfo, type BlobKey, blobReadBytesMax } from '#wire';
-import type { Peer } from '../peer.ts';
+import { nearFirst, type Peer } from '../peer.ts';
 import type { CopyOutcome } from './row-copy.ts';
 
 export async function copyBlob(
@@ -13,14 +13,14 @@ export async function copyBlob(
   const key = { id, hash };
   let failed: unknown;
   let corrupt = false;
-  const nearFirst = sources.toSorted(
-    (one, other) => Number(one.isDistant) - Number(other.isDistant),
-  );
-  for (const source of nearFirst) {
+  for (const source of nearFirst(sources)) {
     try {
       await stream({ key, length }, source, target, wait);
+      source.readBytes += length;
+      target.writtenBytes += length;
       return { outcome: 'copied', bytes: length, written: 1 };
     } catch (error) {
+      if (isFailure(error) && error.code === 'device-full') return { outcome: 'failed', error };
       if (isFailure(error, 'corrupt')) corrupt = true;
       else if (!isFailure(error, 'missing')) failed = error;
     }

@@ -60,6 +60,7 @@ export async function makeFragment(work: FragmentWork): Promise<CopyOutcome> {
       void writer.abort();
       throw error;
     }
+    target.writtenBytes += work.length;
     return { outcome: 'copied', bytes: work.length, written: 1 };
   } catch (error) {
     if (error === tooFew) return sources.verdict();
@@ -137,6 +138,7 @@ class Sources {
   private async readOne({ index, peer }: FragmentSource, offset: number, length: number) {
     const key = { id: fragmentId(this.blobId, index), hash: this.key.hash };
     const bytes = await peer.call((service) => service.readBlob(key, offset, length));
+    peer.readBytes += bytes.length;
     if (bytes.length < length) throw tooFew;
     return bytes;
   }

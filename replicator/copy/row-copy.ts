@@ -47,6 +47,7 @@ export async function copyRow(
   const outcomes = await Promise.allSettled(
     behind.map((peer) => peer.call((service) => service.acceptRow(write))),
   );
+  for (const peer of behind) peer.writtenBytes += size;
   const refused = outcomes.find((outcome) => outcome.status === 'rejected');
   if (refused !== undefined) return { outcome: 'failed', error: refused.reason };
   const isTaken = (at: number) => {
@@ -110,7 +111,9 @@ async function readFirst(
   for (const peer of holders) {
     try {
       const row = await peer.call((service) => service.readRow(key, { body: true }));
-      if (row !== undefined) return { row };
+      if (row === undefined) continue;
+      peer.readBytes += row.meta.length + row.bodyLength;
+      return { row };
     } catch (error) {
       if (isFailure(error, 'corrupt')) corrupt = error;
       // What only a device that is being refilled has, was never acknowledged; it comes to light when that is done.

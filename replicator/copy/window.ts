@@ -1,31 +1,31 @@
-/** Runs tasks concurrently: `run` waits for a free slot, not for the task. The first failure is thrown at the end. */
+/** Runs tasks concurrently: `run` waits for a free slot, not for the task. */
 import type { Gate } from '#common';
 
-export class Window {
-  /** Several windows may share it. */
-  private readonly room: Gate;
-  private readonly running = new Set<Promise<void>>();
-  private failure: { readonly error: unknown } | undefined;
+export interface Window {
+  run(work: () => Promise<void>, weight?: number): Promise<void>;
+}
 
-  constructor(room: Gate) {
-    this.room = room;
-  }
-
-  async run(work: () => Promise<void>, weight = 1): Promise<void> {
-    await this.room.enter(weight);
+/** Ends when `feed` and all its tasks have, and then throws the first failure. Several windows may share a gate. */
+export async function inWindow(
+  slots: Gate,
+  feed: (window: Window) => Promise<void>,
+): Promise<void> {
+  const running = new Set<Promise<void>>();
+  let failure: { readonly error: unknown } | undefined;
+  const fail = (error: unknown) => {
+    failure ??= { error };
+  };
+  const run: Window['run'] = async (work, weight = 1) => {
+    await slots.enter(weight);
     const done: Promise<void> = work()
-      .catch((error: unknown) => {
-        this.failure ??= { error };
-      })
+      .catch(fail)
       .finally(() => {
-        this.room.leave(weight);
-        this.running.delete(done);
+        slots.leave(weight);
+        running.delete(done);
       });
-    this.running.add(done);
-  }
-
-  async drained(): Promise<void> {
-    await Promise.all(this.running);
-    if (this.failure !== undefined) throw this.failure.error;
-  }
+    running.add(done);
+  };
+  await feed({ run }).catch(fail);
+  await Promise.all(running);
+  if (failure !== undefined) throw failure.error;
 }

@@ -2,24 +2,30 @@
 
 import { isFragmentId } from '#cluster';
 import { type Clock, isFailure, type StepOutcome } from '#common';
-import type { Pace } from '#common/shares/pace';
 import type { BlobKey, Quarantined } from '#wire';
 import { copyBlob, holdingOf } from '../copy/blob-copy.ts';
 import { type CopyOutcome, copyRow } from '../copy/row-copy.ts';
 import { type Irreparable, type IrreparableList, rowName } from '../irreparable.ts';
 import type { Layout } from '../layout.ts';
+import type { Throttle } from '../machines/throttle.ts';
 import type { Peer } from '../peer.ts';
 import type { Tally } from '../tally.ts';
 
 export interface HealParts {
   readonly layout: Layout;
-  readonly pace: Pace;
+  /** The devices that this machine looks after. */
+  readonly covered: () => readonly Peer[];
+  readonly throttle: Throttle;
   readonly tally: Tally;
   readonly irreparable: IrreparableList;
   readonly clock: Clock;
   readonly nowUs: () => number;
   /** Reconstructs a fragment of an erasure-coded blob. */
-  readonly healFragment: (peer: Peer, fragment: BlobKey) => Promise<CopyOutcome>;
+  readonly healFragment: (
+    peer: Peer,
+    fragment: BlobKey,
+    signal: AbortSignal,
+  ) => Promise<CopyOutcome>;
 }
 
 const atOnce = 100;
@@ -49,7 +55,13 @@ export class Heal {
     const nowMs = this.parts.clock.monotonicMs();
     this.skipsHopeless = nowMs < this.nextHopelessMs;
     if (!this.skipsHopeless) this.nextHopelessMs = nowMs + hopelessEveryMs;
-    for (const peer of this.parts.layout.peers) await this.healAll(peer, signal);
+    const peers = this.parts.covered();
+    for (const [device, listed] of this.hopeless) {
+      if (peers.some((peer) => peer.device === device)) continue;
+      for (const named of listed) this.parts.irreparable.remove(named);
+      this.hopeless.delete(device);
+    }
+    for (const peer of peers) await this.healAll(peer, signal);
     return 'idle';
   }
 
@@ -87,17 +99,17 @@ export class Heal {
     named: Named,
     signal: AbortSignal,
   ): Promise<void> {
-    const { layout, pace, irreparable } = this.parts;
+    const { layout, throttle, irreparable } = this.parts;
     if (this.skipsHopeless && irreparable.has(named)) return;
     const { hash } = bad.row ?? bad.blob;
     const owners = layout.peersOf(layout.primariesOfHash(hash));
     const others = [...owners, ...layout.peers.filter((one) => !owners.includes(one))].filter(
       (one) => one !== peer,
     );
-    const wait = (bytes: number) => pace.wait(bytes, signal);
+    const wait = (bytes: number) => throttle.wait(bytes, signal);
     const outcome = await (bad.row === undefined
       ? isFragmentId(bad.blob.id)
-        ? this.parts.healFragment(peer, bad.blob)
+        ? this.parts.healFragment(peer, bad.blob, signal)
         : this.healBlob(peer, bad.blob, others, wait)
       : copyRow(bad.row, others, [peer], { wait }));
     this.settle(named, outcome);

@@ -42,13 +42,18 @@ export class Moves {
       readonly reachable: ReadonlySet<number>;
       readonly refilling: ReadonlySet<number>;
       readonly behind: ReadonlySet<number>;
+      /** Their machine may not know the ring yet, and take a new primary for a handoff. */
+      readonly unconfirmed: ReadonlySet<number>;
     },
   ): void {
     this.forgetOthers();
     const move = this.layout.moves.get(partition);
     if (move === undefined || look.generation !== this.generation) return;
     const tookPart = (device: number) =>
-      look.reachable.has(device) && !look.refilling.has(device) && !look.behind.has(device);
+      look.reachable.has(device) &&
+      !look.refilling.has(device) &&
+      !look.behind.has(device) &&
+      (move.before.includes(device) || !look.unconfirmed.has(device));
     const hasOld = move.before.filter(tookPart).length >= majorityOf(move.before);
     if (hasOld && move.after.every(tookPart)) this.settled.add(partition);
     const needed = hasOld ? move.after : [...move.before, ...move.after];

@@ -1,4 +1,4 @@
-/** One scrub for each device there is: rings come with devices and take others away. */
+/** One scrub for each device that this machine looks after. */
 import type { RunningWorker } from '#common';
 import type { Peer } from '../peer.ts';
 import type { ScrubDevice } from './scrub.ts';
@@ -18,6 +18,8 @@ export class Scrubs {
   private readonly parts: ScrubsParts;
   private readonly running = new Map<Peer, Running>();
 
+  private isClosed = false;
+
   constructor(parts: ScrubsParts) {
     this.parts = parts;
   }
@@ -27,6 +29,7 @@ export class Scrubs {
   }
 
   async follow(peers: readonly Peer[]): Promise<void> {
+    if (this.isClosed) return;
     for (const peer of peers) {
       if (this.running.has(peer)) continue;
       const scrub = this.parts.make(peer);
@@ -36,6 +39,7 @@ export class Scrubs {
   }
 
   close(): Promise<void> {
+    this.isClosed = true;
     return this.stop([...this.running.keys()]);
   }
 

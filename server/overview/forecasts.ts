@@ -1,10 +1,12 @@
 /** What the loss of a device or a zone, or the join of a machine, would do. Neither changes anything. */
+
 import { Failure } from '#common';
 import { nodeName } from '#membership/membership';
 import type { MemberEntry } from '#membership/record/cluster-record';
 import { formRing } from '#membership/record/form-ring';
 import { planRing, type RingPlan } from '#membership/ring-plan';
 import { findUnhealthy } from '#membership/unhealthy-devices';
+import { expectedBytesPerSecond } from '#replicator';
 import type { CloudStatus } from '../cloud-types.ts';
 import type { CallArguments } from '../control/call-table.ts';
 import { deviceLines } from '../machines/device-status.ts';
@@ -61,7 +63,7 @@ export async function forecastJoin(
     nodeOf: (id) => (id < ring.devices.length ? nodeName(membership, id) : newcomer.name),
     unwell: await findUnhealthy(membership.devices),
     partitionsMax: settings.cloud.waveMovesMax,
-    bytesPerSecond: settings.replicator.copyBytesPerSecond,
+    bytesPerSecond: expectedBytesPerSecond(settings.replicator),
   });
 }
 

@@ -4,6 +4,7 @@ import { volumeReferrers } from '#block-gateway';
 import { measureReferrers } from '#cloud/metering/referrers';
 import { type Cluster, joinReferrers } from '#cluster';
 import { replaceWhole, systemClock, systemDisk, type Undo } from '#common';
+import { clientCalls } from '#common/work/client-calls';
 import { computeReferrers } from '#compute-hooks/referrers';
 import type { DataFolder } from '#membership/data-folder';
 import type { Membership } from '#membership/membership';
@@ -32,6 +33,8 @@ export async function openReplicator(
     metrics,
     ring: membership.view,
     devices: membership.devices,
+    epoch: membership.map.epoch,
+    clientCalls,
     clock: systemClock,
     settings: settings.replicator,
     cursors: cursorsIn(folder),

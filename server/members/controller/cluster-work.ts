@@ -1,5 +1,5 @@
 /**
- * Which member repairs, scrubs, reclaims and applies lifecycle rules: the controller, or after a minute without one, the first member that is alive.
+ * Which member coordinates repair, collects garbage and applies lifecycle rules: the controller, or after a minute without one, the first member that is alive.
  * The work is idempotent, so two members that disagree for a moment only waste effort.
  */
 import { systemClock } from '#common';

@@ -1,0 +1,111 @@
+/**
+ * Compares erasure-coded blobs by partition. Each machine lists its own devices, and sums the IDs
+ * of the blobs of which a device has fragment i. A partition is complete when the primaries of all
+ * fragments have the same sum, and no other device has any.
+ */
+import { type Code, codeOfId, fragmentOf, isFragmentId } from '#cluster';
+import type { BlobInfo } from '#wire';
+import type { Layout } from '../layout.ts';
+import type { FragmentDigest, Survey, Surveyed } from '../machines/protocol.ts';
+import { blobPages } from './blob-differences.ts';
+import { paged } from './merge.ts';
+import { surveyDevices } from './survey-devices.ts';
+
+/** The blobs of one code in one partition. */
+export interface StripeGroup {
+  readonly code: Code;
+  /** At least so many. */
+  readonly stripes: number;
+  /** How many more fragments of each can be lost, as far as the counts tell. */
+  readonly spare: number;
+  /** The primaries that answered. */
+  readonly owners: readonly number[];
+  /** Those of them that may lack a fragment. */
+  readonly targets: readonly number[];
+  /** About how many fragments they lack. */
+  readonly lacking: number;
+  readonly holders: readonly number[];
+  /** Devices that have a fragment of which they are not the primary. */
+  readonly strangers: readonly number[];
+  /** A primary did not answer. */
+  readonly isIncomplete: boolean;
+}
+
+const digestModulus = 2 ** 48;
+
+export function fragmentDigests(layout: Layout, survey: Survey): Promise<Surveyed<FragmentDigest>> {
+  return surveyDevices(layout, survey, async (peer, { first, count }) => {
+    const hashes = [layout.hashesOf(first)[0], layout.hashesOf(first + count - 1)[1]] as const;
+    const entries = new Map<string, FragmentDigest>();
+    for await (const { id, hash } of paged<BlobInfo>(blobPages(peer, hashes))) {
+      const code = isFragmentId(id) ? codeOfId(id) : undefined;
+      if (code === undefined) continue;
+      const partition = layout.partitionOfHash(hash);
+      const { index } = fragmentOf(id);
+      const key = `${partition} ${code.k} ${code.m} ${index}`;
+      const place = { device: peer.device, partition, index };
+      const entry = entries.get(key) ?? { ...place, ...code, count: 0, digest: 0 };
+      entries.set(key, entry);
+      entry.count += 1;
+      entry.digest =
+        (entry.digest + hash * 2 ** 16 + Number.parseInt(id.slice(20, 32), 16)) % digestModulus;
+    }
+    return [...entries.values()];
+  });
+}
+
+/** By partition. */
+export function stripeGroupsIn(
+  layout: Layout,
+  surveyed: Surveyed<FragmentDigest>,
+): Map<number, StripeGroup[]> {
+  const answered = new Set(surveyed.answered);
+  const groups = new Map<number, StripeGroup[]>();
+  for (const [partition, held] of Map.groupBy(surveyed.entries, (one) => one.partition)) {
+    const byCode = [...Map.groupBy(held, ({ k, m }) => `${k}+${m}`).values()];
+    groups.set(
+      partition,
+      byCode.flatMap((entries) => groupOf(layout, entries, answered)),
+    );
+  }
+  return groups;
+}
+
+function groupOf(
+  layout: Layout,
+  held: readonly FragmentDigest[],
+  answered: ReadonlySet<number>,
+): StripeGroup[] {
+  const [first] = held;
+  if (first === undefined) return [];
+  const code = { k: first.k, m: first.m };
+  const owners = layout
+    .fragmentOwners(code, layout.hashesOf(first.partition)[0])
+    .map((peer) => (peer !== undefined && answered.has(peer.device) ? peer.device : undefined));
+  const fullest = held.reduce((best, one) => (one.count > best.count ? one : best));
+  const isSame = (one: FragmentDigest | undefined) =>
+    one?.count === fullest.count && one.digest === fullest.digest;
+  const places = owners.flatMap((device, index) =>
+    device === undefined
+      ? []
+      : [{ device, entry: held.find((one) => one.device === device && one.index === index) }],
+  );
+  // A device with fewer fragments than the fullest may still have one that all primaries lack.
+  const isAgreed = held.every(isSame);
+  const lagging = places.filter(({ entry }) => !isSame(entry));
+  const copiesOf = (index: number) =>
+    held.reduce((sum, one) => sum + (one.index === index ? one.count : 0), 0);
+  return [
+    {
+      code,
+      stripes: fullest.count,
+      spare: owners.filter((_, index) => copiesOf(index) >= fullest.count).length - code.k,
+      owners: places.map(({ device }) => device),
+      targets: (lagging.length > 0 || isAgreed ? lagging : places).map(({ device }) => device),
+      lacking: lagging.reduce((sum, { entry }) => sum + fullest.count - (entry?.count ?? 0), 0),
+      holders: held.map(({ device }) => device),
+      strangers: held.flatMap(({ device, index }) => (owners[index] === device ? [] : device)),
+      isIncomplete: places.length < owners.length,
+    },
+  ];
+}

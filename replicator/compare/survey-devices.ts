@@ -1,0 +1,27 @@
+/** Asks devices side by side, and each for one range of partitions after the other. */
+import { isFailure } from '#common';
+import type { Layout } from '../layout.ts';
+import type { Chunk, Survey, Surveyed } from '../machines/protocol.ts';
+import type { Peer } from '../peer.ts';
+
+export async function surveyDevices<Entry>(
+  layout: Layout,
+  survey: Survey,
+  entriesOf: (peer: Peer, chunk: Chunk) => Promise<Entry[]>,
+): Promise<Surveyed<Entry>> {
+  const answered: number[] = [];
+  const ask = async ({ device, chunks }: Survey[number]) => {
+    const [peer] = layout.peersOf([device]);
+    if (peer === undefined || peer.isSilent) return [];
+    const found: Entry[][] = [];
+    try {
+      for (const chunk of chunks) found.push(await entriesOf(peer, chunk));
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      return [];
+    }
+    answered.push(device);
+    return found.flat();
+  };
+  return { entries: (await Promise.all(survey.map(ask))).flat(), answered };
+}

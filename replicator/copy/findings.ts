@@ -1,0 +1,62 @@
+/** Collects the result of one task. */
+import { isFailure, messageOf } from '#common';
+import type { Irreparable } from '../irreparable.ts';
+import { isLasting } from '../lasting-error.ts';
+import type { TaskResult } from '../machines/protocol.ts';
+
+/** After so many copies in a row that a device did not answer, the task sends it no more. */
+const unreachableMax = 16;
+
+export class Findings {
+  readonly behind = new Set<number>();
+  lacking = 0;
+  unsettled = 0;
+  needsCoordinator = false;
+  private readonly irreparableMax: number;
+  private readonly irreparable: Irreparable[] = [];
+  private readonly full = new Set<number>();
+  private readonly unreachable = new Map<number, number>();
+  private error: string | undefined;
+
+  constructor(irreparableMax: number) {
+    this.irreparableMax = irreparableMax;
+  }
+
+  /** The device is full or gone: nothing more is read for it. It is already `behind`. */
+  isGivenUp(device: number): boolean {
+    return this.full.has(device) || (this.unreachable.get(device) ?? 0) >= unreachableMax;
+  }
+
+  copied(device: number): void {
+    if (!this.isGivenUp(device)) this.unreachable.delete(device);
+  }
+
+  /** One of these devices, or a source, failed. */
+  failed(devices: readonly number[], error: unknown): void {
+    if (isLasting(error)) this.error = messageOf(error);
+    const isGone = isFailure(error, 'unreachable') && error.code !== 'disk-error';
+    this.needsCoordinator ||= isGone;
+    for (const device of devices) this.behind.add(device);
+    const [device] = devices;
+    if (device === undefined || devices.length > 1) return;
+    if (isGone) this.unreachable.set(device, (this.unreachable.get(device) ?? 0) + 1);
+    if (isFailure(error) && error.code === 'device-full') this.full.add(device);
+  }
+
+  lost(entry: Irreparable): void {
+    if (this.irreparable.length < this.irreparableMax) this.irreparable.push(entry);
+  }
+
+  get result(): TaskResult {
+    const { irreparable, lacking, unsettled, needsCoordinator, error } = this;
+    return {
+      behind: [...this.behind],
+      full: [...this.full],
+      irreparable,
+      lacking,
+      unsettled,
+      needsCoordinator,
+      ...(error !== undefined && { error }),
+    };
+  }
+}

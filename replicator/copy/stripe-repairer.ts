@@ -1,0 +1,247 @@
+/**
+ * Repairs the erasure-coded blobs of one partition, `batchMax` at a time:
+ * 1. List the devices of the task, and note the fragments that are missing from their primary.
+ * 2. Copy each from a handoff, or reconstruct it from k others. Blobs with the fewest go first.
+ * 3. Try those with too few fragments again after `settleMs`: they may be writes in flight.
+ * 4. Delete a handoff's fragment once its primary has it, except during a ring change, when the
+ *    handoff may be the primary of the previous ring.
+ *
+ * No blob is reported as lost while a device is unreachable.
+ */
+import { codeOfId, fragmentId, fragmentOf, fragmentsToWrite } from '#cluster';
+import { type Clock, type Gate, isFailure } from '#common';
+import type { BlobKey } from '#wire';
+import { amissIn, type Stripe, stripesOn } from '../compare/stripes.ts';
+import type { Layout } from '../layout.ts';
+import type { FragmentTask, TaskResult } from '../machines/protocol.ts';
+import type { Throttle } from '../machines/throttle.ts';
+import { nearFirst, type Peer } from '../peer.ts';
+import type { ReplicatorSettings } from '../settings.ts';
+import type { Tally } from '../tally.ts';
+import { copyBlob, holdingOf } from './blob-copy.ts';
+import { slotsOf } from './copy-slots.ts';
+import { Findings } from './findings.ts';
+import { makeFragment } from './fragment-copy.ts';
+import type { CopyOutcome } from './row-copy.ts';
+import { inWindow } from './window.ts';
+
+export interface StripeRepairerParts {
+  readonly layout: Layout;
+  readonly throttle: Throttle;
+  readonly tally: Tally;
+  readonly clock: Clock;
+  /** Shared by all copies of this machine. */
+  readonly slots: Gate;
+  readonly settings: Pick<ReplicatorSettings, 'settleMs' | 'irreparableMax'>;
+}
+
+interface Run {
+  readonly task: FragmentTask;
+  readonly peers: readonly Peer[];
+  readonly findings: Findings;
+  readonly signal: AbortSignal;
+}
+
+const batchMax = 2000;
+
+export class StripeRepairer {
+  private readonly parts: StripeRepairerParts;
+
+  constructor(parts: StripeRepairerParts) {
+    this.parts = parts;
+  }
+
+  async repair(task: FragmentTask, signal: AbortSignal): Promise<TaskResult> {
+    const { layout, settings } = this.parts;
+    const peers = nearFirst(layout.peersOf(task.devices));
+    const run = { task, peers, signal, findings: new Findings(settings.irreparableMax) };
+    try {
+      let batch: Stripe[] = [];
+      for await (const stripe of stripesOn(peers, layout.hashesOf(task.partition))) {
+        signal.throwIfAborted();
+        const { lacking, strange } = amissIn(layout, stripe);
+        if (lacking.length > 0 || (strange.length > 0 && !layout.isJoint)) batch.push(stripe);
+        if (batch.length < batchMax) continue;
+        await this.repairBatch(batch, run);
+        batch = [];
+      }
+      await this.repairBatch(batch, run);
+    } catch (error) {
+      if (!isFailure(error) || signal.aborted) throw error;
+      run.findings.failed(task.devices, error);
+      run.findings.unsettled += 1;
+    }
+    return run.findings.result;
+  }
+
+  /** Replaces a fragment that went bad where it is. All devices are asked only if the primaries have too few. */
+  async heal(target: Peer, fragment: BlobKey, signal: AbortSignal): Promise<CopyOutcome> {
+    const { layout } = this.parts;
+    const code = codeOfId(fragment.id);
+    const owners = code === undefined ? [] : layout.fragmentOwners(code, fragment.hash);
+    const from = async (peers: readonly Peer[]): Promise<CopyOutcome> => {
+      const hashes = [fragment.hash, fragment.hash + 1] as const;
+      for await (const stripe of stripesOn(await answering(peers), hashes))
+        if (fragment.id.startsWith(stripe.blobId))
+          return this.make(stripe, fragmentOf(fragment.id).index, target, signal);
+      return { outcome: 'irreparable', reason: 'no other fragment is left' };
+    };
+    const outcome = await from([...new Set(owners.filter((owner) => owner !== undefined))]);
+    return outcome.outcome === 'irreparable' ? from(layout.peers) : outcome;
+  }
+
+  private async repairBatch(batch: Stripe[], run: Run): Promise<void> {
+    const { clock, settings } = this.parts;
+    if (batch.length === 0) return;
+    if (run.task.settleMs > 0) await clock.sleep(run.task.settleMs, run.signal);
+    batch.sort((a, b) => a.holders.size - a.code.k - (b.holders.size - b.code.k));
+    const doubtful = await this.repairAll(batch, run, false);
+    if (doubtful.length === 0) return;
+    await clock.sleep(settings.settleMs, run.signal);
+    const again: Stripe[] = [];
+    for (const { blobId, hash } of doubtful)
+      for await (const stripe of stripesOn(run.peers, [hash, hash + 1]))
+        if (stripe.blobId === blobId) again.push(stripe);
+    await this.repairAll(again, run, true);
+  }
+
+  /** Returns the blobs that had too few fragments, unless this is their last attempt. */
+  private async repairAll(stripes: readonly Stripe[], run: Run, isLast: boolean) {
+    const doubtful: Stripe[] = [];
+    await inWindow(this.parts.slots, async (window) => {
+      for (const stripe of stripes) {
+        run.signal.throwIfAborted();
+        const repair = async () => {
+          if ((await this.repairOne(stripe, run, isLast)) === 'doubtful') doubtful.push(stripe);
+        };
+        await window.run(repair, slotsOf(stripe.fragmentLength * stripe.code.k));
+      }
+    });
+    return doubtful;
+  }
+
+  private async repairOne(stripe: Stripe, run: Run, isLast: boolean): Promise<'doubtful' | 'done'> {
+    const { layout } = this.parts;
+    const { findings, peers, signal } = run;
+    const owners = layout.fragmentOwners(stripe.code, stripe.hash);
+    const { lacking, strange } = amissIn(layout, stripe);
+    const ownerOf = (index: number) => peers.find((peer) => peer === owners[index]);
+    let isSettled = true;
+    for (const index of lacking) {
+      const owner = ownerOf(index);
+      if (owner === undefined) {
+        isSettled = false;
+        continue;
+      }
+      const outcome = findings.isGivenUp(owner.device)
+        ? undefined
+        : await this.bring(stripe, index, owner, signal);
+      if (outcome?.outcome === 'copied') {
+        findings.copied(owner.device);
+        continue;
+      }
+      if (outcome?.outcome === 'irreparable') {
+        if (!isLast) return 'doubtful';
+        if (this.isHopeless(stripe, { device: owner.device, reason: outcome.reason }, run))
+          return 'done';
+        findings.behind.add(owner.device);
+      } else if (outcome !== undefined) findings.failed([owner.device], outcome.error);
+      findings.lacking += 1;
+      isSettled = false;
+    }
+    if (!isSettled) findings.unsettled += 1;
+    if (layout.isJoint) return 'done';
+    for (const index of strange) await this.handBack(stripe, index, ownerOf(index), signal);
+    return 'done';
+  }
+
+  /** Too few fragments are left, and the devices that are away cannot have the rest: mostly a write that was never acknowledged. */
+  private isHopeless(
+    { blobId: name, code }: Stripe,
+    why: { readonly device: number; readonly reason: string },
+    { task, findings }: Run,
+  ): boolean {
+    if (task.away === 0)
+      findings.lost({ what: 'blob', name, ...why, sinceUs: this.parts.clock.nowUs() });
+    return code.k - 1 + task.away < fragmentsToWrite(code);
+  }
+
+  private async bring(
+    stripe: Stripe,
+    index: number,
+    owner: Peer,
+    signal: AbortSignal,
+  ): Promise<CopyOutcome> {
+    const { layout, tally, throttle } = this.parts;
+    const key = keyOf(stripe, index);
+    try {
+      if ((await owner.call((service) => service.statBlob(key))) !== undefined)
+        return { outcome: 'copied', bytes: 0, written: 0 };
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      // A device that is being refilled cannot vouch for what it lacks; it takes it all the same.
+      if (error.code !== 'device-refilling') return { outcome: 'failed', error };
+    }
+    const strangers = (stripe.holders.get(index) ?? []).filter((holder) => holder !== owner);
+    const info = { ...key, length: stripe.fragmentLength };
+    let outcome = await copyBlob(info, strangers, owner, (bytes) => throttle.wait(bytes, signal));
+    if (outcome.outcome !== 'copied' || outcome.written === 0)
+      outcome = await this.make(stripe, index, owner, signal);
+    if (outcome.outcome !== 'copied') return outcome;
+    tally.copied('blob', outcome.bytes);
+    if (layout.fragmentsMove) tally.movedBytes += outcome.bytes;
+    return outcome;
+  }
+
+  private async make(
+    stripe: Stripe,
+    index: number,
+    target: Peer,
+    signal: AbortSignal,
+  ): Promise<CopyOutcome> {
+    const sources = [...stripe.holders].flatMap(([at, peers]) =>
+      at === index ? [] : peers.map((peer) => ({ index: at, peer })),
+    );
+    const outcome = await makeFragment({
+      key: keyOf(stripe, index),
+      length: stripe.fragmentLength,
+      sources: sources.sort((one, other) => one.peer.remoteness - other.peer.remoteness),
+      target,
+      wait: (bytes) => this.parts.throttle.wait(bytes, signal),
+    });
+    if (outcome.outcome === 'copied') this.parts.tally.rebuilt += 1;
+    return outcome;
+  }
+
+  /** Invariant: a handoff's fragment is deleted only when its primary has an intact copy. */
+  private async handBack(
+    stripe: Stripe,
+    index: number,
+    owner: Peer | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { layout, tally, throttle } = this.parts;
+    const key = keyOf(stripe, index);
+    await throttle.wait(0, signal);
+    if (owner === undefined || (await holdingOf(owner, key)) !== 'good') return;
+    for (const stranger of stripe.holders.get(index) ?? []) {
+      if (stranger === owner) continue;
+      try {
+        await layout.commit(signal, () => stranger.call((service) => service.deleteBlob(key)));
+        tally.handedBack += 1;
+      } catch (error) {
+        // It is asked again by the next pass.
+        if (!isFailure(error)) throw error;
+      }
+    }
+  }
+}
+
+function keyOf({ blobId, hash }: Stripe, index: number): BlobKey {
+  return { id: fragmentId(blobId, index), hash };
+}
+
+async function answering(peers: readonly Peer[]): Promise<Peer[]> {
+  const statuses = await Promise.all(peers.map((peer) => peer.findStatus()));
+  return peers.filter((_, at) => statuses[at] !== undefined);
+}

@@ -1,0 +1,96 @@
+/** The part of a replicator that works for the coordinator, which may be in this process. It decides nothing. */
+import { type Clock, Failure } from '#common';
+import { fragmentDigests } from '../compare/fragment-digests.ts';
+import { replicaDigests } from '../compare/ring-digests.ts';
+import type { PartitionRepairer } from '../copy/partition-repairer.ts';
+import type { StripeRepairer } from '../copy/stripe-repairer.ts';
+import type { IrreparableList } from '../irreparable.ts';
+import type { Layout } from '../layout.ts';
+import type { Tally } from '../tally.ts';
+import type { RepairService, TaskRequest, TaskResult } from './protocol.ts';
+import type { Throttle } from './throttle.ts';
+
+export interface ExecutorParts {
+  readonly layout: Layout;
+  readonly clock: Clock;
+  readonly tally: Tally;
+  readonly throttle: Throttle;
+  /** Of this machine's `Heal`. */
+  readonly irreparable: IrreparableList;
+  readonly partitions: PartitionRepairer;
+  readonly stripes: StripeRepairer;
+}
+
+/** Several times what one coordinator sends: the tasks of one that died run to their end. */
+const tasksMax = 256;
+const mapWaitMsMax = 3000;
+const mapWaitStepMs = 50;
+
+export class Executor {
+  readonly service: RepairService;
+  private readonly parts: ExecutorParts;
+  private readonly running = new Map<string, { stop: AbortController; ended: Promise<unknown> }>();
+  private isClosed = false;
+
+  constructor(parts: ExecutorParts) {
+    const { layout, clock, tally, throttle, irreparable } = parts;
+    const startedUs = clock.nowUs();
+    this.parts = parts;
+    this.service = {
+      report: async ({ epoch, limits }) => {
+        if (limits !== undefined) throttle.follow(limits);
+        for (let ms = 0; layout.settledEpoch < epoch && ms < mapWaitMsMax; ms += mapWaitStepMs)
+          await clock.sleep(mapWaitStepMs);
+        return {
+          startedUs,
+          epoch: layout.settledEpoch,
+          counters: tally.shared(),
+          irreparable: irreparable.list(),
+          share: throttle.ownShare,
+        };
+      },
+      replicaDigests: (survey) => replicaDigests(layout, survey),
+      fragmentDigests: (survey) => fragmentDigests(layout, survey),
+      run: (request) => this.run(request),
+      cancel: async ({ id }) => {
+        this.running.get(id)?.stop.abort(refusal('it was cancelled'));
+        return null;
+      },
+    };
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true;
+    const tasks = [...this.running.values()];
+    for (const { stop } of tasks) stop.abort(refusal('the replicator is stopping'));
+    await Promise.allSettled(tasks.map(({ ended }) => ended));
+  }
+
+  private async run({ id, epoch, limits, task }: TaskRequest): Promise<TaskResult> {
+    const { layout, throttle, partitions, stripes } = this.parts;
+    if (this.isClosed) throw refusal('the replicator is stopping');
+    if (epoch !== layout.epoch) throw refusal('the machine follows another ring');
+    if (this.running.size >= tasksMax) throw refusal('the machine has too many');
+    // Invariant: every device that the coordinator counts on is compared.
+    const devices = task.kind === 'replicas' ? [...task.owners, ...task.strangers] : task.devices;
+    if (layout.peersOf(devices).length < devices.length) throw refusal('a device is unknown');
+    throttle.follow(limits);
+    const stop = new AbortController();
+    const signal = AbortSignal.any([stop.signal, layout.signal]);
+    const ended =
+      task.kind === 'replicas' ? partitions.repair(task, signal) : stripes.repair(task, signal);
+    this.running.set(id, { stop, ended });
+    try {
+      const result = await ended;
+      signal.throwIfAborted();
+      return result;
+    } finally {
+      this.running.delete(id);
+    }
+  }
+}
+
+function refusal(why: string): Failure {
+  const message = `A repair task was not completed, because ${why}. Another machine or the next pass repeats it`;
+  return new Failure('busy', 'repair-task-refused', message);
+}

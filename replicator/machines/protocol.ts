@@ -1,0 +1,155 @@
+/**
+ * What the coordinator asks of the replicator on another machine. Everything is plain JSON. A result
+ * is the answer to one call, so it cannot be mistaken for that of an earlier pass or ring.
+ */
+import { type Static, Type } from 'typebox';
+
+const Whole = Type.Integer({ minimum: 0 });
+const Devices = Type.Array(Whole);
+
+const Limits = Type.Object({
+  /** The part of each second in which copies may start. */
+  share: Type.Number({ minimum: 0, maximum: 1 }),
+  /** The coordinator's position within that second, so that all machines pause together. */
+  phaseMs: Type.Number(),
+  /** This machine's part of `copyBytesPerSecond`; 0 for no limit. */
+  bytesPerSecond: Type.Number({ minimum: 0 }),
+});
+export type Limits = Static<typeof Limits>;
+
+const Irreparable = Type.Object({
+  what: Type.Union([Type.Literal('row'), Type.Literal('blob')]),
+  name: Type.String(),
+  device: Whole,
+  reason: Type.String(),
+  sinceUs: Type.Number(),
+});
+
+/** `limits` is present while the cluster is being repaired. */
+const ReportRequest = Type.Object({ epoch: Whole, limits: Type.Optional(Limits) });
+export type ReportRequest = Static<typeof ReportRequest>;
+
+const Report = Type.Object({
+  /** Of the map that the machine follows. Nothing that it began under an earlier one can delete. */
+  epoch: Whole,
+  /** Changes when the process restarts, and its counters with it. */
+  startedUs: Type.Number(),
+  counters: Type.Record(Type.String(), Type.Number()),
+  /** Corrupt records on its devices that have no intact replica. */
+  irreparable: Type.Array(Irreparable),
+  /** The share of time that its clients can spare. */
+  share: Type.Number({ minimum: 0, maximum: 1 }),
+});
+export type Report = Static<typeof Report>;
+
+const Chunk = Type.Object({ first: Whole, count: Whole });
+/** A range of ring partitions. */
+export type Chunk = Static<typeof Chunk>;
+
+const Survey = Type.Array(Type.Object({ device: Whole, chunks: Type.Array(Chunk) }));
+export type Survey = Static<typeof Survey>;
+
+/** Of a partition that is not empty on a device: the digests of rows and of blobs, in hex. */
+const ReplicaDigest = Type.Object({ device: Whole, partition: Whole, digest: Type.String() });
+export type ReplicaDigest = Static<typeof ReplicaDigest>;
+
+/** Of all fragments with one code and index that a device has in a partition. */
+const FragmentDigest = Type.Object({
+  device: Whole,
+  partition: Whole,
+  k: Whole,
+  m: Whole,
+  index: Whole,
+  count: Whole,
+  digest: Whole,
+});
+export type FragmentDigest = Static<typeof FragmentDigest>;
+
+export interface Surveyed<Entry> {
+  readonly entries: readonly Entry[];
+  /** A device that is not listed as having answered says nothing by having no entries. */
+  readonly answered: readonly number[];
+}
+
+const ReplicaTask = Type.Object({
+  kind: Type.Literal('replicas'),
+  partition: Whole,
+  rows: Type.Boolean(),
+  blobs: Type.Boolean(),
+  /** The primaries that take part. */
+  owners: Devices,
+  /** Devices that hold something of the partition without being a primary. */
+  strangers: Devices,
+});
+export type ReplicaTask = Static<typeof ReplicaTask>;
+
+const FragmentTask = Type.Object({
+  kind: Type.Literal('fragments'),
+  partition: Whole,
+  /** The primaries that take part, and all other devices that hold a fragment. */
+  devices: Devices,
+  /** How many devices of the cluster did not answer. */
+  away: Whole,
+  /** How long to wait for writes in flight before the first copy. */
+  settleMs: Whole,
+});
+export type FragmentTask = Static<typeof FragmentTask>;
+
+export type Task = ReplicaTask | FragmentTask;
+
+const TaskRequest = Type.Object({
+  id: Type.String(),
+  epoch: Whole,
+  limits: Limits,
+  task: Type.Union([ReplicaTask, FragmentTask]),
+});
+export type TaskRequest = Static<typeof TaskRequest>;
+
+const TaskResult = Type.Object({
+  /** Devices that may still lack something. */
+  behind: Devices,
+  /** Those of them that refused a copy for lack of space. */
+  full: Devices,
+  irreparable: Type.Array(Irreparable),
+  /** Fragments that a primary which takes part still lacks, and that another pass may bring. */
+  lacking: Whole,
+  /** Erasure-coded blobs that may have been acknowledged and are not complete on their primaries. */
+  unsettled: Whole,
+  /** The machine could not reach a device or renew a row; the coordinator may be able to. */
+  needsCoordinator: Type.Boolean(),
+  /** An error that needs an operator if it recurs. */
+  error: Type.Optional(Type.String()),
+});
+export type TaskResult = Static<typeof TaskResult>;
+
+export interface RepairService {
+  /** Waits briefly for the map of this epoch. */
+  report(request: ReportRequest): Promise<Report>;
+  replicaDigests(survey: Survey): Promise<Surveyed<ReplicaDigest>>;
+  fragmentDigests(survey: Survey): Promise<Surveyed<FragmentDigest>>;
+  /** Repairs one partition, however long that takes. Fails under another epoch. */
+  run(request: TaskRequest): Promise<TaskResult>;
+  cancel(request: { readonly id: string }): Promise<null>;
+}
+
+/** Another machine that runs a replicator. */
+export interface RepairMachine {
+  readonly name: string;
+  readonly devices: readonly number[];
+  readonly service: RepairService;
+}
+
+/** For transports that check what they carry. */
+export const repairSchemas = {
+  report: { request: ReportRequest, reply: Report },
+  replicaDigests: {
+    request: Survey,
+    reply: Type.Object({ entries: Type.Array(ReplicaDigest), answered: Devices }),
+  },
+  fragmentDigests: {
+    request: Survey,
+    reply: Type.Object({ entries: Type.Array(FragmentDigest), answered: Devices }),
+  },
+  run: { request: TaskRequest, reply: TaskResult },
+  cancel: { request: Type.Object({ id: Type.String() }), reply: Type.Null() },
+} as const;

@@ -1,0 +1,192 @@
+/**
+ * Assigns partitions to machines, those with the fewest copies first.
+ *
+ * A partition goes to one of the machines that hold its data: the one that has been given least so
+ * far. If that fails, the next takes over, then a target's machine, and last the coordinator.
+ */
+import { type Clock, isFailure } from '#common';
+import type { Layout } from '../layout.ts';
+import type { Machine, Machines } from './machines.ts';
+import type { Task, TaskResult } from './protocol.ts';
+
+export interface Job {
+  readonly task: Task;
+  /** How many more devices can be lost before data is. */
+  readonly spare: number;
+  /** Devices that hold what is to be copied. */
+  readonly sources: readonly number[];
+  readonly targets: readonly number[];
+  /** Redundancy or space is waiting for it. Other jobs run one at a time on a machine. */
+  readonly isUrgent: boolean;
+  /** The machine pauses for this multiple of the time that the job took. */
+  readonly restRatio: number;
+  done(result: TaskResult): void;
+}
+
+interface Entry {
+  readonly job: Job;
+  readonly signal: AbortSignal;
+  readonly failedOn: Set<Machine>;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+  needsCoordinator: boolean;
+}
+
+/** Side by side, so that no disk waits for the last row of one partition. */
+const tasksPerMachineMax = 16;
+/** Each sender has its own `copiesInFlightMax`, so these bound the load on a target. */
+const tasksPerTargetDeviceMax = 8;
+const tasksPerTargetMachineMax = 24;
+/** How many waiting jobs are passed over to find one whose devices are free. */
+const lookAheadMax = 512;
+const restMsMax = 60_000;
+
+export class Scheduler {
+  private readonly machines: Machines;
+  private readonly layout: Layout;
+  private readonly clock: Clock;
+  /** The most urgent last. */
+  private waiting: Entry[] = [];
+  private readonly running = new Counts<Machine>();
+  private readonly deviceLoad = new Counts<number>();
+  private readonly machineLoad = new Counts<Machine>();
+  /** Jobs sent and received since the scheduler was last idle. */
+  private readonly given = new Counts<Machine>();
+
+  constructor(parts: { machines: Machines; layout: Layout; clock: Clock }) {
+    this.machines = parts.machines;
+    this.layout = parts.layout;
+    this.clock = parts.clock;
+  }
+
+  /** Resolves when `done` was called for every job. After a failure it is called for no more. */
+  async runAll(jobs: readonly Job[], outer: AbortSignal): Promise<void> {
+    outer.throwIfAborted();
+    const failed = new AbortController();
+    const signal = AbortSignal.any([outer, failed.signal]);
+    if (this.waiting.length === 0 && this.running.isEmpty) this.given.clear();
+    const ends = jobs.map((job) => {
+      const { promise, resolve, reject } = Promise.withResolvers<void>();
+      const failedOn = new Set<Machine>();
+      this.waiting.push({ job, signal, resolve, reject, failedOn, needsCoordinator: false });
+      for (const machine of this.machinesOf(job.targets)) this.given.add(machine, 1);
+      return promise;
+    });
+    this.waiting.sort(
+      ({ job: a }, { job: b }) => b.spare - a.spare || b.task.partition - a.task.partition,
+    );
+    const drop = () => {
+      for (const entry of this.waiting) if (entry.signal === signal) entry.reject(signal.reason);
+      this.waiting = this.waiting.filter((entry) => entry.signal !== signal);
+    };
+    signal.addEventListener('abort', drop);
+    try {
+      this.dispatch();
+      await Promise.all(ends);
+    } catch (error) {
+      failed.abort(error);
+      throw error;
+    } finally {
+      signal.removeEventListener('abort', drop);
+    }
+  }
+
+  private dispatch(): void {
+    let passed = 0;
+    for (let at = this.waiting.length - 1; at >= 0 && passed < lookAheadMax; at--) {
+      const entry = this.waiting[at];
+      const machine = entry && this.choose(entry);
+      if (entry === undefined || machine === undefined) passed += 1;
+      else {
+        this.waiting.splice(at, 1);
+        void this.run(entry, machine);
+      }
+    }
+  }
+
+  /** Undefined while the job has to wait. */
+  private choose({ job, failedOn, needsCoordinator }: Entry): Machine | undefined {
+    const { machines } = this;
+    if (!machines.isAlone && this.isTargetBusy(job)) return undefined;
+    const among = (devices: readonly number[]) =>
+      needsCoordinator ? [] : this.machinesOf(devices).filter((one) => !failedOn.has(one));
+    const holders = among(job.sources);
+    const near = holders.length > 0 ? holders : among(job.targets);
+    const isParallel =
+      job.isUrgent || this.layout.peersOf(job.targets).some(({ isDistant }) => isDistant);
+    const tasksMax = isParallel ? tasksPerMachineMax : 1;
+    const free = (near.length > 0 ? near : [machines.self]).filter(
+      (machine) => this.running.of(machine) < tasksMax,
+    );
+    const turn = job.task.partition % Math.max(1, free.length);
+    return [...free.slice(turn), ...free.slice(0, turn)].reduce<Machine | undefined>(
+      (best, one) => (best && this.given.of(best) <= this.given.of(one) ? best : one),
+      undefined,
+    );
+  }
+
+  private isTargetBusy({ targets }: Job): boolean {
+    return (
+      targets.some((device) => this.deviceLoad.of(device) >= tasksPerTargetDeviceMax) ||
+      this.machinesOf(targets).some((one) => this.machineLoad.of(one) >= tasksPerTargetMachineMax)
+    );
+  }
+
+  private async run(entry: Entry, machine: Machine): Promise<void> {
+    const { job, signal } = entry;
+    const receivers = this.machinesOf(job.targets);
+    const count = (by: 1 | -1) => {
+      this.running.add(machine, by);
+      for (const device of job.targets) this.deviceLoad.add(device, by);
+      for (const receiver of receivers) this.machineLoad.add(receiver, by);
+    };
+    const isOwn = machine === this.machines.self;
+    count(1);
+    this.given.add(machine, 1);
+    try {
+      const startedMs = this.clock.monotonicMs();
+      const result = await this.machines.run(machine, job.task, signal);
+      signal.throwIfAborted();
+      entry.needsCoordinator = result.needsCoordinator && !isOwn;
+      if (!entry.needsCoordinator) job.done(result);
+      const restMs = (this.clock.monotonicMs() - startedMs) * job.restRatio;
+      if (restMs > 1) await this.clock.sleep(Math.min(restMs, restMsMax), signal);
+      signal.throwIfAborted();
+      if (entry.needsCoordinator) this.waiting.push(entry);
+      else entry.resolve();
+    } catch (error) {
+      entry.failedOn.add(machine);
+      if (isOwn || signal.aborted || !isFailure(error)) entry.reject(error);
+      else this.waiting.push(entry);
+    } finally {
+      count(-1);
+      this.dispatch();
+    }
+  }
+
+  private machinesOf(devices: readonly number[]): Machine[] {
+    return [...new Set(devices.flatMap((device) => this.machines.find(device) ?? []))];
+  }
+}
+
+class Counts<Key> {
+  private readonly counts = new Map<Key, number>();
+
+  get isEmpty(): boolean {
+    return this.counts.size === 0;
+  }
+
+  of(key: Key): number {
+    return this.counts.get(key) ?? 0;
+  }
+
+  add(key: Key, by: number): void {
+    const count = this.of(key) + by;
+    if (count === 0) this.counts.delete(key);
+    else this.counts.set(key, count);
+  }
+
+  clear(): void {
+    this.counts.clear();
+  }
+}

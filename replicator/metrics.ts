@@ -1,0 +1,102 @@
+/** The replicator's metrics. The coordinator reports the counters of the whole cluster, and the other machines zero. */
+import { Gauge, type Metrics } from '#common';
+import type { Layout } from './layout.ts';
+import type { ReplicatorStatus } from './replicator.ts';
+
+export function declareMetrics(
+  metrics: Metrics,
+  status: () => ReplicatorStatus,
+  layout: Layout,
+): void {
+  const gauge = (name: string, help: string, of: (now: ReplicatorStatus) => number) =>
+    new Gauge({
+      name: `pileus_replicator_${name}`,
+      help,
+      registers: [metrics],
+      collect() {
+        this.set(of(status()));
+      },
+    });
+  gauge(
+    'lag_seconds',
+    'Time since the last complete replication pass started; -1 before the first',
+    (now) => (now.lagMs === undefined ? -1 : now.lagMs / 1000),
+  );
+  gauge('partitions_compared', 'Ring partitions compared in this pass', ({ done }) => done);
+  gauge('partitions', 'Ring partitions', ({ partitions }) => partitions);
+  gauge(
+    'refilling_devices',
+    'Replaced devices that are being refilled',
+    ({ refilling }) => refilling.length,
+  );
+  gauge(
+    'catching_up_devices',
+    'Devices of returned machines that repair has not finished',
+    (now) => now.catchingUp.length,
+  );
+  gauge('irreparable', 'Records without an intact replica', (now) => now.irreparable.length);
+  gauge('copied_rows', 'Rows copied to repair replicas', (now) => now.copiedRows);
+  gauge('copied_blobs', 'Blobs copied to repair replicas', (now) => now.copiedBlobs);
+  gauge('copied_bytes', 'Bytes copied from device to device', (now) => now.copiedBytes);
+  gauge(
+    'fragments_rebuilt',
+    'Erasure-coded fragments that were reconstructed',
+    (now) => now.fragments.rebuilt,
+  );
+  gauge(
+    'fragments_missing',
+    'Fragments missing from their primary device',
+    (now) => now.fragments.lacking,
+  );
+  gauge(
+    'rebuild_lag_seconds',
+    'Time since the last complete fragment pass started; -1 before the first',
+    (now) => (now.fragments.lagMs === undefined ? -1 : now.fragments.lagMs / 1000),
+  );
+  gauge(
+    'handed_back',
+    'Rows and blobs removed from handoff devices after replication',
+    (now) => now.handedBack,
+  );
+  gauge('healed', 'Corrupt replicas that were repaired', (now) => now.healed);
+  gauge('scrubbed_bytes', 'Bytes verified by the scrub', (now) => now.scrubbedBytes);
+  gauge(
+    'reclaim_lag_seconds',
+    'Time since the last complete garbage collection started; -1 before the first',
+    (now) => (now.reclaim.lagMs === undefined ? -1 : now.reclaim.lagMs / 1000),
+  );
+  gauge('reclaim_suspects', 'Unreferenced blobs under observation', (now) => now.reclaim.suspects);
+  gauge('reclaim_due', 'Unreferenced blobs that are due for deletion', (now) => now.reclaim.due);
+  gauge('freed_blobs', 'Unreferenced blobs that were deleted', (now) => now.freedBlobs);
+  gauge(
+    'freed_bytes',
+    'Bytes freed by garbage collection, over all replicas',
+    (now) => now.freedBytes,
+  );
+  gauge('forgotten_rows', 'Tombstones that were purged', (now) => now.forgottenRows);
+  gauge('moved_bytes', 'Bytes moved by ring changes', (now) => now.movedBytes);
+  gauge(
+    'moving_partitions',
+    'Partitions with a replica that is still moving',
+    ({ moves }) => moves.partitions - moves.settled,
+  );
+  gauge('found_bad', 'Corrupt records found by the scrub', (now) => now.foundBad);
+  gauge(
+    'full_devices',
+    'Devices that repair skips because they are full',
+    (now) => now.full.length,
+  );
+  new Gauge({
+    name: 'pileus_replicator_device_bytes',
+    help: "Bytes that this machine's replicator read from and wrote to each device for copies",
+    labelNames: ['device', 'direction'],
+    registers: [metrics],
+    collect() {
+      this.reset();
+      for (const { device, readBytes, writtenBytes } of layout.peers) {
+        if (readBytes > 0) this.set({ device, direction: 'read' }, readBytes);
+        if (writtenBytes > 0) this.set({ device, direction: 'written' }, writtenBytes);
+      }
+    },
+  });
+}

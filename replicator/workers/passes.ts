@@ -1,0 +1,348 @@
+/**
+ * Runs the passes of one duty over the ring. A step surveys ranges of partitions, and has the
+ * machines repair those that differ.
+ *
+ * A routine pass takes one range per step, rests in proportion, and resumes at its cursor after a
+ * restart. A filling pass surveys the whole ring first, so that the partitions with the fewest
+ * copies go first. It starts again when devices fail or return; what was copied agrees by then.
+ */
+import { type Clock, Failure, type StepOutcome, type Timer } from '#common';
+import { type DeviceStatus, digestsMax } from '#wire';
+import { CatchUp, type Returns } from '../catch-up.ts';
+import type { CursorStore } from '../cursor.ts';
+import type { Irreparable } from '../irreparable.ts';
+import type { Layout } from '../layout.ts';
+import { type Machines, unlessAborted } from '../machines/machines.ts';
+import type { Chunk, Survey, TaskResult } from '../machines/protocol.ts';
+import type { Job, Scheduler } from '../machines/scheduler.ts';
+import type { ReplicatorSettings } from '../settings.ts';
+
+export interface PassesParts {
+  readonly layout: Layout;
+  readonly machines: Machines;
+  readonly scheduler: Scheduler;
+  readonly clock: Clock;
+  readonly cursors: CursorStore;
+  readonly settings: ReplicatorSettings;
+  readonly isPaused: (() => boolean) | undefined;
+  /** Called every second during a step, and after it. */
+  readonly onProgress: () => void;
+}
+
+export interface Duty {
+  /** Of its cursor. */
+  readonly name: string;
+  /** Whether it has a reason of its own for a filling pass. */
+  isBehind(): boolean;
+  begin(pass: Pass): void;
+  /** Jobs that run before the ring is surveyed. */
+  first?(pass: Pass, signal: AbortSignal): Promise<Job[]>;
+  survey(pass: Pass, chunk: Chunk, signal: AbortSignal): Promise<Job[]>;
+  /** Draws the conclusions. Returns whether something is left that the next pass may finish. */
+  end(pass: Pass, signal: AbortSignal): Promise<boolean>;
+}
+
+export interface Pass {
+  /** Of the layout that it goes by. */
+  readonly generation: number;
+  readonly startedMs: number;
+  /** The pass began with the ring's first partition. */
+  readonly whole: boolean;
+  /** Devices that were being refilled when it began. */
+  readonly refilling: ReadonlySet<number>;
+  readonly returns: Returns;
+  /** Some device lacks more than the writes in flight, so the pass neither waits for those nor pauses as usual. */
+  readonly isFilling: boolean;
+  /** Devices that have answered every survey so far. The others are not asked again. */
+  readonly reachable: Set<number>;
+  readonly away: Set<number>;
+  /** Devices that may lack something after it. */
+  readonly behind: Set<number>;
+  /** Devices that had no space when it began. */
+  readonly full: ReadonlySet<number>;
+  /** Devices that lack something for want of space. */
+  readonly refused: Set<number>;
+  readonly irreparable: Irreparable[];
+  /** Partitions per survey. */
+  readonly chunkCount: number;
+  /** The state of the devices when it began. */
+  readonly states: string;
+  /** The first partition that is not finished. */
+  next: number;
+  /** Finished partitions, with the part of those that are being repaired. */
+  done: number;
+  surveyMs: number;
+  /** Spent in waiting for writes in flight, which is not work. */
+  waitedMs: number;
+  error: string | undefined;
+}
+
+/** A survey reads about so many index entries of the fullest device, so that it ends within its deadline. */
+const chunkEntriesMax = 500_000;
+/** Differing partitions that are held in memory and ordered at once. */
+const jobsMax = 131_072;
+const watchMs = 1000;
+/** Devices are looked at this often during a pass; the interval doubles with each restart. */
+const statesEveryMs = 30_000;
+const restMsMax = 60_000;
+/** A pass that stood still for longer, because another process had the work, is not continued. */
+const gapMsMax = 60_000;
+const soonMs = 1000;
+
+export class Passes {
+  readonly catchUp: CatchUp;
+  count = 0;
+  current: Pass | undefined;
+  /** Why the last pass left something behind. */
+  lastError: unknown;
+  /** Devices that the last pass could not repair for want of space. */
+  refused: readonly number[] = [];
+  irreparable: readonly Irreparable[] = [];
+  private readonly parts: PassesParts;
+  private readonly duty: Duty;
+  private nextPassMs = 0;
+  private steppedMs = 0;
+  private statesAskedMs = 0;
+  private restarts = 0;
+  private isOutdated = false;
+  private running: Promise<unknown> = Promise.resolve();
+
+  constructor(parts: PassesParts, duty: Duty) {
+    this.parts = parts;
+    this.duty = duty;
+    this.catchUp = new CatchUp(parts.layout);
+  }
+
+  /** A machine has returned, and no pass is running at full speed. */
+  get isOvertaken(): boolean {
+    return this.current?.isFilling !== true && this.catchUp.isUrgent;
+  }
+
+  /** The next pass begins at once: something is known to be amiss. */
+  hurry(): void {
+    this.nextPassMs = 0;
+  }
+
+  /** To the end of the pass that is under way, or of a new one. */
+  async once(signal: AbortSignal): Promise<void> {
+    const { count } = this;
+    while (this.count === count) {
+      this.hurry();
+      await this.step(signal);
+    }
+  }
+
+  step(signal: AbortSignal): Promise<StepOutcome> {
+    const step = this.running.then(() => this.stepNow(signal));
+    // Its failure is its caller's; the next step waits for its end alone.
+    this.running = step.catch(() => undefined);
+    return step;
+  }
+
+  /** Asks the devices that still take part. */
+  surveyOf(pass: Pass, chunk: Chunk): Survey {
+    return [...pass.reachable].map((device) => ({ device, chunks: [chunk] }));
+  }
+
+  noteAnswers(pass: Pass, survey: Survey, answered: readonly number[]): void {
+    const heard = new Set(answered);
+    for (const { device } of survey) {
+      if (heard.has(device)) continue;
+      pass.reachable.delete(device);
+      pass.away.add(device);
+    }
+  }
+
+  private noteResult(pass: Pass, result: TaskResult): void {
+    const room = this.parts.settings.irreparableMax - pass.irreparable.length;
+    for (const device of result.behind) pass.behind.add(device);
+    for (const device of result.full) pass.refused.add(device);
+    for (const entry of result.irreparable.slice(0, room)) pass.irreparable.push(entry);
+    pass.error = result.error ?? pass.error;
+  }
+
+  private async stepNow(outer: AbortSignal): Promise<StepOutcome> {
+    const { clock, layout, onProgress } = this.parts;
+    const nowMs = clock.monotonicMs();
+    const isStale =
+      this.current?.generation !== layout.generation || nowMs - this.steppedMs > gapMsMax;
+    if (isStale || this.isOvertaken || this.isOutdated) this.current = undefined;
+    if (this.current === undefined && nowMs < this.nextPassMs && !this.catchUp.isUrgent)
+      return 'idle';
+    const interrupted = new AbortController();
+    const signal = AbortSignal.any([outer, layout.signal, interrupted.signal]);
+    const watch = this.watch(interrupted);
+    try {
+      const pass = this.current ?? (await this.begin(signal));
+      await this.advance(pass, signal);
+      if (pass.next < layout.partitionCount) return 'busy';
+      await this.end(pass, signal);
+      return 'idle';
+    } catch (error) {
+      this.current = undefined;
+      if (outer.aborted || !signal.aborted) throw error;
+      this.hurry();
+      return 'busy';
+    } finally {
+      watch.cancel();
+      this.steppedMs = clock.monotonicMs();
+      onProgress();
+    }
+  }
+
+  private watch(interrupted: AbortController): Timer {
+    const { clock, isPaused, onProgress } = this.parts;
+    const wasPaused = isPaused?.() === true;
+    const look = () => {
+      const isOver = this.current !== undefined && (this.isOvertaken || this.isOutdated);
+      if (isOver || (!wasPaused && isPaused?.() === true))
+        interrupted.abort(new Failure('closed', 'pass-interrupted', 'The pass starts again'));
+      this.lookAtDevices();
+      onProgress();
+      timer = clock.after(watchMs, look);
+    };
+    let timer = clock.after(watchMs, look);
+    this.lookAtDevices();
+    return { cancel: () => timer.cancel() };
+  }
+
+  /** A routine pass gives way to a refill; a filling pass to any change, which changes its order. */
+  private lookAtDevices(): void {
+    const { clock, layout } = this.parts;
+    const pass = this.current;
+    const nowMs = clock.monotonicMs();
+    if (pass === undefined || nowMs - this.statesAskedMs < statesEveryMs * 2 ** this.restarts)
+      return;
+    this.statesAskedMs = nowMs;
+    void askStatuses(layout).then((statuses) => {
+      const isRefilling = [...statuses.values()].some(({ refilling }) => refilling === true);
+      const hasChanged = pass.isFilling ? statesOf(layout, statuses) !== pass.states : isRefilling;
+      if (this.current !== pass || !hasChanged) return;
+      this.isOutdated = true;
+      this.restarts += 1;
+    });
+  }
+
+  private async begin(signal: AbortSignal): Promise<Pass> {
+    const { clock, layout, machines, cursors } = this.parts;
+    const { generation } = layout;
+    const startedMs = clock.monotonicMs();
+    const { isUrgent } = this.catchUp;
+    const returns = this.catchUp.begin();
+    await unlessAborted(machines.pollAfresh(), [signal]);
+    const statuses = await unlessAborted(askStatuses(layout), [signal]);
+    const those = (test: (status: DeviceStatus) => boolean) =>
+      new Set([...statuses].flatMap(([device, status]) => (test(status) ? [device] : [])));
+    const refilling = those((status) => status.refilling === true);
+    const isFilling = refilling.size > 0 || isUrgent || this.duty.isBehind();
+    const cursor = isFilling ? 0 : Number((await cursors.load(this.duty.name)) ?? 0);
+    const next = Number.isSafeInteger(cursor) ? Math.max(0, cursor) % layout.partitionCount : 0;
+    signal.throwIfAborted();
+    const pass: Pass = {
+      generation,
+      startedMs,
+      whole: next === 0,
+      refilling,
+      returns,
+      isFilling,
+      reachable: new Set(statuses.keys()),
+      away: new Set(layout.peers.map(({ device }) => device).filter((one) => !statuses.has(one))),
+      behind: new Set(),
+      full: those(({ state }) => state === 'full'),
+      refused: new Set(),
+      irreparable: [],
+      chunkCount: chunkCountOf(layout, statuses),
+      states: statesOf(layout, statuses),
+      next,
+      done: next,
+      surveyMs: 0,
+      waitedMs: 0,
+      error: undefined,
+    };
+    this.current = pass;
+    this.isOutdated = false;
+    this.statesAskedMs = startedMs;
+    this.duty.begin(pass);
+    await this.parts.scheduler.runAll((await this.duty.first?.(pass, signal)) ?? [], signal);
+    return pass;
+  }
+
+  private async advance(pass: Pass, signal: AbortSignal): Promise<void> {
+    const { clock, layout, cursors, scheduler, settings } = this.parts;
+    const from = pass.next;
+    // A restart compares this range once more: what was repaired in it agrees by then.
+    if (from > 0) await cursors.save(this.duty.name, from);
+    const startedMs = clock.monotonicMs() - pass.waitedMs;
+    const jobs: Job[] = [];
+    let until = from;
+    do {
+      const count = Math.min(pass.chunkCount, layout.partitionCount - until);
+      for (const job of await this.duty.survey(pass, { first: until, count }, signal))
+        jobs.push(job);
+      until += count;
+    } while (pass.isFilling && until < layout.partitionCount && jobs.length < jobsMax);
+    const surveyMs = Math.max(0, clock.monotonicMs() - pass.waitedMs - startedMs);
+    pass.surveyMs += surveyMs;
+    const counted = jobs.map((job) => ({
+      ...job,
+      done: (result: TaskResult) => {
+        this.noteResult(pass, result);
+        job.done(result);
+        pass.done += (until - from) / jobs.length;
+      },
+    }));
+    await scheduler.runAll(counted, signal);
+    pass.next = until;
+    pass.done = until;
+    const restMs = surveyMs * (pass.isFilling ? settings.refillRestRatio : settings.restRatio);
+    if (restMs > 1 && until < layout.partitionCount)
+      await clock.sleep(Math.min(restMs, restMsMax), signal);
+  }
+
+  private async end(pass: Pass, signal: AbortSignal): Promise<void> {
+    const { clock, settings, cursors, machines } = this.parts;
+    await cursors.save(this.duty.name, undefined);
+    if (pass.isFilling) await unlessAborted(machines.pollAfresh(), [signal]);
+    signal.throwIfAborted();
+    this.current = undefined;
+    this.count += 1;
+    this.restarts = 0;
+    this.refused = [...pass.refused].sort((one, other) => one - other);
+    this.lastError = pass.error && new Failure('unreachable', 'repair-failed', pass.error);
+    if (pass.whole || this.irreparable.length === 0) this.irreparable = pass.irreparable;
+    const lastSurveyMs = (pass.surveyMs * pass.chunkCount) / this.parts.layout.partitionCount;
+    const restMs = Math.min(lastSurveyMs * settings.restRatio, restMsMax);
+    this.nextPassMs = clock.monotonicMs() + Math.max(settings.passEveryMs, restMs);
+    const isUnfinished = await this.duty.end(pass, signal);
+    // While only full devices are behind, the next pass would change nothing.
+    const isPaused =
+      pass.refused.size > 0 && [...pass.behind].every((one) => pass.refused.has(one));
+    if (isUnfinished && !isPaused)
+      this.nextPassMs = clock.monotonicMs() + Math.min(soonMs, settings.passEveryMs);
+  }
+}
+
+/** Of the devices that answer. */
+async function askStatuses(layout: Layout): Promise<Map<number, DeviceStatus>> {
+  const { peers } = layout;
+  const statuses = await Promise.all(peers.map((peer) => peer.findStatus()));
+  return new Map(peers.flatMap(({ device }, at) => (statuses[at] ? [[device, statuses[at]]] : [])));
+}
+
+function statesOf(layout: Layout, statuses: ReadonlyMap<number, DeviceStatus>): string {
+  return layout.peers
+    .map(({ device, returns }) => {
+      const status = statuses.get(device);
+      return status && `${returns} ${status.state} ${status.refilling === true}`;
+    })
+    .join();
+}
+
+function chunkCountOf(layout: Layout, statuses: ReadonlyMap<number, DeviceStatus>): number {
+  const entries = [...statuses.values()].reduce(
+    (most, { rows, blobs }) => Math.max(most, rows + blobs),
+    1,
+  );
+  const count = Math.floor((layout.partitionCount * chunkEntriesMax) / entries);
+  return Math.max(1, Math.min(count, digestsMax, layout.partitionCount));
+}
