@@ -111,6 +111,18 @@ export class Links implements Told {
     return this.links.get(name);
   }
 
+  /** By what the node last reported; false if it has not connected yet. */
+  hasAbility(name: string, ability: string): boolean {
+    return this.reported.get(name)?.includes(ability) === true;
+  }
+
+  async call(name: string, call: string, args: unknown): Promise<unknown> {
+    const link = this.links.get(name);
+    if (link !== undefined) return link.asking.call(call, args);
+    const message = `Node ${name} is not connected. Check it with \`pileus status\``;
+    throw new Failure('unreachable', 'node-unreachable', message);
+  }
+
   /** API nodes whose release does not support a feature. */
   apiNodesWithout(ability: string): readonly string[] {
     return [...this.links].flatMap(([name, { role, abilities }]) =>

@@ -268,6 +268,11 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     else jobs.clear();
     return 'idle' as const;
   };
+  const isReclaimPaused = () => {
+    if (isCoordinator()) return false;
+    reclaim.standBy();
+    return true;
+  };
   void scrubs.follow(covered());
   // Repair, rebuild and reclaim rest within their steps.
   const workers: RunningWorker[] = settings.enabled
@@ -275,7 +280,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
         start('repair', repair.passes, { isPaused }),
         ...(parts.hasFragments === true ? [start('rebuild', rebuild.passes, { isPaused })] : []),
         start('heal', { step: healWhenDue }, { restRatio: settings.restRatio }),
-        start('reclaim', reclaim, { isPaused }),
+        start('reclaim', reclaim, { isPaused: isReclaimPaused }),
         start('repair reports', { step: followMachines }, { idleMs: reportsEveryMs }),
       ]
     : [];

@@ -19,12 +19,14 @@ export async function openControllerCertificate(
 }
 
 export function connectNodes(
-  { tls, salt }: { readonly tls: TlsIdentity; readonly salt: Buffer },
+  { tls, salt }: { readonly tls: TlsIdentity; readonly salt: Buffer | undefined },
   { settings, random, log, clusterId, name }: RoleContext,
 ): (node: ClusterNode, ringEpoch: number) => NodeClient {
   return ({ socket, host, port }, ringEpoch) =>
     connectNode({
-      ...(socket !== undefined && fitsSocket(socket) ? { nearby: nearbyAt(socket, salt) } : {}),
+      ...(socket !== undefined && salt !== undefined && fitsSocket(socket)
+        ? { nearby: nearbyAt(socket, salt) }
+        : {}),
       address: { host, port },
       tls,
       ringEpoch,

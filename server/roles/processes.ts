@@ -24,6 +24,7 @@ import { prepareChecksums } from '../checksums/prepare-checksums.ts';
 import { firstSignal } from '../first-signal.ts';
 import { watchIdleMemory } from '../idle-memory.ts';
 import { addressOf, portOf } from '../ports.ts';
+import { NodeRepair } from '../repair/node-repair.ts';
 import { tellReady } from '../start-steps.ts';
 import { serveFromWorkers } from '../workers/device-workers.ts';
 import { startWorkers } from '../workers/worker-threads.ts';
@@ -138,14 +139,31 @@ export function runStorage(config: NodeConfig, say: Say): Promise<void> {
     const served = { devices, address, tls, ringEpochs: epochs };
     const endStale = await serveFromWorkers(served, context, opened);
     if (controller === undefined) return;
+    const connect = connectNodes(
+      { tls, salt: hasSalt(config) ? saltOf(config) : undefined },
+      context,
+    );
+    const repair = new NodeRepair({ folder, devices, connect, context });
+    opened.add(() => repair.close());
+    await repair.follow(node.map());
     const takeUp = async (map: ClusterMap) => {
       await node.takeUp(map);
       nearby?.endStale();
       await endStale();
+      await repair.follow(node.map());
       return epochs.current;
     };
     stayLinked(
-      { name, role: 'storage', controllers, tls, log, takeUp, work: context.work },
+      {
+        name,
+        role: 'storage',
+        controllers,
+        tls,
+        log,
+        takeUp,
+        calls: repair.calls,
+        work: context.work,
+      },
       opened,
     );
   });

@@ -1,16 +1,16 @@
 /** Keeps copies whole, beside the devices: its cursors are stored in the data folder. */
-import * as fs from 'node:fs';
 import { volumeReferrers } from '#block-gateway';
 import { measureReferrers } from '#cloud/metering/referrers';
 import { type Cluster, joinReferrers } from '#cluster';
-import { replaceWhole, systemClock, systemDisk, type Undo } from '#common';
+import { systemClock, systemDisk, type Undo } from '#common';
 import { clientCalls } from '#common/work/client-calls';
 import { computeReferrers } from '#compute-hooks/referrers';
 import type { DataFolder } from '#membership/data-folder';
 import type { Membership } from '#membership/membership';
 import { lentBlobs, OrphanUploads, objectReferrers } from '#objects';
-import { type CursorStore, createReplicator, type Replicator } from '#replicator';
+import { createReplicator, type Replicator } from '#replicator';
 import { controlReferrers } from '../recovery/control-records.ts';
+import { openCursors } from '../repair/cursor-files.ts';
 import type { RoleContext } from './context.ts';
 
 export interface ReplicatorPlace {
@@ -27,7 +27,6 @@ export async function openReplicator(
   opened: Undo,
 ): Promise<Replicator> {
   const { settings, log, metrics } = context;
-  await systemDisk.makeDirectory(folder.path('replicator'));
   const replicator = createReplicator({
     log,
     metrics,
@@ -37,7 +36,7 @@ export async function openReplicator(
     clientCalls,
     clock: systemClock,
     settings: settings.replicator,
-    cursors: cursorsIn(folder),
+    cursors: await openCursors(folder.path('replicator')),
     scratch: { disk: systemDisk, path: folder.path('replicator', 'garbage') },
     isPaused,
     healEveryMs: () => (membership.isMember ? 10_000 : 0),
@@ -55,17 +54,4 @@ export async function openReplicator(
   });
   opened.add(() => replicator.close());
   return replicator;
-}
-
-/** A small file for each. One that cannot be read only means that its duty begins again. */
-function cursorsIn(folder: DataFolder): CursorStore {
-  const pathOf = (name: string) => folder.path('replicator', name);
-  return {
-    load: async (name) =>
-      fs.existsSync(pathOf(name)) ? fs.readFileSync(pathOf(name), 'utf8') : undefined,
-    save: async (name, cursor) => {
-      if (cursor === undefined) await systemDisk.remove(pathOf(name));
-      else await replaceWhole(systemDisk, pathOf(name), Buffer.from(String(cursor)));
-    },
-  };
 }

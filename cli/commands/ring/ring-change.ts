@@ -99,7 +99,7 @@ function wishes(command: Command, about: string): Command {
     .option('--replicas <n>', 'number of replicas', takeNumber)
     .option(
       '--rate <bytes>',
-      'bytes per second, for the estimate (default: replicator.copyBytesPerSecond)',
+      'bytes per second, for the estimate (default: replicator.copyBytesPerSecond, or 100 MiB)',
       bytesArgument,
     )
     .addOption(dataOption())

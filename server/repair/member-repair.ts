@@ -1,6 +1,6 @@
 /** Lets the members repair for each other: each serves its replicator, and the coordinator calls those of the others. */
 import type { RepairService, Replicator } from '#replicator';
-import type { MemberCore } from './member-core.ts';
+import type { MemberCore } from '../members/member-core.ts';
 
 export function shareRepair({ mesh, membership }: MemberCore, replicator: Replicator): void {
   mesh.offer<RepairService>('repair', replicator.service);

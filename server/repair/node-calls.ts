@@ -1,0 +1,63 @@
+/** The replicator's calls over a storage node's link to the controller. */
+import type { Static, TSchema } from 'typebox';
+import { Value } from 'typebox/value';
+import { Failure } from '#common';
+import type { ClusterMap } from '#membership/cluster-map';
+import type { Links } from '#membership/links';
+import type { Membership } from '#membership/membership';
+import { type RepairMachine, type RepairService, repairSchemas } from '#replicator';
+import type { CallHandler } from '#wire';
+
+type Method = keyof RepairService;
+
+/** A cloud without members does not serve its own devices, so its storage nodes cannot repair. */
+export function servesAllDevices({ ring, next = ring, nodes }: ClusterMap): boolean {
+  const served = new Set(nodes.flatMap(({ devices }) => devices));
+  return [...ring.devices, ...next.devices].every((one) => one === undefined || served.has(one.id));
+}
+
+/** On the controller. */
+export function repairingNodes({ map }: Pick<Membership, 'map'>, links: Links): RepairMachine[] {
+  if (!servesAllDevices(map)) return [];
+  return map.nodes.flatMap(({ name, devices }) => {
+    if (!links.hasAbility(name, 'repair')) return [];
+    const ask =
+      <Reply extends TSchema>(method: Method, { reply }: { readonly reply: Reply }) =>
+      async (request: unknown) =>
+        parse(reply, await links.call(name, `repair-${method}`, request), method);
+    const service: RepairService = {
+      report: ask('report', repairSchemas.report),
+      replicaDigests: ask('replicaDigests', repairSchemas.replicaDigests),
+      fragmentDigests: ask('fragmentDigests', repairSchemas.fragmentDigests),
+      run: ask('run', repairSchemas.run),
+      cancel: ask('cancel', repairSchemas.cancel),
+    };
+    return [{ name, devices, service }];
+  });
+}
+
+/** On a storage node. */
+export function repairCalls(service: () => Promise<RepairService>): Record<string, CallHandler> {
+  const { report, replicaDigests, fragmentDigests, run, cancel } = repairSchemas;
+  return {
+    'repair-report': async (args) =>
+      (await service()).report(parse(report.request, args, 'report')),
+    'repair-replicaDigests': async (args) =>
+      (await service()).replicaDigests(parse(replicaDigests.request, args, 'replicaDigests')),
+    'repair-fragmentDigests': async (args) =>
+      (await service()).fragmentDigests(parse(fragmentDigests.request, args, 'fragmentDigests')),
+    'repair-run': async (args) => (await service()).run(parse(run.request, args, 'run')),
+    'repair-cancel': async (args) =>
+      (await service()).cancel(parse(cancel.request, args, 'cancel')),
+  };
+}
+
+function parse<Schema extends TSchema>(
+  schema: Schema,
+  value: unknown,
+  method: Method,
+): Static<Schema> {
+  if (Value.Check(schema, value)) return value;
+  const message = `The repair call ${method} is malformed. Check that all nodes run compatible releases`;
+  throw new Failure('invalid', 'bad-request', message);
+}

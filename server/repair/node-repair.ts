@@ -1,0 +1,88 @@
+/** The replicator of a storage node. It scrubs and heals the node's devices and runs the controller's tasks; it never coordinates. */
+import { Failure, systemClock, Undo } from '#common';
+import type { ClusterMap } from '#membership/cluster-map';
+import type { DataFolder } from '#membership/data-folder';
+import { Membership, type MembershipParts } from '#membership/membership';
+import { createReplicator, type RepairService, type Replicator } from '#replicator';
+import type { CallHandler, DeviceService } from '#wire';
+import type { RoleContext } from '../roles/context.ts';
+import { openCursors } from './cursor-files.ts';
+import { repairCalls, servesAllDevices } from './node-calls.ts';
+
+export interface NodeRepairParts {
+  readonly folder: DataFolder;
+  /** It grows when a map adds devices. */
+  readonly devices: ReadonlyMap<number, DeviceService>;
+  readonly connect: MembershipParts['connect'];
+  readonly context: RoleContext;
+}
+
+interface Running {
+  readonly membership: Membership;
+  readonly replicator: Replicator;
+}
+
+const healEveryMs = 10_000;
+
+export class NodeRepair {
+  readonly calls: Record<string, CallHandler> = repairCalls(() => this.service());
+  private readonly parts: NodeRepairParts;
+  private readonly opened = new Undo();
+  private running: Promise<Running> | undefined;
+
+  constructor(parts: NodeRepairParts) {
+    this.parts = parts;
+  }
+
+  /** The replicator opens with the first map under which the node can reach every device. */
+  async follow(map: ClusterMap | undefined): Promise<void> {
+    if (map === undefined || (this.running === undefined && !servesAllDevices(map))) return;
+    this.running ??= this.open(map);
+    const { membership } = await this.running;
+    for (const [id, device] of this.parts.devices) membership.addLocal(id, device);
+    await membership.adopt(map);
+  }
+
+  async close(): Promise<void> {
+    await this.running;
+    await this.opened.run();
+  }
+
+  private async service(): Promise<RepairService> {
+    if (this.running !== undefined) return (await this.running).replicator.service;
+    const message = 'The storage node has no cluster map yet. The controller retries';
+    throw new Failure('busy', 'services-starting', message);
+  }
+
+  private async open(map: ClusterMap): Promise<Running> {
+    const { folder, devices, connect, context } = this.parts;
+    const { name, log, metrics, settings } = context;
+    const membership = new Membership({
+      map,
+      connect,
+      log,
+      member: name,
+      local: new Map(devices),
+      clock: systemClock,
+      // The node has stored it.
+      keep: () => undefined,
+    });
+    this.opened.add(() => membership.close());
+    const replicator = createReplicator({
+      log,
+      metrics,
+      ring: membership.view,
+      devices: membership.devices,
+      epoch: map.epoch,
+      clock: systemClock,
+      settings: settings.replicator,
+      // A folder named `replicator` marks the data folder of a cloud or an API node.
+      cursors: await openCursors(folder.path('scrub')),
+      isPaused: () => true,
+      healEveryMs: () => healEveryMs,
+    });
+    this.opened.add(() => replicator.close());
+    membership.followedBy([replicator]);
+    return { membership, replicator };
+  }
+}
