@@ -37,8 +37,8 @@ interface FileSystem {
   devices: number;
 }
 
-/** File systems that a process opens in its lifetime. A place is never reused. */
-const placesMax = 1024;
+/** File systems of a process, including those that were given up while they hung. */
+const placesMax = 256;
 const tableName = 'pileus disks';
 
 const newTable = () => new SharedArrayBuffer(4 * sharedDiskWords * placesMax);
@@ -58,7 +58,6 @@ export class ProcessDisks {
   private readonly monitor: DiskMonitor;
   private readonly fileSystems = new Map<string, FileSystem>();
   private readonly placeOfDevice = new Map<number, number>();
-  private places = 0;
 
   constructor(threads: ThreadCalls, folder: DataFolder, context: ProcessDisks['context']) {
     this.threads = threads;
@@ -111,7 +110,7 @@ export class ProcessDisks {
     const { log, settings } = this.context;
     const parts = { clock: systemClock, log, smartIntervalMs: settings.storage.smartIntervalMs };
     const system = this.fileSystems.get(key) ?? {
-      place: this.takePlace(),
+      place: this.freePlace(),
       inventory: new DiskInventory(mount, parts),
       devices: 0,
     };
@@ -130,9 +129,12 @@ export class ProcessDisks {
     };
   }
 
-  private takePlace(): number {
-    if (this.places < placesMax) return this.places++;
-    const message = `This process has opened ${placesMax} file systems. Restart it to add another`;
+  /** A place is free when no device has it, and no call of an earlier disk still waits. */
+  private freePlace(): number {
+    const taken = new Set([...this.fileSystems.values()].map(({ place }) => place));
+    for (let place = 0; place < placesMax; place++)
+      if (!taken.has(place) && this.callsAt(place).shared.isIdle) return place;
+    const message = `A process can use at most ${placesMax} file systems. Put the device on another node`;
     throw new Failure('busy', 'too-many-open-files', message);
   }
 

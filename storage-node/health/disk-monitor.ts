@@ -56,6 +56,7 @@ const calmStepMs = 500;
 const sampleMs = 1000;
 /** However many disks there are, this many can hang and leave a share of the pool to the others. */
 const hungDisksMax = 5;
+const soleShare = 3 / 4;
 const callsMin = 2;
 
 export class DiskMonitor {
@@ -102,12 +103,12 @@ export class DiskMonitor {
     return isSetAside ? { disk, notice: noticeOf(disk) } : { disk };
   }
 
-  /** A sole disk has no other to keep threads for. */
+  /** Even a sole disk leaves threads to the data folder, name lookups and cryptography. */
   private sharePool(): void {
     const { size } = this.entries;
-    const share = Math.floor(this.parts.poolSize / (Math.min(size, hungDisksMax) + 1));
-    for (const shared of this.entries.keys())
-      shared.limitCalls(size === 1 ? 0 : Math.max(callsMin, share));
+    const share = size === 1 ? soleShare : 1 / (Math.min(size, hungDisksMax) + 1);
+    const callsMax = Math.max(callsMin, Math.floor(this.parts.poolSize * share));
+    for (const shared of this.entries.keys()) shared.limitCalls(callsMax);
   }
 
   private step(): void {

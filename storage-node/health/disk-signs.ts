@@ -36,6 +36,8 @@ export class DiskSigns {
   constructor(shared: SharedDisk, clock: Clock) {
     this.shared = shared;
     this.clock = clock;
+    // Another disk may have used these counters.
+    for (const index of Object.values(word)) this.growthOf(index);
   }
 
   sample(): void {

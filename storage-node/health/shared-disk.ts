@@ -52,6 +52,10 @@ export class SharedDisk {
     return this.get(word.isSetAside) === 1;
   }
 
+  get isIdle(): boolean {
+    return this.get(word.issued) === this.get(word.ended) && this.waitedMs === 0;
+  }
+
   publish(health: DiskHealth, isSetAside: boolean): void {
     Atomics.store(this.words, word.health, healths.indexOf(health));
     Atomics.store(this.words, word.isSetAside, Number(isSetAside));
