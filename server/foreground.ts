@@ -46,7 +46,11 @@ export async function runCloud(
     });
     await stopped.promise;
     idleMemory.close();
-    const limit = setTimeout(() => process.exit(process.exitCode ?? 1), closeMsMax);
+    const limit = setTimeout(() => {
+      // The exit itself waits for a hung disk, and `down` must not.
+      if (isCloudStopping) releaseRunning(folder, supervisor.pid);
+      process.exit(process.exitCode ?? 1);
+    }, closeMsMax);
     await cloud.close();
     clearTimeout(limit);
   } finally {
