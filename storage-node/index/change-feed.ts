@@ -36,13 +36,14 @@ export class DeviceFeed {
   private untrimmed = 0;
 
   static async open(index: IndexStore, logEnd: () => LogPosition): Promise<DeviceFeed> {
-    return new DeviceFeed(index, logEnd);
+    const [state] = await index.lookUp([feedKey]);
+    return new DeviceFeed(index, logEnd, state);
   }
 
-  constructor(index: IndexStore, logEnd: () => LogPosition) {
+  private constructor(index: IndexStore, logEnd: () => LogPosition, state: string | undefined) {
     this.index = index;
     this.logEnd = logEnd;
-    const [id = '', trimmed = firstKey] = index.get(feedKey)?.split(' ') ?? [];
+    const [id = '', trimmed = firstKey] = state?.split(' ') ?? [];
     this.id = id;
     this.trimmed = trimmed;
   }

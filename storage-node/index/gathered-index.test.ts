@@ -36,7 +36,7 @@ test('readers find what an index without it would have, whatever has been sent o
     const batch = new Map([[key(), random.below(3) === 0 ? undefined : `value ${step}`]]);
     index.gather(batch);
     void model.apply(batch);
-    for (const one of keys) expect(index.get(one)).toBe(model.get(one));
+    expect(await index.lookUp(keys)).toEqual(await model.lookUp(keys));
     if (coin()) continue;
     const ends = { from: key(), afterFrom: coin(), until: key(), throughUntil: coin() };
     const range = { ...ends, reverse: coin(), limit: 1 + random.below(8) };

@@ -6,15 +6,27 @@
  * 2. A batch that is large enough, or asked for (`catchUp`), is closed and sent; batches go one at a time, in their order.
  * 3. One that fails stays, and goes first at the next `catchUp`. Until then the index `isBehind`, and no more should be gathered.
  */
-import type { IndexBatch, IndexPage, IndexRange, IndexStore, TakeEntries } from './index-store.ts';
+import type {
+  FilesChecked,
+  IndexBatch,
+  IndexPage,
+  IndexRange,
+  IndexStore,
+  TakeEntries,
+} from './index-store.ts';
+import { type Decided, type KeysOf, type LookupQueue, Lookups } from './lookups.ts';
 import { scanBeneath } from './scan-beneath.ts';
 
 type Batch = Map<string, string | undefined>;
 
+/** The cache of lookups outlasts a few batches, so that a busy aggregate stays in it. */
+const cacheBytesPerEntry = 512;
+
 export class GatheredIndex implements IndexStore {
-  readonly checkFiles?: () => AsyncGenerator<void>;
+  readonly checkFiles?: () => AsyncGenerator<FilesChecked>;
   private readonly inner: IndexStore;
   private readonly entriesMax: number;
+  private readonly lookups: Lookups;
   private open: Batch = new Map();
   /** The oldest first. */
   private readonly closed: Batch[] = [];
@@ -24,6 +36,8 @@ export class GatheredIndex implements IndexStore {
   constructor(inner: IndexStore, entriesMax: number) {
     this.inner = inner;
     this.entriesMax = entriesMax;
+    const isGathered = (key: string) => this.newestWith(key) !== undefined;
+    this.lookups = new Lookups(inner, isGathered, entriesMax * cacheBytesPerEntry);
     if (inner.checkFiles !== undefined) this.checkFiles = inner.checkFiles.bind(inner);
   }
 
@@ -68,13 +82,29 @@ export class GatheredIndex implements IndexStore {
       await this.inner.reopen();
       throw error;
     }
+    this.lookups.applied(oldest);
     this.closed.shift();
     this.hasFailed = false;
   }
 
+  /** Runs `decision` when `get` can answer for all its keys: see `Lookups`. */
+  decide<T>(queue: LookupQueue, keysOf: KeysOf, decision: () => T): Decided<T> {
+    return this.lookups.decide(queue, keysOf, decision);
+  }
+
+  /** Only within a decision that named the key. */
   get(key: string): string | undefined {
     const batch = this.newestWith(key);
-    return batch === undefined ? this.inner.get(key) : batch.get(key);
+    return batch === undefined ? this.lookups.get(key) : batch.get(key);
+  }
+
+  async lookUp(keys: readonly string[]): Promise<(string | undefined)[]> {
+    const values = () => keys.map((key) => this.get(key));
+    return await this.decide('upkeep', () => keys, values);
+  }
+
+  whenGathered(send: () => void): void {
+    this.inner.whenGathered(send);
   }
 
   private newestWith(key: string): Batch | undefined {
@@ -94,6 +124,7 @@ export class GatheredIndex implements IndexStore {
   async apply(batch: IndexBatch): Promise<void> {
     await this.catchUp();
     await this.inner.apply(batch);
+    this.lookups.applied(batch);
   }
 
   async flush(): Promise<void> {

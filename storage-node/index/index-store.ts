@@ -41,8 +41,16 @@ export type TakeEntries = (entries: readonly IndexEntry[]) => void;
 /** Values to put, or undefined to delete; applied whole or not at all. */
 export type IndexBatch = ReadonlyMap<string, string | undefined>;
 
+export interface FilesChecked {
+  readonly done: number;
+  readonly total: number;
+}
+
 export interface IndexStore {
-  get(key: string): string | undefined;
+  /** The values of the keys, in their order. */
+  lookUp(keys: readonly string[]): Promise<readonly (string | undefined)[]>;
+  /** Calls `send` once the requests that arrived together have named their keys. */
+  whenGathered(send: () => void): void;
   /**
    * The entries of the range and, at the same instant, the value of `beside`. `take` is handed some at a time, so that the texts
    * of a long scan are garbage while they are still young.
@@ -52,7 +60,7 @@ export interface IndexStore {
   /** After it, everything applied before survives a power loss. */
   flush(): Promise<void>;
   /** Reads what is on disk past the engine, a file to a step, and throws `corrupt` at the first that is bad; left out where nothing can rot. */
-  checkFiles?(): AsyncGenerator<void>;
+  checkFiles?(): AsyncGenerator<FilesChecked>;
   /** Reopens the index after a persistent engine error. */
   reopen(): Promise<void>;
   close(): Promise<void>;

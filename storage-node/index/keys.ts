@@ -87,6 +87,10 @@ export function chainKey(batch: number): string {
   return `n${hex(batch, 12)}`;
 }
 
+export function isChainKey(text: string): boolean {
+  return text.startsWith('n');
+}
+
 export function chainNumber(text: string): number {
   return Number.parseInt(text.slice(1), 16);
 }

@@ -1,5 +1,6 @@
 /** Verifies the checksums in LevelDB's files. The binding does not verify them on reads, and would report a corrupt key as missing. */
 import { crc32c, type Disk, type DiskFile, Failure, isFailure, joinPath, readWhole } from '#common';
+import type { FilesChecked } from './index-store.ts';
 import { type BlockHandle, handlesIn, readFooter, tableFooterBytes } from './level-table.ts';
 
 const manifestBlockBytes = 32 * 1024;
@@ -40,12 +41,21 @@ export class LevelFiles {
     return logs.map(({ name }) => name);
   }
 
+  /** Throws `corrupt` if one of these tables, which LevelDB has finished, is bad. */
+  async checkSome(numbers: readonly number[]): Promise<void> {
+    for (const number of numbers) {
+      const path = joinPath(this.folder, `${String(number).padStart(6, '0')}.ldb`);
+      if ((await this.checkTable(path)) !== undefined) throw damaged(path);
+    }
+  }
+
   /** Every table there is, one to a step; throws `corrupt` at the first that is bad. */
-  async *checkTables(): AsyncGenerator<void> {
+  async *checkTables(): AsyncGenerator<FilesChecked> {
     const before = this.unfinished;
     this.unfinished = new Map();
-    for (const { name } of await this.disk.list(this.folder)) {
-      if (!/\.(ldb|sst)$/.test(name)) continue;
+    const entries = await this.disk.list(this.folder);
+    const tables = entries.filter(({ name }) => /\.(ldb|sst)$/.test(name));
+    for (const [at, { name }] of tables.entries()) {
       const path = joinPath(this.folder, name);
       const sizeWithoutEnd = await this.checkTable(path);
       if (sizeWithoutEnd !== undefined) {
@@ -53,7 +63,7 @@ export class LevelFiles {
         if (before.get(name) === sizeWithoutEnd) throw damaged(path);
         this.unfinished.set(name, sizeWithoutEnd);
       }
-      yield;
+      yield { done: at + 1, total: tables.length };
     }
   }
 

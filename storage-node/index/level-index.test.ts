@@ -27,7 +27,7 @@ test('an index that an earlier version wrote opens', () =>
   withIndex(
     async (index) => {
       // Of these `row b` was deleted, and `row c` is in LevelDB's log only.
-      const found = ['row a', 'row b', 'row ü', 'row c'].map((key) => index.get(key));
+      const found = await index.lookUp(['row a', 'row b', 'row ü', 'row c']);
       expect(found).toEqual(['first', undefined, 'wide ÿ', 'in the log']);
     },
     join(import.meta.dirname, 'golden'),
@@ -47,7 +47,7 @@ test('a flush that could not write everything out fails', () =>
     await expect(index.flush()).rejects.toMatchObject({ kind: 'unreachable', code: 'disk-error' });
     for (const path of inTheWay) fs.rmdirSync(path);
     await index.flush();
-    expect(index.get('b')).toBe('2');
+    expect(await index.lookUp(['b'])).toEqual(['2']);
   }));
 
 test('whatever is asked while the index is closed or opened again fails as the disk does', () =>
@@ -56,7 +56,7 @@ test('whatever is asked while the index is closed or opened again fails as the d
     const reopening = index.reopen();
     const range = { from: 'a', until: 'b', limit: 1 };
     const asked = [
-      (async () => index.get('a'))(),
+      index.lookUp(['a']),
       index.scan(range),
       index.scan(range, 'a'),
       index.apply(new Map([['b', '2']])),

@@ -1,9 +1,7 @@
-/** The index in LevelDB. Values are text because strings cross into and out of LevelDB at half the cost of buffers. */
-import type { AbstractSnapshot } from 'abstract-level';
-import { ClassicLevel } from 'classic-level';
-import { Level } from 'level';
+/** The index in LevelDB, which runs in this process or in an index process: opening, verification and errors. */
 import { type Disk, diskFailure, Failure, isFailure, messageOf } from '#common';
 import type {
+  FilesChecked,
   IndexBatch,
   IndexEntry,
   IndexPage,
@@ -12,7 +10,17 @@ import type {
   IndexStore,
   TakeEntries,
 } from './index-store.ts';
+import { isChainKey } from './keys.ts';
+import {
+  codeOf,
+  type EngineOptions,
+  type LevelEngine,
+  LocalEngine,
+  processEnded,
+} from './level-engine.ts';
 import { LevelFiles } from './level-files.ts';
+import { type EnsureProcess, RemoteEngine } from './process/remote-engine.ts';
+import { tablesToCheckFirst } from './start-tables.ts';
 
 export interface LevelOptions {
   /** The engine met something that cannot be right. */
@@ -24,32 +32,20 @@ export interface LevelOptions {
 }
 
 /** Decides where the index of a store is kept, and which process runs LevelDB for it. */
-export type IndexSite = (path: string) => Promise<unknown>;
-
-type Database = ClassicLevel<string, string>;
-
-/** A listing of 1,000 rows asks for a few more, which should not take a second call. */
-const pageRows = 1024;
-
-/**
- * Text goes as it is only when each character is one byte. `getSync` writes text into a buffer of its own, which grows when it was filled to the last
- * byte; a longer character that does not fit there leaves bytes free, and LevelDB is asked for a key that was cut.
- */
-function lookUp(database: Database, key: string, snapshot?: AbstractSnapshot): string | undefined {
-  if (Buffer.byteLength(key) !== key.length) {
-    const options = { keyEncoding: 'buffer', ...(snapshot === undefined ? {} : { snapshot }) };
-    return database.getSync<Buffer, string>(Buffer.from(key), options);
-  }
-  return snapshot === undefined ? database.getSync(key) : database.getSync(key, { snapshot });
+export interface IndexSite {
+  /** The folder that holds the index which the store knows as `path`. */
+  locate(path: string): Promise<string>;
+  /** Undefined if LevelDB runs in this process. */
+  processOf(folder: string): Promise<EnsureProcess | undefined>;
+  /** Is told of each call that may wait for the disk. */
+  watch<T>(call: Promise<T>): Promise<T>;
 }
 
-function codeOf(error: unknown): string | undefined {
-  for (let at = error, depth = 0; at instanceof Error && depth < 8; at = at.cause, depth++) {
-    if ('code' in at && typeof at.code === 'string' && at.code !== 'LEVEL_DATABASE_NOT_OPEN')
-      return at.code;
-  }
-  return undefined;
-}
+const inPlace: IndexSite = {
+  locate: async (path) => path,
+  processOf: async () => undefined,
+  watch: (call) => call,
+};
 
 function indexFailure(error: unknown, path: string): Failure {
   if (isFailure(error)) return error;
@@ -71,6 +67,13 @@ function indexFailure(error: unknown, path: string): Failure {
       );
     case 'LEVEL_IO_ERROR':
       return ioFailure(error, path);
+    case processEnded:
+      return new Failure(
+        'unreachable',
+        'disk-error',
+        `${messageOf(error)}. Check the disk, and the kernel's log for memory shortage`,
+        options,
+      );
     default:
       return diskFailure(error, path);
   }
@@ -91,173 +94,150 @@ function ioFailure(error: unknown, path: string): Failure {
 }
 
 export function levelIndex(disk: Disk, path: string, options: LevelOptions): IndexPlace {
+  const { site = inPlace, cacheBytes, writeBufferBytes, onDamage } = options;
   return {
     async open() {
-      await disk.makeDirectory(path);
-      const files = new LevelFiles(disk, path);
-      // Another process may be writing the index, so damage counts only once we hold its lock.
-      const listed = await files.checkManifest().catch((error: unknown) => ({ error }));
-      // It begins to open as soon as it is made.
-      const database = new Level<string, string>(path, {
-        keyEncoding: 'utf8',
-        valueEncoding: 'utf8',
-        cacheSize: options.cacheBytes,
-        writeBufferSize: options.writeBufferBytes,
+      const folder = await site.locate(path);
+      await disk.makeDirectory(folder);
+      const ensureProcess = await site.processOf(folder);
+      const index = new LevelIndex({
+        engine: ensureProcess ? new RemoteEngine(ensureProcess) : new LocalEngine(),
+        files: new LevelFiles(disk, folder),
+        options: { path: folder, cacheBytes, writeBufferBytes, createIfMissing: true },
+        site,
+        onDamage,
       });
-      // What `level` is outside browsers.
-      if (!(database instanceof ClassicLevel)) {
-        const message = 'The device index is not LevelDB. Report this as a bug';
-        throw new Failure('bug', 'not-leveldb', message);
-      }
-      const index = new LevelIndex(path, database, files, options.onDamage);
-      await index.openWith(listed?.error);
+      await index.open();
       return index;
     },
-    wipe: () => disk.removeTree(path),
+    wipe: async () => disk.removeTree(await site.locate(path)),
   };
 }
 
+interface LevelParts {
+  readonly engine: LevelEngine;
+  readonly files: LevelFiles;
+  readonly options: EngineOptions;
+  readonly site: IndexSite;
+  readonly onDamage: (reason: string) => void;
+}
+
 class LevelIndex implements IndexStore {
-  private readonly path: string;
-  private readonly database: Database;
-  private readonly files: LevelFiles;
-  private readonly onDamage: (reason: string) => void;
+  private readonly parts: LevelParts;
+  /** Why no call may reach the engine until it has been opened again. */
+  private outage: unknown;
+  private reopening: Promise<void> | undefined;
+  private isClosed = false;
+  /** The link of the last batch that was applied. */
+  private lastLink: string | undefined;
 
-  constructor(
-    path: string,
-    database: Database,
-    files: LevelFiles,
-    onDamage: (reason: string) => void,
-  ) {
-    this.path = path;
-    this.database = database;
-    this.files = files;
-    this.onDamage = onDamage;
+  constructor(parts: LevelParts) {
+    this.parts = parts;
   }
 
-  /** Opens it, if every byte of it is as it was written. `found`: what is wrong with its list of tables. */
-  async openWith(found: unknown): Promise<void> {
+  /** Fails as `corrupt` if the manifest or a table that the store needs for its start is damaged. */
+  async open(): Promise<void> {
+    const { engine, files, options } = this.parts;
+    // Another process may be writing the index, so damage counts only once we hold its lock.
+    const manifest = await files.checkManifest().catch((error: unknown) => ({ error }));
     try {
-      await this.database.open();
-      if (found !== undefined) throw found;
-      for await (const _ of this.files.checkTables());
+      const tables = await engine.open(options);
+      if (manifest !== undefined) throw manifest.error;
+      await files.checkSome(tablesToCheckFirst(tables));
     } catch (error) {
-      await this.database.close();
-      const failure = indexFailure(error, this.path);
-      // Of a damaged list it says that tables are missing.
-      throw found === undefined || isFailure(failure, 'conflict') ? failure : found;
+      await engine.close();
+      const failure = indexFailure(error, options.path);
+      // Of a damaged manifest LevelDB says that tables are missing.
+      throw manifest === undefined || isFailure(failure, 'conflict') ? failure : manifest.error;
     }
   }
 
-  checkFiles(): AsyncGenerator<void> {
-    return this.files.checkTables();
+  checkFiles(): AsyncGenerator<FilesChecked> {
+    return this.parts.files.checkTables();
   }
 
-  private failed(error: unknown): Failure {
-    const failure = indexFailure(error, this.path);
-    if (isFailure(failure, 'corrupt')) this.onDamage(messageOf(failure.cause ?? failure));
-    return failure;
+  whenGathered(send: () => void): void {
+    setImmediate(send);
   }
 
-  get(key: string): string | undefined {
-    try {
-      return lookUp(this.database, key);
-    } catch (error) {
-      throw this.failed(error);
-    }
+  lookUp(keys: readonly string[]): Promise<readonly (string | undefined)[]> {
+    return this.call((engine) => engine.lookUp(keys));
   }
 
   async scan(range: IndexRange, beside?: string, take?: TakeEntries): Promise<IndexPage> {
-    let snapshot: AbstractSnapshot | undefined;
-    try {
-      snapshot = this.database.snapshot();
-      const found = beside === undefined ? undefined : lookUp(this.database, beside, snapshot);
-      const iterator = this.database.iterator({
-        [range.afterFrom === true ? 'gt' : 'gte']: range.from,
-        [range.throughUntil === true ? 'lte' : 'lt']: range.until,
-        reverse: range.reverse === true,
-        limit: range.limit,
-        snapshot,
-        fillCache: true,
-        highWaterMarkBytes: 1024 * 1024,
-      });
-      try {
-        const entries: IndexEntry[] = [];
-        const keep = (page: readonly IndexEntry[]) => {
-          for (const entry of page) entries.push(entry);
-        };
-        const cut = await walk(iterator, range, take ?? keep);
-        return { entries, cut, beside: found };
-      } finally {
-        await iterator.close();
-      }
-    } catch (error) {
-      // What the taker found wrong is not the engine's failure.
-      throw error instanceof Failure ? error : this.failed(error);
-    } finally {
-      await snapshot?.close();
-    }
+    const entries: IndexEntry[] = [];
+    const keep = (page: readonly IndexEntry[]) => {
+      for (const entry of page) entries.push(entry);
+    };
+    const end = await this.call((engine) => engine.scan(range, beside, take ?? keep));
+    return { entries, ...end };
   }
 
   async apply(batch: IndexBatch): Promise<void> {
-    let chained: ReturnType<Database['batch']> | undefined;
-    try {
-      chained = this.database.batch();
-      for (const [key, value] of batch) {
-        if (value === undefined) chained.del(key);
-        else chained.put(key, value);
-      }
-      await chained.write();
-    } catch (error) {
-      await chained?.close();
-      throw this.failed(error);
-    }
+    await this.call((engine) => engine.apply(batch));
+    for (const [key, value] of batch)
+      if (value !== undefined && isChainKey(key)) this.lastLink = key;
   }
 
   async flush(): Promise<void> {
-    const written = await this.files.logs();
-    try {
-      // Compacting any range, even an empty one, first writes the memory table to a synced file. A synced batch
-      // would not do: it leaves the write-ahead log before the current one unsynced.
-      await this.database.compactRange('\u007f', '\u007f\u007f');
-    } catch (error) {
-      throw this.failed(error);
-    }
-    // It does not tell of a failure, but then the log behind that table is still there.
-    const left = await this.files.logs();
+    const { files, options } = this.parts;
+    const written = await files.logs();
+    await this.call((engine) => engine.flush());
+    // After a failure, the log behind that memtable is still there.
+    const left = await files.logs();
     if (written.some((name) => left.includes(name)))
-      throw ioFailure('LevelDB did not flush its memtable', this.path);
+      throw ioFailure('LevelDB did not flush its memtable', options.path);
   }
 
-  async reopen(): Promise<void> {
+  private async call<T>(run: (engine: LevelEngine) => Promise<T>): Promise<T> {
+    const { engine, site } = this.parts;
     try {
-      await this.database.close();
-      await this.database.open();
+      if (this.outage !== undefined) throw this.outage;
+      return await site.watch(run(engine));
     } catch (error) {
+      if (codeOf(error) === processEnded) this.outage = error;
+      // Its failure becomes the outage, which the next call reports.
+      if (this.outage !== undefined) this.reopen().catch(() => {});
       throw this.failed(error);
+    }
+  }
+
+  private failed(error: unknown): Failure {
+    // What the taker of a scan found wrong is not the engine's failure.
+    if (error instanceof Failure) return error;
+    const failure = indexFailure(error, this.parts.options.path);
+    if (isFailure(failure, 'corrupt')) this.parts.onDamage(messageOf(failure.cause ?? failure));
+    return failure;
+  }
+
+  reopen(): Promise<void> {
+    this.reopening ??= this.openAgain().finally(() => {
+      this.reopening = undefined;
+    });
+    return this.reopening;
+  }
+
+  private async openAgain(): Promise<void> {
+    if (this.isClosed) return;
+    const { engine, options } = this.parts;
+    this.outage ??= ioFailure('LevelDB is being opened again', options.path);
+    try {
+      await engine.close();
+      await engine.open({ ...options, createIfMissing: false });
+      // Invariant: the index never goes back. A failing disk may have dropped batches that were not synced.
+      if (this.lastLink !== undefined && (await engine.lookUp([this.lastLink]))[0] === undefined)
+        throw Object.assign(new Error('recent batches were lost'), { code: 'LEVEL_CORRUPTION' });
+      this.outage = undefined;
+    } catch (error) {
+      this.outage = this.failed(error);
+      throw this.outage;
     }
   }
 
   async close(): Promise<void> {
-    await this.database.close();
+    this.isClosed = true;
+    // Whoever asked for it has its failure.
+    await Promise.allSettled([this.reopening]);
+    await this.parts.engine.close();
   }
-}
-
-interface Pages {
-  nextv(size: number): Promise<[string, string][]>;
-}
-
-/** Hands over the entries a page at a time; true when it ended early because of `bytesMax`. */
-async function walk(iterator: Pages, range: IndexRange, take: TakeEntries): Promise<boolean> {
-  const bytesMax = range.bytesMax ?? Number.POSITIVE_INFINITY;
-  let bytes = 0;
-  let count = 0;
-  while (bytes < bytesMax && count < range.limit) {
-    const page = await iterator.nextv(Math.min(pageRows, range.limit - count));
-    if (page.length === 0) return false;
-    for (const [key, value] of page) bytes += key.length + value.length;
-    count += page.length;
-    take(page);
-  }
-  return count < range.limit;
 }

@@ -33,6 +33,14 @@ export class MemoryIndex implements IndexPlace, IndexStore {
     return this.current.get(key);
   }
 
+  async lookUp(keys: readonly string[]): Promise<(string | undefined)[]> {
+    return keys.map((key) => this.get(key));
+  }
+
+  whenGathered(send: () => void): void {
+    queueMicrotask(send);
+  }
+
   async scan(range: IndexRange, beside?: string, take?: TakeEntries): Promise<IndexPage> {
     const entries = [...this.current].filter(([key]) => isInRange(key, range));
     entries.sort((a, b) => compareUtf8(a[0], b[0]));

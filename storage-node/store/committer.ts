@@ -20,6 +20,8 @@ import { type Ledger, writeLink } from './ledger.ts';
 
 /** What a change does once its record is in the log. */
 export interface Effect {
+  /** The key of the aggregate that `stage` changes. */
+  readonly aggregate?: string | undefined;
   /** Puts its entries into the batch; `place` is where its record is. Called in log order. */
   stage(batch: Map<string, string | undefined>, place: LogPosition): void;
   /** The batch is in the index. */
@@ -135,7 +137,7 @@ export class Committer {
     const stamp = { group: group.number, ordinal: group.records, seed: this.options.seed };
     const at = group.buffer.reserve(bound);
     const encoded = encodeRecord(group.buffer.memory, at, stamp, fields);
-    // Decided upon what the index says; when that cannot be read, the next record is written over this one.
+    // If the effect cannot be made, the next record is written over this one.
     group.members.push({ effect: effectOf(encoded), at: group.used });
     group.records += 1;
     group.buffer.length += encoded.length;
@@ -163,6 +165,7 @@ export class Committer {
   /** For recovery: the same for records that the log has already. */
   async applyReplayed(replayed: readonly Replayed[], reached: LogPosition, group: number) {
     const { ledger } = this.options;
+    await this.loadAggregates(replayed);
     const batch = new Map<string, string | undefined>();
     for (const { effect, place } of replayed) effect.stage(batch, place);
     ledger.reach(reached);
@@ -228,7 +231,12 @@ export class Committer {
     let start: LogPosition;
     try {
       if (this.options.index.isBehind) await this.options.index.catchUp();
-      if (this.unapplied !== undefined) await this.applyLeftover();
+      if (this.unapplied !== undefined) {
+        await this.loadAggregates(this.unapplied.group.members);
+        this.applyLeftover();
+      }
+      const loading = this.loadAggregates(group.members);
+      if (loading !== undefined) await loading;
       if (group.rolls) await this.options.log.roll();
       start = this.options.log.position;
       if (group.used > 0) start = await this.options.log.append(group.buffer);
@@ -241,7 +249,21 @@ export class Committer {
     this.sinceCheckpointBytes += group.used;
     const { number, used, members } = group;
     this.unapplied = { group: { number, used, members }, start };
-    await this.applyLeftover();
+    this.applyLeftover();
+  }
+
+  /** Before the log is written, so that no lookup delays or fails what is durable. */
+  private loadAggregates(members: readonly { readonly effect: Effect }[]): Promise<void> | void {
+    const { index, ledger } = this.options;
+    const names: string[] = [];
+    for (const { effect } of members) {
+      const { aggregate } = effect;
+      if (aggregate !== undefined && aggregate !== names.at(-1)) names.push(aggregate);
+    }
+    const load = () => {
+      for (const name of names) ledger.aggregateOf(name, index);
+    };
+    return index.decide('commit', () => names, load);
   }
 
   private stage({ group, start }: Unapplied): Map<string, string | undefined> {
@@ -264,16 +286,10 @@ export class Committer {
     return batch;
   }
 
-  private async applyLeftover(): Promise<void> {
+  private applyLeftover(): void {
     const { unapplied } = this;
     if (unapplied === undefined) return;
-    try {
-      this.options.index.gather(this.stage(unapplied));
-    } catch (error) {
-      // It could not be read, which may be repaired by opening it again.
-      await this.options.index.reopen();
-      throw error;
-    }
+    this.options.index.gather(this.stage(unapplied));
     this.unapplied = undefined;
     for (const member of unapplied.group.members) member.effect.publish();
   }

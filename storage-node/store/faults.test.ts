@@ -97,7 +97,11 @@ test.each([0, 1, 2, 3, 5, 8])(
     process.on('unhandledRejection', unhandled);
     onTestFinished(() => void process.off('unhandledRejection', unhandled));
     const world = new DeviceWorld();
-    const device = await world.open(seededRandom(1), { logFileBytes: 8192, rowCacheBytes: 0 });
+    const device = await world.open(seededRandom(1), {
+      logFileBytes: 8192,
+      rowCacheBytes: 0,
+      indexBatchEntries: 1,
+    });
     const write = async (at: number) => {
       const key = { table: 't', partition: 'p', sort: `row-${at}`, hash: 1 };
       const version = { timeUs: at + 1, coordinator: 0 };

@@ -1,8 +1,9 @@
 /** Fences: the lowest epoch that may still write, per scope. */
 import { type BlobWriteOptions, type Fence, forgottenScope } from '#wire';
 import { fenced, rowFenced } from '../failures.ts';
-import type { IndexStore } from '../index/index-store.ts';
+import type { GatheredIndex } from '../index/gathered-index.ts';
 import { fenceKey } from '../index/keys.ts';
+import type { Decided } from '../index/lookups.ts';
 import type { LogPosition } from '../log/log.ts';
 import { headBytesOf, padded, type RecordFields, recordTypes } from '../log/record.ts';
 import type { RecordHeads } from '../log/record-heads.ts';
@@ -49,14 +50,14 @@ export function fenceRecord(
 }
 
 export class Fences {
-  private readonly index: IndexStore;
+  private readonly index: GatheredIndex;
   private readonly ledger: Ledger;
   private readonly pending = new Map<string, FenceChange>();
   /** Epochs in force of the scopes that requests carry, which saves an index lookup for each. */
   private readonly epochs = new Map<string, number>();
   private forgotten: number | undefined;
 
-  constructor(index: IndexStore, ledger: Ledger) {
+  constructor(index: GatheredIndex, ledger: Ledger) {
     this.index = index;
     this.ledger = ledger;
   }
@@ -70,6 +71,18 @@ export class Fences {
     if (text === undefined) return undefined;
     const [epoch = 0, file = 0, offset = 0] = text.split(' ').map(Number);
     return { epoch, file, offset };
+  }
+
+  /** Adds the index keys that `check` and `checkRow` read. */
+  addKeys(keys: string[], fence: Fence | undefined): string[] {
+    if (fence !== undefined && !this.epochs.has(fence.scope)) keys.push(fenceKey(fence.scope));
+    return keys;
+  }
+
+  /** Adds the index key that `forgottenUs` reads. */
+  addForgottenKey(keys: string[]): string[] {
+    if (this.forgotten === undefined) keys.push(fenceKey(forgottenScope));
+    return keys;
   }
 
   /** Refuses a write of an older epoch; a fence on its way counts already. */
@@ -96,13 +109,18 @@ export class Fences {
   }
 
   async raise(fence: Fence, committer: Committer): Promise<number> {
-    const current = this.current(fence.scope);
-    if (current !== undefined && current.epoch >= fence.epoch) {
-      await this.pending.get(fence.scope)?.done;
-      return current.epoch;
-    }
-    await this.append(fence.scope, fence.epoch, committer);
-    return fence.epoch;
+    const { scope, epoch } = fence;
+    const raise = async () => {
+      const current = this.current(scope);
+      if (current !== undefined && current.epoch >= epoch) {
+        await this.pending.get(scope)?.done;
+        return current.epoch;
+      }
+      committer.checkSpace();
+      await this.append(scope, epoch, committer);
+      return epoch;
+    };
+    return await this.index.decide('client', () => [fenceKey(scope)], raise);
   }
 
   private append(scope: string, epoch: number, committer: Committer): Promise<void> {
@@ -153,11 +171,18 @@ export class Fences {
   }
 
   /** Copies a live record to the log's end. */
-  copy(scope: string, place: LogPosition, committer: Committer): Promise<void> | undefined {
-    const current = this.current(scope);
-    if (current === undefined || current.file !== place.file || current.offset !== place.offset)
-      return undefined;
-    return this.append(scope, current.epoch, committer);
+  copy(
+    scope: string,
+    place: LogPosition,
+    committer: Committer,
+  ): Decided<Promise<void> | undefined> {
+    const copy = () => {
+      const current = this.current(scope);
+      if (current === undefined || current.file !== place.file || current.offset !== place.offset)
+        return undefined;
+      return this.append(scope, current.epoch, committer);
+    };
+    return this.index.decide('upkeep', () => [fenceKey(scope)], copy);
   }
 }
 

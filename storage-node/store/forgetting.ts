@@ -6,6 +6,7 @@
  */
 
 import { compareVersions, type ForgottenRow, forgottenScope, type RowKey } from '#wire';
+import type { Decided } from '../index/lookups.ts';
 import { type RecordFields, type RecordHead, recordTypes } from '../log/record.ts';
 import { decideForget } from '../register.ts';
 import type { Committer } from './committer.ts';
@@ -34,17 +35,27 @@ export class Forgetting {
   async forget(rows: readonly ForgottenRow[]): Promise<number> {
     const { fences, committer } = this.parts;
     committer.checkSpace();
-    const times = rows.map((row) => this.decide(row) ?? 0);
+    const times = await this.decideOn(rows, () => rows.map((row) => this.decide(row) ?? 0));
     const epoch = Math.max(0, ...times);
     if (epoch > 0) await fences.raise({ scope: forgottenScope, epoch }, committer);
-    const done = rows.flatMap((row) => {
-      // Decided again, as something may have come while the fence was written; no wait from here to the append.
-      const timeUs = this.decide(row);
-      if (timeUs === undefined || timeUs > fences.forgottenUs) return [];
-      return [this.append(row, timeUs)];
+    return await this.decideOn(rows, async () => {
+      committer.checkSpace();
+      const done = rows.flatMap((row) => {
+        // Decided again, as something may have come while the fence was written; no wait from here to the append.
+        const timeUs = this.decide(row);
+        if (timeUs === undefined || timeUs > fences.forgottenUs) return [];
+        return [this.append(row, timeUs)];
+      });
+      await Promise.all(done);
+      return done.length;
     });
-    await Promise.all(done);
-    return done.length;
+  }
+
+  private decideOn<T>(rows: readonly ForgottenRow[], decision: () => T): Decided<T> {
+    const { registers, fences } = this.parts;
+    const names = rows.map(({ key }) => named(key));
+    const keysOf = () => fences.addForgottenKey(registers.keysOfAll(names));
+    return registers.parts.index.decide('upkeep', keysOf, decision);
   }
 
   private decide({ key, version }: ForgottenRow): number | undefined {
@@ -68,17 +79,31 @@ export class Forgetting {
 
   /** For compaction: an older file may hold what was forgotten. */
   async carry(at: NamedKey, head: RecordHead): Promise<void> {
+    // Each repetition follows a write of a version that is older than the purged one.
+    while (!(await this.tryToCarry(at, head)));
+  }
+
+  /** False when the row changed while its content was read. */
+  private async tryToCarry(at: NamedKey, head: RecordHead): Promise<boolean> {
     const { registers, committer, rows } = this.parts;
-    await registers.pending.get(at.name)?.done;
-    const { row } = registers.current(at);
+    const row = await registers.decide('upkeep', at, async () => {
+      const current = registers.current(at);
+      await registers.pending.get(at.name)?.done;
+      return current.row;
+    });
     // A row that is back, as it was or newer, outlives what the older file holds. To carry the record behind it would need the row once more
     // behind that, and a group torn between the two would have lost it.
-    if (row !== undefined && compareVersions(row.version, head.version) >= 0) return;
-    const record = new ForgottenRecord(registers.parts.ledger, at.key);
-    const carried = committer.append(fieldsOf(at.key, head.version, head.bytes), () => record);
-    // An older version that somebody brought since must come after the record that says it went.
-    const again = row === undefined ? undefined : rows.copyAgain(at, row);
-    await Promise.all([carried, again]);
+    if (row !== undefined && compareVersions(row.version, head.version) >= 0) return true;
+    const content = row && (await rows.contentOf(row));
+    return await registers.decide('upkeep', at, async () => {
+      const now = registers.current(at).row;
+      if (now?.file !== row?.file || now?.offset !== row?.offset) return false;
+      const record = new ForgottenRecord(registers.parts.ledger, at.key);
+      const carried = committer.append(fieldsOf(at.key, head.version, head.bytes), () => record);
+      // An older version that somebody brought since must come after the record that says it went.
+      await Promise.all([carried, row && content && rows.copyNow(at, row, content)]);
+      return true;
+    });
   }
 }
 

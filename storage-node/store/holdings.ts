@@ -3,23 +3,22 @@ import { InFlightMap } from '#common';
 import type { BlobKey } from '#wire';
 import { blobHeaderBytes } from '../blobs/blob-file.ts';
 import { blobCorrupt } from '../failures.ts';
-import type { IndexStore } from '../index/index-store.ts';
+import type { GatheredIndex } from '../index/gathered-index.ts';
 import { blobKeyText, quarantineKey } from '../index/keys.ts';
+import type { Decided, LookupQueue } from '../index/lookups.ts';
 import type { LogPosition } from '../log/log.ts';
 import { type BlobState, decodeBlobState, encodeBlobState } from './blobs/blob-state.ts';
 import type { Effect } from './committer.ts';
 import type { Ledger } from './ledger.ts';
 
 export interface HoldingsParts {
-  readonly index: IndexStore;
+  readonly index: GatheredIndex;
   readonly ledger: Ledger;
   readonly onIndexDamage: () => void;
   /** The blob in this slot is gone, durably. */
   readonly onSlotFreed: (slot: number, bytes: number) => void;
   readonly cacheMax: number;
 }
-
-const absentMax = 1024;
 
 export function fileBytesOf(state: BlobState): number {
   return state.slot === 0 ? 0 : blobHeaderBytes + state.length;
@@ -29,23 +28,27 @@ export class Holdings {
   readonly parts: HoldingsParts;
   readonly pending = new InFlightMap<string, BlobChange>();
   private readonly cache = new Map<string, BlobState>();
-  /** Recent names that the index did not have. A write asks for its blob before and after it writes the file. */
-  private readonly absent = new Set<string>();
 
   constructor(parts: HoldingsParts) {
     this.parts = parts;
   }
 
+  /** The index keys that `committed` and `current` read. */
+  keysOf(key: BlobKey): string[] {
+    const name = blobKeyText(key);
+    return this.cache.has(name) ? [] : [name];
+  }
+
+  /** Runs a decision that reads the state of one blob. */
+  decide<T>(queue: LookupQueue, key: BlobKey, decision: () => T): Decided<T> {
+    return this.parts.index.decide(queue, () => this.keysOf(key), decision);
+  }
+
   committed(key: BlobKey, name = blobKeyText(key)): BlobState | undefined {
     const cached = this.cache.get(name);
     if (cached !== undefined) return cached;
-    if (this.absent.has(name)) return undefined;
     const text = this.parts.index.get(name);
-    if (text === undefined) {
-      if (this.absent.size === absentMax) this.absent.clear();
-      this.absent.add(name);
-      return undefined;
-    }
+    if (text === undefined) return undefined;
     const state = decodeBlobState(name, text);
     if (state === undefined) {
       this.parts.onIndexDamage();
@@ -70,7 +73,6 @@ export class Holdings {
 
   /** Oldest entries go first; a table of a 64 MiB blob is 4 KiB. */
   remember(name: string, state: BlobState | undefined): void {
-    this.absent.delete(name);
     this.cache.delete(name);
     if (state === undefined) return;
     this.cache.set(name, state);
@@ -98,6 +100,8 @@ export class BlobChange implements Effect {
   private readonly overtaken: BlobChange | undefined;
   private settled = false;
   done: Promise<void> | undefined;
+  /** Its group could not be written. */
+  isDiscarded = false;
 
   constructor(holdings: Holdings, name: string, step: Step) {
     this.holdings = holdings;
@@ -144,6 +148,7 @@ export class BlobChange implements Effect {
   }
 
   discard(): void {
+    this.isDiscarded = true;
     this.settled = true;
     if (this.holdings.pending.get(this.name) !== this) return;
     const { overtaken } = this;

@@ -1,21 +1,29 @@
 /** Continuously verifies the index files, one at a time. */
-import { type BackgroundWork, isFailure, type StepOutcome } from '#common';
+import { type BackgroundWork, isFailure, type RoundProgress, type StepOutcome } from '#common';
+import type { FilesChecked } from '../index/index-store.ts';
 
 export class IndexCheck implements BackgroundWork {
   readonly name = 'index-check';
-  private readonly checkFiles: () => AsyncGenerator<void>;
+  readonly job = 'index check';
+  private checked: FilesChecked | undefined;
+  private readonly checkFiles: () => AsyncGenerator<FilesChecked>;
   private readonly onDamage: (reason: string) => void;
-  private pass: AsyncGenerator<void> | undefined;
+  private pass: AsyncGenerator<FilesChecked> | undefined;
 
-  constructor(checkFiles: () => AsyncGenerator<void>, onDamage: (reason: string) => void) {
+  constructor(checkFiles: () => AsyncGenerator<FilesChecked>, onDamage: (reason: string) => void) {
     this.checkFiles = checkFiles;
     this.onDamage = onDamage;
+  }
+
+  progress(): RoundProgress | undefined {
+    return this.pass && this.checked && { ...this.checked, unit: 'files' };
   }
 
   async step(): Promise<StepOutcome> {
     this.pass ??= this.checkFiles();
     try {
       const next = await this.pass.next();
+      this.checked = next.done === true ? undefined : next.value;
       if (next.done !== true) return 'busy';
     } catch (error) {
       // The next step begins a new pass: the end of this one is no success.

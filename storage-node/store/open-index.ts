@@ -83,15 +83,15 @@ async function begin(index: GatheredIndex): Promise<OpenedIndex> {
 
 /** The index is whole when the numbers of its batches since the checkpoint have no gap. */
 async function believe(index: GatheredIndex): Promise<OpenedIndex | undefined> {
-  const checkpoint = index.get(checkpointKey);
-  const format = index.get(formatKey);
+  const [checkpoint, format, clean] = await index.lookUp([checkpointKey, formatKey, cleanKey]);
   const isMiscounted = format === miscountedFormat;
   if ((format !== indexFormat && !isMiscounted) || checkpoint === undefined) return undefined;
   const space = checkpoint.indexOf(' ');
   let batch = Number(checkpoint.slice(0, space));
   const text = checkpoint.slice(space + 1);
   // The last link of a checkpoint stays. Where it is gone, so is what came before it.
-  if (batch > 0 && index.get(chainKey(batch)) !== text) return undefined;
+  const [lastLink] = await index.lookUp([chainKey(batch)]);
+  if (batch > 0 && lastLink !== text) return undefined;
   let link = readLink(text);
   for (;;) {
     const range = { from: chainKey(batch), afterFrom: true, until: 'o', limit: 10_000 };
@@ -104,7 +104,7 @@ async function believe(index: GatheredIndex): Promise<OpenedIndex | undefined> {
     if (entries.length === 0) break;
   }
   const ledger = await readLedger(index, link);
-  return { index, ledger, batch, link, clean: index.get(cleanKey), isMiscounted };
+  return { index, ledger, batch, link, clean, isMiscounted };
 }
 
 async function readLedger(index: IndexStore, link: Link): Promise<Ledger> {
@@ -118,7 +118,7 @@ async function readLedger(index: IndexStore, link: Link): Promise<Ledger> {
 
 /** Makes everything up to `batch` believable without its chain, which is then cut. */
 export async function checkpoint(index: IndexStore, batch: number): Promise<void> {
-  const link = index.get(chainKey(batch));
+  const [link] = await index.lookUp([chainKey(batch)]);
   if (link === undefined) return;
   await index.flush();
   await index.apply(new Map([[checkpointKey, `${batch} ${link}`]]));

@@ -122,10 +122,10 @@ class Recount {
   /** A row that was accepted ends the promises before it; one that was missed then is still there. */
   async promises(): Promise<void> {
     for await (const page of pagesOf(this.index, { from: 'p', until: 'q' })) {
-      for (const [name, text] of page) {
+      const rows = await this.index.lookUp(page.map(([name]) => name.slice(1)));
+      for (const [at, [name, text]] of page.entries()) {
         const promise = decodePromise(text);
-        const row = this.index.get(name.slice(1)) ?? '';
-        const version = decodeRowState(name.slice(1), row)?.version;
+        const version = decodeRowState(name.slice(1), rows[at] ?? '')?.version;
         if (version !== undefined && compareVersions(version, promise.ballot) >= 0) {
           await this.change(name, undefined);
           continue;
@@ -139,9 +139,10 @@ class Recount {
   /** A good copy ends the quarantine of a bad one, likewise. */
   async quarantined(): Promise<void> {
     for await (const page of pagesOf(this.index, { from: 'q', until: 'r' })) {
-      for (const [name, what] of page) {
+      const texts = await this.index.lookUp(page.map(([name]) => name.slice(1)));
+      for (const [at, [name, what]] of page.entries()) {
         const key = name.slice(1);
-        const text = this.index.get(key) ?? '';
+        const text = texts[at] ?? '';
         const state = what === 'row' ? decodeRowState(key, text) : decodeBlobState(key, text);
         if (state?.lost === true) this.counters.quarantined++;
         else await this.change(name, undefined);

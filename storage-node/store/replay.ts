@@ -1,6 +1,7 @@
 /** Turns a record that was found in the log into the change that it made, or into none when a newer one is known. */
 
 import { compareVersions } from '#wire';
+import { blobKeyText, fenceKey } from '../index/keys.ts';
 import {
   flagDeleted,
   flagLost,
@@ -30,16 +31,33 @@ export interface FoundRecord {
 }
 
 const nothing = Buffer.alloc(0);
+const blobTypes: ReadonlySet<number> = new Set([
+  recordTypes.blobInline,
+  recordTypes.blobFile,
+  recordTypes.blobDelete,
+]);
 
 /** In the order of the log. */
 export async function effectsOf(
   parts: ReplayParts,
   records: readonly FoundRecord[],
 ): Promise<(Effect | undefined)[]> {
-  return records.map((found) => effectOf(parts, found));
+  const rows: NamedKey[] = [];
+  const others: string[] = [];
+  for (const { head } of records) {
+    if (head.type === recordTypes.fence) others.push(fenceKey(head.partition));
+    else if (blobTypes.has(head.type)) others.push(blobKeyText(blobKeyOf(head)));
+    else rows.push(namedOf(head));
+  }
+  const { registers } = parts;
+  return await registers.parts.index.decide(
+    'upkeep',
+    () => [...registers.keysOfAll(rows), ...others],
+    () => records.map((found) => effectOf(parts, found)),
+  );
 }
 
-export function effectOf(parts: ReplayParts, found: FoundRecord): Effect | undefined {
+function effectOf(parts: ReplayParts, found: FoundRecord): Effect | undefined {
   const { head } = found;
   switch (head.type) {
     case recordTypes.accept:

@@ -22,10 +22,18 @@ import { openWithWorkers, type WorkersDevice, type WorkersOptions } from './open
 class FaultyIndex extends MemoryIndex {
   onApply: () => void = () => {};
   onGet: () => void = () => {};
+  private lookups = 0;
 
   override get(key: string): string | undefined {
     this.onGet();
     return super.get(key);
+  }
+
+  /** Reads at once and answers after a varying time, so that batches and other lookups overtake it. */
+  override async lookUp(keys: readonly string[]): Promise<(string | undefined)[]> {
+    const values = await super.lookUp(keys);
+    for (let turns = (++this.lookups * 7) % 41; turns > 0; turns--) await undefined;
+    return values;
   }
 
   override async apply(batch: IndexBatch): Promise<void> {

@@ -11,6 +11,7 @@ import type { FreeSlot, Slots } from '../../blobs/slots.ts';
 import { totalLength } from '../../checks.ts';
 import { blobCorrupt, blobExists, blobMissing } from '../../failures.ts';
 import { blobKeyOf, blobKeyText, hashFloor } from '../../index/keys.ts';
+import type { Decided } from '../../index/lookups.ts';
 import type { Log, LogPosition } from '../../log/log.ts';
 import { flagLost, type RecordFields, recordTypes } from '../../log/record.ts';
 import type { RecordHeads } from '../../log/record-heads.ts';
@@ -39,6 +40,12 @@ export interface BlobsOptions {
   /** From this length a blob gets a file of its own. */
   readonly ownFileBytesMin: number;
   readonly gatherBytes: number;
+}
+
+interface BlobRange {
+  readonly offset: number;
+  readonly length: number;
+  readonly isDirect?: boolean;
 }
 
 const nothing = Buffer.alloc(0);
@@ -81,15 +88,27 @@ export class Blobs implements BlobSink {
     this.reader = new BlockReader(options.gate);
   }
 
-  /** A new small blob joins the next group in this turn, so a deletion that arrives after it is also ordered after it. */
+  /** A new small blob joins a group as soon as it is looked up, so a deletion that arrives after it is also ordered after it. */
   put(key: BlobKey, chunks: readonly Buffer[], options: BlobWriteOptions): Promise<void> {
-    const { ownFileBytesMin, fences, holdings } = this.options;
-    fences.check(options);
+    const { ownFileBytesMin, committer, holdings } = this.options;
     const length = totalLength(chunks);
     const content = { length, table: sumsOf(key.id, chunks), chunks, slot: undefined };
-    if (length >= ownFileBytesMin) return this.putFile(key, content, options);
-    if (holdings.current(key) !== undefined) return this.name(key, content, options);
-    return this.appendContent(key, content);
+    return this.decideWrite(key, options, () => {
+      if (length >= ownFileBytesMin) return this.putFile(key, content, options);
+      if (holdings.current(key) !== undefined) return this.name(key, content, options);
+      committer.checkSpace();
+      return this.appendContent(key, content);
+    });
+  }
+
+  /** No wait between the check of the fence and the decision: a fence raised from then on comes after the blob. */
+  private decideWrite<T>(key: BlobKey, options: BlobWriteOptions, decision: () => T): Decided<T> {
+    const { holdings, fences } = this.options;
+    const keysOf = () => fences.addKeys(holdings.keysOf(key), options.fence);
+    return holdings.parts.index.decide('client', keysOf, () => {
+      fences.check(options);
+      return decision();
+    });
   }
 
   private async putFile(
@@ -125,19 +144,23 @@ export class Blobs implements BlobSink {
     }
   }
 
-  open(key: BlobKey, options: BlobWriteOptions): BlobWriter {
-    this.options.fences.check(options);
-    const { gatherBytes, ownFileBytesMin, direct } = this.options;
+  async open(key: BlobKey, options: BlobWriteOptions): Promise<BlobWriter> {
+    const { gatherBytes, ownFileBytesMin, direct, fences, holdings } = this.options;
+    const keysOf = () => fences.addKeys([], options.fence);
+    await holdings.parts.index.decide('client', keysOf, () => fences.check(options));
     return new StreamedBlob(this, key, { options, gatherBytes, ownFileBytesMin, direct });
   }
 
   /** True when the same content is there; throws when other content is. */
-  private async isThere(key: BlobKey, length: number, table: Buffer): Promise<boolean> {
-    const current = this.options.holdings.current(key);
-    if (current === undefined || current.lost) return false;
-    if (current.length !== length || !current.table.equals(table)) throw blobExists(key);
-    await this.options.holdings.pending.get(blobKeyText(key))?.done;
-    return this.hasBytes(key, current);
+  private isThere(key: BlobKey, length: number, table: Buffer): Promise<boolean> {
+    const { holdings } = this.options;
+    return holdings.decide('client', key, async () => {
+      const current = holdings.current(key);
+      if (current === undefined || current.lost) return false;
+      if (current.length !== length || !current.table.equals(table)) throw blobExists(key);
+      await holdings.pending.get(blobKeyText(key))?.done;
+      return this.hasBytes(key, current);
+    });
   }
 
   /** False when the blob's own file is gone or too short, which is then noted. */
@@ -161,27 +184,23 @@ export class Blobs implements BlobSink {
 
   /** Has a log record name what was written; from here on the blob exists. */
   async name(key: BlobKey, content: BlobContent, options: BlobWriteOptions): Promise<void> {
+    const { committer, holdings, log } = this.options;
     const { length, table, slot } = content;
+    let change: BlobChange | undefined;
     try {
-      if (await this.isThere(key, length, table)) {
-        if (slot !== undefined) await this.returnSlot(slot);
-        return;
-      }
-      // No wait between this check and the append: a fence raised from now on comes after the blob.
-      this.options.fences.check(options);
-      this.options.committer.checkSpace();
-    } catch (error) {
-      if (slot !== undefined) await this.returnSlot(slot);
-      throw error;
-    }
-    try {
-      await this.appendContent(key, content);
-    } catch (error) {
+      if (await this.isThere(key, length, table)) return;
+      await this.decideWrite(key, options, () => {
+        committer.checkSpace();
+        const done = this.appendContent(key, content);
+        change = holdings.pending.get(blobKeyText(key));
+        return done;
+      });
+    } finally {
+      if (slot !== undefined && change === undefined) await this.returnSlot(slot);
       // A process that ends before the log is cut back may find the record at its next start, and then the file must be there.
-      if (slot !== undefined && this.options.holdings.current(key)?.slot !== slot.slot)
+      else if (slot !== undefined && change?.isDiscarded === true)
         // One that could not be removed is found free at the next start.
-        this.options.log.onceCut(() => void this.returnSlot(slot).catch(() => {}));
-      throw error;
+        log.onceCut(() => void this.returnSlot(slot).catch(() => {}));
     }
   }
 
@@ -233,10 +252,12 @@ export class Blobs implements BlobSink {
   }
 
   /** With `isDirect` it reads past all caches. */
-  async read(
-    key: BlobKey,
-    range: { readonly offset: number; readonly length: number; readonly isDirect?: boolean },
-  ): Promise<Buffer> {
+  async read(key: BlobKey, range: BlobRange): Promise<Buffer> {
+    const queue = range.isDirect === true ? 'upkeep' : 'client';
+    return await this.options.holdings.decide(queue, key, () => this.readNow(key, range));
+  }
+
+  private async readNow(key: BlobKey, range: BlobRange): Promise<Buffer> {
     const { offset, length, isDirect = false } = range;
     const state = this.options.holdings.committed(key);
     if (state === undefined) throw blobMissing(key);
@@ -320,8 +341,11 @@ export class Blobs implements BlobSink {
       const found = Buffer.allocUnsafe(blobHeaderBytes);
       await file.read(found, 0);
       isGood = found.equals(header);
+      if (isGood) return;
+      const { holdings } = this.options;
+      const now = await holdings.decide('upkeep', key, () => holdings.committed(key));
       // Another blob's by now?
-      if (isGood || this.options.holdings.committed(key)?.slot !== state.slot) return;
+      if (now?.slot !== state.slot) return;
       await file.write([header], 0);
       await file.sync();
     });
@@ -329,30 +353,33 @@ export class Blobs implements BlobSink {
   }
 
   /** The copy is corrupt until the blob is stored again or deleted. */
-  markLost(key: BlobKey, state: BlobState): void {
+  private markLost(key: BlobKey, state: BlobState): void {
     const { committer, holdings } = this.options;
-    const current = holdings.current(key);
-    if (current === undefined || current.lost) return;
-    if (current.file !== state.file || current.offset !== state.offset) return;
-    const change = holdings.change(key, { ...current, lost: true }, 0);
-    change.done = committer.note(change);
+    const mark = async () => {
+      const current = holdings.current(key);
+      if (current === undefined || current.lost) return;
+      if (current.file !== state.file || current.offset !== state.offset) return;
+      const change = holdings.change(key, { ...current, lost: true }, 0);
+      change.done = committer.note(change);
+      await change.done;
+    };
     // The reader is told `corrupt` whether or not this could be noted.
-    change.done.catch(() => {});
+    holdings.decide('commit', key, mark).catch(() => {});
   }
 
-  stat(key: BlobKey): BlobInfo | undefined {
-    const state = this.options.holdings.committed(key);
+  async stat(key: BlobKey): Promise<BlobInfo | undefined> {
+    const { holdings } = this.options;
+    const state = await holdings.decide('client', key, () => holdings.committed(key));
     return state === undefined ? undefined : { id: key.id, hash: key.hash, length: state.length };
   }
 
   async delete(key: BlobKey): Promise<void> {
     const { committer, holdings } = this.options;
-    const pending = holdings.pending.get(blobKeyText(key));
-    if (holdings.current(key) === undefined) {
-      await pending?.done;
-      return;
-    }
-    await this.appendTombstone(key, committer);
+    await holdings.decide('client', key, () => {
+      if (holdings.current(key) === undefined) return holdings.pending.get(blobKeyText(key))?.done;
+      committer.checkSpace();
+      return this.appendTombstone(key, committer);
+    });
   }
 
   private appendTombstone(key: BlobKey, committer: Committer): Promise<void> {
@@ -376,8 +403,13 @@ export class Blobs implements BlobSink {
     return page.entries.map(([name, text]) => ({ ...blobKeyOf(name), length: lengthOf(text) }));
   }
 
-  /** Copies a live blob's record to the log's end. */
+  /** Copies a blob's record to the log's end, if it is live. The caller may reuse `body` at once. */
   copy(key: BlobKey, place: LogPosition, body: Buffer | undefined): Promise<void> | undefined {
+    const own = body && Buffer.from(body);
+    return this.options.holdings.decide('upkeep', key, () => this.copyNow(key, place, own));
+  }
+
+  private copyNow(key: BlobKey, place: LogPosition, body: Buffer | undefined) {
     const current = this.options.holdings.current(key);
     if (current === undefined || current.file !== place.file || current.offset !== place.offset)
       return undefined;
@@ -393,7 +425,8 @@ export class Blobs implements BlobSink {
   copyTombstone(key: BlobKey): Promise<void> | undefined {
     const { committer, holdings } = this.options;
     // A blob stored again since has a later record than any that this deletes.
-    if (holdings.current(key) !== undefined) return undefined;
-    return this.appendTombstone(key, committer);
+    const copy = () =>
+      holdings.current(key) === undefined ? this.appendTombstone(key, committer) : undefined;
+    return holdings.decide('upkeep', key, copy);
   }
 }

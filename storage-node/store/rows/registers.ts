@@ -5,8 +5,9 @@ import { count, type Sums } from '../../digest.ts';
 import { rowCorrupt } from '../../failures.ts';
 import { decodeAggregate } from '../../index/aggregate-entry.ts';
 import type { DeviceFeed } from '../../index/change-feed.ts';
-import type { IndexStore } from '../../index/index-store.ts';
+import type { GatheredIndex } from '../../index/gathered-index.ts';
 import { aggregateKey, promiseKey, quarantineKey } from '../../index/keys.ts';
+import type { Decided, LookupQueue } from '../../index/lookups.ts';
 import { append, begin, finish, numberAt } from '../../index/text-numbers.ts';
 import type { LogPosition } from '../../log/log.ts';
 import { headBytesOf, padded } from '../../log/record.ts';
@@ -43,7 +44,7 @@ export interface NamedKey {
 export type RecordPart = 'row' | 'promise' | 'forget' | 'none';
 
 export interface RegisterParts {
-  readonly index: IndexStore;
+  readonly index: GatheredIndex;
   readonly ledger: Ledger;
   readonly cache: RowCache;
   readonly feed: DeviceFeed;
@@ -54,11 +55,37 @@ export interface RegisterParts {
 export class Registers {
   readonly parts: RegisterParts;
   readonly pending = new InFlightMap<string, RegisterChange>();
-  /** Promises on their way, which the ledger does not count yet. */
-  pendingPromises = 0;
 
   constructor(parts: RegisterParts) {
     this.parts = parts;
+  }
+
+  /** The index keys that `committedRow` reads. */
+  keysOfRow({ name }: NamedKey): string[] {
+    return this.parts.cache.peek(name) === undefined ? [name] : [];
+  }
+
+  /** The index keys that `current` reads. */
+  keysOf(named: NamedKey): string[] {
+    if (this.pending.get(named.name) !== undefined) return [];
+    const keys = this.keysOfRow(named);
+    if (this.hasPromises) keys.push(promiseKey(named.name));
+    return keys;
+  }
+
+  /** The same for a decision on many rows, each of which may push another out of the cache. */
+  keysOfAll(rows: readonly NamedKey[]): string[] {
+    const names = rows.map(({ name }) => name);
+    return this.hasPromises ? [...names, ...names.map(promiseKey)] : names;
+  }
+
+  /** Runs a decision that reads `current` of one row. */
+  decide<T>(queue: LookupQueue, named: NamedKey, decision: () => T): Decided<T> {
+    return this.parts.index.decide(queue, () => this.keysOf(named), decision);
+  }
+
+  private get hasPromises(): boolean {
+    return this.parts.ledger.counters.promises !== 0;
   }
 
   /** The row that readers may see. */
@@ -97,7 +124,7 @@ export class Registers {
   }
 
   private committedPromise(name: string): PromiseState | undefined {
-    if (this.parts.ledger.counters.promises + this.pendingPromises === 0) return undefined;
+    if (!this.hasPromises) return undefined;
     const text = this.parts.index.get(promiseKey(name));
     return text === undefined ? undefined : decodePromise(text);
   }
@@ -115,7 +142,6 @@ export class Registers {
   ): RegisterChange {
     const change = new RegisterChange(this, named, { before, after, part });
     this.pending.set(named.name, change);
-    if (after.promise !== undefined) this.pendingPromises++;
     return change;
   }
 }
@@ -146,6 +172,11 @@ export class RegisterChange implements Effect {
     return this.step.after;
   }
 
+  get aggregate(): string | undefined {
+    const { before, after } = this.step;
+    return isSameVersion(before.row, after.row) ? undefined : this.named.aggregate;
+  }
+
   stage(batch: Map<string, string | undefined>, place: LogPosition): void {
     const { before, after, part } = this.step;
     if (part === 'row' && after.row !== undefined) moveTo(after.row, place);
@@ -174,8 +205,7 @@ export class RegisterChange implements Effect {
       if (!after.lost) ledger.healed += 1;
       batch.set(quarantineKey(name), after.lost ? 'row' : undefined);
     }
-    const same = before !== undefined && compareVersions(before.version, after.version) === 0;
-    if (same) return;
+    if (isSameVersion(before, after)) return;
     this.stageAggregate(before, after);
     this.registers.parts.feed.stage(batch, this.named, after);
   }
@@ -222,23 +252,18 @@ export class RegisterChange implements Effect {
     if (after.row === undefined) cache.delete(name);
     // A row that is only written would push out those that are read.
     else if (cache.peek(name) !== undefined) cache.set(name, after.row);
-    this.settle();
+    this.settled = true;
     if (this.registers.pending.get(this.named.name) === this)
       this.registers.pending.delete(this.named.name);
   }
 
   discard(): void {
-    this.settle();
+    this.settled = true;
     if (this.registers.pending.get(this.named.name) !== this) return;
     const { overtaken } = this;
     if (overtaken !== undefined && !overtaken.settled)
       this.registers.pending.set(this.named.name, overtaken);
     else this.registers.pending.delete(this.named.name);
-  }
-
-  private settle(): void {
-    this.settled = true;
-    if (this.step.after.promise !== undefined) this.registers.pendingPromises--;
   }
 }
 
@@ -265,6 +290,11 @@ function stageTombstone(ledger: Ledger, key: RowKey, place: LogPosition): void {
   const length = padded(headBytesOf(key));
   ledger.addLive(place, length);
   ledger.statsOf(place.file).tombstones += length;
+}
+
+function isSameVersion(one: RowState | undefined, other: RowState | undefined): boolean {
+  if (one === undefined || other === undefined) return one === other;
+  return compareVersions(one.version, other.version) === 0;
 }
 
 function moveTo(target: { file: number; offset: number }, place: LogPosition): void {

@@ -19,6 +19,7 @@ import { rowCorrupt } from '../../failures.ts';
 import { decodeAggregate } from '../../index/aggregate-entry.ts';
 import type { IndexRange } from '../../index/index-store.ts';
 import { aggregateKey, partitionPrefix } from '../../index/keys.ts';
+import type { Decided } from '../../index/lookups.ts';
 import type { Log, LogPosition } from '../../log/log.ts';
 import {
   type Encoded,
@@ -64,6 +65,12 @@ export interface RowsOptions {
   readonly cachedBodyBytesMax: number;
 }
 
+/** A part is undefined when it failed its checksum. */
+export interface RowContent {
+  readonly meta: Buffer | undefined;
+  readonly body: Buffer | undefined;
+}
+
 const nothing = Buffer.alloc(0);
 const noBody: readonly Buffer[] = [];
 
@@ -76,10 +83,32 @@ export class Rows {
     this.registers = options.registers;
   }
 
-  async accept(write: RowWrite): Promise<AcceptOutcome> {
+  accept(write: RowWrite): Promise<AcceptOutcome> {
+    const at = named(write.key);
+    // Before any wait, while the other replicas in this thread can share it.
+    const fields = recordOf(write);
+    return this.decideWrite(at, () => this.acceptNow(at, write, fields));
+  }
+
+  private decideWrite<T>(at: NamedKey, decision: () => Promise<T>): Decided<Promise<T>> {
+    const { fences } = this.options;
+    const keysOf = () => {
+      const keys = fences.addKeys(this.registers.keysOf(at), at.key.fence);
+      // The commit needs the aggregate, which is cheaper in this lookup than in one of its own.
+      if (keys.length > 0) keys.push(at.aggregate);
+      return fences.addForgottenKey(keys);
+    };
+    return this.registers.parts.index.decide('client', keysOf, decision);
+  }
+
+  private async acceptNow(
+    at: NamedKey,
+    write: RowWrite,
+    fields: RecordFields,
+  ): Promise<AcceptOutcome> {
+    this.options.committer.checkSpace();
     // No wait from here to the append: a fence raised later is durable only after this row.
     this.options.fences.checkRow(write.key.fence);
-    const at = named(write.key);
     const before = this.registers.currentPastCache(at);
     const pending = this.registers.pending.get(at.name);
     const state = { accepted: before.row?.version, promised: before.promise?.ballot };
@@ -96,14 +125,15 @@ export class Rows {
     const done =
       isRepeated && before.row?.lost !== true
         ? pending?.done
-        : this.write(at, write, before, isRepeated ? before.promise : undefined);
+        : this.write(at, { write, fields }, before, isRepeated ? before.promise : undefined);
     await done;
     return { outcome: 'ok', previous: previous instanceof Promise ? await previous : previous };
   }
 
   /** Of meta and body; undefined where there is no row, or a tombstone. */
-  sizeOf(key: RowKey): number | undefined {
-    const { row } = this.registers.current(named(key));
+  async sizeOf(key: RowKey): Promise<number | undefined> {
+    const at = named(key);
+    const { row } = await this.registers.decide('client', at, () => this.registers.current(at));
     return row === undefined || row.deleted ? undefined : row.metaLength + row.bodyLength;
   }
 
@@ -130,12 +160,11 @@ export class Rows {
 
   private write(
     at: NamedKey,
-    write: RowWrite,
+    { write, fields }: { readonly write: RowWrite; readonly fields: RecordFields },
     before: Register,
     promise: Register['promise'],
   ): Promise<void> {
     const { version, deleted, bytes, body } = write;
-    const fields = recordOf(write);
     const { meta } = fields;
     // Only who was read lately is worth the memory; and the caller's buffer may be a slice of something large.
     const isKept = before.row?.body !== undefined && body.length <= this.options.cachedBodyBytesMax;
@@ -170,9 +199,15 @@ export class Rows {
     return done;
   }
 
-  async prepare(key: RowKey, ballot: Version): Promise<PrepareOutcome> {
-    this.options.fences.checkRow(key.fence);
+  prepare(key: RowKey, ballot: Version): Promise<PrepareOutcome> {
     const at = named(key);
+    return this.decideWrite(at, () => this.prepareNow(at, ballot));
+  }
+
+  private async prepareNow(at: NamedKey, ballot: Version): Promise<PrepareOutcome> {
+    const { key } = at;
+    this.options.committer.checkSpace();
+    this.options.fences.checkRow(key.fence);
     const before = this.registers.current(at);
     const pending = this.registers.pending.get(at.name);
     if (before.row?.lost === true) throw rowCorrupt(key, 'checksum');
@@ -200,9 +235,17 @@ export class Rows {
     );
   }
 
-  read(key: RowKey, body: boolean): Promise<Row> | Row | undefined {
-    this.options.fences.checkRow(key.fence);
+  read(key: RowKey, body: boolean): Promise<Row | undefined> | Row | undefined {
     const at = named(key);
+    return this.registers.parts.index.decide(
+      'client',
+      () => this.options.fences.addKeys(this.registers.keysOfRow(at), key.fence),
+      () => this.readNow(key, at, body),
+    );
+  }
+
+  private readNow(key: RowKey, at: NamedKey, body: boolean): Promise<Row> | Row | undefined {
+    this.options.fences.checkRow(key.fence);
     const row = this.registers.committedRow(at);
     if (row === undefined) return undefined;
     if (row.lost) throw rowCorrupt(key, 'checksum');
@@ -225,7 +268,7 @@ export class Rows {
 
   private async bodyFromLog(at: NamedKey, row: RowState): Promise<Buffer> {
     const { reader, readMemory, cachedBodyBytesMax } = this.options;
-    const place = this.placeOf(at, row, 'body');
+    const place = placeOf(this.hasMoved(row) ? await this.findAgain(at, row) : row, 'body');
     const isCached = row.bodyLength <= cachedBodyBytesMax;
     const body = isCached
       ? Buffer.allocUnsafe(row.bodyLength)
@@ -243,34 +286,43 @@ export class Rows {
 
   private async withMetaFromLog(at: NamedKey, row: RowState): Promise<Row> {
     const meta = Buffer.allocUnsafe(row.metaLength);
-    const isFilled = await this.options.reader.fill(meta, this.placeOf(at, row, 'meta'));
+    const place = placeOf(this.hasMoved(row) ? await this.findAgain(at, row) : row, 'meta');
+    const isFilled = await this.options.reader.fill(meta, place);
     if (!isFilled || !matches(meta, row.metaCrc)) this.condemn(at, row);
     return rowOf(at.key.sort, row, meta);
   }
 
-  private placeOf(at: NamedKey, row: RowState, part: 'meta' | 'body'): LogPosition {
-    // Compaction may have moved the record since the row was looked up.
-    const moved = this.options.log.find(row.file) === undefined;
-    const { file, offset } = moved ? (this.registers.committedRow(at) ?? row) : row;
-    return { file, offset: offset + row.headBytes + (part === 'meta' ? 0 : row.metaLength) };
+  /** Compaction may have moved the record since the row was looked up. */
+  private hasMoved(row: RowState): boolean {
+    return this.options.log.find(row.file) === undefined;
+  }
+
+  private findAgain(at: NamedKey, row: RowState): Decided<RowState> {
+    const { registers } = this;
+    const find = () => registers.committedRow(at) ?? row;
+    return registers.parts.index.decide('client', () => registers.keysOfRow(at), find);
   }
 
   /** Marks the copy corrupt, in the index as well, and says so. */
   private condemn(at: NamedKey, row: RowState): never {
-    const { pending } = this.registers;
-    if (pending.get(at.name) === undefined) this.markLost(at, row);
+    this.markLost(at, row);
     throw rowCorrupt(at.key, 'checksum');
   }
 
   /** The copy is corrupt until a write replaces it. */
-  markLost(at: NamedKey, row: RowState): void {
-    const current = this.registers.current(at);
-    if (current.row?.file !== row.file || current.row.offset !== row.offset) return;
-    const lost = { ...current.row, lost: true, body: undefined };
-    const change = this.registers.change(at, { row: lost, promise: current.promise }, 'none');
-    change.done = this.options.committer.note(change);
+  private markLost(at: NamedKey, row: RowState): void {
+    const { registers } = this;
+    const mark = async () => {
+      if (registers.pending.get(at.name) !== undefined) return;
+      const current = registers.current(at);
+      if (current.row?.file !== row.file || current.row.offset !== row.offset) return;
+      const lost = { ...current.row, lost: true, body: undefined };
+      const change = registers.change(at, { row: lost, promise: current.promise }, 'none');
+      change.done = this.options.committer.note(change);
+      await change.done;
+    };
     // The caller is told `corrupt` whether or not this could be noted.
-    change.done.catch(() => {});
+    registers.decide('commit', at, mark).catch(() => {});
   }
 
   /** Reads the record from the log, past the cache; false when it has gone bad, which is then noted. */
@@ -287,7 +339,7 @@ export class Rows {
       const body = stored.subarray(bodyAt);
       const good =
         got === stored.length && matches(meta, row.metaCrc) && matches(body, row.bodyCrc);
-      if (!good && this.registers.pending.get(at.name) === undefined) this.markLost(at, row);
+      if (!good) this.markLost(at, row);
       if (!good || this.options.heads.holds(stored)) return good;
       // What readers want is well, but a new index would not find it.
       await this.copy(key, row, { meta, body });
@@ -316,7 +368,13 @@ export class Rows {
       page.take(entries),
     );
     // After the scan, whose snapshot may be later than the request.
-    this.options.fences.checkRow(request.fence);
+    const { fences } = this.options;
+    const check = () => fences.checkRow(request.fence);
+    await this.registers.parts.index.decide(
+      'client',
+      () => fences.addKeys([], request.fence),
+      check,
+    );
     await page.complete();
     const sums = decodeAggregate(found.beside);
     return { rows: page.rows, more: found.cut || page.full, aggregate: aggregateOf(sums) };
@@ -338,17 +396,26 @@ export class Rows {
     hash: number,
     fence?: Fence,
   ): Promise<Aggregate> {
-    this.options.fences.checkRow(fence);
-    return aggregateOf(this.registers.aggregate(partitionPrefix(table, partition, hash)));
+    const { fences } = this.options;
+    const prefix = partitionPrefix(table, partition, hash);
+    const read = () => {
+      fences.checkRow(fence);
+      return aggregateOf(this.registers.aggregate(prefix));
+    };
+    const keysOf = () => fences.addKeys([aggregateKey(prefix)], fence);
+    return await this.registers.parts.index.decide('client', keysOf, read);
   }
 
-  /** Copies a live row's record to the log's end; true when it was live. */
-  copy(
-    key: RowKey,
-    place: { readonly file: number; readonly offset: number },
-    content: { readonly meta: Buffer | undefined; readonly body: Buffer | undefined },
-  ): Promise<void> | undefined {
+  /** Copies a row's record to the log's end, if it is live. The caller may reuse the buffers at once. */
+  copy(key: RowKey, place: LogPosition, { meta, body }: RowContent): Promise<void> | undefined {
     const at = named(key);
+    const content = { meta: meta && Buffer.from(meta), body: body && Buffer.from(body) };
+    return this.registers.decide('upkeep', at, () => this.copyNow(at, place, content));
+  }
+
+  /** The same within a decision on the row. */
+  copyNow(at: NamedKey, place: LogPosition, content: RowContent): Promise<void> | undefined {
+    const { key } = at;
     const current = this.registers.currentPastCache(at);
     const { row, promise } = current;
     if (row === undefined || row.file !== place.file || row.offset !== place.offset)
@@ -377,29 +444,33 @@ export class Rows {
     });
   }
 
-  /** The same for a row wherever it is. It blocks for the read, because nothing may come between its caller's record and the copy. */
-  copyAgain(at: NamedKey, row: RowState): Promise<void> | undefined {
-    const read = (part: 'meta' | 'body', crc: number) => {
-      const { file, offset } = this.placeOf(at, row, part);
-      const bytes = Buffer.allocUnsafe(part === 'meta' ? row.metaLength : row.bodyLength);
-      const got = this.options.log.find(file)?.file.readNow(bytes, offset) ?? 0;
-      return got === bytes.length && matches(bytes, crc) ? bytes : undefined;
+  async contentOf(row: RowState): Promise<RowContent> {
+    const read = async (part: 'meta' | 'body', length: number, crc: number) => {
+      const bytes = Buffer.allocUnsafe(length);
+      const isFilled = await this.options.reader.fill(bytes, placeOf(row, part));
+      return isFilled && matches(bytes, crc) ? bytes : undefined;
     };
-    const content = { meta: read('meta', row.metaCrc), body: read('body', row.bodyCrc) };
-    return this.copy(at.key, { file: row.file, offset: row.offset }, content);
+    return {
+      meta: await read('meta', row.metaLength, row.metaCrc),
+      body: await read('body', row.bodyLength, row.bodyCrc),
+    };
   }
 
-  /** The same for a promise. */
-  copyPromise(
-    key: RowKey,
-    place: { readonly file: number; readonly offset: number },
-  ): Promise<void> | undefined {
+  /** Copies a promise's record to the log's end, if it is live. */
+  copyPromise(key: RowKey, place: LogPosition): Promise<void> | undefined {
     const at = named(key);
-    const { row, promise } = this.registers.currentPastCache(at);
-    if (promise === undefined || promise.file !== place.file || promise.offset !== place.offset)
-      return undefined;
-    return this.writePromise(at, promise.ballot, row);
+    return this.registers.decide('upkeep', at, () => {
+      const { row, promise } = this.registers.currentPastCache(at);
+      if (promise === undefined || promise.file !== place.file || promise.offset !== place.offset)
+        return undefined;
+      return this.writePromise(at, promise.ballot, row);
+    });
   }
+}
+
+function placeOf(row: RowState, part: 'meta' | 'body'): LogPosition {
+  const offset = row.offset + row.headBytes + (part === 'meta' ? 0 : row.metaLength);
+  return { file: row.file, offset };
 }
 
 function rangeOf(prefix: string, request: ScanRequest): IndexRange {

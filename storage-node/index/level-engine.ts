@@ -1,0 +1,147 @@
+/**
+ * LevelDB itself, in the process that runs it. Values are text because strings cross into and out of LevelDB at half the cost of buffers.
+ * An index process loads this file, so it imports nothing else of the product.
+ */
+import { ClassicLevel } from 'classic-level';
+import { Level } from 'level';
+import type { IndexPage, IndexRange, TakeEntries } from './index-store.ts';
+
+export interface EngineOptions {
+  readonly path: string;
+  readonly cacheBytes: number;
+  readonly writeBufferBytes: number;
+  readonly createIfMissing: boolean;
+}
+
+export type Changes = Iterable<readonly [key: string, value: string | undefined]>;
+
+export type ScanEnd = Omit<IndexPage, 'entries'>;
+
+/** Errors are LevelDB's own: see `codeOf`. */
+export interface LevelEngine {
+  /** Returns LevelDB's description of its tables. */
+  open(options: EngineOptions): Promise<string>;
+  lookUp(keys: readonly string[]): Promise<readonly (string | undefined)[]>;
+  /** Sees no batch that is given to `apply` after this call. */
+  scan(range: IndexRange, beside: string | undefined, take: TakeEntries): Promise<ScanEnd>;
+  apply(changes: Changes): Promise<void>;
+  /** Writes the memtable to a synced table, and does not report a failure. */
+  flush(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** The code of an error that says nothing about the index, only that its process is gone. */
+export const processEnded = 'INDEX_PROCESS_ENDED';
+
+export function codeOf(error: unknown): string | undefined {
+  for (let at = error, depth = 0; at instanceof Error && depth < 8; at = at.cause, depth++) {
+    if ('code' in at && typeof at.code === 'string' && at.code !== 'LEVEL_DATABASE_NOT_OPEN')
+      return at.code;
+  }
+  return undefined;
+}
+
+/** A listing of 1,000 rows asks for a few more, which should not take a second call. */
+const pageRows = 1024;
+
+export class LocalEngine implements LevelEngine {
+  private opened: ClassicLevel<string, string> | undefined;
+
+  private get database(): ClassicLevel<string, string> {
+    if (this.opened === undefined) throw new Error('The index is not open');
+    return this.opened;
+  }
+
+  async open({ path, createIfMissing, ...sizes }: EngineOptions): Promise<string> {
+    const database = new Level<string, string>(path, {
+      keyEncoding: 'utf8',
+      valueEncoding: 'utf8',
+      cacheSize: sizes.cacheBytes,
+      writeBufferSize: sizes.writeBufferBytes,
+      createIfMissing,
+    });
+    // What `level` is outside browsers.
+    if (!(database instanceof ClassicLevel)) throw new Error('The index is not LevelDB');
+    await database.open();
+    this.opened = database;
+    return database.getProperty('leveldb.sstables');
+  }
+
+  async lookUp(keys: readonly string[]): Promise<(string | undefined)[]> {
+    return await this.database.getMany(keys as string[]);
+  }
+
+  /** Blocks while the disk is read, so it is only for a process that serves no clients. */
+  lookUpNow(key: string): string | undefined {
+    // `getSync` writes text into a buffer of its own, which grows only when it was filled to the last byte. A longer
+    // character that does not fit leaves bytes free, and LevelDB would be asked for a key that was cut.
+    if (Buffer.byteLength(key) === key.length) return this.database.getSync(key);
+    return this.database.getSync<Buffer, string>(Buffer.from(key), { keyEncoding: 'buffer' });
+  }
+
+  async scan(range: IndexRange, beside: string | undefined, take: TakeEntries): Promise<ScanEnd> {
+    const { database } = this;
+    const snapshot = database.snapshot();
+    try {
+      const iterator = database.iterator({
+        [range.afterFrom === true ? 'gt' : 'gte']: range.from,
+        [range.throughUntil === true ? 'lte' : 'lt']: range.until,
+        reverse: range.reverse === true,
+        limit: range.limit,
+        snapshot,
+        fillCache: true,
+        highWaterMarkBytes: 1024 * 1024,
+      });
+      const [cut, found] = await Promise.all([
+        walk(iterator, range, take).finally(() => iterator.close()),
+        beside === undefined ? undefined : database.get(beside, { snapshot }),
+      ]);
+      return { cut, beside: found };
+    } finally {
+      await snapshot.close();
+    }
+  }
+
+  async apply(changes: Changes): Promise<void> {
+    const chained = this.database.batch();
+    try {
+      for (const [key, value] of changes) {
+        if (value === undefined) chained.del(key);
+        else chained.put(key, value);
+      }
+      await chained.write();
+    } catch (error) {
+      await chained.close();
+      throw error;
+    }
+  }
+
+  async flush(): Promise<void> {
+    // Compacting any range, even an empty one, first writes the memtable to a synced file. A synced batch
+    // would not do: it leaves the write-ahead log before the current one unsynced.
+    await this.database.compactRange('\u007f', '\u007f\u007f');
+  }
+
+  async close(): Promise<void> {
+    await this.opened?.close();
+  }
+}
+
+interface Pages {
+  nextv(size: number): Promise<[string, string][]>;
+}
+
+/** Hands over the entries a page at a time; true when it ended early because of `bytesMax`. */
+async function walk(iterator: Pages, range: IndexRange, take: TakeEntries): Promise<boolean> {
+  const bytesMax = range.bytesMax ?? Number.POSITIVE_INFINITY;
+  let bytes = 0;
+  let count = 0;
+  while (bytes < bytesMax && count < range.limit) {
+    const page = await iterator.nextv(Math.min(pageRows, range.limit - count));
+    if (page.length === 0) return false;
+    for (const [key, value] of page) bytes += key.length + value.length;
+    count += page.length;
+    take(page);
+  }
+  return count < range.limit;
+}

@@ -1,0 +1,91 @@
+import { expect, test } from 'vitest';
+import { seededRandom } from '#common';
+import { GatheredIndex } from './gathered-index.ts';
+import { MemoryIndex } from './memory-index.ts';
+
+/** Reads when it is asked, and answers when the test says so. */
+class HeldIndex extends MemoryIndex {
+  asked: (readonly string[])[] = [];
+  held: (() => void)[] = [];
+
+  override async lookUp(keys: readonly string[]) {
+    this.asked.push(keys);
+    const values = await super.lookUp(keys);
+    await new Promise<void>((resolve) => this.held.push(resolve));
+    return values;
+  }
+}
+
+const turn = () => new Promise(setImmediate);
+
+test('a decision sees the newest values, and those on one key run in the order of their arrival', async () => {
+  const random = seededRandom(1);
+  const inner = new HeldIndex();
+  const index = new GatheredIndex(inner, 2);
+  const model = new Map<string, string | undefined>();
+  const key = () => `key ${random.below(40)}`;
+  const lastOf = new Map<string, number>();
+  const decisions = [];
+  for (let step = 0; step < 3000 || inner.held.length > 0; step++) {
+    if (step < 3000) {
+      const keys = [key(), key(), key()];
+      const [first = '', changed = ''] = keys;
+      const value = random.below(4) === 0 ? undefined : `${step}`.repeat(random.below(40) + 1);
+      const decide = () => {
+        expect(keys.map((one) => index.get(one))).toEqual(keys.map((one) => model.get(one)));
+        expect(step).toBeGreaterThan(lastOf.get(first) ?? -1);
+        lastOf.set(first, step);
+        index.gather(new Map([[changed, value]]));
+        model.set(changed, value);
+      };
+      decisions.push(index.decide('client', () => keys, decide));
+    }
+    if (step < 3000 && random.below(3) > 0) continue;
+    inner.held.splice(random.below(inner.held.length || 1), 1)[0]?.();
+    await turn();
+  }
+  await Promise.all(decisions);
+  expect(inner.asked.length).toBeGreaterThan(300);
+});
+
+test('requests that arrive together share a lookup', async () => {
+  const inner = new HeldIndex();
+  const index = new GatheredIndex(inner, 256);
+  for (const key of ['a', 'b', 'a', 'c'])
+    void index.decide(
+      'client',
+      () => [key],
+      () => {},
+    );
+  await turn();
+  expect(inner.asked).toEqual([['a', 'b', 'c']]);
+});
+
+test('clients and commits do not wait for the lookups of upkeep', async () => {
+  const inner = new HeldIndex();
+  const index = new GatheredIndex(inner, 256);
+  const ask = (queue: 'client' | 'commit' | 'upkeep', key: string) =>
+    index.decide(
+      queue,
+      () => [key],
+      () => {},
+    );
+  for (let at = 0; at < 1000; at++) void ask('upkeep', `record ${at}`);
+  void ask('client', 'row');
+  void ask('commit', 'aggregate');
+  await turn();
+  expect(inner.asked.map((keys) => keys.length)).toEqual([32, 1, 1]);
+});
+
+test('a hung index refuses requests beyond the limit of its queue', () => {
+  const index = new GatheredIndex(new HeldIndex(), 256);
+  const ask = () => {
+    for (let at = 0; at < 20_000; at++)
+      void index.decide(
+        'client',
+        () => [`row ${at}`],
+        () => {},
+      );
+  };
+  expect(ask).toThrow(expect.objectContaining({ kind: 'busy', code: 'too-many-waiting' }));
+});

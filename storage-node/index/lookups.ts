@@ -1,0 +1,208 @@
+/**
+ * Lets the store decide synchronously on entries that are read asynchronously, so that no event loop waits for the disk.
+ *
+ * 1. `decide` names the keys that a decision reads. If all are at hand, the decision runs at once.
+ * 2. Otherwise the missing keys join the next lookup of the caller's queue, and the decision runs when that lookup returns.
+ * 3. Results enter a small cache. Each batch that the index applies corrects both the cache and the lookups in flight, so a value at hand is never stale.
+ *
+ * Decisions of one queue whose first key is the same run in the order of their arrival.
+ */
+import { assert, Failure, InFlightMap } from '#common';
+import type { IndexBatch, IndexStore } from './index-store.ts';
+
+/** Each has its own lookups, so that a commit never waits behind clients, nor a client behind upkeep. */
+export type LookupQueue = 'client' | 'commit' | 'upkeep';
+
+/** Asked again after each wait, since caches in front of the index may have changed. */
+export type KeysOf = () => readonly string[];
+
+export type Decided<T> = T | Promise<Awaited<T>>;
+
+interface Waiter {
+  readonly first: string;
+  readonly keysOf: KeysOf;
+  readonly run: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
+interface Lookup {
+  readonly keys: Set<string>;
+  readonly waiters: Waiter[];
+  isSent: boolean;
+  /** Values that the index applied after the lookup was sent. */
+  newer: Map<string, string | undefined> | undefined;
+}
+
+interface Queue {
+  /** The oldest first. */
+  readonly lookups: Lookup[];
+  /** Where decisions wait, by their first key. Later ones follow them. */
+  readonly byFirstKey: InFlightMap<string, Lookup>;
+  readonly inFlightMax: number;
+  readonly waitersMax: number;
+  inFlight: number;
+  waiters: number;
+  isScheduled: boolean;
+}
+
+/** On a spinning disk each key may cost a seek. */
+const lookupKeysMax = 32;
+const entryBytes = 64;
+
+function queueOf(inFlightMax: number, waitersMax = Number.POSITIVE_INFINITY): Queue {
+  const state = { inFlight: 0, waiters: 0, isScheduled: false };
+  return { lookups: [], byFirstKey: new InFlightMap(), inFlightMax, waitersMax, ...state };
+}
+
+export class Lookups {
+  private readonly index: IndexStore;
+  private readonly isGathered: (key: string) => boolean;
+  // The callers of the last two bound their own work.
+  private readonly queues = { client: queueOf(3, 16_384), commit: queueOf(1), upkeep: queueOf(1) };
+  private young = new Map<string, string | undefined>();
+  private old = new Map<string, string | undefined>();
+  private youngBytes = 0;
+  private readonly generationBytesMax: number;
+
+  /** `isGathered`: the key's value is in a batch that the index has not applied yet. */
+  constructor(index: IndexStore, isGathered: (key: string) => boolean, cacheBytes: number) {
+    this.index = index;
+    this.generationBytesMax = cacheBytes / 2;
+    this.isGathered = isGathered;
+  }
+
+  /** Only within a decision that named the key. */
+  get(key: string): string | undefined {
+    const value = this.young.get(key);
+    assert(value !== undefined || this.young.has(key), 'a decision names the keys that it reads');
+    return value;
+  }
+
+  decide<T>(name: LookupQueue, keysOf: KeysOf, decision: () => T): Decided<T> {
+    const queue = this.queues[name];
+    const keys = keysOf();
+    const [first] = keys;
+    if (first === undefined) return decision();
+    const ahead = queue.byFirstKey.get(first);
+    if (ahead === undefined && this.areAtHand(keys)) return decision();
+    if (queue.waiters >= queue.waitersMax) throw tooManyWaiting();
+    const missing = keys.filter((key) => !this.isAtHand(key));
+    const lookup = ahead ?? this.join(queue, missing);
+    return new Promise((resolve, reject) => {
+      const run = () => resolve(decision() as Awaited<T>);
+      this.wait(queue, lookup, { first, keysOf, run, reject });
+    });
+  }
+
+  /** The index has applied the batch. */
+  applied(batch: IndexBatch): void {
+    for (const [key, value] of batch) {
+      if (this.young.has(key)) this.keep(key, value);
+      this.old.delete(key);
+    }
+    for (const { lookups } of Object.values(this.queues)) {
+      for (const lookup of lookups) {
+        if (!lookup.isSent) break;
+        for (const key of lookup.keys) {
+          if (!batch.has(key)) continue;
+          lookup.newer ??= new Map();
+          lookup.newer.set(key, batch.get(key));
+        }
+      }
+    }
+  }
+
+  private areAtHand(keys: readonly string[]): boolean {
+    for (const key of keys) if (!this.isAtHand(key)) return false;
+    return true;
+  }
+
+  private isAtHand(key: string): boolean {
+    if (this.young.has(key)) return true;
+    if (!this.old.has(key)) return this.isGathered(key);
+    this.keep(key, this.old.get(key));
+    return true;
+  }
+
+  private keep(key: string, value: string | undefined): void {
+    this.young.set(key, value);
+    this.youngBytes += entryBytes + key.length + (value?.length ?? 0);
+  }
+
+  private join(queue: Queue, keys: readonly string[]): Lookup {
+    let lookup = queue.lookups.at(-1);
+    if (lookup === undefined || lookup.isSent || lookup.keys.size >= lookupKeysMax) {
+      lookup = { keys: new Set(), waiters: [], isSent: false, newer: undefined };
+      queue.lookups.push(lookup);
+    }
+    for (const key of keys) lookup.keys.add(key);
+    this.schedule(queue);
+    return lookup;
+  }
+
+  private wait(queue: Queue, lookup: Lookup, waiter: Waiter): void {
+    lookup.waiters.push(waiter);
+    queue.waiters += 1;
+    queue.byFirstKey.set(waiter.first, lookup);
+  }
+
+  private schedule(queue: Queue): void {
+    if (queue.isScheduled || queue.inFlight >= queue.inFlightMax) return;
+    queue.isScheduled = true;
+    this.index.whenGathered(() => {
+      queue.isScheduled = false;
+      while (queue.inFlight < queue.inFlightMax) {
+        const next = queue.lookups[queue.inFlight];
+        if (next === undefined) return;
+        void this.send(queue, next);
+      }
+    });
+  }
+
+  private async send(queue: Queue, lookup: Lookup): Promise<void> {
+    const keys = [...lookup.keys];
+    lookup.isSent = true;
+    queue.inFlight += 1;
+    let values: readonly (string | undefined)[];
+    try {
+      values = await this.index.lookUp(keys);
+    } catch (error) {
+      this.end(queue, lookup);
+      for (const waiter of lookup.waiters) waiter.reject(error);
+      return;
+    }
+    this.end(queue, lookup);
+    // Only here, so that the waiters find all that was looked up for them.
+    if (this.youngBytes > this.generationBytesMax)
+      [this.old, this.young, this.youngBytes] = [this.young, new Map(), 0];
+    const { newer } = lookup;
+    for (const [at, key] of keys.entries())
+      this.keep(key, newer?.has(key) === true ? newer.get(key) : values[at]);
+    for (const waiter of lookup.waiters) this.resume(queue, waiter);
+  }
+
+  private end(queue: Queue, lookup: Lookup): void {
+    queue.lookups.splice(queue.lookups.indexOf(lookup), 1);
+    queue.inFlight -= 1;
+    queue.waiters -= lookup.waiters.length;
+    for (const { first } of lookup.waiters) queue.byFirstKey.delete(first);
+    if (queue.lookups.length > queue.inFlight) this.schedule(queue);
+  }
+
+  private resume(queue: Queue, waiter: Waiter): void {
+    try {
+      const keys = waiter.keysOf();
+      const ahead = queue.byFirstKey.get(waiter.first);
+      if (ahead === undefined && this.areAtHand(keys)) waiter.run();
+      // All keys this time: what is at hand now may be gone when the rest arrives.
+      else this.wait(queue, ahead ?? this.join(queue, keys), waiter);
+    } catch (error) {
+      waiter.reject(error);
+    }
+  }
+}
+
+function tooManyWaiting(): Failure {
+  const message = "Too many requests wait for the device's index. Retry later";
+  return new Failure('busy', 'too-many-waiting', message);
+}
