@@ -13,6 +13,7 @@ import {
 import { ProcessDisks } from '../disks/process-disks.ts';
 import type { KnownCluster } from '../disks/ring-quorums.ts';
 import type { RoleContext } from '../roles/context.ts';
+import { indexSiteOf } from './indexes/index-site.ts';
 import { descriptorLimit, OpenFileShares, openBlobFilesMin } from './open-files.ts';
 import { thisMachine } from './worker-count.ts';
 
@@ -21,7 +22,7 @@ export type StoreContext = Pick<RoleContext, 'settings' | 'random' | 'log' | 'me
 /** What the stores of one worker share. Each worker has its own metrics. */
 const ofWorker = new WeakMap<
   Metrics,
-  { readCache: ReadCache; openFiles: OpenFileShares; disks: ProcessDisks }
+  { readCache: ReadCache; openFiles: OpenFileShares; disks: ProcessDisks; threads: ThreadCalls }
 >();
 
 export function createStores(
@@ -46,6 +47,7 @@ export function createStores(
       readCache: new ReadCache({ bytesMax, clock: systemClock }),
       openFiles: new OpenFileShares(share(descriptorLimit())),
       disks: new ProcessDisks(threads, folder, context),
+      threads,
     });
   const settings = { ...context.settings, storage: { ...storage, ...shares } };
   return new WorkerStores(threads, (place) => openStore(folder, place, { ...context, settings }));
@@ -59,7 +61,14 @@ export function openStore(
   const { device, store, ...place } = storePlace;
   const shared = ofWorker.get(metrics);
   assert(shared !== undefined, 'a worker calls createStores before it opens a store');
-  return shared.disks.open(storePlace, ({ disk }) =>
+  const storeLog = log.child({
+    room: 'storage',
+    device: deviceName(device),
+    ...(store > 0 && { store }),
+  });
+  const { indexFolder } = settings.storage;
+  const site = { threads: shared.threads, folder, place: storePlace, indexFolder, random };
+  return shared.disks.open(storePlace, ({ disk, watch }) =>
     openDevice({
       ...place,
       hasPeers: () => isReplicated(loadMap(folder)),
@@ -67,8 +76,9 @@ export function openStore(
       disk,
       clock: systemClock,
       random,
-      log: log.child({ room: 'storage', device: deviceName(device), ...(store > 0 && { store }) }),
+      log: storeLog,
       metrics,
+      indexSite: indexSiteOf({ ...site, watch, log: storeLog }),
       readCache: shared.readCache,
       openFilesShare: shared.openFiles.join(place.folder),
     }),

@@ -27,6 +27,7 @@ const entries = [
   'common/work/task-thread.ts',
   'server/failover/managed/copier-main.ts',
   'server/planes/control-plane-main.ts',
+  'server/workers/indexes/index-main.ts',
   'server/workers/worker-main.ts',
 ];
 

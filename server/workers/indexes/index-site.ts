@@ -1,0 +1,58 @@
+/** Where a store's index is kept, and which process runs LevelDB for it (decision 92). */
+import { stat } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import { diskFailure, type Logger, type Random, systemClock, type ThreadCalls } from '#common';
+import type { DataFolder } from '#membership/data-folder';
+import { deviceName } from '#membership/device-ids';
+import type { IndexSite, StorePlace } from '#storage-node';
+import { locateIndex } from './index-folder.ts';
+import { IndexProcesses } from './index-processes.ts';
+
+export interface IndexSiteParts {
+  readonly threads: ThreadCalls;
+  readonly folder: DataFolder;
+  readonly place: StorePlace;
+  readonly indexFolder: string;
+  readonly watch: IndexSite['watch'];
+  readonly random: Random;
+  readonly log: Logger;
+}
+
+const ensureCall = 'ensure index process';
+
+/** By data folder, so that a device that is opened again finds the process of its disk. */
+const processesOf = new Map<string, IndexProcesses>();
+
+export function indexSiteOf(parts: IndexSiteParts): IndexSite {
+  const { threads, folder, place, watch, random, log } = parts;
+  if (threads.self === 0) offerProcesses(parts);
+  const indexFolder = parts.indexFolder === '' ? '' : resolve(folder.root, parts.indexFolder);
+  const name = `${deviceName(place.device)}-${place.store}-${place.clusterId?.slice(0, 8)}`;
+  return {
+    watch,
+    locate: (path) => locateIndex(path, { indexFolder, name, random, log }),
+    async processOf(index) {
+      const [home, ...own] = await Promise.all([folder.root, place.folder, index].map(diskOf));
+      // This process cannot outlive the disk of its data folder anyway.
+      if (own.every((disk) => disk === home)) return undefined;
+      return () => threads.call(0, ensureCall, [own.join(' '), index]);
+    },
+  };
+}
+
+/** The main thread opens the first store of each device, so it makes the offer before a worker calls. */
+function offerProcesses({ threads, folder, log }: IndexSiteParts): void {
+  const socketOf = (number: number) => folder.path('run', `index-${number}`);
+  const processes =
+    processesOf.get(folder.root) ?? new IndexProcesses({ socketOf, clock: systemClock, log });
+  processesOf.set(folder.root, processes);
+  threads.offer(ensureCall, (disk: string, index: string) => processes.ensure(disk, index));
+}
+
+async function diskOf(path: string): Promise<bigint> {
+  try {
+    return (await stat(path, { bigint: true })).dev;
+  } catch (error) {
+    throw diskFailure(error, path);
+  }
+}

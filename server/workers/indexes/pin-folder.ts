@@ -1,0 +1,22 @@
+/** Gives a folder a path of this process's own, through a descriptor. */
+import { open } from 'node:fs/promises';
+import type { PinnedFolder } from '#storage-node/serve-index';
+
+/** By device and inode. LevelDB's lock excludes other processes, but within one it compares paths. */
+const pinned = new Set<string>();
+
+export async function pinFolder(path: string): Promise<PinnedFolder> {
+  const folder = await open(path, 'r');
+  try {
+    const { dev, ino } = await folder.stat({ bigint: true });
+    const identity = `${dev} ${ino}`;
+    if (pinned.has(identity))
+      throw Object.assign(new Error(`${path} is open already`), { code: 'LEVEL_LOCKED' });
+    pinned.add(identity);
+    const release = () => folder.close().finally(() => pinned.delete(identity));
+    return { path: `/proc/self/fd/${folder.fd}`, release };
+  } catch (error) {
+    await folder.close();
+    throw error;
+  }
+}
