@@ -77,3 +77,19 @@ describe('while a dead device is being replaced in the ring', () => {
     expect(newcomer.calls).toEqual(new Map());
   });
 });
+
+it('reads avoid a device that is being refilled, and use it again afterwards', async () => {
+  const world = new World();
+  const { tables } = world.cluster();
+  const { memory, calls } = world.device(0);
+  const readAll = async () => {
+    calls.clear();
+    for (let at = 0; at < rows; at++) await tables.get(refOf(at));
+    return calls.get('readRow') ?? 0;
+  };
+  memory.beginRefill();
+  expect(await world.run(readAll())).toBe(1);
+  await memory.survey({ what: 'refilled' });
+  await world.clock.advance(1000);
+  expect(await world.run(readAll())).toBeGreaterThan(rows / 2);
+});

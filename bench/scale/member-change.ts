@@ -118,7 +118,7 @@ class Members {
     const endMs = performance.now() + changeMsMax;
     for (let why = await findObstacle(); why !== undefined; why = await findObstacle()) {
       if (performance.now() > endMs) throw new Error(`Gave up waiting until ${goal}: ${why}`);
-      await sleep(500);
+      await sleep(1000);
     }
   }
 
