@@ -1,13 +1,18 @@
 /** Every row of a listing, page by page. */
 import type { ListRequest, StoredRow, Tables } from '#cluster';
+import { compareUtf8 } from '#common';
 
 const pageRows = 100;
 const skippedRowsMax = 65_536;
 
-/** A caller that stops early does not pay for the tombstones behind the rows that it took. */
+/**
+ * A caller that stops early does not pay for the tombstones behind the rows that it took.
+ * `emptyThrough`: the caller expects no rows up to this key, so tombstones before it are skipped.
+ */
 export async function* listAll(
   tables: Tables,
   request: Omit<ListRequest, 'limit' | 'marker' | 'delimiter' | 'skippedMax'>,
+  emptyThrough?: string,
 ): AsyncIterable<StoredRow> {
   let marker: string | undefined;
   for (let skippedMax = 1; ; ) {
@@ -20,7 +25,8 @@ export async function* listAll(
     }
     if (!page.more) return;
     if (page.stoppedAfter === undefined) continue;
-    marker = page.stoppedAfter;
+    const skips = emptyThrough !== undefined && compareUtf8(page.stoppedAfter, emptyThrough) < 0;
+    marker = skips ? emptyThrough : page.stoppedAfter;
     skippedMax = Math.min(skippedRowsMax, 4 * Math.max(skippedMax, pageRows));
   }
 }

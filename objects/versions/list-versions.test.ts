@@ -8,7 +8,7 @@ import { objectSettings } from '../settings.ts';
 
 const keys = Array.from({ length: 600 }, (_, at) => `d${Math.floor(at / 200)}/${1_000 + at}`);
 
-test('pages of delete markers read the tombstones of their own heads only', async () => {
+async function open() {
   const world = new World({ devices: 1, replicas: 1 });
   const { containers, objects } = createObjectService({
     ...world.cluster(),
@@ -20,17 +20,23 @@ test('pages of delete markers read the tombstones of their own heads only', asyn
   });
   const system = { versioning: 'enabled' };
   const { container } = await containers.create({ account: 'a', name: 'c', system });
+  const { service } = world.device(0);
+  const scanRows = service.scanRows.bind(service);
+  const read = { rows: 0 };
+  service.scanRows = async (request) => {
+    const page = await scanRows(request);
+    read.rows += page.rows.length;
+    return page;
+  };
+  return { containers, objects, container, read };
+}
+
+test('pages of delete markers read the tombstones of their own heads only', async () => {
+  const { containers, objects, container, read } = await open();
   for (const name of keys) await objects.delete({ container, name }, {});
   await objects.put({ container, name: 'z', body: Buffer.alloc(1) });
 
-  const { service } = world.device(0);
-  const scanRows = service.scanRows.bind(service);
-  let rowsRead = 0;
-  service.scanRows = async (request) => {
-    const page = await scanRows(request);
-    rowsRead += page.rows.length;
-    return page;
-  };
+  read.rows = 0;
   const listAll = async (request: ListVersions) => {
     const names: string[] = [];
     for (let more = true; more; ) {
@@ -44,7 +50,21 @@ test('pages of delete markers read the tombstones of their own heads only', asyn
     return names;
   };
   expect(await listAll({ limit: 20 })).toEqual([...keys, 'z']);
-  expect(rowsRead).toBeLessThan(3 * keys.length);
+  expect(read.rows).toBeLessThan(3 * keys.length);
   for (const limit of [1, 2, 100])
     expect(await listAll({ limit, delimiter: '/' })).toEqual(['d0/', 'd1/', 'd2/', 'z']);
+});
+
+test('deleting the current version reads few of the tombstones of newer ones', async () => {
+  const { objects, container, read } = await open();
+  const ref = { container, name: 'k' };
+  const ids: string[] = [];
+  for (let at = 0; at < 400; at++)
+    ids.push((await objects.put({ ...ref, body: Buffer.alloc(1) })).info.versionId ?? '');
+  while (ids.length > 1) {
+    read.rows = 0;
+    await objects.delete(ref, { versionId: ids.pop() ?? '' });
+    expect(read.rows).toBeLessThan(250);
+    expect((await objects.head(ref)).versionId).toBe(ids.at(-1));
+  }
 });

@@ -110,7 +110,8 @@ export class NameVersions {
     let waiting = head !== undefined && isWanted(head) ? head : undefined;
     const from = newerThan && { from: `${ref.name}\0${newerThan}`, reverse: true };
     this.hasReadTable = true;
-    for await (const stored of listAll(context.tables, { ...tableOf(ref), ...from })) {
+    const range = { ...tableOf(ref), ...from };
+    for await (const stored of listAll(context.tables, range, from ? undefined : this.newestKey)) {
       const row = underHead(head, stored);
       if (row === undefined || !isWanted(row) || row.version.order === head?.version.order)
         continue;
@@ -121,6 +122,13 @@ export class NameVersions {
       yield row;
     }
     if (waiting !== undefined) yield waiting;
+  }
+
+  /** The head's key in the table, if no row is newer. Deleting from the top leaves tombstones above it. */
+  private get newestKey(): string | undefined {
+    const version = this.head?.version;
+    if (version?.kind !== 'object' || version.restored || version.legacy) return undefined;
+    return versionRef(this.ref.container, this.ref.name, version.order).sort;
   }
 
   /** The order of an entry that is made now: newer than all others, whatever the clock says. */
