@@ -44,13 +44,11 @@ export class VersionCopies {
     this.context = context;
   }
 
-  /** The oldest first. */
-  async list(ref: ObjectRef): Promise<readonly ListedVersion[]> {
-    const listed: ListedVersion[] = [];
+  /** The newest first. */
+  async *list(ref: ObjectRef): AsyncIterable<ListedVersion> {
     for await (const { info, version } of (await readVersions(this.context, ref, false)).all())
       if (version.kind !== 'absence')
-        listed.push({ info, order: version.order, isDeleteMarker: version.kind === 'marker' });
-    return listed.reverse();
+        yield { info, order: version.order, isDeleteMarker: version.kind === 'marker' };
   }
 
   /** Adds system fields to a version or a delete marker, if it still exists. */

@@ -6,22 +6,17 @@ import { writeLocalReplica } from './local-replica.ts';
 import type { ReplicaSource, ReplicationParts } from './replica-source.ts';
 import { type Receipt, receiptFields, receiptOf, rulesFor } from './status.ts';
 
+interface Sending {
+  readonly arn: string;
+  readonly signal: AbortSignal;
+}
+
 export async function replicateName(
   parts: ReplicationParts,
   ref: ObjectRef,
-  { arn, signal }: { readonly arn: string; readonly signal: AbortSignal },
+  sending: Sending,
 ): Promise<void> {
-  const sources = (await parts.objects.versions.list(ref)).flatMap((version) =>
-    rulesFor(ref.container, version)
-      .filter(({ destination }) => destination.arn === arn)
-      .map((rule) => ({
-        ...version,
-        ...receiptOf(version.info, rule.destination),
-        ref: { ...ref, versionId: version.info.versionId ?? 'null' },
-        rule,
-        signal,
-      })),
-  );
+  const sources = await openSources(parts, ref, sending);
   const newest = sources.findLast(isReplicable);
   // A foreign store makes current what it receives last. So the newest version follows an older one that a rule has come to select.
   if (newest?.rule.destination.target && newest.replicaId !== '')
@@ -30,6 +25,31 @@ export async function replicateName(
       [newest.status, newest.replicaId] = ['PENDING', ''];
     }
   for (const source of sources) if (source.status !== 'COMPLETED') await replicate(parts, source);
+}
+
+/** Oldest first. Of the versions that have a replica, only the newest is kept in memory. */
+async function openSources(
+  { objects }: ReplicationParts,
+  ref: ObjectRef,
+  { arn, signal }: Sending,
+) {
+  const sources = [];
+  let hasNewest = false;
+  for await (const version of objects.versions.list(ref))
+    for (const rule of rulesFor(ref.container, version).toReversed()) {
+      if (rule.destination.arn !== arn) continue;
+      const source = {
+        ...version,
+        ...receiptOf(version.info, rule.destination),
+        ref: { ...ref, versionId: version.info.versionId ?? 'null' },
+        rule,
+        signal,
+      };
+      const lacksReplica = rule.destination.target !== '' && source.replicaId === '';
+      if (!hasNewest || lacksReplica || source.status !== 'COMPLETED') sources.push(source);
+      hasNewest ||= isReplicable(source);
+    }
+  return sources.reverse();
 }
 
 async function replicate(parts: ReplicationParts, source: ReplicaSource & Receipt): Promise<void> {
