@@ -117,7 +117,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     mapLifeMs: lifeMs,
     rowsMax: settings.shardRowsMax,
     requestsMax: settings.shardRequestsPerSecondMax,
-    workers: threads?.count ?? 1,
+    threads: threads ?? soleThread(),
     withoutShards: given.withoutShards ?? (() => []),
   });
   const changed = new ChangedContainers();

@@ -1,6 +1,6 @@
 /** The sharding interface for operators and background workers. */
 import type { Tables } from '#cluster';
-import type { BackgroundWork } from '#common';
+import type { BackgroundWork, ThreadCalls } from '#common';
 import type { Container } from '../containers/container-service.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
@@ -33,6 +33,8 @@ export interface ContainerShards {
   moving(): Promise<readonly ShardState[]>;
   /** As this process saw and did it, without asking anybody. */
   progress(): { readonly containersMoving: number; readonly rowsMoved: number };
+  /** Whether a worker of this process has read or written objects since the last call. */
+  hadRequests(): Promise<boolean>;
   readonly work: BackgroundWork;
   /** For a worker that does not run `work`: requests resharding, but moves no rows. */
   readonly watch: BackgroundWork;
@@ -42,13 +44,20 @@ export interface ContainerShardsParts
   extends Omit<MoverParts, 'mark'>,
     Omit<KeeperParts, 'mover' | 'slices'> {
   readonly maps: ShardMaps;
-  readonly workers: number;
+  readonly threads: ThreadCalls;
 }
 
 export function createContainerShards(
   parts: ContainerShardsParts,
 ): ContainerShards & Pick<ShardKeeper, 'noteWrite' | 'noteRequest'> {
-  const { tables, maps, epochs, workers } = parts;
+  const { tables, maps, epochs, threads } = parts;
+  const workers = threads.count;
+  let hadRequests = false;
+  threads.offer('had requests', () => {
+    const had = hadRequests;
+    hadRequests = false;
+    return had;
+  });
   // The releases without slices are those without epochs, and cannot join once epochs were enabled.
   const slices = () => (epochs.wasEnabled ? workers : 1);
   const learnOfEpochs = async () => {
@@ -70,6 +79,7 @@ export function createContainerShards(
       return states;
     },
     progress: () => ({ containersMoving: keeper.moves.count, rowsMoved: mover.rowsMoved }),
+    hadRequests: async () => (await threads.callAll<boolean>('had requests', [])).includes(true),
     work: {
       name: 'container-shards',
       job: 'resharding',
@@ -91,7 +101,10 @@ export function createContainerShards(
         return 'idle';
       },
     },
-    noteRequest: (id, map) => keeper.noteRequest(id, map),
+    noteRequest: (id, map) => {
+      hadRequests = true;
+      keeper.noteRequest(id, map);
+    },
     noteWrite: (id) => keeper.noteWrite(id),
   };
 }

@@ -1,4 +1,5 @@
 import {
+  type BackgroundWork,
   type Clock,
   Counter,
   Failure,
@@ -56,9 +57,30 @@ function wrongWay(shards: number, command: string): Failure {
   );
 }
 
-/** Half of the time at most goes to moving rows; clients come first. */
-const restRatio = 1;
 const idleMs = 1_000;
+/** Another member takes over a move that stands still for six seconds. */
+const restMsMax = 2_000;
+
+/** Moves rows without rest while no client is served, and otherwise for half of the time. */
+export function yieldingToClients(
+  { work, hadRequests }: Pick<ObjectService['shards'], 'work' | 'hadRequests'>,
+  clock: Clock,
+): BackgroundWork {
+  const step: BackgroundWork['step'] = async (signal) => {
+    const startedMs = clock.monotonicMs();
+    const outcome = await work.step(signal);
+    if (outcome === 'busy' && (await hadRequests()))
+      await clock.sleep(Math.min(clock.monotonicMs() - startedMs, restMsMax), signal);
+    return outcome;
+  };
+  return {
+    ...work,
+    step,
+    get lastError() {
+      return work.lastError;
+    },
+  };
+}
 
 export function startContainerWork(
   { shards, replication }: Pick<ObjectService, 'shards' | 'replication'>,
@@ -84,6 +106,10 @@ export function startContainerWork(
       this.inc(shards.progress().rowsMoved);
     },
   });
-  const worker = startWorker(shards.work, { ...parts, restRatio, idleMs });
+  const worker = startWorker(yieldingToClients(shards, parts.clock), {
+    ...parts,
+    restRatio: 0,
+    idleMs,
+  });
   opened.add(() => worker.stop());
 }
