@@ -352,8 +352,13 @@ export class Blobs implements BlobSink {
     return isGood;
   }
 
-  /** The copy is corrupt until the blob is stored again or deleted. */
   private markLost(key: BlobKey, state: BlobState): void {
+    // The reader is told `corrupt` whether or not this could be noted.
+    this.quarantine(key, state).catch(() => {});
+  }
+
+  /** The copy is corrupt until the blob is stored again or deleted. */
+  async quarantine(key: BlobKey, state: BlobState): Promise<void> {
     const { committer, holdings } = this.options;
     const mark = async () => {
       const current = holdings.current(key);
@@ -363,8 +368,7 @@ export class Blobs implements BlobSink {
       change.done = committer.note(change);
       await change.done;
     };
-    // The reader is told `corrupt` whether or not this could be noted.
-    holdings.decide('commit', key, mark).catch(() => {});
+    await holdings.decide('commit', key, mark);
   }
 
   async stat(key: BlobKey): Promise<BlobInfo | undefined> {

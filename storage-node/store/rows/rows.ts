@@ -309,9 +309,15 @@ export class Rows {
     throw rowCorrupt(at.key, 'checksum');
   }
 
-  /** The copy is corrupt until a write replaces it. */
   private markLost(at: NamedKey, row: RowState): void {
+    // The caller is told `corrupt` whether or not this could be noted.
+    this.quarantine(at.key, row).catch(() => {});
+  }
+
+  /** The copy is corrupt until a write replaces it. */
+  async quarantine(key: RowKey, row: RowState): Promise<void> {
     const { registers } = this;
+    const at = named(key);
     const mark = async () => {
       if (registers.pending.get(at.name) !== undefined) return;
       const current = registers.current(at);
@@ -321,8 +327,7 @@ export class Rows {
       change.done = this.options.committer.note(change);
       await change.done;
     };
-    // The caller is told `corrupt` whether or not this could be noted.
-    registers.decide('commit', at, mark).catch(() => {});
+    await registers.decide('commit', at, mark);
   }
 
   /** Reads the record from the log, past the cache; false when it has gone bad, which is then noted. */
