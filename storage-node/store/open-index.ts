@@ -11,6 +11,7 @@ import {
   indexFormat,
   miscountedFormat,
 } from '../index/keys.ts';
+import { pagesOf } from '../index/pages.ts';
 import { Ledger, type Link, readLink, writeLink } from './ledger.ts';
 
 export interface OpenedIndex {
@@ -111,8 +112,8 @@ async function readLedger(index: IndexStore, link: Link): Promise<Ledger> {
   const ledger = new Ledger();
   const { rows, blobs, blobFileBytes, promises, quarantined } = link;
   ledger.start({ rows, blobs, blobFileBytes, promises, quarantined });
-  const { entries } = await index.scan({ from: 'f', until: 'g', limit: 1_000_000 });
-  for (const [name, text] of entries) ledger.readFile(Number.parseInt(name.slice(1), 16), text);
+  for await (const page of pagesOf(index, { from: 'f', until: 'g' }))
+    for (const [name, text] of page) ledger.readFile(Number.parseInt(name.slice(1), 16), text);
   return ledger;
 }
 
