@@ -75,6 +75,14 @@ export const storageNodeSettings = declareSettings({
     max: 1024 * mebibyte,
     about: 'Size of the LevelDB write buffer per device. Up to two buffers are in memory.',
   },
+  indexTablesMax: {
+    type: 'integer',
+    default: 2048,
+    min: 74,
+    max: 50_000,
+    about:
+      'Number of LevelDB tables per store whose Bloom filters and block indexes stay in memory, at about 70 KiB for a table of 2 MiB. A larger index needs more than one disk read for a lookup.',
+  },
   indexFolder: {
     type: 'text',
     default: '',

@@ -1,15 +1,17 @@
 /**
  * LevelDB itself, in the process that runs it. Values are text because strings cross into and out of LevelDB at half the cost of buffers.
- * An index process loads this file, so it imports nothing else of the product.
+ * An index process loads this file, so it imports little else.
  */
 import { ClassicLevel } from 'classic-level';
 import { Level } from 'level';
 import type { IndexPage, IndexRange, TakeEntries } from './index-store.ts';
+import { unmapTables } from './unmapped-tables.ts';
 
 export interface EngineOptions {
   readonly path: string;
   readonly cacheBytes: number;
   readonly writeBufferBytes: number;
+  readonly tablesMax: number;
   readonly createIfMissing: boolean;
 }
 
@@ -43,6 +45,8 @@ export function codeOf(error: unknown): string | undefined {
 
 /** A listing of 1,000 rows asks for a few more, which should not take a second call. */
 const pageRows = 1024;
+/** Twice the default, which halves the memory for the block index of each table. */
+const blockBytes = 8192;
 
 export class LocalEngine implements LevelEngine {
   private opened: ClassicLevel<string, string> | undefined;
@@ -53,11 +57,14 @@ export class LocalEngine implements LevelEngine {
   }
 
   async open({ path, createIfMissing, ...sizes }: EngineOptions): Promise<string> {
+    unmapTables();
     const database = new Level<string, string>(path, {
       keyEncoding: 'utf8',
       valueEncoding: 'utf8',
       cacheSize: sizes.cacheBytes,
       writeBufferSize: sizes.writeBufferBytes,
+      maxOpenFiles: sizes.tablesMax,
+      blockSize: blockBytes,
       createIfMissing,
     });
     // What `level` is outside browsers.

@@ -6,8 +6,10 @@ import { ClassicLevel } from 'classic-level';
 import { expect, test } from 'vitest';
 import { seededRandom, systemDisk } from '#common';
 import { LevelFiles } from './level-files.ts';
+import { unmapTables } from './unmapped-tables.ts';
 
 async function fill(folder: string): Promise<void> {
+  unmapTables();
   const level = new ClassicLevel<string, string>(folder, { writeBufferSize: 256 * 1024 });
   await level.open();
   const random = seededRandom(5);

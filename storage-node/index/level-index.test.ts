@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import * as os from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { isFailure, systemDisk } from '#common';
+import { ifThere, isFailure, systemDisk } from '#common';
 import type { IndexStore } from './index-store.ts';
 import { levelIndex } from './level-index.ts';
 
@@ -67,4 +67,21 @@ test('whatever is asked while the index is closed or opened again fails as the d
     }
     await reopening;
     expect((await index.scan(range)).entries).toEqual([['a', '1']]);
+  }));
+
+test('tables are not mapped into memory, and few keep a descriptor', () =>
+  withIndex(async (index, folder) => {
+    const keys = Array.from({ length: 80 }, (_, at) => `row ${100 + at}`);
+    for (const key of keys) {
+      await index.apply(new Map([[key, key]]));
+      await index.flush();
+    }
+    expect(await index.lookUp(keys)).toEqual(keys);
+    expect(fs.readdirSync(folder).filter((name) => name.endsWith('.ldb'))).toHaveLength(80);
+    expect(fs.readFileSync('/proc/self/maps', 'utf8')).not.toContain(folder);
+    const open = fs
+      .readdirSync('/proc/self/fd')
+      .map((name) => ifThere(() => fs.readlinkSync(`/proc/self/fd/${name}`)));
+    const tables = open.filter((path) => path?.startsWith(folder) && path.endsWith('.ldb'));
+    expect(tables.length).toBeLessThanOrEqual(64);
   }));

@@ -21,12 +21,15 @@ import {
 import { LevelFiles } from './level-files.ts';
 import { type EnsureProcess, RemoteEngine } from './process/remote-engine.ts';
 import { tablesToCheckFirst } from './start-tables.ts';
+import { unmapTables } from './unmapped-tables.ts';
 
 export interface LevelOptions {
   /** The engine met something that cannot be right. */
   readonly onDamage: (reason: string) => void;
   readonly cacheBytes: number;
   readonly writeBufferBytes: number;
+  /** Tables whose Bloom filters and block indexes stay in memory. */
+  readonly tablesMax?: number;
   /** Without one, the index is in the given folder and LevelDB runs in this process. */
   readonly site?: IndexSite | undefined;
 }
@@ -94,16 +97,18 @@ function ioFailure(error: unknown, path: string): Failure {
 }
 
 export function levelIndex(disk: Disk, path: string, options: LevelOptions): IndexPlace {
-  const { site = inPlace, cacheBytes, writeBufferBytes, onDamage } = options;
+  const { site = inPlace, cacheBytes, writeBufferBytes, tablesMax = 1000, onDamage } = options;
   return {
     async open() {
+      // Also for an index in another process, since a worker's next one may be in this.
+      unmapTables();
       const folder = await site.locate(path);
       await disk.makeDirectory(folder);
       const ensureProcess = await site.processOf(folder);
       const index = new LevelIndex({
         engine: ensureProcess ? new RemoteEngine(ensureProcess) : new LocalEngine(),
         files: new LevelFiles(disk, folder),
-        options: { path: folder, cacheBytes, writeBufferBytes, createIfMissing: true },
+        options: { path: folder, cacheBytes, writeBufferBytes, tablesMax, createIfMissing: true },
         site,
         onDamage,
       });
