@@ -9,6 +9,7 @@ import { clusterCommand } from './commands/cluster.ts';
 import { completionCommand } from './commands/completion.ts';
 import { containerCommand } from './commands/container.ts';
 import { demoCommand } from './commands/demo.ts';
+import { diskCommand } from './commands/disks/disk.ts';
 import { doctorCommand } from './commands/doctor.ts';
 import { downCommand } from './commands/down.ts';
 import { hostCommand } from './commands/host.ts';
@@ -55,6 +56,7 @@ export function program(): Command {
     simCommand(),
     runCommand(),
     prepareCommand(),
+    diskCommand(),
     ringCommand(),
     clusterCommand(),
     nodeCommand(),

@@ -1,9 +1,9 @@
 /** What a running cloud tells about itself; printed by `up --json`, `status --json` and the rest, so names are kept stable. */
 
-import type { NodeWork } from '#membership/peer-work';
+import type { NodeJob, NodeWork } from '#membership/peer-work';
 import type { RingProgress } from '#membership/ring-change';
 import type { ShardState } from '#objects';
-import type { DeviceState } from '#wire';
+import type { DeviceState, DiskHealth, DiskStatus } from '#wire';
 import type {
   CapacityLine,
   MachineLine,
@@ -89,6 +89,17 @@ export interface CloudInfo {
   readonly ca?: string;
 }
 
+/** The most important thing to say about a device. */
+export type DeviceCondition =
+  | DeviceState
+  | Exclude<DiskHealth, 'healthy'>
+  | 'offline'
+  | 'stopped'
+  | 'opening'
+  | 'rebuilding-index'
+  | 'refilling'
+  | 'catching-up';
+
 export interface DeviceLine {
   readonly name: string;
   /** The machine that it is on; `controller` is this one. */
@@ -98,6 +109,7 @@ export interface DeviceLine {
   /** Its share relative to others; one without any is new, or is drained. */
   readonly weight: number;
   readonly state: DeviceState;
+  readonly condition: DeviceCondition;
   readonly usedBytes: number;
   readonly freeBytes: number;
   readonly rows: number;
@@ -117,6 +129,28 @@ export interface DeviceLine {
   readonly catchingUp?: true;
   /** Its disk was replaced by another and has come back. */
   readonly outdated?: true;
+  /** By `pileus disk stop`. */
+  readonly stopped?: true;
+  /** It has not finished opening. */
+  readonly opening?: true;
+  /** Control characters in its texts are escaped. */
+  readonly disk?: DiskStatus;
+  /** In place of `disk` when the device does not answer: what it last reported to this process. */
+  readonly lastDisk?: DiskStatus;
+}
+
+/** What `pileus disk accept-loss` gives up. */
+export interface LossReport {
+  readonly devices: readonly string[];
+  /** Of the ring. */
+  readonly partitions: number;
+  /** With a majority of their replicas on `devices`. */
+  readonly partitionsAtRisk: number;
+  /** Of those, the partitions that have no other replica. */
+  readonly partitionsLost: number;
+  /** Codes such as `4+2`, of which some objects have lost too many fragments. */
+  readonly erasureCodes: readonly string[];
+  readonly accepted: boolean;
 }
 
 /** How whole the copies are. */
@@ -199,6 +233,10 @@ export interface CloudStatus {
   readonly redundancy: RedundancyLine;
   readonly capacity: CapacityLine;
   readonly devices: readonly DeviceLine[];
+  /** Replaced devices whose refill cannot finish until `pileus disk accept-loss`. */
+  readonly lostDevices: readonly string[];
+  /** Of all machines that answer. */
+  readonly jobs: readonly NodeJob[];
   readonly copies: CopiesLine;
   readonly ring: RingProgress;
   /** Whose rows are being spread over another number of shards. */

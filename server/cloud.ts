@@ -9,7 +9,7 @@ import {
   Undo,
   WorkHealth,
 } from '#common';
-import { loadMap, saveMap } from '#membership/cluster-map';
+import { loadMap, saveNextMap } from '#membership/cluster-map';
 import { type DataFolder, ensureSecret, randomSecret, writePrivate } from '#membership/data-folder';
 import { deviceName } from '#membership/device-ids';
 import { keepFiles, startKeeping } from '#membership/kept-files';
@@ -20,6 +20,7 @@ import { findMemberId } from '#membership/record/member-id';
 import { prepareChecksums } from './checksums/prepare-checksums.ts';
 import type { CloudInfo, CloudStatus, Only } from './cloud-types.ts';
 import { type ClusterFile, dataFormatVersion, findCluster, newCluster } from './cluster-file.ts';
+import { OwnDevices } from './disks/own-devices.ts';
 import { readFirstStart } from './first-start.ts';
 import { Planes } from './planes/planes.ts';
 import type { Supervisor } from './planes/supervisor.ts';
@@ -28,6 +29,7 @@ import { closeDevices, ensureMap, openDevices, ownDevices } from './roles/device
 import { connectNodes, openControllerCertificate } from './roles/node-connections.ts';
 import { readSettings } from './settings.ts';
 import { onlyOf, type Place, placeOf, type StartChoice } from './start-check.ts';
+import { followCluster } from './workers/create-stores.ts';
 import { startWorkers } from './workers/worker-threads.ts';
 
 export interface RunningCloud {
@@ -102,13 +104,14 @@ export async function openCloud(
       clock: systemClock,
       local: new Map(devices),
       member: self?.name,
-      keep: (next) => {
-        saveMap(folder, next);
+      keep: async (next) => {
+        await saveNextMap(folder, next);
         void copyMap(folder, next, log);
       },
       connect: connectNodes({ tls: nodeTls, salt }, context),
     });
     opened.add(() => membership.close());
+    followCluster(context, membership);
     const openDevice = async (id: number) => {
       const [device] = (await openDevices(folder, [id], context)).values();
       if (device === undefined) throw noSuchDevice(deviceName(id));
@@ -116,10 +119,12 @@ export async function openCloud(
       return device;
     };
     onStep('opening the services');
+    const stoppable = new OwnDevices({ devices, membership, log, open: openDevice });
     const parts = { folder, place, only, membership, openDevice, salt, soleCoordinator: !isMember };
     const front = await planes.open(
       {
         ...parts,
+        ownDevices: stoppable,
         nodeTls,
         supervisor,
         pid: supervisor.pid,

@@ -1,9 +1,11 @@
 /** What `status`, `/health` and the metrics say of a cloud that is damaged. */
 import { afterEach, expect, test } from 'vitest';
-import { createMetrics, systemClock } from '#common';
+import { assert, createMetrics, Failure, systemClock } from '#common';
 import type { NodeWork } from '#membership/peer-work';
 import { buildRing, parseRingSpec } from '#ring';
+import type { DeviceStatus, DiskStatus } from '#wire';
 import { World } from '../replicator/testing/world.ts';
+import { meterDisks } from './disks/disk-metrics.ts';
 import { adminRoutes } from './roles/admin-listener.ts';
 import { joinStatus } from './roles/plane-interfaces.ts';
 import { type StatusParts, watchStatus } from './status.ts';
@@ -22,7 +24,7 @@ const work: NodeWork = {
 let close = async (): Promise<unknown> => undefined;
 afterEach(() => close());
 
-function cloudWith(failing: readonly NodeWork[], weighted = 4) {
+function cloudWith(failing: readonly NodeWork[], weighted = 4, replicas = 2) {
   const world = new World();
   const devices = [0, 1, 2, 3].map((id) => ({
     id,
@@ -33,15 +35,17 @@ function cloudWith(failing: readonly NodeWork[], weighted = 4) {
     device: `d${id + 1}`,
     weight: id < weighted ? 100 : 0,
   }));
-  const { ring } = buildRing(parseRingSpec({ part_power: 4, replicas: 2, overload: 0, devices }));
+  const { ring } = buildRing(parseRingSpec({ part_power: 4, replicas, overload: 0, devices }));
   const [cluster, replicator] = [world.cluster(), world.replicator()];
   const map = { clusterId: 'cluster-1', epoch: 1, ring, nodes: [] };
+  const services = new Map(world.devices);
   const status = watchStatus({
     cluster,
     replicator,
     policies: [],
     failingWork: async () => failing,
-    membership: { map, view: ring, devices: world.devices, nodeOf: () => undefined },
+    jobs: async () => [],
+    membership: { map, view: ring, devices: services, nodeOf: () => undefined },
     ring: () => ({}),
     shards: { moving: async () => [] },
     links: { problems: () => [] },
@@ -52,10 +56,11 @@ function cloudWith(failing: readonly NodeWork[], weighted = 4) {
   } as unknown as StatusParts);
   const metrics = createMetrics();
   meterWork(async () => failing, metrics, systemClock);
+  meterDisks(async () => (await status()).devices, metrics);
   const app = adminRoutes({ metrics, status, metricsToken: 'sesame' });
   close = () => app.close();
   const ask = (url: string, remoteAddress = '127.0.0.1') => app.inject({ url, remoteAddress });
-  return { world, cluster, replicator, status, ask };
+  return { world, devices: services, cluster, replicator, status, ask };
 }
 
 test('failing work is named everywhere, and a load balancer keeps the node', async () => {
@@ -101,4 +106,63 @@ test("usable space is divided by the ring's replicas", async () => {
   const now = await cloudWith([]).status();
   const freeBytes = now.devices.reduce((sum, device) => sum + device.freeBytes, 0);
   expect(usableSpace(now).freeBytes).toBe(freeBytes / 2);
+});
+
+const disk: DiskStatus = {
+  health: 'healthy',
+  sinceUs: 0,
+  isSetAside: false,
+  latencyUs: 8000,
+  ioErrors: 2,
+  timeouts: 0,
+  mountPoint: '/disks/b',
+  blockDevice: '/dev/sdb1',
+  drives: [{ path: '/dev/sdb', serial: 'ZX"7\n\u001b[2J' }],
+};
+
+/** With three replicas, of which d2 answers with what `report` returns. */
+function cloudWithDisk(report: () => Promise<Partial<DeviceStatus>>) {
+  const cloud = cloudWith([], 4, 3);
+  const device = cloud.devices.get(1);
+  assert(device !== undefined, 'the world has four devices');
+  const status = async () => ({ ...(await device.status()), ...(await report()) });
+  cloud.devices.set(1, { ...device, status });
+  return cloud;
+}
+
+test('a disk that is set aside is named with its serial number, and a load balancer keeps the node', async () => {
+  const hung = { ...disk, health: 'hung', isSetAside: true } as const;
+  const { status, ask } = cloudWithDisk(async () => ({ state: 'failed', disk: hung }));
+  const { problems, devices } = await status();
+  expect(devices.map(({ condition }) => condition)).toEqual(['ok', 'hung', 'ok', 'ok']);
+  expect(problems).toEqual([
+    expect.stringMatching(/^device d2 has a hung disk .* set aside.* disk replace d2 /),
+  ]);
+  expect(problems[0]).toContain('(/dev/sdb1, serial ZX"7\\u{a}\\u{1b}[2J, mounted on /disks/b)');
+  const stranger = await ask('/health', '192.0.2.7');
+  expect(stranger.statusCode).toBe(200);
+  expect(stranger.body).toContain('device d2 has a hung disk, and');
+  const { body: metrics } = await ask('/metrics');
+  expect(metrics).toMatch(/^pileus_disk_condition\{.*device="d2",condition="hung"\} 1$/m);
+  expect(metrics).toMatch(/^pileus_disk_io_errors_total\{.*device="d2"\} 2$/m);
+  expect(metrics).toMatch(/^pileus_disk_info\{.*serial="ZX\\"7.*\} 1$/m);
+});
+
+test('a drive that fails its self-assessment is a problem while it still works', async () => {
+  const drives = [{ path: '/dev/sdb', smart: { passed: false, checkedUs: 0 } }];
+  const { status } = cloudWithDisk(async () => ({ disk: { ...disk, drives } }));
+  const problems = [expect.stringContaining('fails its SMART self-assessment')];
+  expect(await status()).toMatchObject({ healthy: false, degraded: true, problems });
+});
+
+test('a device that stops answering is still named with its disk', async () => {
+  let isBroken = false;
+  const { status } = cloudWithDisk(async () => {
+    if (isBroken) throw new Failure('unreachable', 'disk-error', 'The disk failed');
+    return { disk };
+  });
+  expect(await status()).toMatchObject({ healthy: true });
+  isBroken = true;
+  const problems = [expect.stringContaining('is failed: The disk failed (/dev/sdb1, serial ZX')];
+  expect(await status()).toMatchObject({ problems });
 });

@@ -5,7 +5,7 @@ import { checksumImplementations, isFailure, messageOf, systemClock } from '#com
 import { weightedDevices, widthProblems } from '#membership/code-width';
 import type { Links } from '#membership/links';
 import type { Membership } from '#membership/membership';
-import type { NodeWork } from '#membership/peer-work';
+import type { NodeJob, NodeWork } from '#membership/peer-work';
 import type { RingProgress } from '#membership/ring-change';
 import { version } from '#membership/version';
 import type { CodingPolicy, ContainerShards } from '#objects';
@@ -17,9 +17,17 @@ import type {
   ProcessLine,
   PublishedEndpoints,
 } from './cloud-types.ts';
+import { findLostDevices } from './disks/lost-devices.ts';
 import { workProblem } from './failing-work.ts';
 import { capacityOf } from './machines/capacity.ts';
-import { deviceLines, problemsOf, remoteWaitMs, repairsOf } from './machines/device-status.ts';
+import { type DeviceProblem, deviceProblems } from './machines/device-problems.ts';
+import {
+  deviceLines,
+  localWaitMs,
+  remoteWaitMs,
+  repairsOf,
+  withRebuilds,
+} from './machines/device-status.ts';
 import { machineProblems, placementProblems } from './machines/machine-problems.ts';
 import { type MachineStatus, machineStatus } from './machines/machine-status.ts';
 import type { Supervisor } from './planes/supervisor.ts';
@@ -28,7 +36,7 @@ import type { ControlStatus } from './roles/plane-interfaces.ts';
 import { downServices, outageText } from './services/outages.ts';
 
 export interface StatusParts {
-  readonly membership: Pick<Membership, 'map' | 'view' | 'devices' | 'nodeOf'>;
+  readonly membership: Pick<Membership, 'map' | 'view' | 'devices' | 'nodeOf' | 'member'>;
   /** This machine's address. */
   readonly host: string;
   ring(): RingProgress;
@@ -39,6 +47,8 @@ export interface StatusParts {
   readonly links: Pick<Links, 'problems'>;
   readonly policies: readonly CodingPolicy[];
   failingWork(): Promise<readonly NodeWork[]>;
+  /** Without those of other members, which report theirs through `control`. */
+  jobs(): Promise<readonly NodeJob[]>;
   readonly supervisor: Supervisor | undefined;
   /** Files of the data folder that were corrupt and have been restored. */
   restored(): readonly string[];
@@ -57,13 +67,18 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
   const self = { host: parts.host, sinceUs: systemClock.nowUs() };
   return async () => {
     const { membership, policies } = parts;
-    const [lines, control, allFailing, containers] = await Promise.all([
+    const [lines, control, allFailing, containers, ownJobs] = await Promise.all([
       deviceLines(parts),
       parts.control(),
       parts.failingWork(),
       movingContainers(parts),
+      parts.jobs(),
     ]);
-    const devices = [...lines.values()];
+    const jobs = [...ownJobs, ...control.jobs].map((job) => ({
+      ...job,
+      node: job.node || (membership.member ?? 'controller'),
+    }));
+    const devices = withRebuilds([...lines.values()], jobs);
     const found = machineStatus({
       membership,
       self,
@@ -76,13 +91,18 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
     const shared = reported.length > 0 ? reported : await parts.sharedFileSystems();
     const healed = devices.reduce((sum, device) => sum + device.healed, 0);
     const copies = { ...copiesOf(parts), healed };
-    const storage = storageProblems(parts, devices, found);
+    const lostDevices = findLostDevices({ view: membership.view, devices: lines });
+    const storage = storageProblems(parts, devices, { ...found, lostDevices });
     if (typeof containers === 'string')
-      storage.push(`container shards cannot be read: ${containers}`);
+      storage.push({
+        text: `container shards cannot be read: ${containers}. Remedy: correct the problems of the devices`,
+        isTolerated: false,
+      });
     // All machines see the same devices: if one failure made each answer 503, a load balancer would drop them all.
     const isServing =
       storage.length === 0 ||
-      (membership.map.nodes.length > 0 && found.redundancy.unavailable === 0);
+      (found.redundancy.unavailable === 0 &&
+        (membership.map.nodes.length > 0 || storage.every(({ isTolerated }) => isTolerated)));
     const problems = [...parts.links.problems()];
     const hopeless = parts.replicator.status().irreparable.length;
     if (hopeless > 0)
@@ -105,7 +125,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       degraded: problems.length === 0 && isServing && isImpaired,
       // One project's network says nothing about the health of the whole.
       problems: [
-        ...storage,
+        ...storage.map(({ text }) => text),
         ...problems,
         ...outages,
         ...narrow,
@@ -125,6 +145,8 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       ...found,
       capacity: capacityOf(membership.map.ring, lines, shared),
       devices,
+      lostDevices,
+      jobs,
       copies,
       ring: parts.ring(),
       containers: typeof containers === 'string' ? [] : containers,
@@ -152,32 +174,26 @@ async function movingContainers({
   membership,
 }: StatusParts): Promise<CloudStatus['containers'] | string> {
   try {
-    if (membership.map.nodes.length === 0) return await shards.moving();
-    return (
-      (await unlessLate(remoteWaitMs, shards.moving())) ?? 'the replicas did not respond in time'
-    );
+    const waitMs = membership.map.nodes.length === 0 ? localWaitMs : remoteWaitMs;
+    return (await unlessLate(waitMs, shards.moving())) ?? 'the replicas did not respond in time';
   } catch (error) {
     if (!isFailure(error)) throw error;
     return messageOf(error);
   }
 }
 
-/** A machine that is down is one problem, not one for each of its devices. */
 function storageProblems(
   parts: StatusParts,
   devices: readonly DeviceLine[],
-  found: MachineStatus,
-): string[] {
-  const down = new Set(found.machines.flatMap((one) => (one.state === 'down' ? one.devices : [])));
+  found: MachineStatus & Pick<CloudStatus, 'lostDevices'>,
+): DeviceProblem[] {
   const suspended = parts.cluster
     .health()
     .devices.flatMap(({ device, state }) => (state === 'aside' ? nameOf(parts, device) : []));
+  const replicas = parts.membership.map.ring.replicaCount;
   return [
-    ...machineProblems(found),
-    ...devices.flatMap((device) => (down.has(device.name) ? [] : problemsOf(device, devices))),
-    ...suspended
-      .filter((name) => !down.has(name))
-      .map((name) => `device ${name} keeps failing, so requests no longer wait for it`),
+    ...machineProblems(found, found.lostDevices).map((text) => ({ text, isTolerated: false })),
+    ...deviceProblems(devices, { ...found, replicas, suspended: new Set(suspended) }),
   ];
 }
 

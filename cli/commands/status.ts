@@ -7,49 +7,45 @@ import { renderBytes } from '#server/progress';
 import { renderMachines } from '../doctor/machines.ts';
 import { renderMissing } from '../welcome.ts';
 import { renderShards } from './container.ts';
+import { needsAttention, renderDeviceCounts, renderDisks } from './disks/disk-text.ts';
+import { renderJobs } from './disks/job-text.ts';
 import { type DataOptions, dataOption, folderOf, jsonOption, print } from './options.ts';
+import { printable } from './printable.ts';
 import { renderRegionSummary } from './regions/region-text.ts';
 import { renderRingProgress } from './ring/ring-text.ts';
+
+/** Longer lists are cut short without `--all`. */
+const linesMax = 24;
 
 export function statusCommand(): Command {
   return new Command('status')
     .description('show the health of the cloud; exits 1 when it is not healthy')
+    .option('--all', 'list every device, job and problem, however many there are')
     .addOption(dataOption())
     .addOption(jsonOption())
-    .action(async (options: DataOptions & { json?: boolean }) => {
+    .action(async (options: DataOptions & { json?: boolean; all?: boolean }) => {
       const status = await call(folderOf(options), 'status');
-      print(options.json === true ? status : renderStatus(status));
+      print(options.json === true ? status : renderStatus(status, options.all === true));
       if (!status.healthy) process.exitCode = 1;
     });
 }
 
-export function renderStatus(status: CloudStatus): string {
+export function renderStatus(given: CloudStatus, showsAll = false): string {
+  const status = printable(given);
+  const shownMax = showsAll ? Number.POSITIVE_INFINITY : linesMax;
   const lines = [
     `${status.healthy ? 'healthy' : 'NOT HEALTHY'}, up for ${Math.round(status.uptimeSeconds)} s, pid ${status.pid}`,
   ];
-  for (const problem of status.problems) lines.push(`  ! ${problem}`);
-  for (const repair of status.mended) lines.push(`  repaired: ${repair}`);
+  for (const problem of status.problems.slice(0, shownMax)) lines.push(`  ! ${problem}`);
+  lines.push(...renderRest(status.problems.length - shownMax, 'problems'));
+  for (const repair of status.mended.slice(0, shownMax)) lines.push(`  repaired: ${repair}`);
+  lines.push(...renderRest(status.mended.length - shownMax, 'repairs'));
   // An older release, which may still be running, does not list them.
   lines.push(...(status.processes ?? []).map(renderProcess), ...renderHosts(status));
   lines.push(...renderRegionSummary(status.joinedRegions));
   lines.push(...renderMachines(status));
-  const isCluster = new Set(status.devices.map(({ node }) => node)).size > 1;
-  const headings = 'device  zone  state      used        free        rows      blobs  quarantined';
-  lines.push('', isCluster ? `${headings}  machine` : headings);
-  for (const device of status.devices) {
-    const cells = [
-      device.name.padEnd(7),
-      String(device.zone).padEnd(5),
-      (device.offline === true ? 'offline' : device.state).padEnd(10),
-      renderBytes(device.usedBytes).padEnd(11),
-      renderBytes(device.freeBytes).padEnd(11),
-      String(device.rows).padEnd(9),
-      String(device.blobs).padEnd(6),
-      String(device.quarantined).padEnd(12),
-      isCluster ? device.node : '',
-    ];
-    lines.push(cells.join(' ').trimEnd());
-  }
+  lines.push(...renderDevices(status, shownMax));
+  lines.push(...renderJobs(status.jobs ?? [], { showsAll, nowMs: Date.now() }));
   lines.push('', renderCopies(status.copies));
   const { state } = status.ring;
   if (!['none', 'done', 'undone'].includes(state)) lines.push(renderRingProgress(status.ring));
@@ -65,6 +61,39 @@ export function renderStatus(status: CloudStatus): string {
   for (const [name, url] of Object.entries(status.endpoints))
     lines.push(`${name.padEnd(14)} ${url}`);
   return lines.join('\n');
+}
+
+const renderRest = (count: number, what: string): string[] =>
+  count > 0 ? [`  and ${count} more ${what}: ${self} status --all`] : [];
+
+/** Of many devices, only those that need attention are listed. */
+function renderDevices(status: CloudStatus, shownMax: number): string[] {
+  const isMany = status.devices.length > shownMax;
+  const listed = isMany ? status.devices.filter(needsAttention) : status.devices;
+  const shown = listed.slice(0, shownMax);
+  const lines = isMany
+    ? ['', `${renderDeviceCounts(status.devices)}. For all: ${self} disk list`]
+    : [];
+  if (shown.length === 0) return lines;
+  const isCluster = new Set(status.devices.map(({ node }) => node)).size > 1;
+  const headings = 'device  zone  state      used        free        rows      blobs  quarantined';
+  lines.push('', isCluster ? `${headings}  machine` : headings);
+  for (const device of shown) {
+    const cells = [
+      device.name.padEnd(7),
+      String(device.zone).padEnd(5),
+      (device.offline === true ? 'offline' : device.state).padEnd(10),
+      renderBytes(device.usedBytes).padEnd(11),
+      renderBytes(device.freeBytes).padEnd(11),
+      String(device.rows).padEnd(9),
+      String(device.blobs).padEnd(6),
+      String(device.quarantined).padEnd(12),
+      isCluster ? device.node : '',
+    ];
+    lines.push(cells.join(' ').trimEnd());
+  }
+  lines.push('', renderDisks(shown, isCluster));
+  return [...lines, ...renderRest(listed.length - shownMax, 'devices')];
 }
 
 function renderHosts({ accelerators = {}, datapaths = {} }: CloudStatus): string[] {

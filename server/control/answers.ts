@@ -190,3 +190,11 @@ export interface ExportLine {
   readonly password?: string;
   readonly uri: string;
 }
+
+export interface RoundReport {
+  /** It has covered all devices. */
+  readonly isComplete: boolean;
+  readonly unreferencedBlobs: number;
+  readonly scrubbedBytes: number;
+  readonly corruptRecords: number;
+}

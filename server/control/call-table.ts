@@ -5,7 +5,14 @@ import type { BackupRecord } from '#block-gateway/backups';
 import type { RingProgress } from '#membership/ring-change';
 import { RingChangeRequest, type RingPlan } from '#membership/ring-plan';
 import type { ImportStatus, RegionPolicy, ShardState } from '#objects';
-import type { CloudInfo, CloudStatus, HostAdded, HostLine, NetworkStatus } from '../cloud-types.ts';
+import type {
+  CloudInfo,
+  CloudStatus,
+  HostAdded,
+  HostLine,
+  LossReport,
+  NetworkStatus,
+} from '../cloud-types.ts';
 import type { FailoverStatus, RecoverReport } from '../failover/failover-mode.ts';
 import type { LossForecast, MaintenanceLine } from '../machines/machine-types.ts';
 import type { UpgradeReport } from '../maintenance/planned-work.ts';
@@ -101,6 +108,9 @@ export const callTable = {
   }).returns<RingPlan>(),
   'largest-buckets': takes({ limit: integer(1, 1_000) }).returns<LargestBuckets>(),
   'replication-backlog': takes(container).returns<ReplicationBacklog>(),
+  'replicator-round': takes({
+    job: Type.Enum(['garbage', 'repair', 'scrub']),
+  }).returns<answers.RoundReport>(),
 
   'container-show': takes(container).returns<answers.ContainerState>(),
   'container-split': takes({ ...container, shards }).returns<ShardState>(),
@@ -141,6 +151,22 @@ export const callTable = {
   }).returns<{
     device: string;
   }>(),
+  'disk-stop': takes({ device: name, force: flag }).returns<{ device: string }>(),
+  'disk-start': takes({ device: name }).returns<{ device: string }>(),
+  'disk-replace': takes({
+    device: name,
+    path: optional(path),
+    force: flag,
+    allowShared: flag,
+  }).returns<{ device: string; folder: string; oldFolder: string | null }>(),
+  'disk-accept-loss': takes({ devices: ids, confirmed: flag }).returns<LossReport>(),
+  // From the member that has the disk to the controller.
+  'disk-check': takes({
+    device: name,
+    action: Type.Enum(['stop', 'replace']),
+    force: flag,
+  }).returns<object>(),
+  'disk-changed': takes({}).returns<object>(),
   'node-add': takes({ ...machine, zone, region: ringRegion }).returns<{ token: string }>(),
   'node-list': takes({}).returns<answers.NodeLine[]>(),
   'node-remove': takes(machine).returns<{ draining?: boolean; replicas?: number }>(),

@@ -1,45 +1,71 @@
-/** The devices' lines of `status`, and their problems. */
-import { isFailure, messageOf } from '#common';
+/** The devices' lines of `status`. No device can delay them beyond a deadline. */
+import { isFailure, messageOf, printable } from '#common';
 import { type Membership, nodeName } from '#membership/membership';
+import type { NodeJob } from '#membership/peer-work';
 import type { Replicator } from '#replicator';
 import type { RingDevice } from '#ring';
-import type { DeviceService, DeviceStatus } from '#wire';
-import type { DeviceLine } from '../cloud-types.ts';
+import type { DeviceService, DeviceStatus, DiskStatus } from '#wire';
+import type { DeviceCondition, DeviceLine } from '../cloud-types.ts';
 import { unlessLate } from '../planes/unless-late.ts';
 
-interface DeviceParts {
+export interface DeviceParts {
   readonly membership: Pick<Membership, 'view' | 'devices' | 'nodeOf'>;
   readonly replicator: Pick<Replicator, 'status'>;
 }
 
+type Repair = Pick<ReturnType<Replicator['status']>, 'done' | 'partitions' | 'catchingUp'>;
+type Found = Omit<DeviceLine, 'name' | 'node' | 'region' | 'zone' | 'weight' | 'condition'>;
+
 /** How long `status` waits for another machine. */
 export const remoteWaitMs = 1200;
+/** And for this one, whose workers may be busy. */
+export const localWaitMs = 5000;
+const diskTextLengthMax = 200;
+const drivesMax = 64;
 
 const nothingHeld = { usedBytes: 0, freeBytes: 0, rows: 0, blobs: 0, quarantined: 0, healed: 0 };
+const failed = { state: 'failed', ...nothingHeld } as const;
 const connectionCodes = new Set(['node-unreachable', 'connection-lost']);
+/** Other workers know only that the device's stores have closed. */
+const stoppedCodes = new Set(['device-stopped', 'device-closed']);
+
+/** A device that no longer answers is the one whose serial number the operator needs. */
+const lastDisks = new WeakMap<DeviceParts['membership'], Map<number, DiskStatus>>();
 
 /** By ring ID. */
-export async function deviceLines(parts: DeviceParts): Promise<ReadonlyMap<number, DeviceLine>> {
-  const devices = parts.membership.view.devices.filter((device) => device !== undefined);
-  return new Map(
-    await Promise.all(devices.map(async (one) => [one.id, await lineOf(parts, one)] as const)),
-  );
+export async function deviceLines(
+  { membership, replicator }: DeviceParts,
+  isWanted: (id: number) => boolean = () => true,
+): Promise<ReadonlyMap<number, DeviceLine>> {
+  const known = lastDisks.get(membership) ?? new Map<number, DiskStatus>();
+  lastDisks.set(membership, known);
+  const repair = replicator.status();
+  const lineOf = async ({ id, device: name, region, zone, weight }: RingDevice) => {
+    const found = await examine(id, membership.devices.get(id), repair);
+    if (found.disk !== undefined) known.set(id, found.disk);
+    const lastDisk = found.disk === undefined ? known.get(id) : undefined;
+    const place = { name, node: nodeName(membership, id), region, zone, weight };
+    const line = { ...place, ...found, condition: conditionOf(found) };
+    return [id, lastDisk === undefined ? line : { ...line, lastDisk }] as const;
+  };
+  const devices = membership.view.devices.filter((device) => device !== undefined);
+  return new Map(await Promise.all(devices.filter(({ id }) => isWanted(id)).map(lineOf)));
 }
 
-async function lineOf(
-  { membership, replicator }: DeviceParts,
-  { id, device: name, region, zone, weight }: RingDevice,
-): Promise<DeviceLine> {
-  const place = { name, node: nodeName(membership, id), region, zone, weight };
-  const failed = { ...place, state: 'failed', ...nothingHeld } as const;
+async function examine(
+  id: number,
+  device: DeviceService | undefined,
+  { done, partitions, catchingUp }: Repair,
+): Promise<Found> {
   try {
-    const status = await askStatus(membership.devices.get(id));
+    const status = await askStatus(device);
     if (status === undefined)
-      return { ...failed, offline: true, error: 'its machine does not respond' };
+      return device !== undefined && device.contact === undefined
+        ? { ...failed, error: `it has not answered for ${localWaitMs / 1000} s` }
+        : { ...failed, offline: true, error: 'its machine does not respond' };
+    if (status.state === 'closed') return { ...failed, stopped: true };
     const { state, usedBytes, freeBytes, rows, blobs, quarantined, healed = 0, notice } = status;
-    const { done, partitions, catchingUp } = replicator.status();
     return {
-      ...place,
       state,
       usedBytes,
       freeBytes,
@@ -50,21 +76,59 @@ async function lineOf(
       ...(status.refilling === true ? { refilled: { done, partitions } } : {}),
       ...(state === 'ok' && catchingUp.includes(id) ? { catchingUp: true } : {}),
       ...(notice === undefined ? {} : { notice }),
+      ...(status.disk === undefined ? {} : { disk: printableDisk(status.disk) }),
     };
   } catch (error) {
+    const code = isFailure(error) ? error.code : '';
     return {
       ...failed,
       error: messageOf(error),
-      ...(isFailure(error) && connectionCodes.has(error.code) ? { offline: true } : {}),
+      ...(connectionCodes.has(code) ? { offline: true } : {}),
+      ...(stoppedCodes.has(code) ? { stopped: true } : {}),
+      ...(code === 'device-opening' ? { opening: true } : {}),
       ...(isOutdated(error) ? { outdated: true } : {}),
     };
   }
 }
 
 async function askStatus(device: DeviceService | undefined): Promise<DeviceStatus | undefined> {
-  if (device?.contact === undefined) return device?.status();
+  if (device === undefined) return undefined;
+  if (device.contact === undefined) return unlessLate(localWaitMs, device.status());
   // A refused connection fails at once, with its reason.
   return unlessLate(device.contact.isResponsive ? remoteWaitMs : 0, device.status());
+}
+
+function conditionOf(device: Found): DeviceCondition {
+  const { state, disk } = device;
+  if (device.offline === true) return 'offline';
+  if (device.stopped === true) return 'stopped';
+  if (disk !== undefined && disk.health !== 'healthy') return disk.health;
+  if (device.opening === true) return 'opening';
+  if (state !== 'ok') return state;
+  if (device.refilled !== undefined) return 'refilling';
+  return device.catchingUp === true ? 'catching-up' : 'ok';
+}
+
+/** Only its job tells a device that rebuilds its index from one that has failed. */
+export function withRebuilds(
+  devices: readonly DeviceLine[],
+  jobs: readonly NodeJob[],
+): DeviceLine[] {
+  const rebuilds = jobs.filter(({ name, state }) => name === 'index rebuild' && state !== 'idle');
+  const subjects = new Set(rebuilds.map(({ subject }) => subject));
+  return devices.map((device) =>
+    ['opening', 'failed'].includes(device.condition) && subjects.has(`device ${device.name}`)
+      ? { ...device, condition: 'rebuilding-index' }
+      : device,
+  );
+}
+
+/** Firmware chooses serial numbers, and whoever mounts a disk chooses the path. */
+function printableDisk(disk: DiskStatus): DiskStatus {
+  const bounded = { ...disk, drives: disk.drives.slice(0, drivesMax) };
+  return JSON.parse(JSON.stringify(bounded), (_, value) =>
+    typeof value === 'string' ? printable(value.slice(0, diskTextLengthMax)) : value,
+  );
 }
 
 export function repairsOf({ name, state, notice }: DeviceLine): string[] {
@@ -73,32 +137,3 @@ export function repairsOf({ name, state, notice }: DeviceLine): string[] {
 
 const isOutdated = (error: unknown): boolean =>
   isFailure(error) && isFailure(error.cause) && error.cause.code === 'older-disk';
-
-/** What an outdated disk holds may be the last copy of something, as long as others are not whole. */
-function adviceOn(device: DeviceLine, all: readonly DeviceLine[]): string {
-  const others = all.filter((one) => one !== device);
-  const areWhole = others.every(({ state, refilled }) => state === 'ok' && refilled === undefined);
-  return areWhole
-    ? 'empty its folder and restart the cloud to refill it'
-    : 'leave it unchanged until all other devices are healthy';
-}
-
-export function problemsOf(device: DeviceLine, all: readonly DeviceLine[]): string[] {
-  const problems: string[] = [];
-  const where = all.every(({ node }) => node === device.node) ? '' : `on ${device.node}, `;
-  const title = `${where}device ${device.name}`;
-  if (device.offline === true)
-    return [`${title} does not respond. Remedy: check the load and the kernel log of that machine`];
-  const found = device.error ?? device.notice;
-  const why = device.outdated === true ? `${found}. Remedy: ${adviceOn(device, all)}` : found;
-  if (device.state !== 'ok')
-    problems.push(`${title} is ${device.state}${why === undefined ? '' : `: ${why}`}`);
-  if (device.refilled !== undefined) {
-    const { done, partitions } = device.refilled;
-    const share = Math.floor((100 * done) / partitions);
-    problems.push(`${title} was replaced by an empty disk and is being refilled: ${share} %`);
-  }
-  if (device.quarantined > 0)
-    problems.push(`${title} holds ${device.quarantined} corrupt records awaiting repair`);
-  return problems;
-}

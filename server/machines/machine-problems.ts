@@ -1,11 +1,15 @@
 /** The problems that `status` lists about whole machines, and whether one may be stopped. */
 import { Failure } from '#common';
 import type { CloudStatus } from '../cloud-types.ts';
+import { acceptLossCommand } from './device-problems.ts';
 import type { MachineStatus } from './machine-status.ts';
 import type { MachineLine } from './machine-types.ts';
 import { rebalanceRemedy } from './storage-loss.ts';
 
-export function machineProblems({ machines, redundancy }: MachineStatus): string[] {
+export function machineProblems(
+  { machines, redundancy }: MachineStatus,
+  lostDevices: readonly string[] = [],
+): string[] {
   const { partitions, unavailable, repair } = redundancy;
   const percent = Math.floor((100 * (repair?.done ?? 0)) / partitions);
   const problems = machines.flatMap((machine) => {
@@ -14,9 +18,13 @@ export function machineProblems({ machines, redundancy }: MachineStatus): string
     if (machine.state === 'down') return downProblem(machine);
     return `machine ${machine.name} is catching up on writes that it may have missed: ${percent} %. Remedy: wait before stopping another machine`;
   });
+  const remedy =
+    lostDevices.length > 0
+      ? `continue with the surviving data: ${acceptLossCommand(lostDevices)}`
+      : 'bring back the machines and devices that are down';
   if (unavailable > 0)
     problems.push(
-      `${unavailable} of ${partitions} partitions have no quorum, so requests for them fail. Remedy: bring back the machines and devices that are down`,
+      `${unavailable} of ${partitions} partitions have no quorum, so requests for them fail. Remedy: ${remedy}`,
     );
   return problems;
 }

@@ -63,6 +63,7 @@ async function clusterOf({
     replicator,
     policies: parseCodingPolicies(policies),
     failingWork: async () => [],
+    jobs: async () => [],
     membership: { map: { ring, nodes }, view: ring, devices: world.devices, nodeOf },
     ring: () => ({}),
     shards: { moving: async () => [] },

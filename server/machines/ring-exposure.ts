@@ -35,7 +35,7 @@ export function exposureOf(view: RingView): RingExposure {
 
 class RingExposure {
   private readonly view: RingView;
-  private readonly groups: readonly ReplicaGroup[];
+  private readonly groupsOf = new Map<number, ReplicaGroup[]>();
   private readonly domains: FailureDomains;
   private readonly stripes = new Map<number, readonly (readonly number[])[]>();
 
@@ -53,21 +53,42 @@ class RingExposure {
       groups.set(name, group);
     }
     this.view = view;
-    this.groups = [...groups.values()];
+    for (const group of groups.values())
+      for (const id of group.owners) {
+        const known = this.groupsOf.get(id) ?? [];
+        known.push(group);
+        this.groupsOf.set(id, known);
+      }
     this.domains = new FailureDomains(view.devices);
   }
 
   withReplicaOn(devices: Devices): number {
-    return this.count(({ owners }) => among(owners, devices) > 0);
+    return this.count(devices, () => true);
   }
 
-  /** Partitions whose writes these devices can acknowledge alone. */
-  withMajorityOn(devices: Devices): number {
-    return this.count(({ owners }) => 2 * among(owners, devices) > owners.length);
+  /** Partitions whose writes these devices can acknowledge alone; with `on`, only that device's partitions. */
+  withMajorityOn(devices: Devices, on?: number): number {
+    return this.count(on === undefined ? devices : [on], (group) => isMajority(group, devices));
+  }
+
+  withAllOn(devices: Devices): number {
+    return this.count(devices, ({ owners }) => among(owners, devices) === owners.length);
+  }
+
+  /** Those of `devices` that form a majority of some partition together. */
+  inMajorities(devices: Devices): Devices {
+    const isShared = (group: ReplicaGroup) => group.owners.length > 1 && isMajority(group, devices);
+    return new Set([...devices].filter((id) => this.groupsOf.get(id)?.some(isShared)));
+  }
+
+  /** The owners of the partitions of `devices`, themselves included. */
+  sharingWith(devices: Devices): Devices {
+    return new Set([...this.touching(devices)].flatMap(({ owners }) => owners));
   }
 
   withoutQuorum(missing: Devices): number {
     return this.count(
+      missing,
       ({ owners, staying }) =>
         2 * among(owners, missing) >= owners.length &&
         (staying === undefined || among(staying, missing) > 0),
@@ -87,17 +108,20 @@ class RingExposure {
       if (among(owners, lost) === 0) return undefined;
       if (among(owners, lost) > m) return 'lost';
       if (among(owners, missing) > m) return 'unreadable';
-      const handoffs = usable.filter((id) => !owners.includes(id));
-      const targets = [...owners.filter((id) => !missing.has(id)), ...handoffs];
+      const present = owners.filter((id) => !missing.has(id));
+      const targets = () => [...present, ...usable.filter((id) => !owners.includes(id))];
       const dispersion = this.domains.ofFragments(code, owners);
       if (dispersion === undefined)
-        return targets.length < fragmentsToWrite(code) ? 'unwritable' : undefined;
-      const shares = [...Map.groupBy(targets, dispersion.domainOf).values()].map(({ length }) =>
-        Math.min(m, length),
-      );
-      const total = shares.reduce((sum, share) => sum + share, 0);
-      const isQuorum = total >= fragmentsToWrite(code) && total - Math.max(...shares) >= k;
-      return isQuorum ? undefined : 'replicated';
+        return targets().length < fragmentsToWrite(code) ? 'unwritable' : undefined;
+      const isQuorum = (devices: readonly number[]) => {
+        const shares = [...Map.groupBy(devices, dispersion.domainOf).values()].map(({ length }) =>
+          Math.min(m, length),
+        );
+        const total = shares.reduce((sum, share) => sum + share, 0);
+        return total >= fragmentsToWrite(code) && total - Math.max(...shares) >= k;
+      };
+      // Handoffs only add to a quorum, and a large ring has many.
+      return isQuorum(present) || isQuorum(targets()) ? undefined : 'replicated';
     });
     return codeEffects.find((effect) => effects.includes(effect));
   }
@@ -116,10 +140,20 @@ class RingExposure {
     return distinct;
   }
 
-  private count(matches: (group: ReplicaGroup) => boolean): number {
-    return this.groups.reduce((sum, group) => sum + (matches(group) ? group.partitions : 0), 0);
+  private touching(devices: Iterable<number>): ReadonlySet<ReplicaGroup> {
+    return new Set([...devices].flatMap((id) => this.groupsOf.get(id) ?? []));
+  }
+
+  /** Among the partitions with a replica on `devices`, so that the cost does not grow with the ring. */
+  private count(devices: Iterable<number>, matches: (group: ReplicaGroup) => boolean): number {
+    let partitions = 0;
+    for (const group of this.touching(devices)) if (matches(group)) partitions += group.partitions;
+    return partitions;
   }
 }
 
 const among = (ids: readonly number[], devices: Devices): number =>
-  ids.filter((id) => devices.has(id)).length;
+  ids.reduce((count, id) => count + Number(devices.has(id)), 0);
+
+const isMajority = ({ owners }: ReplicaGroup, devices: Devices): boolean =>
+  2 * among(owners, devices) > owners.length;

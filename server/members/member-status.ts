@@ -6,6 +6,7 @@ import type { CloudStatus, PublishedEndpoints } from '../cloud-types.ts';
 import { remoteWaitMs } from '../machines/device-status.ts';
 import { unlessLate } from '../planes/unless-late.ts';
 import { type ControlPlane, type ControlStatus, joinStatus } from '../roles/plane-interfaces.ts';
+import { processFailingWork, processJobs } from '../workers/worker-threads.ts';
 import type { ControllerClient } from './controller/controller-client.ts';
 import { type MemberCore, removedText } from './member-core.ts';
 
@@ -41,9 +42,15 @@ export class MemberStatus {
     const { mesh, context } = parts.core;
     mesh.offer<StatusCalls>('status', {
       whole: parts.compose,
-      part: () => this.ownPart(),
+      part: async () => {
+        const [own, jobs] = await Promise.all([
+          this.ownPart(),
+          processJobs(context, mesh.self.name),
+        ]);
+        return { ...own, jobs };
+      },
       failingWork: async () =>
-        context.work.failing().map((one) => ({ ...one, node: mesh.self.name })),
+        (await processFailingWork(context)).map((one) => ({ ...one, node: mesh.self.name })),
     });
   }
 

@@ -14,6 +14,7 @@ import {
 } from '#common';
 import { dataFolder } from '#membership/data-folder';
 import { watchIdleMemory } from '../idle-memory.ts';
+import { nodeJobs } from '../machines/jobs.ts';
 import type { RoleContext } from '../roles/context.ts';
 import { openControlPlane } from '../roles/control-plane.ts';
 import { hostSocketOf } from '../roles/hosts/guest-sockets.ts';
@@ -73,6 +74,10 @@ async function open(handover: Handover): Promise<ServedControlPlane> {
     control: {
       ...control,
       metrics: () => context.metrics.metrics(),
+      status: async () => ({
+        ...(await control.status()),
+        jobs: nodeJobs('', [context.work.jobs.list()]),
+      }),
       failingWork: async () => [...failingWork(), ...(await control.failingWork())],
     },
     stored: async (accounts) => accounts.forEach(stored),

@@ -13,6 +13,7 @@ import {
 } from '#common';
 import type { CloudStatus } from '../cloud-types.ts';
 import { workProblem } from '../failing-work.ts';
+import { locationOf } from '../machines/device-problems.ts';
 import { unlessLate } from '../planes/unless-late.ts';
 import { downServices, outageText, publicOutageText } from '../services/outages.ts';
 
@@ -95,8 +96,14 @@ export function adminRoutes({
   return app;
 }
 
-/** Errors of background work can name users' buckets and objects, and the errors of services and processes can name files. */
-function withoutDetails({ problems, failingWork, services, processes }: CloudStatus): string[] {
+/** Errors of background work can name users' buckets and objects, and the errors of services and processes can name files. Serial numbers are left out too. */
+function withoutDetails(status: CloudStatus): string[] {
+  const { failingWork, services, processes, devices } = status;
+  const locations = new Map(devices.map((device) => [device.name, locationOf(device)]));
+  const problems = status.problems.map((problem) => {
+    const name = /^(?:on \S+ )?device (d\d+) /.exec(problem)?.[1];
+    return problem.replace(locations.get(name ?? '') ?? '', '');
+  });
   const lastError = 'see `pileus status`';
   const hidden = new Map(
     failingWork.map((work) => [workProblem(work), workProblem({ ...work, lastError })]),

@@ -22,6 +22,8 @@ import type { DeviceService, TlsIdentity } from '#wire';
 import type { Only } from '../cloud-types.ts';
 import { dispatch } from '../control/dispatch.ts';
 import { serveControl } from '../control/server.ts';
+import { openDisks } from '../disks/open-disks.ts';
+import type { OwnDevices } from '../disks/own-devices.ts';
 import { HostsListener } from '../hosts/listener.ts';
 import { importCalls } from '../import/import-calls.ts';
 import { addressWarnings } from '../listeners/address-warnings.ts';
@@ -47,10 +49,16 @@ import { inviteCalls } from './calls/invite-calls.ts';
 import { keyCalls } from './calls/key-calls.ts';
 import { admit, nodeCalls } from './calls/node-calls.ts';
 import { ringCalls } from './calls/ring-calls.ts';
+import { roundCalls } from './calls/round-calls.ts';
 import type { RoleContext } from './context.ts';
 import { endpointsAt, publishedEndpoints } from './endpoints.ts';
 import { openGateway } from './gateway.ts';
-import { type ControlPlane, type DataPlane, joinStatus } from './plane-interfaces.ts';
+import {
+  type ControlCalls,
+  type ControlPlane,
+  type DataPlane,
+  joinStatus,
+} from './plane-interfaces.ts';
 import { openPublicTls, type PublicTls } from './public-tls.ts';
 import { openReplicator } from './replicator.ts';
 import { blobHolds } from './volumes/blob-holds.ts';
@@ -64,6 +72,7 @@ export interface DataPlaneParts {
   readonly membership: Membership;
   /** Opens one more device of this process, where it keeps any. */
   readonly openDevice?: (id: number) => Promise<DeviceService>;
+  readonly ownDevices?: OwnDevices;
   /** The secret that placement hashes are salted with. */
   readonly salt: Buffer;
   /** No other process coordinates reads and writes over these devices. */
@@ -148,6 +157,11 @@ export async function openDataPlane(
     ...(await control().failingWork()),
   ];
   meterWork(failingWork, metrics, systemClock);
+  const call: ControlPlane['call'] = (name, ...rest) =>
+    member() === undefined && Object.hasOwn(calls, name)
+      ? dispatch(calls, name, ...rest)
+      : control().call(name, ...rest);
+  const disks = openDisks({ ...parts, replicator, links, policies, call }, context, opened);
   const regions = lazyRegions(
     {
       isSupported: parts.supervisor !== undefined,
@@ -170,6 +184,7 @@ export async function openDataPlane(
     host: place.host,
     policies,
     failingWork,
+    jobs: disks.jobs,
     membership,
     cluster,
     replicator,
@@ -219,12 +234,14 @@ export async function openDataPlane(
     allMetrics,
   };
   const overview = await openOverview(overviewParts, context, opened);
-  const calls = {
+  const calls: ControlCalls = {
     status: () => status(),
+    ...disks.calls,
     ...overview.calls,
     ...containerCalls(objects),
     ...importCalls(objects),
     ...keyCalls(objects),
+    ...roundCalls(replicator, settings.replicator),
     ...policyCalls(objects),
     ...regions.calls,
     ...nodeCalls(nodeParts),
@@ -334,10 +351,6 @@ export async function openDataPlane(
       );
     },
     listenForOperators: async () => {
-      const call: ControlPlane['call'] = (name, ...rest) =>
-        member() === undefined && Object.hasOwn(calls, name)
-          ? dispatch(calls, name, ...rest)
-          : control().call(name, ...rest);
       if (parts.supervisor !== undefined) tellSupervisorReady(parts.supervisor);
       keep(await serveControl(folder.path('run', 'control.sock'), call, log));
       if (member() === undefined) change.start(opened);

@@ -9,7 +9,7 @@ import type { RawHandler } from '#cloud/api';
 import type { IdentitySource } from '#cloud/identity/follower';
 import type { Rows } from '#cluster';
 import type { DoubtfulDocument } from '#common';
-import type { NodeWork } from '#membership/peer-work';
+import type { NodeJob, NodeWork } from '#membership/peer-work';
 import type { TrafficByContainer } from '#proxy';
 import type {
   CloudStatus,
@@ -91,6 +91,8 @@ export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datap
   readonly processes: readonly ProcessLine[];
   /** Facts about machines, and what losing each would cause. */
   readonly machines: readonly MachineReport[];
+  /** Of the other members, and of a separate control plane, whose `node` is empty. */
+  readonly jobs: readonly NodeJob[];
 }
 
 /** Joins the parts that several services report. */
@@ -106,6 +108,7 @@ export function joinStatus(parts: readonly Partial<ControlStatus>[]): ControlSta
     missingRequirements: parts.flatMap((part) => part.missingRequirements ?? []),
     services: parts.flatMap((part) => part.services ?? []),
     machines: parts.flatMap((part) => part.machines ?? []),
+    jobs: parts.flatMap((part) => part.jobs ?? []),
     processes: parts.flatMap((part) => part.processes ?? []),
   };
 }

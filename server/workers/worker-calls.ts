@@ -1,5 +1,5 @@
 /** What the main thread and the other workers ask of each other, apart from requests for data. */
-import type { FailingWork, KeyAndCertificate, ThreadCalls } from '#common';
+import type { FailingWork, JobStatus, KeyAndCertificate, ThreadCalls } from '#common';
 import type { ThreadEnd } from '#common/threads/shared-transport';
 import type { MapFile } from '#membership/cluster-map';
 import type { RegionLink } from '#objects';
@@ -49,6 +49,7 @@ export interface WorkerCalls {
   /** As JSON. */
   metrics(): Promise<string>;
   failingWork(): Promise<FailingWork[]>;
+  jobs(): Promise<JobStatus[]>;
   flushLog(): Promise<void>;
 }
 

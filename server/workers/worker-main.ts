@@ -38,6 +38,7 @@ offerCalls<WorkerCalls>(threads, {
   watchIdleMemory: async (shrinksCaches) => void watchIdleMemory(systemClock, { shrinksCaches }),
   metrics: () => metricsAsText(metrics),
   failingWork: async () => work.failing(),
+  jobs: async () => work.jobs.list(),
   flushLog: () => new Promise((resolve) => log.flush(() => resolve())),
 });
 offerCalls(threads, deviceWorkerCalls(threads, devices, context));

@@ -3,9 +3,13 @@ import { Worker } from 'node:worker_threads';
 import { type FailingWork, type Metrics, mergeMetrics, ThreadCalls, type Undo } from '#common';
 import { connectThreads, SharedTransport } from '#common/threads/shared-transport';
 import type { DataFolder } from '#membership/data-folder';
+import type { NodeJob } from '#membership/peer-work';
 import type { WorkerStores } from '#storage-node';
+import { nodeJobs } from '../machines/jobs.ts';
+import { unlessLate } from '../planes/unless-late.ts';
 import type { RoleContext } from '../roles/context.ts';
 import { createStores } from './create-stores.ts';
+import { watchDescriptors } from './open-files.ts';
 import {
   callsOf,
   type SharedCounters,
@@ -30,6 +34,8 @@ export interface WorkersOptions {
   readonly shrinksCaches?: boolean;
 }
 
+/** A thread does not end while one of its calls waits for a hung disk. */
+const terminateMsMax = 2000;
 const blobHoldCounters = 2 ** 16;
 
 /** Returns the context for the roles of this process. With one worker that is the given one. */
@@ -39,6 +45,8 @@ export async function startWorkers(
   opened: Undo,
 ): Promise<RoleContext> {
   const { clusterId, name, settings, log } = context;
+  const descriptors = watchDescriptors(log);
+  opened.add(() => descriptors.stop());
   meterWorker(0, context.metrics);
   const count = workerCount(settings, thisMachine(devices));
   const [own, ...ends] = count === 1 ? [] : connectThreads(count);
@@ -48,7 +56,11 @@ export async function startWorkers(
   const threads = new ThreadCalls(transport);
   const counters = createCounters(count);
   const common = { counters, clusterId, name, settings, folder: folder.root };
-  await Promise.all(ends.map((end) => startThread({ ...common, end }, context, opened)));
+  const started: Worker[] = [];
+  opened.add(async () => {
+    await unlessLate(terminateMsMax, Promise.all(started.map((worker) => worker.terminate())));
+  });
+  await Promise.all(ends.map((end) => startThread({ ...common, end }, context, started)));
   const workers: WorkerThreads = {
     threads,
     counters,
@@ -73,14 +85,14 @@ function createCounters(workers: number): SharedCounters {
   };
 }
 
-function startThread(start: WorkerStart, { log }: RoleContext, opened: Undo): Promise<void> {
+function startThread(start: WorkerStart, { log }: RoleContext, started: Worker[]): Promise<void> {
   const { self, ports } = start.end;
   const worker = new Worker(new URL('./worker-main.ts', import.meta.url), {
     name: `worker ${self}`,
     workerData: start,
     transferList: ports.filter((port) => port !== undefined),
   });
-  opened.add(async () => void (await worker.terminate()));
+  started.push(worker);
   return new Promise((resolve, reject) => {
     worker.once('error', reject);
     worker.once('message', () => {
@@ -102,4 +114,12 @@ export async function processMetrics({ metrics, workers }: RoleContext): Promise
 export async function processFailingWork({ work, workers }: RoleContext): Promise<FailingWork[]> {
   const others = (await workers?.each((worker: WorkerCalls) => worker.failingWork())) ?? [];
   return [...work.failing(), ...others.flat()];
+}
+
+export async function processJobs(
+  { work, workers }: RoleContext,
+  node: string,
+): Promise<NodeJob[]> {
+  const others = (await workers?.each((worker: WorkerCalls) => worker.jobs())) ?? [];
+  return nodeJobs(node, [work.jobs.list(), ...others]);
 }

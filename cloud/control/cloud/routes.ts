@@ -43,6 +43,13 @@ export function cloudRoutes(call: OperatorCall): Route<Caller>[] {
         return { body: { machines, regions, redundancy } };
       },
     }),
+    route.get('/v1/cloud/jobs', {
+      policy: 'cloud:get',
+      handle: async () => {
+        const { jobs } = (await asked(call, 'status')) as { readonly jobs: unknown };
+        return { body: { jobs } };
+      },
+    }),
     ...deviceRoutes(call),
     ...ringRoutes(call),
     ...nodeRoutes(call),

@@ -24,7 +24,7 @@ export interface RouterParts {
 }
 
 /** The data plane's calls that concern the map. Its others work on any member. */
-const needsController = /^(ring|node|member)-/;
+const needsController = /^(ring|node|member)-|^disk-(accept-loss|check|changed)$/;
 const chunkBytes = 256 * 1024;
 
 export class CallRouter {

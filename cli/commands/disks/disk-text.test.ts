@@ -1,0 +1,82 @@
+import { expect, test } from 'vitest';
+import type { NodeJob } from '#membership/peer-work';
+import type { CloudStatus, DeviceLine } from '#server/cloud-types';
+import { nodeJobs } from '#server/machines/jobs';
+import { renderStatus } from '../status.ts';
+import { renderJobs } from './job-text.ts';
+
+const nowMs = Date.parse('2026-01-31T12:00:00Z');
+
+function deviceOf(id: number): DeviceLine {
+  const isSlow = id === 700;
+  return {
+    ...{ region: 1, zone: 1, weight: 1, usedBytes: 0, freeBytes: 0, rows: 0, blobs: 0 },
+    name: `d${id + 1}`,
+    node: `m${Math.floor(id / 12)}`,
+    state: isSlow ? 'failed' : 'ok',
+    condition: isSlow ? 'slow' : 'ok',
+    quarantined: 0,
+    healed: 0,
+    disk: {
+      health: isSlow ? 'slow' : 'healthy',
+      isSetAside: isSlow,
+      sinceUs: 0,
+      latencyUs: 412_300,
+      ioErrors: 0,
+      timeouts: 0,
+      mountPoint: `/disks/${'x'.repeat(150)}`,
+      drives: [{ path: '/dev/sdb', serial: 'A\nhealthy\u001b[2J' }],
+    },
+  };
+}
+
+function statusOf(devices: readonly DeviceLine[]): CloudStatus {
+  const jobs = devices.map(({ name, node }) => ({
+    ...{ name: 'scrub', state: 'running', done: 1, total: 4 },
+    subject: `device ${name}`,
+    node,
+  }));
+  return {
+    ...{ mended: [], containers: [], lacks: [], notes: [], endpoints: {}, ring: { state: 'none' } },
+    devices,
+    jobs,
+    problems: devices.map(({ name }) => `device ${name} is full`),
+    copies: { copiedBytes: 0, fragments: {}, reclaim: { mode: 'off' }, irreparable: [] },
+  } as unknown as CloudStatus;
+}
+
+test('of 1,200 devices, status lists the one that needs attention', () => {
+  const status = statusOf(Array.from({ length: 1200 }, (_, id) => deviceOf(id)));
+  const text = renderStatus(status);
+  const lines = text.split('\n');
+  expect(lines.length).toBeLessThan(50);
+  expect(Math.max(...lines.map(({ length }) => length))).toBeLessThan(170);
+  expect(text).toContain('1200 devices: 1199 ok, 1 slow');
+  expect(text).toContain('and 1176 more problems');
+  expect(text).toMatch(/^d701 +m58 +slow, set aside .* A\\nhealthy\\u001b\[2J +412\.3 ms/m);
+  expect(text).toMatch(/^scrub +1200 in progress +25 %/m);
+  expect(renderStatus(status, true).match(/^d\d+ /gm)).toHaveLength(2400);
+});
+
+test('a job shows its progress and expected end, or why it is paused', () => {
+  const scrub = { name: 'scrub', state: 'running', total: 2 ** 40, unit: 'bytes' } as const;
+  const jobs: NodeJob[] = nodeJobs('m1', [
+    [{ ...scrub, subject: 'device 1', done: 2 ** 39, expectedEndAt: '2026-01-31T13:00:00.000Z' }],
+    [
+      {
+        ...scrub,
+        subject: '/srv/pileus/devices/d2/stores/1',
+        done: 0,
+        expectedEndAt: '2026-02-03T12:00:00.000Z',
+      },
+      { name: 'resharding', state: 'paused', done: 7, unit: 'rows', pausedBecause: 'no space' },
+      { name: 'expiry', state: 'idle', lastEndedAt: '2026-01-31T11:55:00.000Z' },
+    ],
+  ]);
+  const rows = renderJobs(jobs, { showsAll: false, nowMs }).join('\n').split('\n').slice(2);
+  expect(rows.map((row) => row.split(/ {2,}/))).toEqual([
+    ['expiry', '-', '-', '-', 'idle; last round ended 5 min ago'],
+    ['resharding', '-', '7 rows', 'unknown', 'paused: no space'],
+    ['scrub', 'device d2', '25 % of 2 TiB', 'in 3.0 days', 'running'],
+  ]);
+});

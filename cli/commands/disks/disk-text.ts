@@ -1,0 +1,92 @@
+/** Disks, and the consequences of losing some, as text. */
+import type { DeviceLine, LossReport } from '#server/cloud-types';
+import type { SmartStatus } from '#wire';
+import { renderTable } from '../table.ts';
+
+const cellLengthMax = 48;
+
+export function renderDisks(devices: readonly DeviceLine[], isCluster: boolean): string {
+  const headings = ['condition', 'mount point', 'block device', 'serial', 'latency', 'errors'];
+  return renderTable(
+    ['device', ...(isCluster ? ['machine'] : []), ...headings, 'SMART'],
+    devices.map((one) => [one.name, ...(isCluster ? [one.node] : []), ...cellsOf(one).map(fitted)]),
+  );
+}
+
+function cellsOf(device: DeviceLine): string[] {
+  const { disk } = device;
+  const { mountPoint = '', blockDevice = '', drives = [] } = disk ?? device.lastDisk ?? {};
+  return [
+    `${conditionOf(device)}${disk?.isSetAside ? ', set aside' : ''}`,
+    mountPoint,
+    blockDevice,
+    drives.flatMap(({ serial }) => serial ?? []).join(', '),
+    disk === undefined ? '' : renderLatency(disk.latencyUs),
+    disk === undefined
+      ? ''
+      : `${disk.ioErrors}${disk.timeouts > 0 ? `, hung ${disk.timeouts}×` : ''}`,
+    renderSmart(disk?.drives.flatMap(({ smart }) => smart ?? []) ?? []),
+  ];
+}
+
+/** One long value must not widen the whole table. `--json` has it in full. */
+const fitted = (cell: string): string =>
+  cell.length > cellLengthMax ? `${cell.slice(0, cellLengthMax - 1)}…` : cell || '-';
+
+/** An older release, which may still be running, reports only the state. */
+const conditionOf = ({ condition, state, offline }: DeviceLine): string =>
+  (condition ?? (offline ? 'offline' : state)).replace(/-(?!only)/, ' ');
+
+function renderLatency(latencyUs: number): string {
+  return latencyUs < 1e6
+    ? `${(latencyUs / 1000).toFixed(1)} ms`
+    : `${(latencyUs / 1e6).toFixed(1)} s`;
+}
+
+function renderSmart(reports: readonly SmartStatus[]): string {
+  if (reports.length === 0) return '';
+  const counted = (field: 'reallocatedSectors' | 'pendingSectors' | 'mediaErrors', as: string) => {
+    const count = reports.reduce((sum, report) => sum + (report[field] ?? 0), 0);
+    return count === 0 ? [] : [`${count} ${as}`];
+  };
+  return [
+    reports.every(({ passed }) => passed) ? 'passed' : 'FAILED',
+    ...counted('reallocatedSectors', 'reallocated'),
+    ...counted('pendingSectors', 'pending'),
+    ...counted('mediaErrors', 'media errors'),
+  ].join(', ');
+}
+
+/** The devices of a machine that is down are left to that machine's line. */
+export const needsAttention = (device: DeviceLine): boolean =>
+  !['ok', 'offline', 'catching up'].includes(conditionOf(device)) ||
+  device.quarantined > 0 ||
+  (device.disk?.ioErrors ?? 0) > 0 ||
+  device.disk?.drives.some(({ smart }) => smart?.passed === false) === true;
+
+export function renderDeviceCounts(devices: readonly DeviceLine[]): string {
+  const counts = [...Map.groupBy(devices, conditionOf)]
+    .sort(([, one], [, other]) => other.length - one.length)
+    .map(([condition, { length }]) => `${length} ${condition}`);
+  return `${devices.length} devices: ${counts.join(', ')}`;
+}
+
+export function renderLoss(loss: LossReport): string {
+  const { devices, partitions, partitionsAtRisk, partitionsLost, erasureCodes } = loss;
+  const lines = [
+    `${devices.join(', ')} held most replicas of ${partitionsAtRisk} of ${partitions} partitions. What may be lost:`,
+  ];
+  if (partitionsAtRisk > partitionsLost)
+    lines.push(
+      `  - In ${partitionsAtRisk - partitionsLost} partitions, writes that had not reached the surviving replica: usually the last moments before the failure, or more if that replica was down or full. Objects and volumes may return to an older state, and deleted objects may reappear.`,
+    );
+  if (partitionsLost > 0)
+    lines.push(
+      `  - All data of ${partitionsLost} partitions, which have no other replica. Any bucket or volume may be affected.`,
+    );
+  if (erasureCodes.length > 0)
+    lines.push(
+      `  - Objects with the erasure code ${erasureCodes.join(' or ')} that have too few fragments left.`,
+    );
+  return lines.join('\n');
+}

@@ -1,0 +1,136 @@
+/** `pileus disk …`: lists, stops and replaces disks while the cloud runs. */
+import { resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Command } from 'commander';
+import { Failure } from '#common/failure';
+import type { DataFolder } from '#membership/data-folder';
+import type { DeviceLine } from '#server/cloud-types';
+import { self } from '#server/command-name';
+import { call } from '#server/control/client';
+import { progressLine } from '#server/progress';
+import {
+  type DataOptions,
+  dataOption,
+  folderOf,
+  groupCommand,
+  jsonOption,
+  print,
+} from '../options.ts';
+import { printableLine } from '../printable.ts';
+import { renderDisks, renderLoss } from './disk-text.ts';
+
+interface Options extends DataOptions {
+  readonly json?: boolean;
+  readonly force?: boolean;
+  readonly allowShared?: boolean;
+  readonly wait?: boolean;
+  readonly yes?: boolean;
+}
+
+const deviceArgument = 'a device of this machine, such as d2';
+const pollMs = 1000;
+
+export function diskCommand(): Command {
+  const list = command(
+    'list',
+    "list each device's disk: mount point, serial number and health",
+  ).action(async (options: Options) => {
+    const { devices } = await call(folderOf(options), 'status');
+    const isCluster = new Set(devices.map(({ node }) => node)).size > 1;
+    print(options.json === true ? devices : renderDisks(devices, isCluster));
+  });
+  const stop = command('stop', 'close a device so that its disk can be unmounted')
+    .argument('<device>', deviceArgument)
+    .option('--force', 'even if partitions lose their quorum')
+    .action(async (device: string, options: Options) => {
+      const stopped = await call(folderOf(options), 'disk-stop', { device, force: options.force });
+      const text = `Stopped ${device}. Continue with \`${self} disk replace ${device}\` or \`${self} disk start ${device}\`.`;
+      print(options.json === true ? stopped : text);
+    });
+  const start = command('start', 'open a stopped or failed device again, on the same disk')
+    .argument('<device>', deviceArgument)
+    .action(async (device: string, options: Options) => {
+      const started = await call(folderOf(options), 'disk-start', { device });
+      print(options.json === true ? started : `${device} is open.`);
+    });
+  const commands = [list, replaceCommand(), stop, start, acceptLossCommand()];
+  return groupCommand('disk', 'inspect and replace disks while the cloud runs', commands);
+}
+
+const command = (name: string, about: string): Command =>
+  new Command(name).description(about).addOption(dataOption()).addOption(jsonOption());
+
+function replaceCommand(): Command {
+  return command(
+    'replace',
+    "put an empty disk in a device's place, and refill it from the replicas",
+  )
+    .argument('<device>', deviceArgument)
+    .argument('[folder]', "mount point of the empty disk (default: the device's present folder)")
+    .option('--wait', 'wait until the refill has finished')
+    .option('--force', 'even if the old disk may hold the last replica of some data')
+    .option('--allow-shared', 'even if the data folder or another device is on that file system')
+    .action(async (device: string, path: string | undefined, options: Options) => {
+      const { force, allowShared, json, wait } = options;
+      const wish = { device, path: path && resolve(path), force, allowShared };
+      const replaced = await call(folderOf(options), 'disk-replace', wish);
+      const { folder, oldFolder } = replaced;
+      const text = [
+        `${device} now uses ${folder}.`,
+        ...(oldFolder === null ? [] : [`The old data in ${oldFolder} is no longer used.`]),
+        ...(wait === true ? [] : [`\`${self} status\` shows the refill.`]),
+      ];
+      print(json === true ? replaced : printableLine(text.join(' ')));
+      if (wait !== true) return;
+      await waitUntilRefilled(folderOf(options), device);
+      if (json !== true) print(`${device} is refilled.`);
+    });
+}
+
+/** The refill continues if this is interrupted. */
+async function waitUntilRefilled(folder: DataFolder, name: string): Promise<void> {
+  const line = progressLine();
+  try {
+    for (;;) {
+      const { devices, lostDevices } = await call(folder, 'status');
+      const device = devices.find((one) => one.name === name);
+      if (device === undefined || lostDevices.includes(name) || hasFailed(device)) {
+        const message = `The refill of ${name} cannot finish. See \`${self} status\``;
+        throw new Failure('unreachable', 'refill-blocked', message);
+      }
+      if (device.refilled === undefined && device.state !== 'failed') return;
+      const { done = 0, partitions: total = 0 } = device.refilled ?? {};
+      line.show({ what: `Refilling ${name}:`, done, total, unit: 'steps' });
+      await sleep(pollMs);
+    }
+  } finally {
+    line.end();
+  }
+}
+
+/** In the other conditions it may still recover by itself. */
+const hasFailed = ({ condition }: DeviceLine): boolean =>
+  ['stopped', 'failed', 'failing', 'read-only'].includes(condition);
+
+function acceptLossCommand(): Command {
+  return command('accept-loss', 'continue with the surviving data after too many disks were lost')
+    .argument('<devices...>', 'the replaced devices that `status` names')
+    .option('--yes', 'accept the loss; without this, only print what may be lost')
+    .action(async (devices: string[], options: Options) => {
+      const folder = folderOf(options);
+      const plan = await call(folder, 'disk-accept-loss', { devices });
+      if (options.json !== true) print(renderLoss(plan));
+      if (options.yes !== true) {
+        if (options.json === true) print(plan);
+        const message = 'Nothing was changed. To accept this loss for good, add --yes';
+        throw new Failure('conflict', 'not-confirmed', message);
+      }
+      const line = progressLine();
+      const wish = { devices, confirmed: true };
+      const accepted = await call(folder, 'disk-accept-loss', wish, {
+        onProgress: line.show,
+      }).finally(line.end);
+      const text = `Accepted. ${accepted.devices.join(', ')} are in service with the surviving data.`;
+      print(options.json === true ? accepted : text);
+    });
+}

@@ -1,0 +1,84 @@
+/** Examines and repoints `devices/dN` while the cloud runs. A disk may hang, so every call on it has a deadline. */
+import * as fs from 'node:fs/promises';
+import { Failure, messageOf, systemCodeOf } from '#common';
+import { type DataFolder, syncFolder } from '#membership/data-folder';
+import { unlessLate } from '../planes/unless-late.ts';
+
+const answerMsMax = 5000;
+
+export interface FolderFacts {
+  /** Without symbolic links. */
+  readonly path: string;
+  readonly mountPoint: string;
+  readonly holds: 'nothing' | 'device' | 'other files';
+}
+
+export async function examineFolder(path: string): Promise<FolderFacts> {
+  const found = await unlessLate(answerMsMax, read(path)).catch((cause: unknown) => {
+    const message =
+      systemCodeOf(cause) === 'ENOENT'
+        ? `The folder ${path} does not exist. Create it, and mount the disk there`
+        : `The folder ${path} cannot be read: ${messageOf(cause)}. Mount a working disk there`;
+    throw new Failure('missing', 'no-such-folder', message, { cause });
+  });
+  if (found !== undefined) return found;
+  const message = `The disk of ${path} does not answer. Mount a working disk on another folder, and name that folder`;
+  throw new Failure('unreachable', 'disk-error', message);
+}
+
+async function read(given: string): Promise<FolderFacts> {
+  const path = await fs.realpath(given);
+  const names = (await fs.readdir(path)).filter((name) => name !== 'lost+found');
+  const holds = names.includes('device.json') ? 'device' : 'other files';
+  return {
+    path,
+    mountPoint: await mountPointOf(path),
+    holds: names.length > 0 ? holds : 'nothing',
+  };
+}
+
+/** `path` has no symbolic links. */
+async function mountPointOf(path: string): Promise<string> {
+  const holding = (await mountPoints()).filter((one) => `${path}/`.startsWith(`${one}/`));
+  return holding.toSorted((one, other) => other.length - one.length)[0] ?? '/';
+}
+
+async function mountPoints(): Promise<string[]> {
+  const unescaped = (field: string) =>
+    field.replace(/\\([0-7]{3})/g, (_, code) => String.fromCharCode(Number.parseInt(code, 8)));
+  const lines = (await fs.readFile('/proc/self/mounts', 'utf8')).split('\n').filter(Boolean);
+  return lines.map((line) => unescaped(line.split(' ')[1] ?? ''));
+}
+
+/** Fails if `devices/dN` cannot become a link to `target`. */
+export async function checkRelink(folder: DataFolder, name: string, target: string) {
+  const devices = await fs.realpath(folder.path('devices'));
+  if (target.startsWith(`${devices}/`)) {
+    const message = `${target} is inside ${devices}. Mount the disk on ${devices}/${name} itself, or outside that folder`;
+    throw new Failure('invalid', 'bad-arguments', message);
+  }
+  if (!(await mountPoints()).includes(`${devices}/${name}`)) return;
+  const message = `The old disk is mounted on ${devices}/${name}. Run \`pileus disk stop ${name}\`, unmount it, and repeat this command`;
+  throw new Failure('conflict', 'folder-not-empty', message);
+}
+
+/** Points `devices/dN` at `target`, and deletes nothing. Returns where the old files are. */
+export async function relink(
+  folder: DataFolder,
+  name: string,
+  { target, nowUs }: { readonly target: string; readonly nowUs: number },
+): Promise<string | undefined> {
+  const link = folder.path('devices', name);
+  const entries = await fs.readdir(folder.path('devices'), { withFileTypes: true });
+  const entry = entries.find((one) => one.name === name);
+  let old = entry?.isSymbolicLink() ? await fs.readlink(link) : undefined;
+  await fs.rm(`${link}.new`, { force: true });
+  await fs.symlink(target, `${link}.new`);
+  if (entry?.isDirectory()) {
+    old = `${link}.replaced-${Math.floor(nowUs / 1e6)}`;
+    await fs.rename(link, old);
+  }
+  await fs.rename(`${link}.new`, link);
+  syncFolder(folder.path('devices'));
+  return old;
+}

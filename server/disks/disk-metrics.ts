@@ -1,0 +1,117 @@
+/** Metrics of the disks and background jobs that this process answers for. */
+import { type Clock, Counter, Gauge, type Metrics } from '#common';
+import type { NodeJob } from '#membership/peer-work';
+import type { DiskStatus, SmartStatus } from '#wire';
+import type { DeviceLine } from '../cloud-types.ts';
+
+type Labels = Readonly<Record<string, string>>;
+/** No value leaves the series out. */
+type Sample = readonly [Labels, number | boolean | undefined];
+
+interface Series {
+  readonly name: string;
+  readonly help: string;
+  readonly labelNames: readonly string[];
+}
+
+export function meterDisks(devices: () => Promise<readonly DeviceLine[]>, metrics: Metrics): void {
+  const declare = seriesOf(devices, metrics);
+  const ofDevice = (
+    name: string,
+    help: string,
+    more: readonly string[],
+    samples: (device: DeviceLine) => readonly Sample[],
+  ) =>
+    declare({ name: `pileus_disk_${name}`, help, labelNames: ['node', 'device', ...more] }, (one) =>
+      samples(one).map(([labels, value]) => [
+        { node: one.node, device: one.name, ...labels },
+        value,
+      ]),
+    );
+  const ofDisk = (name: string, help: string, value: (disk: DiskStatus) => Sample[1]) =>
+    ofDevice(name, help, [], ({ disk }) => [[{}, disk && value(disk)]]);
+  const ofDrive = (name: string, help: string, value: (smart: SmartStatus) => Sample[1]) =>
+    ofDevice(`smart_${name}`, help, ['drive'], ({ disk }) =>
+      (disk?.drives ?? []).map(({ path, smart }) => [{ drive: path }, smart && value(smart)]),
+    );
+  const identity = ['mount_point', 'block_device', 'drive', 'model', 'serial'];
+  ofDevice('info', 'Always 1; one series for each drive below a device.', identity, infoOf);
+  ofDevice(
+    'condition',
+    'Always 1; the label is what `pileus status` shows.',
+    ['condition'],
+    (one) => [[{ condition: one.condition }, 1]],
+  );
+  ofDisk('set_aside', '1 while requests avoid an unhealthy disk.', (disk) => disk.isSetAside);
+  ofDisk('latency_seconds', 'Mean duration of recent disk calls.', (disk) => disk.latencyUs / 1e6);
+  ofDisk('io_errors_total', 'Disk calls that ended in an I/O error.', (disk) => disk.ioErrors);
+  ofDisk('timeouts_total', 'How often the disk was found hung.', (disk) => disk.timeouts);
+  ofDrive('passed', '0 if the drive fails its self-assessment.', (smart) => smart.passed);
+  ofDrive('temperature_celsius', 'Temperature of the drive.', (smart) => smart.temperatureCelsius);
+  ofDrive('reallocated_sectors', 'Remapped sectors.', (smart) => smart.reallocatedSectors);
+  ofDrive('pending_sectors', 'Unreadable sectors.', (smart) => smart.pendingSectors);
+  ofDrive('media_errors', 'Uncorrectable errors.', (smart) => smart.mediaErrors);
+  ofDrive('endurance_used_ratio', 'Used share of the rated endurance.', ({ usedPercent }) =>
+    usedPercent === undefined ? undefined : usedPercent / 100,
+  );
+}
+
+function infoOf({ disk, lastDisk }: DeviceLine): Sample[] {
+  const { mountPoint = '', blockDevice = '', drives = [] } = disk ?? lastDisk ?? {};
+  const place = { mount_point: mountPoint, block_device: blockDevice };
+  if (drives.length === 0) return [[{ ...place, drive: '', model: '', serial: '' }, 1]];
+  return drives.map(({ path, model = '', serial = '' }) => [
+    { ...place, drive: path, model, serial },
+    1,
+  ]);
+}
+
+export function meterJobs(
+  jobs: () => Promise<readonly NodeJob[]>,
+  metrics: Metrics,
+  clock: Clock,
+): void {
+  const declare = seriesOf(jobs, metrics);
+  // Prometheus reserves the label `job`.
+  const labelNames = ['node', 'work', 'subject'];
+  const ofJob = (name: string, help: string, value: (job: NodeJob) => Sample[1]) =>
+    declare({ name: `pileus_background_work_${name}`, help, labelNames }, (job) => [
+      [{ node: job.node, work: job.name, subject: job.subject ?? '' }, value(job)],
+    ]);
+  const secondsOf = (time: string | undefined) =>
+    time === undefined ? undefined : Date.parse(time) / 1000;
+  ofJob('running', '1 during a round, unless it is paused.', ({ state }) => state === 'running');
+  ofJob('paused', '1 while a round waits for something.', ({ state }) => state === 'paused');
+  ofJob('progress_ratio', 'Completed share of the current round.', ({ done = 0, total }) =>
+    total === undefined || total === 0 ? undefined : done / total,
+  );
+  ofJob('remaining_seconds', 'Expected time until the current round ends.', (job) => {
+    const end = secondsOf(job.expectedEndAt);
+    return end === undefined ? undefined : Math.max(0, end - clock.nowUs() / 1e6);
+  });
+  ofJob('last_end_timestamp_seconds', 'When the last round ended.', (job) =>
+    secondsOf(job.lastEndedAt),
+  );
+}
+
+/** The series of one scrape are collected together, and share one call of `list`. */
+function seriesOf<T>(list: () => Promise<readonly T[]>, metrics: Metrics) {
+  let listing: Promise<readonly T[]> | undefined;
+  const shared = () =>
+    (listing ??= list().finally(() => {
+      listing = undefined;
+    }));
+  return (series: Series, samples: (item: T) => readonly Sample[]): void => {
+    const Kind = series.name.endsWith('_total') ? Counter : Gauge;
+    const metric: Counter | Gauge = new Kind({
+      ...series,
+      registers: [metrics],
+      collect: async () => {
+        const all = (await shared()).flatMap(samples);
+        metric.reset();
+        for (const [labels, value] of all)
+          if (value !== undefined) metric.inc(labels, Number(value));
+      },
+    });
+  };
+}

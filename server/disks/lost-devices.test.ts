@@ -1,0 +1,74 @@
+import { expect, test } from 'vitest';
+import { buildRing, parseRingSpec } from '#ring';
+import type { DeviceLine } from '../cloud-types.ts';
+import { checkMayReplace, checkMayStopDevice, findLostDevices, planLoss } from './lost-devices.ts';
+
+const lines = {
+  ok: { state: 'ok' },
+  failed: { state: 'failed' },
+  refilling: { state: 'ok', refilled: { done: 0, partitions: 16 } },
+} as const;
+
+function ringOf(states: readonly (keyof typeof lines)[], replicas = 3) {
+  const specs = states.map((_, id) => ({
+    id,
+    region: 1,
+    zone: id,
+    ip: '127.0.0.1',
+    port: 6200,
+    device: `d${id + 1}`,
+    weight: 100,
+  }));
+  const { ring } = buildRing(parseRingSpec({ part_power: 4, replicas, devices: specs }));
+  const devices = states.map(
+    (state, id) => ({ name: `d${id + 1}`, ...lines[state] }) as DeviceLine,
+  );
+  return { view: ring, devices: new Map(devices.entries()) };
+}
+
+test('devices are lost only when they formed a majority together', () => {
+  expect(findLostDevices(ringOf(['refilling', 'failed', 'ok']))).toEqual([]);
+  expect(findLostDevices(ringOf(['refilling', 'refilling', 'ok']))).toEqual(['d1', 'd2']);
+  expect(findLostDevices(ringOf(['refilling', 'refilling', 'ok', 'ok'], 4))).toEqual([]);
+});
+
+test('the report counts the partitions without any replica, and names the lost codes', () => {
+  const codes = [
+    { k: 3, m: 1 },
+    { k: 2, m: 2 },
+  ];
+  const two = ringOf(['refilling', 'refilling', 'ok', 'ok']);
+  expect(planLoss(two, ['d2', 'd1'], codes)).toEqual({
+    devices: ['d1', 'd2'],
+    partitions: 16,
+    partitionsAtRisk: 8,
+    partitionsLost: 0,
+    erasureCodes: ['3+1'],
+  });
+  const three = ringOf(['refilling', 'refilling', 'refilling', 'ok']);
+  expect(planLoss(three, ['d1', 'd2', 'd3'], [])).toMatchObject({ partitionsLost: 4 });
+});
+
+test.each([
+  [['failed', 'failed', 'ok'], ['d1', 'd2'], 'its data may still come back'],
+  [['refilling', 'ok', 'ok'], ['d1'], 'can be refilled from the other replicas'],
+  [['refilling', 'refilling', 'ok'], ['d1', 'd2', 'd3'], 'd3 has its data'],
+  [['refilling', 'refilling', 'ok'], ['d1'], 'pileus disk accept-loss d1 d2'],
+  [['refilling', 'refilling', 'failed'], ['d1', 'd2'], 'the last replica of some data: d3'],
+  [['refilling', 'refilling', 'ok'], ['d9'], 'There is no device d9'],
+] as const)('with devices %j the loss of %j is refused', (states, names, reason) => {
+  expect(() => planLoss(ringOf(states), names, [])).toThrow(reason);
+});
+
+test('a disk is replaced only while the others are certain to hold its writes', () => {
+  expect(() => checkMayReplace(ringOf(['failed', 'ok', 'ok']), 'd1')).not.toThrow();
+  expect(() => checkMayReplace(ringOf(['refilling', 'failed', 'ok']), 'd1')).not.toThrow();
+  expect(() => checkMayReplace(ringOf(['failed', 'failed', 'ok']), 'd1')).toThrow('Bring back d2');
+  expect(() => checkMayReplace(ringOf(['ok', 'refilling', 'ok']), 'd1')).toThrow('--force');
+  expect(() => checkMayReplace(ringOf(['ok', 'ok'], 1), 'd1')).toThrow('--drain d1');
+});
+
+test('a device is stopped only if no partition loses its quorum', () => {
+  expect(() => checkMayStopDevice(ringOf(['failed', 'failed', 'ok']), 'd1')).not.toThrow();
+  expect(() => checkMayStopDevice(ringOf(['ok', 'failed', 'ok']), 'd1')).toThrow('no quorum');
+});

@@ -1,0 +1,122 @@
+/** Which replaced devices cannot finish their refill, and what accepting their loss means. Pure. */
+import type { Code } from '#cluster';
+import { Failure } from '#common';
+import { noSuchDevice } from '#membership/membership';
+import type { RingView } from '#ring';
+import type { DeviceLine, LossReport } from '../cloud-types.ts';
+import { acceptLossCommand } from '../machines/device-problems.ts';
+import { exposureOf } from '../machines/ring-exposure.ts';
+
+export interface RingState {
+  readonly view: RingView;
+  /** By ring ID. */
+  readonly devices: ReadonlyMap<number, DeviceLine>;
+}
+
+/** Devices that were replaced together with so many others that acknowledged writes may be gone. */
+export function findLostDevices(state: RingState): string[] {
+  return namesOf(state, lostIds(state));
+}
+
+export function getDevice({ devices }: RingState, name: string): readonly [number, DeviceLine] {
+  const found = [...devices].find(([, device]) => device.name === name);
+  if (found === undefined) throw noSuchDevice(name);
+  return found;
+}
+
+/** Fails unless `names` are exactly the lost devices, and all that is left of their data is in reach. */
+export function planLoss(
+  state: RingState,
+  names: readonly string[],
+  codes: readonly Code[],
+): Omit<LossReport, 'accepted'> {
+  const lost = lostIds(state);
+  for (const name of names) {
+    const [id, device] = getDevice(state, name);
+    if (!lost.has(id)) throw refusal(whyNotLost(device));
+  }
+  checkAcceptable(state, names);
+  const exposure = exposureOf(state.view);
+  const isLost = (code: Code) => exposure.effectOn(code, { lost, missing: lost }) === 'lost';
+  return {
+    devices: namesOf(state, lost),
+    partitions: state.view.partitionCount,
+    partitionsAtRisk: exposure.withMajorityOn(lost),
+    partitionsLost: exposure.withAllOn(lost),
+    erasureCodes: [...new Set(codes.filter(isLost).map(({ k, m }) => `${k}+${m}`))],
+  };
+}
+
+/** Also while the surviving data is copied: a further failure needs a new decision. */
+export function checkAcceptable(state: RingState, accepted: readonly string[]): void {
+  const lost = findLostDevices(state);
+  const unnamed = lost.filter((name) => !accepted.includes(name));
+  if (unnamed.length > 0)
+    throw refusal(
+      `The data of ${unnamed.join(', ')} is lost too. Name all lost devices: \`${acceptLossCommand(lost)}\``,
+    );
+  const ids = new Set(accepted.map((name) => getDevice(state, name)[0]));
+  const away = [...exposureOf(state.view).sharingWith(ids)].filter((id) =>
+    isAway(state.devices.get(id)),
+  );
+  if (away.length > 0)
+    throw refusal(
+      `Not in service, and possibly holding the last replica of some data: ${namesOf(state, away).join(', ')}. Bring each back as \`pileus status\` advises, or replace it if it is lost for good`,
+    );
+}
+
+/** Fails if partitions that have a quorum would lose it without this device. */
+export function checkMayStopDevice(state: RingState, name: string): void {
+  const [id] = getDevice(state, name);
+  const unusable = idsOf(state, (one) => isAway(one) || one.refilled !== undefined);
+  const exposure = exposureOf(state.view);
+  const stopped =
+    exposure.withoutQuorum(new Set([...unusable, id])) - exposure.withoutQuorum(unusable);
+  if (stopped === 0) return;
+  const message = `${stopped} partitions would have no quorum without ${name}. Wait until \`pileus status\` is healthy, or add --force to accept that their requests fail`;
+  throw new Failure('busy', 'device-needed', message);
+}
+
+/** Fails unless the other replicas are certain to hold every write that this device acknowledged. */
+export function checkMayReplace(state: RingState, name: string): void {
+  const [id, device] = getDevice(state, name);
+  // Its disk was given up before.
+  if (device.refilled !== undefined) return;
+  const others = idsOf(state, (one) => isAway(one) || one.refilled !== undefined);
+  const exposure = exposureOf(state.view);
+  const atRisk = exposure.withMajorityOn(new Set([...others, id]), id);
+  if (atRisk === 0) return;
+  const sharing = exposure.sharingWith(new Set([id]));
+  const needed = [...others].filter((other) => other !== id && sharing.has(other));
+  const remedy =
+    needed.length === 0
+      ? `Copy its data to other devices with \`pileus ring apply --drain ${name} --wait\``
+      : `Bring back ${namesOf(state, needed).join(', ')} first, or wait for the refill`;
+  const message = `${name} may hold the last replica of data in ${atRisk} partitions, and a replaced disk cannot be put back. ${remedy}. If its disk is lost for good, add --force`;
+  throw new Failure('busy', 'device-needed', message);
+}
+
+function whyNotLost(device: DeviceLine): string {
+  const { name, refilled } = device;
+  if (isAway(device))
+    return `${name} is not in service, but its data may still come back. If its disk is lost for good, replace it first: \`pileus disk replace ${name} MOUNT_POINT\``;
+  return refilled === undefined
+    ? `${name} has its data, so there is no loss to accept`
+    : `${name} can be refilled from the other replicas, so there is no loss to accept. Follow the refill with \`pileus status\``;
+}
+
+function lostIds(state: RingState): ReadonlySet<number> {
+  const refilling = idsOf(state, ({ refilled }) => refilled !== undefined);
+  return refilling.size < 2 ? new Set() : exposureOf(state.view).inMajorities(refilling);
+}
+
+const refusal = (message: string) => new Failure('conflict', 'loss-not-certain', message);
+
+const isAway = (device: DeviceLine | undefined): boolean =>
+  device === undefined || device.state === 'failed' || device.state === 'closed';
+
+const idsOf = ({ devices }: RingState, matches: (device: DeviceLine) => boolean) =>
+  new Set([...devices].flatMap(([id, device]) => (matches(device) ? id : [])));
+
+const namesOf = ({ devices }: RingState, ids: Iterable<number>): string[] =>
+  [...ids].sort((one, other) => one - other).flatMap((id) => devices.get(id)?.name ?? []);

@@ -1,0 +1,24 @@
+/** The background jobs of a process, as `status` lists them. */
+import { type JobStatus, mergeJobs, printable } from '#common';
+import { deviceName } from '#membership/device-ids';
+import { jobsReportedMax, type NodeJob } from '#membership/peer-work';
+
+const subjectLengthMax = 200;
+
+/** `threads` has the jobs of each worker. Idle jobs are the first to be left out. */
+export function nodeJobs(node: string, threads: readonly (readonly JobStatus[])[]): NodeJob[] {
+  const parts = threads.flat().map((job) => ({ ...job, subject: subjectOf(job) }));
+  return mergeJobs(parts)
+    .toSorted((one, other) => Number(one.state === 'idle') - Number(other.state === 'idle'))
+    .slice(0, jobsReportedMax)
+    .map((job) => ({ ...job, node }));
+}
+
+/** The replicator knows a device by its ring ID, and a store by its folder. */
+function subjectOf({ subject }: JobStatus): string | undefined {
+  if (subject === undefined) return undefined;
+  const id = /^device (\d+)$/.exec(subject)?.[1];
+  if (id !== undefined) return `device ${deviceName(Number(id))}`;
+  const name = /^\/.*\bdevices\/(d\d+)(\/stores\/\d+)?$/.exec(subject)?.[1];
+  return name === undefined ? printable(subject.slice(0, subjectLengthMax)) : `device ${name}`;
+}
