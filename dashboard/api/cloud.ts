@@ -6,6 +6,31 @@ import { call, hasStatus, Problem } from './http.ts';
 
 export const cloudPath = '/api/control/v1/cloud';
 
+interface Disk {
+  readonly health: string;
+  readonly isSetAside: boolean;
+  readonly latencyUs: number;
+  readonly ioErrors: number;
+  readonly mountPoint?: string;
+  readonly blockDevice?: string;
+  readonly drives: readonly {
+    readonly serial?: string;
+    readonly smart?: { readonly passed: boolean };
+  }[];
+}
+
+export interface Job {
+  readonly name: string;
+  readonly subject?: string;
+  readonly node: string;
+  readonly state: 'running' | 'paused' | 'idle';
+  readonly done?: number;
+  readonly total?: number;
+  readonly unit?: string;
+  readonly pausedBecause?: string;
+  readonly expectedEndAt?: string;
+}
+
 export interface Device {
   /** `d1`; what the API calls its name. */
   readonly id: string;
@@ -22,6 +47,10 @@ export interface Device {
   readonly refilled?: object;
   readonly error?: string;
   readonly notice?: string;
+  readonly condition?: string;
+  readonly disk?: Disk;
+  /** What a device that does not answer last reported. */
+  readonly lastDisk?: Disk;
 }
 
 export interface Health {
@@ -32,6 +61,8 @@ export interface Health {
   readonly version: string;
   readonly uptimeSeconds: number;
   readonly devices: readonly Device[];
+  /** Absent while the controller runs an older release. */
+  readonly jobs?: readonly Job[];
   readonly degraded: boolean;
   readonly replicas: number;
   readonly machines: readonly Machine[];

@@ -13,8 +13,12 @@ import { p } from '../../i18n/pages.ts';
 import { showLoss } from './loss.tsx';
 import { showPlan } from './plan.tsx';
 
-export function deviceStateOf({ state, offline, refilled, catchingUp, weight }: Device): string {
+const diskConditions = ['slow', 'hung', 'failing', 'stopped', 'opening', 'rebuilding-index'];
+
+export function deviceStateOf(device: Device): string {
+  const { state, offline, refilled, catchingUp, weight, condition = '' } = device;
   if (offline) return 'offline';
+  if (diskConditions.includes(condition)) return condition;
   if (state !== 'ok') return state;
   if (refilled || catchingUp) return 'repairing';
   return weight === 0 ? 'inactive' : 'ok';
@@ -58,6 +62,7 @@ export function Devices({ cloud }: { readonly cloud: Health }) {
             cell: (row) => (
               <>
                 <DeviceState of={row} /> {row.state === 'ok' && <small>{row.notice}</small>}
+                {row.disk?.isSetAside && <small>{p.cluster.disks.setAside}</small>}
               </>
             ),
           },

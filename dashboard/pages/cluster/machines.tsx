@@ -7,6 +7,7 @@ import { w } from '../../i18n/index.ts';
 import { usePolled } from '../../live/use-polled.ts';
 import { withQuery } from '../../routes.ts';
 import { Devices, NewDevice } from './devices.tsx';
+import { Disks, Jobs } from './disks.tsx';
 import { Incident } from './incident.tsx';
 import { NewMachine } from './new-machine.tsx';
 import { FurthestBehind, JoinedRegions } from './regions.tsx';
@@ -35,6 +36,8 @@ export function Machines() {
           <JoinedRegions regions={cloud.joinedRegions} />
           <FurthestBehind regions={cloud.joinedRegions} />
           <Devices cloud={cloud} />
+          <Disks cloud={cloud} />
+          <Jobs cloud={cloud} />
           <LastRingChange change={cloud.ring} />
         </>
       )}
