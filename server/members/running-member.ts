@@ -9,6 +9,7 @@ import type { DeviceService } from '#wire';
 import { findOutOfService } from '../maintenance/planned-work.ts';
 import type { ControlInput, ControlProcess } from '../planes/control-process.ts';
 import type { Supervisor } from '../planes/supervisor.ts';
+import { shareRepair } from '../repair/member-repair.ts';
 import type { ApiNodeParts } from '../roles/api-node.ts';
 import type { RoleContext } from '../roles/context.ts';
 import type { OpenedDataPlane } from '../roles/data-plane.ts';
@@ -66,6 +67,7 @@ export async function openMember(parts: MemberParts, below: Undo): Promise<Runni
   const { identityChanged } = dataPlane.data;
   const core = new MemberCore({ folder, context, membership, certificate, identityChanged });
   below.add(() => core.mesh.close());
+  shareRepair(core, dataPlane.internals.replicator);
   await openMemberStorage(core, dataPlane.internals.links, below);
   return new RunningMember(parts, core);
 }

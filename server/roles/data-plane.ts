@@ -18,6 +18,7 @@ import { renewalOf } from '#membership/node-certificate';
 import { RingChange } from '#membership/ring-change';
 import { type ObjectService, parseCodingPolicies } from '#objects';
 import { doubtfulS3Documents, TrafficCounts } from '#proxy';
+import { expectedBytesPerSecond } from '#replicator';
 import type { DeviceService, TlsIdentity } from '#wire';
 import type { Only } from '../cloud-types.ts';
 import { dispatch } from '../control/dispatch.ts';
@@ -36,6 +37,7 @@ import { addressOf } from '../ports.ts';
 import { StoredKeys, type StoredKeysParts } from '../recovery/stored-keys.ts';
 import { policyCalls } from '../regions/buckets/policy-calls.ts';
 import { lazyRegions } from '../regions/lazy-regions.ts';
+import { repairingNodes } from '../repair/node-calls.ts';
 import type { Place } from '../start-check.ts';
 import { watchStatus } from '../status.ts';
 import { meterWork } from '../work-metrics.ts';
@@ -206,6 +208,7 @@ export async function openDataPlane(
   });
   opened.add(() => links.close());
   membership.tells([links]);
+  replicator.shareWith(() => repairingNodes(membership, links));
   const nodeParts = {
     folder,
     random,
@@ -254,7 +257,7 @@ export async function openDataPlane(
       change,
       deviceIds: nodeParts.deviceIds,
       partitionsMax: settings.cloud.waveMovesMax,
-      bytesPerSecond: settings.replicator.copyBytesPerSecond,
+      bytesPerSecond: expectedBytesPerSecond(settings.replicator),
       openDevice: parts.openDevice,
     }),
   };

@@ -2,6 +2,8 @@
 import { Worker } from 'node:worker_threads';
 import { type FailingWork, type Metrics, mergeMetrics, ThreadCalls, type Undo } from '#common';
 import { connectThreads, SharedTransport } from '#common/threads/shared-transport';
+// Workers inherit its counter only if it exists before they start.
+import '#common/work/client-calls';
 import type { DataFolder } from '#membership/data-folder';
 import type { NodeJob } from '#membership/peer-work';
 import type { WorkerStores } from '#storage-node';
