@@ -48,10 +48,6 @@ export class Layout {
   /** The last epoch of which it is known that no commit under an earlier one is in flight. */
   settledEpoch: number;
   peers: readonly Peer[] = [];
-  /** By partition; empty while nothing moves. */
-  moves: ReadonlyMap<number, Move> = new Map();
-  /** Those of the last wave that has ended. */
-  formerMoves: ReadonlyMap<number, Move> = new Map();
   /** Whether fragments belong elsewhere than before; they are with their former owners as long as the ring is joint. */
   fragmentsMove = false;
   private readonly parts: Pick<LayoutParts, 'clock' | 'timeoutMs'>;
@@ -59,6 +55,10 @@ export class Layout {
   private placeFragments: PlaceFragments = fragmentsOver({});
   private readonly fragmentRings = new Map<number, ReturnType<PlaceFragments>>();
   private byDevice: ReadonlyMap<number, Peer> = new Map();
+  private formerRing: ReplicatorRing | undefined;
+  /** Only the coordinator needs them, and finding them reads the whole ring. */
+  private readonly knownMoves = new WeakMap<ReplicatorRing, ReadonlyMap<number, Move>>();
+  private fragmentDevices: string | undefined;
   private following = new AbortController();
   private readonly commits = new Set<Promise<unknown>>();
   private readonly known = new Map<number, readonly number[]>();
@@ -76,23 +76,37 @@ export class Layout {
   /** Rings keep their number of partitions for life. */
   follow(ring: ReplicatorRing, devices: ReadonlyMap<number, DeviceService>): void {
     const { clock, timeoutMs } = this.parts;
+    if (ring.before === undefined && this.isJoint) this.formerRing = this.ring;
     this.ring = ring;
     this.generation += 1;
     const before = this.following;
     this.following = new AbortController();
     this.known.clear();
-    this.placeFragments = fragmentsOver(ring);
-    this.fragmentRings.clear();
+    const fragmentDevices = JSON.stringify(ring.devices ?? []);
+    // The waves of a ring change have the same devices, and so the same places for fragments.
+    if (fragmentDevices !== this.fragmentDevices) {
+      this.fragmentDevices = fragmentDevices;
+      this.placeFragments = fragmentsOver(ring);
+      this.fragmentRings.clear();
+    }
     this.peers = [...devices].map(([device, service]) => {
       const known = this.byDevice.get(device);
       if (known?.isWayTo(service) === true) return known;
       return new Peer({ device, service, clock, timeoutMs });
     });
     this.byDevice = new Map(this.peers.map((peer) => [peer.device, peer]));
-    if (ring.before === undefined && this.moves.size > 0) this.formerMoves = this.moves;
-    this.moves = movesOf(ring);
     this.fragmentsMove = weightsOf(ring.before) !== weightsOf(ring.after);
     before.abort(new Failure('closed', 'ring-changed', 'The ring has changed'));
+  }
+
+  /** By partition; empty while nothing moves. */
+  get moves(): ReadonlyMap<number, Move> {
+    return this.movesIn(this.ring);
+  }
+
+  /** Those of the last wave that has ended. */
+  get formerMoves(): ReadonlyMap<number, Move> {
+    return this.formerRing === undefined ? new Map() : this.movesIn(this.formerRing);
   }
 
   /** Aborted by the next ring. */
@@ -150,8 +164,9 @@ export class Layout {
 
   /** A device that is being given this partition. */
   isNewcomer(device: number, partition: number): boolean {
-    const move = this.moves.get(partition);
-    return move?.after.includes(device) === true && !move.before.includes(device);
+    const { before, after } = this.ring;
+    if (before === undefined || after === undefined) return false;
+    return idsOf(after, partition).includes(device) && !idsOf(before, partition).includes(device);
   }
 
   /** One for each fragment; undefined where there is no way to it. */
@@ -170,6 +185,12 @@ export class Layout {
   hashesOf(partition: number): readonly [from: number, until: number] {
     const width = 2 ** (32 - this.power);
     return [partition * width, (partition + 1) * width];
+  }
+
+  private movesIn(ring: ReplicatorRing): ReadonlyMap<number, Move> {
+    const moves = this.knownMoves.get(ring) ?? movesOf(ring);
+    this.knownMoves.set(ring, moves);
+    return moves;
   }
 }
 

@@ -55,9 +55,12 @@ export function simCommand(): Command {
     )
     .option(
       '--only <parts>',
-      'comma-separated list of cluster, quorums, failover, leases, members, objects, volumes, gateways, regions (default: all)',
+      'comma-separated list of cluster, quorums, failover, leases, members, objects, volumes, gateways, regions, rebuilds (default: all but rebuilds)',
     )
-    .option('--without <kinds>', 'fault and operation types to omit from the volume simulation')
+    .option(
+      '--without <kinds>',
+      'fault and operation types to omit from the volume simulation; replicas or erasure for rebuilds',
+    )
     .option(
       '--workers <n>',
       'worker threads of each process in cluster, quorums, objects and volumes (default: varies by seed)',

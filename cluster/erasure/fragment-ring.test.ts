@@ -21,6 +21,23 @@ function ownersIn(devices: readonly (FragmentDevice | undefined)[], width: numbe
 }
 
 describe('the places of fragments', () => {
+  it('are those that earlier releases chose', () => {
+    const devices = Array.from({ length: 1200 }, (_, id) => ({
+      id,
+      region: 1,
+      zone: Math.floor(id / 120),
+      ip: `10.0.0.${Math.floor(id / 12)}`,
+      port: 1,
+      weight: 100 + (id % 3) * 50,
+    }));
+    const owners = ownersIn(devices, 6);
+    expect([owners[0], owners[1], owners[63]]).toEqual([
+      [431, 890, 155, 590, 803, 1036],
+      [968, 852, 28, 136, 569, 344],
+      [461, 803, 268, 7, 1070, 697],
+    ]);
+  });
+
   it('are as many devices as fragments, spread over zones, and all devices get their share', () => {
     const devices = devicesOf(9, 3);
     const held = new Array<number>(9).fill(0);

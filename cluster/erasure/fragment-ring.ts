@@ -31,11 +31,13 @@ export interface FragmentRing {
 export function fragmentPlacement(ring: FragmentRing, width: number): Placement {
   const devices = ring.devices.filter((one) => one !== undefined && one.weight > 0);
   const known = new Map<number, readonly number[]>();
+  let draw: Draw | undefined;
   const primariesOf = (hash: number): readonly number[] => {
     const partition = ring.partitionOf(hash);
     let owners = known.get(partition);
     if (owners === undefined) {
-      owners = Object.freeze(drawOwners(devices as FragmentDevice[], partition, width));
+      draw ??= drawOver(devices as FragmentDevice[], width);
+      owners = Object.freeze(draw(partition));
       known.set(partition, owners);
     }
     return owners;
@@ -57,59 +59,118 @@ export function fragmentPlacement(ring: FragmentRing, width: number): Placement 
   };
 }
 
-function drawOwners(
-  devices: readonly FragmentDevice[],
-  partition: number,
-  width: number,
-): number[] {
-  const left = new Set(devices);
-  const isRedundant = new Set(devices.map(machineOf)).size >= redundantDomainsMin;
-  const machineShare = isRedundant ? Math.ceil(width / redundantDomainsMin) : width;
-  const onMachine = new Map<string, number>();
-  const inRegion = new Map<number, number>();
-  const inZone = new Map<string, number>();
-  const onNode = new Map<string, number>();
-  const owners: number[] = [];
-  while (owners.length < width && left.size > 0) {
-    let best: FragmentDevice | undefined;
-    let bestRank: readonly number[] = [];
-    for (const device of left) {
-      const rank = [
-        Number((onMachine.get(machineOf(device)) ?? 0) >= machineShare),
-        inRegion.get(device.region) ?? 0,
-        inZone.get(zoneOf(device)) ?? 0,
-        onNode.get(nodeOf(device)) ?? 0,
-        lotOf(device, partition, owners.length),
-      ];
-      if (best === undefined || isBefore(rank, bestRank)) [best, bestRank] = [device, rank];
-    }
-    if (best === undefined) break;
-    left.delete(best);
-    onMachine.set(machineOf(best), (onMachine.get(machineOf(best)) ?? 0) + 1);
-    inRegion.set(best.region, (inRegion.get(best.region) ?? 0) + 1);
-    inZone.set(zoneOf(best), (inZone.get(zoneOf(best)) ?? 0) + 1);
-    onNode.set(nodeOf(best), (onNode.get(nodeOf(best)) ?? 0) + 1);
-    owners.push(best.id);
-  }
-  return owners;
+type Draw = (partition: number) => number[];
+
+/** The fragments that a failure domain has so far. */
+interface Domain {
+  count: number;
 }
 
-function isBefore(a: readonly number[], b: readonly number[]): boolean {
-  for (const [at, value] of a.entries()) {
-    const other = b[at] ?? 0;
-    if (value !== other) return value < other;
+interface Candidate {
+  readonly id: number;
+  /** Its place in the ring, which decides between equal lots. */
+  readonly order: number;
+  readonly weight: number;
+  isTaken: boolean;
+}
+
+/** Devices that share all their failure domains, and so their rank. */
+interface Group {
+  readonly domains: readonly [machine: Domain, region: Domain, zone: Domain, node: Domain];
+  readonly candidates: Candidate[];
+}
+
+/** Every device draws for every fragment, so this loop allocates nothing and takes few logarithms. */
+function drawOver(devices: readonly FragmentDevice[], width: number): Draw {
+  const isRedundant = new Set(devices.map(machineOf)).size >= redundantDomainsMin;
+  const machineShare = isRedundant ? Math.ceil(width / redundantDomainsMin) : width;
+  const groups = groupsOf(devices);
+  const base = width + 1;
+  const rankOf = ({ domains }: Group) =>
+    ((Number(domains[0].count >= machineShare) * base + domains[1].count) * base +
+      domains[2].count) *
+      base +
+    domains[3].count;
+  const drawOne = (seed: number) => {
+    let best: Candidate | undefined;
+    let bestGroup: Group | undefined;
+    let bestRank = Number.POSITIVE_INFINITY;
+    let bestLot = Number.POSITIVE_INFINITY;
+    for (const group of groups) {
+      const rank = rankOf(group);
+      if (rank > bestRank) continue;
+      for (const one of group.candidates) {
+        if (one.isTaken) continue;
+        const unit = unitOf(seed, one.id);
+        // −ln(u) ≥ 1 − u; the factor covers rounding.
+        if (rank === bestRank && 1 - unit > 1.001 * bestLot * one.weight) continue;
+        const lot = -Math.log(unit) / one.weight;
+        if (
+          rank === bestRank &&
+          (lot > bestLot || (lot === bestLot && one.order > (best?.order ?? 0)))
+        )
+          continue;
+        best = one;
+        bestGroup = group;
+        bestRank = rank;
+        bestLot = lot;
+      }
+    }
+    return best && bestGroup && { candidate: best, group: bestGroup };
+  };
+  return (partition) => {
+    const winners: { readonly candidate: Candidate; readonly group: Group }[] = [];
+    while (winners.length < width) {
+      const winner = drawOne(seedOf(partition, winners.length));
+      if (winner === undefined) break;
+      winner.candidate.isTaken = true;
+      for (const domain of winner.group.domains) domain.count += 1;
+      winners.push(winner);
+    }
+    for (const { candidate, group } of winners) {
+      candidate.isTaken = false;
+      for (const domain of group.domains) domain.count = 0;
+    }
+    return winners.map(({ candidate }) => candidate.id);
+  };
+}
+
+function groupsOf(devices: readonly FragmentDevice[]): Group[] {
+  const domains = new Map<string, Domain>();
+  const domainOf = (name: string) => {
+    const domain = domains.get(name) ?? { count: 0 };
+    domains.set(name, domain);
+    return domain;
+  };
+  const groups = new Map<string, Group>();
+  for (const [order, device] of devices.entries()) {
+    const key = `${machineOf(device)} ${nodeOf(device)}`;
+    const group = groups.get(key) ?? {
+      domains: [
+        domainOf(`machine ${machineOf(device)}`),
+        domainOf(`region ${device.region}`),
+        domainOf(`zone ${zoneOf(device)}`),
+        domainOf(`node ${nodeOf(device)}`),
+      ],
+      candidates: [],
+    };
+    groups.set(key, group);
+    group.candidates.push({ id: device.id, order, weight: weightOf(device), isTaken: false });
   }
-  return false;
+  return [...groups.values()];
 }
 
 const zoneOf = ({ region, zone }: FragmentDevice) => `${region}/${zone}`;
 const nodeOf = ({ region, zone, ip, port }: FragmentDevice) => `${region}/${zone}/${ip}:${port}`;
 
 /** The smaller the better; a device of twice the weight is the best twice as often. */
-function lotOf({ id, weight }: FragmentDevice, partition: number, fragment: number): number {
-  const mixed = mix(mix(mix(0x9e3779b9, partition), fragment), id);
-  return -Math.log((mixed + 1) / 2 ** 32) / Math.max(weight, 1e-9);
+function lotOf(device: FragmentDevice, partition: number, fragment: number): number {
+  return -Math.log(unitOf(seedOf(partition, fragment), device.id)) / weightOf(device);
 }
+
+const weightOf = ({ weight }: FragmentDevice) => Math.max(weight, 1e-9);
+const seedOf = (partition: number, fragment: number) => mix(mix(0x9e3779b9, partition), fragment);
+const unitOf = (seed: number, id: number) => (mix(seed, id) + 1) / 2 ** 32;
 
 /** MurmurHash3's body and finalizer for one word. */
 function mix(state: number, word: number): number {

@@ -1,15 +1,72 @@
-/** Brings every fence in force to a device that was put in place empty. */
-import { surveyEntriesMax } from '#wire';
+/** Brings every fence in force to devices that are new, or were put in place empty. Each source is read once. */
+import { isFailure } from '#common';
+import { type Fence, surveyEntriesMax } from '#wire';
 import { paged } from '../compare/merge.ts';
 import type { Peer } from '../peer.ts';
+import { copySlots } from './copy-slots.ts';
+import { inWindow } from './window.ts';
 
+export interface FencesRead {
+  /** The highest epoch of each scope: one entry for each volume. */
+  readonly fences: ReadonlyMap<string, number>;
+  readonly heard: ReadonlySet<number>;
+  /** Of a device that was not heard. */
+  readonly failure: unknown;
+}
+
+const readsMax = 16;
+const raisesMax = 128;
+
+/** Fails unless all of `from` are heard. */
 export async function copyFences(from: readonly Peer[], to: Peer): Promise<void> {
-  for (const peer of from) {
-    const fences = paged<{ readonly scope: string; readonly epoch: number }>(async (last) => {
-      const after = last === undefined ? {} : { after: last.scope };
-      const reply = await peer.survey({ what: 'fences', limit: surveyEntriesMax, ...after });
-      return { items: reply.fences, more: reply.fences.length === surveyEntriesMax };
-    });
-    for await (const fence of fences) await to.call((service) => service.raiseFence(fence));
-  }
+  const { fences, heard, failure } = await readFences(from);
+  if (heard.size < from.length) throw failure;
+  await raiseFences(fences, [to]);
+}
+
+export async function readFences(from: readonly Peer[]): Promise<FencesRead> {
+  const fences = new Map<string, number>();
+  const heard = new Set<number>();
+  let failure: unknown;
+  const read = async (peer: Peer) => {
+    try {
+      for await (const { scope, epoch } of fencesOf(peer))
+        fences.set(scope, Math.max(epoch, fences.get(scope) ?? 0));
+      heard.add(peer.device);
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      failure = error;
+    }
+  };
+  await inWindow(copySlots(readsMax), async (window) => {
+    for (const peer of from) await window.run(() => read(peer));
+  });
+  return { fences, heard, failure };
+}
+
+export function raiseFences(fences: FencesRead['fences'], to: readonly Peer[]): Promise<void> {
+  let hasFailed = false;
+  const raise = async (peer: Peer, fence: Fence) => {
+    try {
+      await peer.call((service) => service.raiseFence(fence));
+    } catch (error) {
+      hasFailed = true;
+      throw error;
+    }
+  };
+  return inWindow(copySlots(raisesMax), async (window) => {
+    for (const [scope, epoch] of fences)
+      for (const peer of to) {
+        if (hasFailed) return;
+        await window.run(() => raise(peer, { scope, epoch }));
+      }
+  });
+}
+
+function fencesOf(peer: Peer): AsyncGenerator<Fence, void> {
+  return paged<Fence>(async (last) => {
+    const after = last === undefined ? {} : { after: last.scope };
+    const reply = await peer.survey({ what: 'fences', limit: surveyEntriesMax, ...after });
+    return { items: reply.fences, more: reply.fences.length === surveyEntriesMax };
+  });
 }

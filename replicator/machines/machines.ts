@@ -69,6 +69,7 @@ export class Machines {
 
   add(source: () => readonly RepairMachine[]): void {
     this.sources.push(source);
+    this.refresh();
   }
 
   get isAlone(): boolean {

@@ -3,7 +3,7 @@
  * That quorum holds all earlier acknowledged writes, and later writes go to both sets (`JointRing`).
  */
 import { Failure } from '#common';
-import { copyFences } from '../copy/fence-copy.ts';
+import { raiseFences, readFences } from '../copy/fence-copy.ts';
 import type { Layout, Move } from '../layout.ts';
 
 export interface MoveProgress {
@@ -64,35 +64,20 @@ export class Moves {
   /** The last step before the old owners are let go: new ones know every fence that may be in force. */
   async bringFences(): Promise<void> {
     const { layout } = this;
-    const arriving = new Map<number, Move[]>();
-    for (const move of layout.moves.values())
-      for (const device of move.after)
-        if (!move.before.includes(device))
-          arriving.set(device, [...(arriving.get(device) ?? []), move]);
-    for (const [device, moves] of arriving) await this.bringFencesTo(device, moves);
-  }
-
-  private async bringFencesTo(device: number, moves: readonly Move[]): Promise<void> {
-    const { layout } = this;
-    const [target] = layout.peersOf([device]);
-    if (target === undefined) {
-      const message = 'The device has no known address. Check that its node has joined';
-      throw new Failure('unreachable', 'device-unknown', message, { facts: { device } });
-    }
-    const heard = new Set<number>();
-    let failure: unknown;
-    for (const peer of layout.peersOf([...new Set(moves.flatMap(({ before }) => before))])) {
-      try {
-        await copyFences([peer], target);
-        heard.add(peer.device);
-      } catch (error) {
-        failure = error;
-      }
-    }
-    const isEnough = moves.every(
-      ({ before }) => before.filter((one) => heard.has(one)).length >= majorityOf(before),
-    );
-    if (!isEnough) throw failure;
+    const arriving = new Set<number>();
+    const moves = [...layout.moves.values()].filter(({ before, after }) => {
+      const added = after.filter((device) => !before.includes(device));
+      for (const device of added) arriving.add(device);
+      return added.length > 0;
+    });
+    const sources = new Set(moves.flatMap(({ before }) => before));
+    const { fences, heard, failure } = await readFences(layout.peersOf([...sources]));
+    const isHeard = ({ before }: Move) =>
+      before.filter((one) => heard.has(one)).length >= majorityOf(before);
+    const targets = layout.peersOf([...arriving]);
+    if (targets.length < arriving.size) throw unknownDevice();
+    if (!moves.every(isHeard)) throw failure ?? unknownDevice();
+    await raiseFences(fences, targets);
   }
 
   private forgetOthers(): void {
@@ -101,6 +86,11 @@ export class Moves {
     this.settled.clear();
     this.missed.clear();
   }
+}
+
+function unknownDevice(): Failure {
+  const message = 'A device of the ring has no known address. Check that its node has joined';
+  return new Failure('unreachable', 'device-unknown', message);
 }
 
 function majorityOf(devices: readonly number[]): number {

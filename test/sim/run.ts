@@ -9,6 +9,7 @@ import { simulateGateways } from './gateways/simulation.ts';
 import { simulateLeases } from './leases/simulation.ts';
 import { simulateMembers } from './members/simulation.ts';
 import { simulateObjects } from './objects/simulation.ts';
+import { type RebuildOptions, simulateRebuilds } from './rebuilds/simulation.ts';
 import { simulateRegions } from './regions/simulation.ts';
 import { simulate, simulateMachineLoss } from './simulation/simulation.ts';
 import { Verdicts } from './simulation/verdicts.ts';
@@ -27,6 +28,7 @@ const worlds = {
   volumes: simulateVolumes,
   gateways: simulateGateways,
   regions: simulateRegions,
+  rebuilds: (options: RebuildOptions) => simulateRebuilds({ ...options, onResult: console.log }),
 };
 type World = keyof typeof worlds;
 const isWorld = (name: string): name is World => name in worlds;
@@ -43,8 +45,13 @@ const { values } = parseArgs({
     'processor-minutes': { type: 'string' },
     ring: { type: 'string' },
     workers: { type: 'string' },
-    /** What is simulated, separated by commas; everything when left out. */
-    only: { type: 'string', default: Object.keys(worlds).join() },
+    /** What is simulated, separated by commas; everything but the minutes of `rebuilds` when left out. */
+    only: {
+      type: 'string',
+      default: Object.keys(worlds)
+        .filter((name) => name !== 'rebuilds')
+        .join(),
+    },
     /** Kinds of trouble and of operation that are left out. */
     without: { type: 'string', default: '' },
     events: { type: 'boolean', default: false },
