@@ -93,7 +93,6 @@ export class StripeRepairer {
   private async repairBatch(batch: Stripe[], run: Run): Promise<void> {
     const { clock, settings } = this.parts;
     if (batch.length === 0) return;
-    if (run.task.settleMs > 0) await clock.sleep(run.task.settleMs, run.signal);
     batch.sort((a, b) => a.holders.size - a.code.k - (b.holders.size - b.code.k));
     const doubtful = await this.repairAll(batch, run, false);
     if (doubtful.length === 0) return;

@@ -90,8 +90,6 @@ const FragmentTask = Type.Object({
   devices: Devices,
   /** How many devices of the cluster did not answer. */
   away: Whole,
-  /** How long to wait for writes in flight before the first copy. */
-  settleMs: Whole,
 });
 export type FragmentTask = Static<typeof FragmentTask>;
 

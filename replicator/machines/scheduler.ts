@@ -48,6 +48,7 @@ export class Scheduler {
   /** The most urgent last. */
   private waiting: Entry[] = [];
   private readonly running = new Counts<Machine>();
+  private readonly routine = new Counts<Machine>();
   private readonly deviceLoad = new Counts<number>();
   private readonly machineLoad = new Counts<Machine>();
   /** Jobs sent and received since the scheduler was last idle. */
@@ -114,9 +115,9 @@ export class Scheduler {
     const near = holders.length > 0 ? holders : among(job.targets);
     const isParallel =
       job.isUrgent || this.layout.peersOf(job.targets).some(({ isDistant }) => isDistant);
-    const tasksMax = isParallel ? tasksPerMachineMax : 1;
     const free = (near.length > 0 ? near : [machines.self]).filter(
-      (machine) => this.running.of(machine) < tasksMax,
+      (one) =>
+        this.running.of(one) < tasksPerMachineMax && (isParallel || this.routine.of(one) === 0),
     );
     const turn = job.task.partition % Math.max(1, free.length);
     return [...free.slice(turn), ...free.slice(0, turn)].reduce<Machine | undefined>(
@@ -137,6 +138,7 @@ export class Scheduler {
     const receivers = this.machinesOf(job.targets);
     const count = (by: 1 | -1) => {
       this.running.add(machine, by);
+      if (!job.isUrgent) this.routine.add(machine, by);
       for (const device of job.targets) this.deviceLoad.add(device, by);
       for (const receiver of receivers) this.machineLoad.add(receiver, by);
     };

@@ -32,6 +32,8 @@ const pauseMeasuredMsMin = 500;
 const busyCallsPerMs = 0.02;
 /** The weight that earlier samples keep with each new one. */
 const memory = 0.85;
+/** Clients that make this many times fewer calls in a pause have left, and are forgotten. */
+const leftFactor = 20;
 /** The coordinator's limits, and the measuring, end so long after their last use. */
 const keptMs = 5000;
 /** Timers are coarse; a shorter debt is carried over. */
@@ -120,14 +122,20 @@ export class Throttle {
     this.timer = clock.after(Math.ceil((isWorking ? workMs : periodMs) - phaseMs) + 1, () => {
       const nowMs = clock.monotonicMs();
       const sample = isWorking ? this.working : this.pausing;
-      sample.calls = sample.calls * memory + ((clientCalls() - before) >>> 0);
-      sample.ms = sample.ms * memory + nowMs - startedMs;
+      const [calls, ms] = [(clientCalls() - before) >>> 0, nowMs - startedMs];
+      const expected = (sample.calls * ms) / Math.max(sample.ms, 1);
+      const haveLeft = !isWorking && expected > leftFactor * (calls + 1);
+      sample.calls = sample.calls * memory + calls;
+      sample.ms = sample.ms * memory + ms;
       // A second without a pause says nothing of the next clients.
       if (workMs >= periodMs) this.pausing = { calls: 0, ms: 0 };
       this.timer = undefined;
-      if (nowMs - this.usedMs < keptMs) return this.sample(clientCalls);
-      this.working = { calls: 0, ms: 0 };
-      this.pausing = { calls: 0, ms: 0 };
+      const isUsed = nowMs - this.usedMs < keptMs;
+      if (haveLeft || !isUsed) {
+        this.working = { calls: 0, ms: 0 };
+        this.pausing = { calls: 0, ms: 0 };
+      }
+      if (isUsed) this.sample(clientCalls);
     });
   }
 }

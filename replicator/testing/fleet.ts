@@ -75,6 +75,7 @@ interface StoredBlob {
 }
 
 const diskMs = 10;
+const brokenAfterMs = 120_000;
 const pieceBytes = 256;
 const contact = { isResponsive: true, sinceUs: 0, roundTripMs: 0.2 };
 
@@ -292,7 +293,7 @@ export class Fleet {
     this.coordinator.shareWith(() => others.filter(({ machine }) => !machine.hasNoReplicator));
   }
 
-  /** A machine that is mute by the time of its answer never gives it. */
+  /** A machine that is mute by the time of its answer never gives it, and its connection breaks much later. */
   private serviceOf(machine: FleetMachine): RepairService {
     const carry = (value: unknown): unknown => {
       const text = JSON.stringify(value);
@@ -305,7 +306,9 @@ export class Fleet {
         const { service } = machine.replicator;
         const answer = Reflect.apply(Reflect.get(service, method), service, [carry(request)]);
         await Promise.allSettled([answer]);
-        return machine.isMute ? new Promise(() => {}) : carry(await answer);
+        if (!machine.isMute) return carry(await answer);
+        await this.time.sleep(brokenAfterMs);
+        throw lost();
       },
     });
   }

@@ -144,6 +144,13 @@ export class Passes {
     return [...pass.reachable].map((device) => ({ device, chunks: [chunk] }));
   }
 
+  /** Waits for the writes in flight, which most differences are. */
+  async settle(pass: Pass, signal: AbortSignal): Promise<void> {
+    const { clock, settings } = this.parts;
+    await clock.sleep(settings.settleMs, signal);
+    pass.waitedMs += settings.settleMs;
+  }
+
   noteAnswers(pass: Pass, survey: Survey, answered: readonly number[]): void {
     const heard = new Set(answered);
     for (const { device } of survey) {
@@ -317,8 +324,10 @@ export class Passes {
     // While only full devices are behind, the next pass would change nothing.
     const isPaused =
       pass.refused.size > 0 && [...pass.behind].every((one) => pass.refused.has(one));
+    // A fault that lasts must not keep the devices surveying all the time.
+    const pauseMs = Math.max(Math.min(soonMs, settings.passEveryMs), pass.surveyMs);
     if (isUnfinished && !isPaused)
-      this.nextPassMs = clock.monotonicMs() + Math.min(soonMs, settings.passEveryMs);
+      this.nextPassMs = Math.min(this.nextPassMs, clock.monotonicMs() + pauseMs);
   }
 }
 

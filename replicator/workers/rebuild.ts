@@ -94,7 +94,9 @@ export class Rebuild implements Duty {
     signal.throwIfAborted();
     this.passes.noteAnswers(pass, survey, surveyed.answered);
     const partitions = [...stripeGroupsIn(this.parts.layout, surveyed)];
-    return partitions.flatMap(([partition, groups]) => this.jobOf(pass, partition, groups));
+    const jobs = partitions.flatMap(([partition, groups]) => this.jobOf(pass, partition, groups));
+    if (jobs.length > 0 && !pass.isFilling) await this.passes.settle(pass, signal);
+    return jobs;
   }
 
   async end(pass: Pass): Promise<boolean> {
@@ -151,7 +153,6 @@ export class Rebuild implements Duty {
           partition,
           devices: [...new Set([...owners, ...holders])],
           away: pass.away.size,
-          settleMs: pass.isFilling ? 0 : settings.settleMs,
         },
         spare: Math.min(...groups.map(({ spare }) => spare)),
         sources: strangers.length > 0 ? strangers : intact,

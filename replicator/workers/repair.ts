@@ -129,12 +129,11 @@ export class Repair implements Duty {
   }
 
   async survey(pass: Pass, chunk: Chunk, signal: AbortSignal): Promise<Job[]> {
-    const { clock, layout, settings } = this.parts;
+    const { clock, layout } = this.parts;
     let found = await this.differences(pass, this.passes.surveyOf(pass, chunk), signal);
     if (found.length > 0 && !pass.isFilling) {
       const before = new Set(found.map(({ partition }) => partition));
-      await clock.sleep(settings.settleMs, signal);
-      pass.waitedMs += settings.settleMs;
+      await this.passes.settle(pass, signal);
       const first = Math.min(...before);
       const again = this.passes.surveyOf(pass, { first, count: Math.max(...before) - first + 1 });
       found = await this.differences(pass, again, signal);

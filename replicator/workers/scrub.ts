@@ -26,6 +26,7 @@ export class ScrubDevice {
   private readonly parts: ScrubParts;
   private after: string | undefined;
   private begun = false;
+  private hasCursor = false;
   lastError: unknown;
   private failure: unknown;
   private workedMs = 0;
@@ -84,11 +85,13 @@ export class ScrubDevice {
   private async begin(): Promise<void> {
     const cursor = await this.parts.cursors.load(`scrub-${this.device}`);
     this.after = typeof cursor === 'string' ? cursor : undefined;
+    this.hasCursor = this.after !== undefined;
     this.begun = true;
   }
 
   private async save(): Promise<void> {
     this.sinceSavedBytes = 0;
+    this.hasCursor = this.after !== undefined;
     await this.parts.cursors.save(`scrub-${this.device}`, this.after);
   }
 
@@ -99,7 +102,7 @@ export class ScrubDevice {
     this.nextPassMs =
       this.endedMs + Math.min(Math.max(restMs, settings.scrubEveryMs), passRestMsMax);
     this.workedMs = 0;
-    if (this.sinceSavedBytes < savedEveryBytes) return;
-    await this.save();
+    if (this.hasCursor) await this.save();
+    this.sinceSavedBytes = 0;
   }
 }
