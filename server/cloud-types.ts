@@ -148,7 +148,7 @@ export interface LossReport {
   readonly partitionsAtRisk: number;
   /** Of those, the partitions that have no other replica. */
   readonly partitionsLost: number;
-  /** Codes such as `4+2`, of which some objects have lost too many fragments. */
+  /** Codes such as `4+2`, of which objects may have lost too many fragments. */
   readonly erasureCodes: readonly string[];
   readonly accepted: boolean;
 }

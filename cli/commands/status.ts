@@ -10,7 +10,7 @@ import { renderShards } from './container.ts';
 import { needsAttention, renderDeviceCounts, renderDisks } from './disks/disk-text.ts';
 import { renderJobs } from './disks/job-text.ts';
 import { type DataOptions, dataOption, folderOf, jsonOption, print } from './options.ts';
-import { printable } from './printable.ts';
+import { printableLine } from './printable.ts';
 import { renderRegionSummary } from './regions/region-text.ts';
 import { renderRingProgress } from './ring/ring-text.ts';
 
@@ -30,15 +30,16 @@ export function statusCommand(): Command {
     });
 }
 
-export function renderStatus(given: CloudStatus, showsAll = false): string {
-  const status = printable(given);
+export function renderStatus(status: CloudStatus, showsAll = false): string {
   const shownMax = showsAll ? Number.POSITIVE_INFINITY : linesMax;
   const lines = [
     `${status.healthy ? 'healthy' : 'NOT HEALTHY'}, up for ${Math.round(status.uptimeSeconds)} s, pid ${status.pid}`,
   ];
-  for (const problem of status.problems.slice(0, shownMax)) lines.push(`  ! ${problem}`);
+  for (const problem of status.problems.slice(0, shownMax))
+    lines.push(`  ! ${printableLine(problem)}`);
   lines.push(...renderRest(status.problems.length - shownMax, 'problems'));
-  for (const repair of status.mended.slice(0, shownMax)) lines.push(`  repaired: ${repair}`);
+  for (const repair of status.mended.slice(0, shownMax))
+    lines.push(`  repaired: ${printableLine(repair)}`);
   lines.push(...renderRest(status.mended.length - shownMax, 'repairs'));
   // An older release, which may still be running, does not list them.
   lines.push(...(status.processes ?? []).map(renderProcess), ...renderHosts(status));

@@ -78,8 +78,10 @@ export function diskCalls(parts: DiskCallsParts): Handlers<'disk-'> {
     'disk-accept-loss': (wish, report) => acceptLoss(parts, wish, report),
     'disk-check': async ({ device, action, force }) => {
       parts.membership.mustLead();
-      const check = action === 'stop' ? checkMayStopDevice : checkMayReplace;
-      if (force !== true) check(await ringState(parts), device);
+      if (force === true) return {};
+      const state = await ringState(parts);
+      if (action === 'stop') checkMayStopDevice(state, device);
+      else checkMayReplace(state, device, parts.codes());
       return {};
     },
     'disk-changed': async () => {

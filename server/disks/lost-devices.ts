@@ -1,6 +1,7 @@
 /** Which replaced devices cannot finish their refill, and what accepting their loss means. Pure. */
 import type { Code } from '#cluster';
 import { Failure } from '#common';
+import { weightedDevices } from '#membership/code-width';
 import { noSuchDevice } from '#membership/membership';
 import type { RingView } from '#ring';
 import type { DeviceLine, LossReport } from '../cloud-types.ts';
@@ -37,13 +38,13 @@ export function planLoss(
   }
   checkAcceptable(state, names);
   const exposure = exposureOf(state.view);
-  const isLost = (code: Code) => exposure.effectOn(code, { lost, missing: lost }) === 'lost';
+  const empty = idsOf(state, ({ refilled }) => refilled !== undefined);
   return {
     devices: namesOf(state, lost),
     partitions: state.view.partitionCount,
     partitionsAtRisk: exposure.withMajorityOn(lost),
     partitionsLost: exposure.withAllOn(lost),
-    erasureCodes: [...new Set(codes.filter(isLost).map(({ k, m }) => `${k}+${m}`))],
+    erasureCodes: codesAtRisk(state, empty, codes),
   };
 }
 
@@ -78,22 +79,37 @@ export function checkMayStopDevice(state: RingState, name: string): void {
 }
 
 /** Fails unless the other replicas are certain to hold every write that this device acknowledged. */
-export function checkMayReplace(state: RingState, name: string): void {
+export function checkMayReplace(state: RingState, name: string, codes: readonly Code[] = []): void {
   const [id, device] = getDevice(state, name);
   // Its disk was given up before.
   if (device.refilled !== undefined) return;
   const others = idsOf(state, (one) => isAway(one) || one.refilled !== undefined);
   const exposure = exposureOf(state.view);
-  const atRisk = exposure.withMajorityOn(new Set([...others, id]), id);
-  if (atRisk === 0) return;
+  const missing = new Set([...others, id]);
+  const atRisk = exposure.withMajorityOn(missing, id);
+  const [code] = codesAtRisk(state, missing, codes);
+  if (atRisk === 0 && code === undefined) return;
   const sharing = exposure.sharingWith(new Set([id]));
-  const needed = [...others].filter((other) => other !== id && sharing.has(other));
+  const needed = [...others].filter(
+    (other) => other !== id && (atRisk === 0 || sharing.has(other)),
+  );
   const remedy =
     needed.length === 0
       ? `Copy its data to other devices with \`pileus ring apply --drain ${name} --wait\``
       : `Bring back ${namesOf(state, needed).join(', ')} first, or wait for the refill`;
-  const message = `${name} may hold the last replica of data in ${atRisk} partitions, and a replaced disk cannot be put back. ${remedy}. If its disk is lost for good, add --force`;
+  const what =
+    atRisk > 0
+      ? `the last replica of data in ${atRisk} partitions`
+      : `fragments that objects with the erasure code ${code} need`;
+  const message = `${name} may hold ${what}, and a replaced disk cannot be put back. ${remedy}. If its disk is lost for good, add --force`;
   throw new Failure('busy', 'device-needed', message);
+}
+
+/** Fragments have a placement of their own, so any devices count. In a small ring each holds several. */
+function codesAtRisk({ view }: RingState, missing: ReadonlySet<number>, codes: readonly Code[]) {
+  const devices = weightedDevices(view);
+  const atRisk = codes.filter(({ k, m }) => missing.size * Math.ceil((k + m) / devices) > m);
+  return [...new Set(atRisk.map(({ k, m }) => `${k}+${m}`))];
 }
 
 function whyNotLost(device: DeviceLine): string {

@@ -5,7 +5,7 @@ import type { NodeJob } from '#membership/peer-work';
 import type { CodingPolicy } from '#objects';
 import type { Replicator } from '#replicator';
 import type { Handlers } from '../control/call-table.ts';
-import { deviceLines } from '../machines/device-status.ts';
+import { deviceLines, withRebuilds } from '../machines/device-status.ts';
 import type { RoleContext } from '../roles/context.ts';
 import type { ControlPlane } from '../roles/plane-interfaces.ts';
 import { codesInUse } from '../status.ts';
@@ -42,7 +42,7 @@ export function openDisks(parts: DisksParts, context: RoleContext, opened: Undo)
     const storageNodes = nodes.filter(({ name }) => !members.some((one) => one.name === name));
     const linked = new Set(membership.isFollower ? [] : storageNodes.flatMap((one) => one.devices));
     const lines = await deviceLines(parts, (id) => membership.local.has(id) || linked.has(id));
-    return [...lines.values()];
+    return withRebuilds([...lines.values()], await jobs());
   };
   meterDisks(meteredDevices, metrics);
   meterJobs(jobs, metrics, systemClock);

@@ -97,7 +97,8 @@ function stateProblems(device: DeviceLine, setting: Setting): DeviceProblem[] {
   const { there } = setting;
   const location = locationOf(device);
   const found = device.error ?? device.notice;
-  const why = found === undefined ? '' : `: ${found.replace(/\.$/, '')}`;
+  // The device's own remedy knows nothing of the cluster around it.
+  const why = found === undefined ? '' : `: ${found.replace(/\.( Remedy: .*)?$/s, '')}`;
   const restart = restartOf(device, setting);
   switch (condition) {
     case 'offline':

@@ -24,6 +24,9 @@ export type CodeEffect = (typeof codeEffects)[number];
 
 /** Fragments are placed at random, so this many partitions stand for a larger ring. */
 const fragmentSamplesMax = 1024;
+/** Placing a sample visits every device, so a large cluster takes fewer. */
+const fragmentSamplesMin = 64;
+const sampledDevicesMax = 32_768;
 
 const exposures = new WeakMap<RingView, RingExposure>();
 
@@ -131,7 +134,11 @@ class RingExposure {
     const known = this.stripes.get(width);
     if (known !== undefined) return known;
     const { primariesOf } = fragmentsOver(this.view)(width);
-    const length = Math.min(this.view.partitionCount, fragmentSamplesMax);
+    const affordable = Math.max(
+      fragmentSamplesMin,
+      Math.floor(sampledDevicesMax / this.groupsOf.size),
+    );
+    const length = Math.min(this.view.partitionCount, fragmentSamplesMax, affordable);
     const all = Array.from({ length }, (_, at) =>
       ownersOf(primariesOf((at * 2 ** 32) / length), width).sort(),
     );

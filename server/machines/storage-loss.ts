@@ -22,7 +22,21 @@ const storageSubject = 'storage';
 export const rebalanceRemedy = 'disperse the replicas: pileus ring apply --wait';
 const recoverRemedy = 'bring back the machines and devices that are down';
 
-export function storageConsequences(state: StorageState, loss: Loss): Consequence[] {
+/** For the latest state of each ring: the dashboard asks about every machine each second. */
+const known = new WeakMap<RingView, { state: string; losses: Map<string, Consequence[]> }>();
+
+export function storageConsequences(state: StorageState, loss: Loss): readonly Consequence[] {
+  const stateKey = JSON.stringify([state.replicas, [...state.unusable], state.codes]);
+  const before = known.get(state.view);
+  const now = before?.state === stateKey ? before : { state: stateKey, losses: new Map() };
+  known.set(state.view, now);
+  const lossKey = `${loss.of} ${[...loss.devices]}`;
+  const found = now.losses.get(lossKey) ?? consequencesOf(state, loss);
+  now.losses.set(lossKey, found);
+  return found;
+}
+
+function consequencesOf(state: StorageState, loss: Loss): Consequence[] {
   const { view } = state;
   const lost = loss.devices;
   if (lost.size === 0) return [];
