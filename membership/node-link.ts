@@ -1,6 +1,6 @@
 /** A node's connection to the controller, which reconnects indefinitely and receives cluster maps. */
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
-import { type Logger, systemClock, type Undo, type WorkHealth } from '#common';
+import { type JobStatus, type Logger, systemClock, type Undo, type WorkHealth } from '#common';
 import { type CallHandler, nodeServerName, serveCalls, type TlsIdentity } from '#wire';
 import { type ClusterMap, decodeMap } from './cluster-map.ts';
 import { nodeAlpn } from './links.ts';
@@ -21,6 +21,8 @@ export interface NodeLinkParts {
   readonly tls: TlsIdentity;
   readonly log: Logger;
   readonly work: WorkHealth;
+  /** Of all workers. */
+  jobs(): Promise<readonly JobStatus[]>;
   /** Further calls that the controller may make. */
   readonly calls?: Readonly<Record<string, CallHandler>>;
   /** Resolves when the map is in force here, to the epoch that is: a newer one stays. */
@@ -54,6 +56,7 @@ async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
     },
     ...workCalls(parts.work),
     ...parts.calls,
+    jobs: () => parts.jobs(),
     map: async (args: unknown) => {
       const { map: document } = args as { readonly map?: unknown };
       const map = decodeMap(document, 'the controller');

@@ -21,7 +21,7 @@ import {
 } from '#common';
 import { buildClusterRing, parseRingSpec, type Ring, type RingView } from '#ring';
 import { createMemoryDevice, type MemoryDevice } from '#storage-node';
-import type { BlobKey, BlobWriter, DeviceService, RowWrite } from '#wire';
+import type { BlobKey, BlobWriter, DeviceService, Row, RowWrite, SurveyReply } from '#wire';
 import {
   type CursorStore,
   createReplicator,
@@ -335,10 +335,8 @@ export class Fleet {
       if (method === 'putBlob') await write(lengthOf(args[1] as Buffer[]));
       if (method === 'acceptRow') await write((args[0] as RowWrite).meta.length);
       const answer = await Reflect.apply(Reflect.get(memory, method), memory, args);
-      if (method === 'openBlob') return countedWriter(answer, write);
-      if (method === 'readBlob') await carry(answer.length);
-      if (method === 'readRow' && answer?.body !== undefined) await carry(answer.meta.length);
-      if (method === 'survey' && answer.versions[0]?.row !== undefined) await carry(answer.bytes);
+      if (method === 'openBlob') return countedWriter(answer as BlobWriter, write);
+      await carry(readBytesOf(method, answer));
       return answer;
     };
     return new Proxy({} as DeviceService, {
@@ -352,6 +350,14 @@ export class Fleet {
 
 const lengthOf = (chunks: readonly Buffer[]) => chunks.reduce((sum, one) => sum + one.length, 0);
 const lost = () => new Failure('unreachable', 'connection-lost', 'The call was lost');
+
+function readBytesOf(method: string, answer: unknown): number {
+  if (method === 'readBlob') return (answer as Buffer).length;
+  const row = method === 'readRow' ? (answer as Row | undefined) : undefined;
+  if (row?.body !== undefined) return row.meta.length;
+  const page = method === 'survey' ? (answer as SurveyReply) : undefined;
+  return page?.versions[0]?.row === undefined ? 0 : page.bytes;
+}
 
 function countedWriter(writer: BlobWriter, write: (bytes: number) => Promise<void>): BlobWriter {
   return {

@@ -37,7 +37,7 @@ interface Refill {
   /** Of the device's partitions. */
   done: number;
   total: number;
-  /** The devices that share a partition with it. */
+  /** The other primaries that took part in its partitions; all devices where it is the only one. */
   readonly partners: Set<number>;
   /** `Peer.returns` when the pass began: a machine that restarted may have another empty disk. */
   readonly returns: number;
@@ -101,7 +101,8 @@ export class Repair implements Duty {
       const owners = layout.primariesOf(partition);
       for (const refill of owners.flatMap((device) => this.refills.get(device) ?? [])) {
         refill.total += 1;
-        for (const owner of owners) refill.partners.add(owner);
+        if (owners.length > 1 || refill.partners.size > 0) continue;
+        for (const { device } of layout.peers) refill.partners.add(device);
       }
     }
   }
@@ -162,10 +163,9 @@ export class Repair implements Duty {
       if (!pass.whole || pass.behind.has(peer.device)) continue;
       const { partners = new Set(), returns } = this.refills.get(peer.device) ?? {};
       const others = layout.peers.filter(({ device }) => !pass.refilling.has(device));
-      // A fence in force is on a majority of each partition, so all partners must be heard. Without
-      // any, all other devices must.
+      // A fence in force is on a majority of each partition, which the partners intersect.
       const heard = others.filter(
-        ({ device }) => pass.reachable.has(device) || partners.has(device) || partners.size < 2,
+        ({ device }) => pass.reachable.has(device) || partners.has(device),
       );
       await copyFences(heard, peer);
       if (peer.returns !== returns) continue;
@@ -268,6 +268,8 @@ export class Repair implements Duty {
       const enough =
         others.length >= owners.length - majority + 1 ||
         owners.every((device) => others.includes(device) || isAccepted(device));
+      for (const device of owners)
+        for (const other of others) this.refills.get(device)?.partners.add(other);
       for (const device of owners)
         if (pass.refilling.has(device) && !(enough && pass.reachable.has(device)))
           pass.behind.add(device);

@@ -27,7 +27,7 @@ import { addressOf, portOf } from '../ports.ts';
 import { NodeRepair } from '../repair/node-repair.ts';
 import { tellReady } from '../start-steps.ts';
 import { serveFromWorkers } from '../workers/device-workers.ts';
-import { startWorkers } from '../workers/worker-threads.ts';
+import { processJobs, startWorkers } from '../workers/worker-threads.ts';
 import type { RoleContext } from './context.ts';
 import { closeDevices } from './devices.ts';
 import { openNode } from './node.ts';
@@ -107,6 +107,11 @@ async function live(
   process.exit(0);
 }
 
+const workOf = (context: RoleContext) => ({
+  work: context.work,
+  jobs: () => processJobs(context, context.name),
+});
+
 export function runStorage(config: NodeConfig, say: Say): Promise<void> {
   return live(config, say, async (opened) => {
     const folder = dataFolder(config.data);
@@ -162,7 +167,7 @@ export function runStorage(config: NodeConfig, say: Say): Promise<void> {
         log,
         takeUp,
         calls: repair.calls,
-        work: context.work,
+        ...workOf(context),
       },
       opened,
     );
@@ -197,7 +202,7 @@ export function runApiNode(config: NodeConfig, say: Say): Promise<void> {
       const takeUp = (map: ClusterMap) => opening.takeUp(map);
       const unheard = () => opening.unheard();
       const parts = { name, role: 'front', controllers, takeUp, unheard, greeted } as const;
-      stayLinked({ ...parts, tls, log: context.log, work: context.work }, link);
+      stayLinked({ ...parts, tls, log: context.log, ...workOf(context) }, link);
       await opening.begin(systemClock);
     }
     await openApiNode(
