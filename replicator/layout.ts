@@ -2,6 +2,7 @@
 
 import {
   type Code,
+  FailureDomains,
   type FragmentDevice,
   fragmentsOver,
   ownersOf,
@@ -141,6 +142,11 @@ export class Layout {
     this.settledEpoch = Math.max(this.settledEpoch, epoch);
   }
 
+  /** False on a storage node whose controller does not serve its own devices. */
+  get reachesAll(): boolean {
+    return (this.ring.devices ?? []).every((one) => one === undefined || this.byDevice.has(one.id));
+  }
+
   /** Two rings are in use, and a primary in one may be a handoff in the other. */
   get isJoint(): boolean {
     return this.ring.before !== undefined;
@@ -175,6 +181,20 @@ export class Layout {
     const ring = this.fragmentRings.get(width) ?? this.placeFragments(width);
     this.fragmentRings.set(width, ring);
     return ownersOf(ring.primariesOf(hash), width).map((device) => this.byDevice.get(device));
+  }
+
+  /** How many fragments of a blob these devices can hold: one each, and m in one failure domain. */
+  fragmentsOnMax(
+    devices: readonly number[],
+    { code, hash }: { readonly code: Code; readonly hash: number },
+  ): number {
+    if (devices.length <= code.m) return devices.length;
+    const ring = this.ring.before ?? this.ring;
+    const width = code.k + code.m;
+    const owners = ownersOf(fragmentsOver(ring)(width).primariesOf(hash), width);
+    const dispersion = new FailureDomains(ring.devices).ofFragments(code, owners);
+    const isOneDomain = dispersion && new Set(devices.map(dispersion.domainOf)).size === 1;
+    return isOneDomain ? code.m : devices.length;
   }
 
   peersOf(devices: readonly number[]): Peer[] {

@@ -157,6 +157,8 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
   const isCoordinator = () => isPaused?.() !== true;
   const covered = () => {
     const coversOthers = isCoordinator();
+    // Healing needs every device that may have a good copy.
+    if (!coversOthers && !layout.reachesAll) return [];
     return layout.peers.filter(
       ({ device, isRemote }) => !isRemote || (coversOthers && !machines.isElsewhere(device)),
     );

@@ -25,9 +25,10 @@ export function replicaDigests(layout: Layout, survey: Survey): Promise<Surveyed
   return surveyDevices(layout, survey, async (peer, { first, count }) => {
     const { digests } = await peer.survey({ what: 'digests', power: layout.power, first, count });
     const entries: ReplicaDigest[] = [];
+    const view = new DataView(digests.buffer, digests.byteOffset, digests.length);
     for (let at = 0; at < count; at++) {
       let bits = 0;
-      for (let byte = at * step; byte < (at + 1) * step; byte++) bits |= digests[byte] ?? 0;
+      for (let byte = at * step; byte < (at + 1) * step; byte += 4) bits |= view.getInt32(byte);
       if (bits === 0) continue;
       const digest = digests.toString('hex', at * step, (at + 1) * step);
       entries.push({ device: peer.device, partition: first + at, digest });

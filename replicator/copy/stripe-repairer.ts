@@ -156,13 +156,14 @@ export class StripeRepairer {
 
   /** Too few fragments are left, and the devices that are away cannot have the rest: mostly a write that was never acknowledged. */
   private isHopeless(
-    { blobId: name, code }: Stripe,
+    { blobId: name, code, hash, holders }: Stripe,
     why: { readonly device: number; readonly reason: string },
     { task, findings }: Run,
   ): boolean {
-    if (task.away === 0)
+    if (task.away.length === 0)
       findings.lost({ what: 'blob', name, ...why, sinceUs: this.parts.clock.nowUs() });
-    return code.k - 1 + task.away < fragmentsToWrite(code);
+    const elsewhere = this.parts.layout.fragmentsOnMax(task.away, { code, hash });
+    return Math.min(holders.size, code.k - 1) + elsewhere < fragmentsToWrite(code);
   }
 
   private async bring(

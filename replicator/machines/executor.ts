@@ -7,7 +7,7 @@ import type { StripeRepairer } from '../copy/stripe-repairer.ts';
 import type { IrreparableList } from '../irreparable.ts';
 import type { Layout } from '../layout.ts';
 import type { Tally } from '../tally.ts';
-import type { RepairService, TaskRequest, TaskResult } from './protocol.ts';
+import { devicesOf, type RepairService, type TaskRequest, type TaskResult } from './protocol.ts';
 import type { Throttle } from './throttle.ts';
 
 export interface ExecutorParts {
@@ -72,7 +72,7 @@ export class Executor {
     if (epoch !== layout.epoch) throw refusal('the machine follows another ring');
     if (this.running.size >= tasksMax) throw refusal('the machine has too many');
     // Invariant: every device that the coordinator counts on is compared.
-    const devices = task.kind === 'replicas' ? [...task.owners, ...task.strangers] : task.devices;
+    const devices = devicesOf(task);
     if (layout.peersOf(devices).length < devices.length) throw refusal('a device is unknown');
     throttle.follow(limits);
     const stop = new AbortController();

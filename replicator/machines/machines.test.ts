@@ -81,6 +81,17 @@ describe('a refill', () => {
     expect(new Set(copies.map(({ from }) => from))).toEqual(new Set([0]));
   });
 
+  test('is done by the coordinator only where the others cannot reach its device', async () => {
+    const fleet = await filled();
+    for (const { cannotReach } of fleet.machines) cannotReach.push(0);
+    fleet.replace(3);
+    const copies = watchCopies(fleet);
+    await repair(fleet);
+    expect(await fleet.countMissing()).toBe(0);
+    for (const { from, partition } of copies)
+      expect(from === 0).toBe(fleet.ring.primaries(partition).some(({ id }) => id === 0));
+  });
+
   test('is taken over from a replicator that stops answering', async () => {
     const fleet = await filled({}, 3);
     fleet.replace(3);
@@ -196,6 +207,24 @@ describe('a wave', () => {
     fleet.dead.clear();
     await fleet.drive(fleet.coordinator.rebuildOnce());
     expect(fleet.coordinator.status().fragments.settled).toBe(true);
+  });
+
+  test.each([
+    { left: 1, settled: true, what: 'the remains of a deleted blob' },
+    { left: 3, settled: false, what: 'a blob that the dead machine may complete' },
+  ])('that removes a machine is settled: $settled, with $what', async ({ left, settled }) => {
+    const fleet = new Fleet({ machines: 8, devicesPerMachine: 4, partPower: 2 });
+    await fleet.fill(1, { k: 4, m: 2 });
+    fleet.kill(7);
+    const alive = fleet.memories.filter((_, device) => !fleet.dead.has(device));
+    let kept = 0;
+    for (const memory of alive)
+      for (const fragment of await memory.listBlobs({ until: 2 ** 30, limit: 10 }))
+        if (++kept > left) await memory.deleteBlob(fragment);
+    const next = withWeights(fleet.ring, { 28: 0, 29: 0, 30: 0, 31: 0 });
+    await fleet.follow(new JointRing(fleet.ring, next), 2);
+    await fleet.drive(fleet.coordinator.rebuildOnce());
+    expect(fleet.coordinator.status().fragments.settled).toBe(settled);
   });
 
   test('stops a machine from deleting what it took for a handoff under the ring before', async () => {

@@ -32,6 +32,7 @@ export interface MachinesParts {
 export class Machine {
   readonly name: string;
   service: RepairService;
+  cannotReach: readonly number[] = [];
   /** The last one; it stands while the machine is silent. */
   report: Report | undefined;
   /** Aborted when a report fails, which ends the wait for the machine's other calls. */
@@ -85,9 +86,12 @@ export class Machines {
     const known = this.others;
     this.others = new Map();
     this.byDevice = new Map();
-    for (const { name, devices, service } of this.sources.flatMap((source) => source())) {
+    for (const { name, devices, service, cannotReach = [] } of this.sources.flatMap((source) =>
+      source(),
+    )) {
       const machine = known.get(name) ?? new Machine(name, service);
       machine.service = service;
+      machine.cannotReach = cannotReach;
       this.others.set(name, machine);
       for (const device of devices) this.byDevice.set(device, machine);
     }
@@ -96,7 +100,7 @@ export class Machines {
 
   /** Whether another machine's replicator looks after this device. */
   isElsewhere(device: number): boolean {
-    return this.byDevice.has(device);
+    return this.byDevice.get(device)?.cannotReach.length === 0;
   }
 
   /** The machine of this device, if it takes work now. */

@@ -88,12 +88,15 @@ const FragmentTask = Type.Object({
   partition: Whole,
   /** The primaries that take part, and all other devices that hold a fragment. */
   devices: Devices,
-  /** How many devices of the cluster did not answer. */
-  away: Whole,
+  /** The devices of the cluster that did not answer. */
+  away: Devices,
 });
 export type FragmentTask = Static<typeof FragmentTask>;
 
 export type Task = ReplicaTask | FragmentTask;
+
+export const devicesOf = (task: Task): readonly number[] =>
+  task.kind === 'replicas' ? [...task.owners, ...task.strangers] : task.devices;
 
 const TaskRequest = Type.Object({
   id: Type.String(),
@@ -135,6 +138,8 @@ export interface RepairMachine {
   readonly name: string;
   readonly devices: readonly number[];
   readonly service: RepairService;
+  /** Devices that it has no way to. With any, the coordinator scrubs and heals the machine's own. */
+  readonly cannotReach?: readonly number[];
 }
 
 /** For transports that check what they carry. */

@@ -7,7 +7,7 @@
 import { type Clock, isFailure } from '#common';
 import type { Layout } from '../layout.ts';
 import type { Machine, Machines } from './machines.ts';
-import type { Task, TaskResult } from './protocol.ts';
+import { devicesOf, type Task, type TaskResult } from './protocol.ts';
 
 export interface Job {
   readonly task: Task;
@@ -109,8 +109,11 @@ export class Scheduler {
   private choose({ job, failedOn, needsCoordinator }: Entry): Machine | undefined {
     const { machines } = this;
     if (!machines.isAlone && this.isTargetBusy(job)) return undefined;
+    const canRun = (machine: Machine) =>
+      !failedOn.has(machine) &&
+      !machine.cannotReach.some((device) => devicesOf(job.task).includes(device));
     const among = (devices: readonly number[]) =>
-      needsCoordinator ? [] : this.machinesOf(devices).filter((one) => !failedOn.has(one));
+      needsCoordinator ? [] : this.machinesOf(devices).filter(canRun);
     const holders = among(job.sources);
     const near = holders.length > 0 ? holders : among(job.targets);
     const isParallel =

@@ -57,6 +57,7 @@ export interface FleetMachine {
   hasNoReplicator: boolean;
   /** Its replicator does not answer, although its devices may. */
   isMute: boolean;
+  readonly cannotReach: number[];
 }
 
 /** One replica or fragment. */
@@ -132,6 +133,7 @@ export class Fleet {
         networkBytes: 0,
         hasNoReplicator: false,
         isMute: false,
+        cannotReach: [],
       };
     });
     this.share();
@@ -287,8 +289,8 @@ export class Fleet {
 
   private share(): void {
     const others = this.machines.slice(1).map((machine) => {
-      const { index, devices } = machine;
-      return { machine, name: `m${index}`, devices, service: this.serviceOf(machine) };
+      const { index, devices, cannotReach } = machine;
+      return { machine, name: `m${index}`, devices, cannotReach, service: this.serviceOf(machine) };
     });
     this.coordinator.shareWith(() => others.filter(({ machine }) => !machine.hasNoReplicator));
   }

@@ -33,6 +33,12 @@ interface Counts {
   readonly codes: Map<string, Code>;
 }
 
+interface Surveyed {
+  readonly partition: number;
+  readonly groups: readonly StripeGroup[];
+  readonly away: number[];
+}
+
 const noCounts = (): Counts => ({ stripes: 0, lacking: 0, unsettled: 0, codes: new Map() });
 
 export class Rebuild implements Duty {
@@ -94,7 +100,10 @@ export class Rebuild implements Duty {
     signal.throwIfAborted();
     this.passes.noteAnswers(pass, survey, surveyed.answered);
     const partitions = [...stripeGroupsIn(this.parts.layout, surveyed)];
-    const jobs = partitions.flatMap(([partition, groups]) => this.jobOf(pass, partition, groups));
+    const away = [...pass.away];
+    const jobs = partitions.flatMap(([partition, groups]) =>
+      this.jobOf(pass, { partition, groups, away }),
+    );
     if (jobs.length > 0 && !pass.isFilling) await this.passes.settle(pass, signal);
     return jobs;
   }
@@ -120,7 +129,7 @@ export class Rebuild implements Duty {
     return this.parts.machines.survey(survey, (one, part) => one.fragmentDigests(part), signal);
   }
 
-  private jobOf(pass: Pass, partition: number, groups: readonly StripeGroup[]): Job[] {
+  private jobOf(pass: Pass, { partition, groups, away }: Surveyed): Job[] {
     const { layout, settings } = this.parts;
     const { now } = this;
     const all = (of: (group: StripeGroup) => readonly number[]) => [...new Set(groups.flatMap(of))];
@@ -152,7 +161,7 @@ export class Rebuild implements Duty {
           kind: 'fragments',
           partition,
           devices: [...new Set([...owners, ...holders])],
-          away: pass.away.size,
+          away,
         },
         spare: Math.min(...groups.map(({ spare }) => spare)),
         sources: strangers.length > 0 ? strangers : intact,

@@ -2,7 +2,6 @@
 import type { Static, TSchema } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
-import type { ClusterMap } from '#membership/cluster-map';
 import type { Links } from '#membership/links';
 import type { Membership } from '#membership/membership';
 import { type RepairMachine, type RepairService, repairSchemas } from '#replicator';
@@ -10,15 +9,13 @@ import type { CallHandler } from '#wire';
 
 type Method = keyof RepairService;
 
-/** A cloud without members does not serve its own devices, so its storage nodes cannot repair. */
-export function servesAllDevices({ ring, next = ring, nodes }: ClusterMap): boolean {
-  const served = new Set(nodes.flatMap(({ devices }) => devices));
-  return [...ring.devices, ...next.devices].every((one) => one === undefined || served.has(one.id));
-}
-
-/** On the controller. */
-export function repairingNodes({ map }: Pick<Membership, 'map'>, links: Links): RepairMachine[] {
-  if (!servesAllDevices(map)) return [];
+/** On the controller. A cloud without members does not serve its own devices to the nodes. */
+export function repairingNodes(
+  { map, view }: Pick<Membership, 'map' | 'view'>,
+  links: Links,
+): RepairMachine[] {
+  const served = new Set(map.nodes.flatMap(({ devices }) => devices));
+  const cannotReach = view.devices.flatMap((one) => (one && !served.has(one.id) ? [one.id] : []));
   return map.nodes.flatMap(({ name, devices }) => {
     if (!links.hasAbility(name, 'repair')) return [];
     const ask =
@@ -32,7 +29,7 @@ export function repairingNodes({ map }: Pick<Membership, 'map'>, links: Links): 
       run: ask('run', repairSchemas.run),
       cancel: ask('cancel', repairSchemas.cancel),
     };
-    return [{ name, devices, service }];
+    return [{ name, devices, service, cannotReach }];
   });
 }
 

@@ -7,7 +7,7 @@ import { createReplicator, type RepairService, type Replicator } from '#replicat
 import type { CallHandler, DeviceService } from '#wire';
 import type { RoleContext } from '../roles/context.ts';
 import { openCursors } from './cursor-files.ts';
-import { repairCalls, servesAllDevices } from './node-calls.ts';
+import { repairCalls } from './node-calls.ts';
 
 export interface NodeRepairParts {
   readonly folder: DataFolder;
@@ -34,9 +34,9 @@ export class NodeRepair {
     this.parts = parts;
   }
 
-  /** The replicator opens with the first map under which the node can reach every device. */
+  /** The replicator opens with the first map. */
   async follow(map: ClusterMap | undefined): Promise<void> {
-    if (map === undefined || (this.running === undefined && !servesAllDevices(map))) return;
+    if (map === undefined) return;
     this.running ??= this.open(map);
     const { membership } = await this.running;
     for (const [id, device] of this.parts.devices) membership.addLocal(id, device);
