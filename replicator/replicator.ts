@@ -68,6 +68,8 @@ export interface ReplicatorParts {
   readonly healEveryMs?: () => number;
   /** Counts the device calls of this machine's clients; without it, copies do not yield to them. */
   readonly clientCalls?: () => number;
+  /** Its controller scrubs and heals for it while some device is not served to it. */
+  readonly isStorageNode?: boolean;
   /** While true, another process is the coordinator. */
   readonly isPaused?: (() => boolean) | undefined;
 }
@@ -158,7 +160,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
   const covered = () => {
     const coversOthers = isCoordinator();
     // Healing needs every device that may have a good copy.
-    if (!coversOthers && !layout.reachesAll) return [];
+    if (parts.isStorageNode === true && !layout.reachesAll) return [];
     return layout.peers.filter(
       ({ device, isRemote }) => !isRemote || (coversOthers && !machines.isElsewhere(device)),
     );

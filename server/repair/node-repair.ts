@@ -78,6 +78,7 @@ export class NodeRepair {
       settings: settings.replicator,
       // A folder named `replicator` marks the data folder of a cloud or an API node.
       cursors: await openCursors(folder.path('scrub')),
+      isStorageNode: true,
       isPaused: () => true,
       healEveryMs: () => healEveryMs,
     });
