@@ -63,6 +63,9 @@ const pageEntries = 2000;
 /** Of rows that come with their content a few fill a page. */
 const contentEntries = 200;
 
+/** A short answer reads no more entries than it holds. */
+const pageFor = (limit: number): number => Math.max(1, Math.min(limit, pageEntries));
+
 export class Surveys {
   private readonly parts: SurveyParts;
 
@@ -131,7 +134,8 @@ export class Surveys {
     const until = `ar${hashFloor(request.until)}`;
     const from = last ?? `ar${hashFloor(request.from)}`;
     let next: string | undefined;
-    await this.each({ from, afterFrom: last !== undefined, until }, (entries) => {
+    const range = { from, afterFrom: last !== undefined, until, limit: pageFor(limit) };
+    await this.each(range, (entries) => {
       for (const [name, text] of entries) {
         if (partitions.length === limit) return false;
         next = name;
@@ -140,7 +144,7 @@ export class Surveys {
           aggregate: aggregateOf(decodeAggregate(text)),
         });
       }
-      return true;
+      return partitions.length < limit;
     });
     return { ...emptySurvey, partitions, next: partitions.length === limit ? next : undefined };
   }
@@ -152,7 +156,8 @@ export class Surveys {
     let bytes = 0;
     const isFull = () =>
       listed.length >= limit || bytes >= (contentBytesMax ?? Number.POSITIVE_INFINITY);
-    const entries = contentBytesMax === undefined ? pageEntries : contentEntries;
+    const entriesMax = contentBytesMax === undefined ? pageEntries : contentEntries;
+    const entries = wanted === undefined ? Math.min(entriesMax, pageFor(limit)) : entriesMax;
     const range = { of, after, entries };
     await this.eachRow(range, (found) => {
       if (wanted === undefined || wanted.has(bucketOf(found.sort, power))) {
