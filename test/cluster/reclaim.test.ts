@@ -63,6 +63,8 @@ async function loadAndKill(load: ObjectLoad): Promise<void> {
   cloud.killNine();
   stop.abort();
   await running;
+  // Otherwise the deletion queue would free most of what the kill leaves.
+  fs.rmSync(join(cloud.data, 'replicator/deletions'), { recursive: true });
   await cloud.restart();
 }
 
