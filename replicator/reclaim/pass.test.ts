@@ -17,7 +17,7 @@ function keyIn(world: World, partition: string, sort: string): RowKey {
 }
 
 describe('garbage collection', () => {
-  const quick = { orphanGraceMs: 0, tombstoneAgeMs: 0, tombstoneSettleMs: 0 };
+  const quick = { orphanGraceMs: 0, tombstoneAgeMs: 0, tombstoneSettleMs: 0, reclaimRestRatio: 0 };
   const referrers: Referrers = {
     t: (row, found) => {
       if (row.meta.toString() === 'cannot be read')
