@@ -76,6 +76,15 @@ describe('a hung disk', () => {
     expect(secondsAway).toEqual([5, 10, 20]);
   });
 
+  test('returns on a machine whose disks have all become slow', async () => {
+    bad.calls.pause();
+    await bay.serve(3);
+    for (const { calls } of all) calls.latencyMs = 200;
+    bad.calls.resume();
+    await bay.serve(6);
+    expect(bad.health()).toEqual(healthy);
+  });
+
   test('commits no blob that lost a part while it was set aside', async () => {
     const writer = await bad.store.openBlob(blob, {});
     await writer.append([Buffer.from('first')]);

@@ -50,6 +50,10 @@ export class DiskVerdict {
     return this.isLate || recent.some((one) => one.errors > 0 || this.isSlowSample(one));
   }
 
+  get latencyMs(): number {
+    return this.signs.latencyMs;
+  }
+
   /** It could serve requests, though perhaps slowly. */
   get isResponsive(): boolean {
     if (this.health === 'healthy' || this.health === 'slow') return true;
@@ -91,8 +95,9 @@ export class DiskVerdict {
   private withoutFault(peers: readonly DiskVerdict[], nowMs: number): DiskHealth {
     if (this.health === 'healthy' || this.isLate) return this.health;
     if (nowMs - this.changedMs < this.probationMs) return this.health;
-    // With nothing to compare it with, any answer will do.
-    const limitMs = peers.length === 0 ? Number.POSITIVE_INFINITY : this.settings.diskSlowMs / 2;
+    // On an overloaded machine all probes are late. With no other disk, any answer will do.
+    const ofPeers = medianLatencyMs(peers) ?? Number.POSITIVE_INFINITY;
+    const limitMs = Math.max(this.settings.diskSlowMs, slowFactor * ofPeers) / 2;
     if (this.signs.probesWere((one) => !one.hasFailed && one.latencyMs < limitMs)) return 'healthy';
     const isSlow = this.signs.probesWere((one) => !one.hasFailed && one.latencyMs >= limitMs);
     return isSlow ? 'slow' : this.health;
@@ -110,8 +115,7 @@ export class DiskVerdict {
     const recent = this.signs.samples.filter(({ calls }) => calls > 0).slice(-slowSamplesMin);
     if (recent.length < slowSamplesMin || !recent.every((one) => this.isSlowSample(one)))
       return false;
-    const latencies = peers.map(({ signs }) => signs.latencyMs).sort((a, b) => a - b);
-    const median = latencies[latencies.length >> 1];
+    const median = medianLatencyMs(peers);
     return median !== undefined && this.signs.latencyMs > slowFactor * median;
   }
 
@@ -132,4 +136,8 @@ export class DiskVerdict {
 function arePrompt(peers: readonly DiskVerdict[], nowMs: number, spanMs: number): boolean {
   const prompt = peers.filter((peer) => peer.isPrompt(nowMs, spanMs));
   return prompt.length > 0 && 2 * prompt.length >= peers.length;
+}
+
+function medianLatencyMs(disks: readonly DiskVerdict[]): number | undefined {
+  return disks.map(({ latencyMs }) => latencyMs).sort((a, b) => a - b)[disks.length >> 1];
 }
