@@ -50,9 +50,7 @@ async function expectAllThere(member: LoopbackMember): Promise<void> {
 const emptyDisk = () => fs.mkdtempSync(join(cloud.data, '..', 'disk-'));
 
 const untilHealthy = (member: LoopbackMember) =>
-  until(async () => expect((await member.call('status')).problems).toEqual([]), {
-    timeoutMs: 15000,
-  });
+  until(async () => expect((await member.call('status')).problems).toEqual([]));
 
 test('a disk is replaced online, and its replacement then forms a quorum', async () => {
   await expect(first.call('disk-replace', { device: 'd2' })).rejects.toThrow('holds a device');
