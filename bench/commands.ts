@@ -1,10 +1,12 @@
 /** The command line of the benches: its options, and how they become targets and workloads. */
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, Option } from 'commander';
 import { compareRows, renderComparison } from './compare.ts';
 import { type MeasureOptions, measure } from './measure.ts';
+import { whole, within } from './number-options.ts';
 import { objectPreset, parsePreset, presetNames, volumePreset } from './presets.ts';
 import { type Row, readResult } from './result.ts';
 import { benchStart, type StartBenchOptions } from './scale/start-bench.ts';
+import { scaleCommand } from './scale/stores/scale-command.ts';
 import { renderRows } from './table.ts';
 import { type Dialect, dialects, parseTarget, type Target } from './target.ts';
 import {
@@ -110,6 +112,7 @@ export function benchProgram(print: (text: string) => void, say: (line: string) 
       .option('--idle <seconds>', 'idle time before memory is measured', within(0, 3_600), 45)
       .action(async (options: StartBenchOptions) => print(await benchStart(options))),
   );
+  program.addCommand(scaleCommand(print, say));
   program.addCommand(
     new Command('show')
       .description('print saved results, with ratios if they have several targets')
@@ -294,22 +297,4 @@ function renderWithRatios(rows: readonly Row[]): string {
     renderComparison(compareRows(rows, first, other), first, other),
   );
   return [renderRows(rows), ...ratios].join('\n\n');
-}
-
-function within(min: number, max: number): (text: string) => number {
-  return (text) => {
-    const value = Number(text);
-    if (text.trim() === '' || !(value >= min && value <= max)) {
-      throw new InvalidArgumentError(`Expected a number from ${min} to ${max}.`);
-    }
-    return value;
-  };
-}
-
-function whole(min: number, max: number): (text: string) => number {
-  return (text) => {
-    const value = within(min, max)(text);
-    if (!Number.isInteger(value)) throw new InvalidArgumentError('Expected an integer.');
-    return value;
-  };
 }

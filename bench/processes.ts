@@ -50,7 +50,7 @@ export function readProcesses(): Processes {
 }
 
 /** A process or thread can end between the listing and the reading. */
-function unlessEnded<T>(read: () => T): T | undefined {
+export function unlessEnded<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {
@@ -60,7 +60,7 @@ function unlessEnded<T>(read: () => T): T | undefined {
   }
 }
 
-const readProc = (path: string): string | undefined =>
+export const readProc = (path: string): string | undefined =>
   unlessEnded(() => fs.readFileSync(`/proc/${path}`, 'utf8'));
 
 /** Seconds of processor time by thread ID; empty on a kernel without scheduler statistics. */

@@ -4,8 +4,9 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure, systemCodeOf } from '#common';
+import { dataFolder, findRunning } from '#membership/data-folder';
 import type { CloudInfo } from '#server/cloud-types';
-import { family, readProcesses, serverRoots } from '../../processes.ts';
+import { family, readProcesses } from '../../processes.ts';
 import type { S3Session } from '../../session.ts';
 
 export const ownLauncher = join(import.meta.dirname, '../../../pileus');
@@ -41,7 +42,7 @@ export class BenchCloud {
   }
 
   async down(): Promise<void> {
-    if (fs.existsSync(join(this.data, 'run'))) await this.command('down');
+    if (this.pids().length > 0) await this.command('down');
   }
 
   /** Sends SIGKILL to the supervisor and all its descendants, and waits until they have ended. */
@@ -58,17 +59,16 @@ export class BenchCloud {
     while (pids.some((pid) => fs.existsSync(`/proc/${pid}/cwd`))) await sleep(10);
   }
 
-  /** The supervisor, which comes first, and its descendants. */
-  pids(): number[] {
-    const supervisor = Number.parseInt(fs.readFileSync(join(this.data, 'run/pid'), 'utf8'), 10);
-    return [...family(readProcesses(), [supervisor])];
+  /** The supervisor, which comes first, and its descendants; none while the cloud is down. */
+  pids(processes = readProcesses()): number[] {
+    const supervisor = findRunning(dataFolder(this.data));
+    return supervisor === undefined ? [] : [...family(processes, [supervisor])];
   }
 
   /** User and system time of all its processes, including children that have ended. */
   cpuSeconds(): number {
     const processes = readProcesses();
-    const pids = family(processes, serverRoots({ pid_folder: join(this.data, 'run') }));
-    return [...pids].reduce((sum, pid) => sum + (processes.get(pid)?.cpuS ?? 0), 0);
+    return this.pids(processes).reduce((sum, pid) => sum + (processes.get(pid)?.cpuS ?? 0), 0);
   }
 
   command(...args: string[]): Promise<string> {

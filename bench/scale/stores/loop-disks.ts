@@ -16,8 +16,7 @@ export async function withLoopDisks<T>(
   { folder, count, mebibytes }: LoopDisks,
   use: (disks: readonly Disk[]) => Promise<T>,
 ): Promise<T> {
-  if (process.getuid?.() !== 0)
-    throw new Failure('denied', 'bench-root', 'Loop devices need root. Run the benchmark as root');
+  checkRoot();
   const disks = Array.from({ length: count }, (_, at) => ({
     file: join(folder, `disk-${at + 1}.img`),
     place: join(folder, `disk-${at + 1}`),
@@ -34,4 +33,9 @@ export async function withLoopDisks<T>(
       fs.rmSync(disk.file, { force: true });
     }
   }
+}
+
+export function checkRoot(): void {
+  if (process.getuid?.() !== 0)
+    throw new Failure('denied', 'bench-root', 'Loop devices need root. Run the benchmark as root');
 }

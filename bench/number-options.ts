@@ -1,0 +1,20 @@
+/** Parsers for numeric options. */
+import { InvalidArgumentError } from 'commander';
+
+export function within(min: number, max: number): (text: string) => number {
+  return (text) => {
+    const value = Number(text);
+    if (text.trim() === '' || !(value >= min && value <= max)) {
+      throw new InvalidArgumentError(`Expected a number from ${min} to ${max}.`);
+    }
+    return value;
+  };
+}
+
+export function whole(min: number, max: number): (text: string) => number {
+  return (text) => {
+    const value = within(min, max)(text);
+    if (!Number.isInteger(value)) throw new InvalidArgumentError('Expected an integer.');
+    return value;
+  };
+}

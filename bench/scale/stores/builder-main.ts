@@ -1,0 +1,25 @@
+/** A child process of `built-store.ts` that does one task. Each store gets a process, and so a LevelDB compaction thread, of its own. */
+import {
+  type Bucket,
+  type BucketQuery,
+  type Filling,
+  fillStore,
+  readBuckets,
+} from './fill-store.ts';
+
+export type BuilderTask = { readonly read: BucketQuery } | { readonly fill: Filling };
+
+export interface BuilderMessage {
+  readonly buckets?: readonly Bucket[];
+  /** Objects that were dealt with since the last message. */
+  readonly objects?: number;
+}
+
+const tell = (message: BuilderMessage) => new Promise((sent) => process.send?.(message, sent));
+
+process.once('disconnect', () => process.exit(1));
+process.once('message', async (task: BuilderTask) => {
+  if ('read' in task) await tell({ buckets: await readBuckets(task.read) });
+  else await fillStore(task.fill, (objects) => void tell({ objects }));
+  process.exit(0);
+});
