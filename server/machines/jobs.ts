@@ -7,18 +7,28 @@ const subjectLengthMax = 200;
 
 /** `threads` has the jobs of each worker. Idle jobs are the first to be left out. */
 export function nodeJobs(node: string, threads: readonly (readonly JobStatus[])[]): NodeJob[] {
-  const parts = threads.flat().map((job) => ({ ...job, subject: subjectOf(job) }));
+  const parts = threads
+    .flat()
+    .map((job) => ({
+      ...job,
+      subject: subjectOf(job),
+      pausedBecause: job.pausedBecause && withDeviceNames(job.pausedBecause),
+    }));
   return mergeJobs(parts)
     .toSorted((one, other) => Number(one.state === 'idle') - Number(other.state === 'idle'))
     .slice(0, jobsReportedMax)
     .map((job) => ({ ...job, node }));
 }
 
-/** The replicator knows a device by its ring ID, and a store by its folder. */
+/** The replicator knows a device by its ring ID. */
+const withDeviceNames = (text: string): string =>
+  text.replace(/^device (\d+)\b/, (_, id) => `device ${deviceName(Number(id))}`);
+
+/** A store is known by its folder. */
 function subjectOf({ subject }: JobStatus): string | undefined {
   if (subject === undefined) return undefined;
-  const id = /^device (\d+)$/.exec(subject)?.[1];
-  if (id !== undefined) return `device ${deviceName(Number(id))}`;
   const name = /^\/.*\bdevices\/(d\d+)(\/stores\/\d+)?$/.exec(subject)?.[1];
-  return name === undefined ? printable(subject.slice(0, subjectLengthMax)) : `device ${name}`;
+  return name === undefined
+    ? printable(withDeviceNames(subject).slice(0, subjectLengthMax))
+    : `device ${name}`;
 }

@@ -69,14 +69,20 @@ test('a job shows its progress and expected end, or why it is paused', () => {
         done: 0,
         expectedEndAt: '2026-02-03T12:00:00.000Z',
       },
-      { name: 'resharding', state: 'paused', done: 7, unit: 'rows', pausedBecause: 'no space' },
+      {
+        name: 'resharding',
+        state: 'paused',
+        done: 7,
+        unit: 'rows',
+        pausedBecause: 'device 0 is full',
+      },
       { name: 'expiry', state: 'idle', lastEndedAt: '2026-01-31T11:55:00.000Z' },
     ],
   ]);
   const rows = renderJobs(jobs, { showsAll: false, nowMs }).join('\n').split('\n').slice(2);
   expect(rows.map((row) => row.split(/ {2,}/))).toEqual([
     ['expiry', '-', '-', '-', 'idle; last round ended 5 min ago'],
-    ['resharding', '-', '7 rows', 'unknown', 'paused: no space'],
+    ['resharding', '-', '7 rows', 'unknown', 'paused: device d1 is full'],
     ['scrub', 'device d2', '25 % of 2 TiB', 'in 3.0 days', 'running'],
   ]);
 });
