@@ -66,7 +66,8 @@ export const storageNodeSettings = declareSettings({
     default: 8 * mebibyte,
     min: mebibyte,
     max: 16 * 1024 * mebibyte,
-    about: 'Size of the LevelDB block cache per device.',
+    about:
+      'Size of the LevelDB block cache per store. A quarter as much again holds a Bloom filter that saves the lookup of a new key, while the store has at most one key for every two bytes of this cache.',
   },
   indexWriteBufferBytes: {
     type: 'integer',

@@ -14,6 +14,7 @@ import type {
   IndexStore,
   TakeEntries,
 } from './index-store.ts';
+import { KeyFilter } from './key-filter.ts';
 import { type Decided, type KeysOf, type LookupQueue, Lookups } from './lookups.ts';
 import { scanBeneath } from './scan-beneath.ts';
 
@@ -24,6 +25,7 @@ const cacheBytesPerEntry = 512;
 
 export class GatheredIndex implements IndexStore {
   readonly checkFiles?: () => AsyncGenerator<FilesChecked>;
+  readonly filterBytes = 0;
   private readonly inner: IndexStore;
   private readonly entriesMax: number;
   private readonly lookups: Lookups;
@@ -39,6 +41,11 @@ export class GatheredIndex implements IndexStore {
     const isGathered = (key: string) => this.newestWith(key) !== undefined;
     this.lookups = new Lookups(inner, isGathered, entriesMax * cacheBytesPerEntry);
     if (inner.checkFiles !== undefined) this.checkFiles = inner.checkFiles.bind(inner);
+  }
+
+  /** Filters lookups of absent keys, unless the index is too large for that. */
+  filterKeys(estimatedKeys: number): void {
+    this.lookups.filter = new KeyFilter(this.inner, estimatedKeys);
   }
 
   /** What is gathered next joins a batch that was begun before. */

@@ -16,6 +16,8 @@ export interface IndexRange {
   readonly limit: number;
   /** Ends early once keys and values exceed about this much. */
   readonly bytesMax?: number;
+  /** The values may be left empty. */
+  readonly keysOnly?: boolean;
 }
 
 /** `shared`: so many units are known to be the same in the key and both ends. */
@@ -47,6 +49,8 @@ export interface FilesChecked {
 }
 
 export interface IndexStore {
+  /** The memory that is worth spending to save lookups of absent keys. */
+  readonly filterBytes: number;
   /** The values of the keys, in their order. */
   lookUp(keys: readonly string[]): Promise<readonly (string | undefined)[]>;
   /** Calls `send` once the requests that arrived together have named their keys. */

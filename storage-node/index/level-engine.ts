@@ -96,7 +96,8 @@ export class LocalEngine implements LevelEngine {
         reverse: range.reverse === true,
         limit: range.limit,
         snapshot,
-        fillCache: true,
+        values: range.keysOnly !== true,
+        fillCache: range.keysOnly !== true,
         highWaterMarkBytes: 1024 * 1024,
       });
       const [cut, found] = await Promise.all([
@@ -146,6 +147,7 @@ async function walk(iterator: Pages, range: IndexRange, take: TakeEntries): Prom
   while (bytes < bytesMax && count < range.limit) {
     const page = await iterator.nextv(Math.min(pageRows, range.limit - count));
     if (page.length === 0) return false;
+    if (range.keysOnly === true) for (const entry of page) entry[1] = '';
     for (const [key, value] of page) bytes += key.length + value.length;
     count += page.length;
     take(page);

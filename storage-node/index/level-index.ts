@@ -128,6 +128,7 @@ interface LevelParts {
 }
 
 class LevelIndex implements IndexStore {
+  readonly filterBytes: number;
   private readonly parts: LevelParts;
   /** Why no call may reach the engine until it has been opened again. */
   private outage: unknown;
@@ -138,6 +139,7 @@ class LevelIndex implements IndexStore {
 
   constructor(parts: LevelParts) {
     this.parts = parts;
+    this.filterBytes = parts.options.cacheBytes / 4;
   }
 
   /** Fails as `corrupt` if the manifest or a table that the store needs for its start is damaged. */
@@ -146,7 +148,7 @@ class LevelIndex implements IndexStore {
     // Another process may be writing the index, so damage counts only once we hold its lock.
     const manifest = await files.checkManifest().catch((error: unknown) => ({ error }));
     try {
-      const tables = await engine.open(options);
+      const tables = await this.openEngine(options);
       if (manifest !== undefined) throw manifest.error;
       await files.checkSome(tablesToCheckFirst(tables));
     } catch (error) {
@@ -154,6 +156,19 @@ class LevelIndex implements IndexStore {
       const failure = indexFailure(error, options.path);
       // Of a damaged manifest LevelDB says that tables are missing.
       throw manifest === undefined || isFailure(failure, 'conflict') ? failure : manifest.error;
+    }
+  }
+
+  /** LevelDB takes a folder that it cannot list for one whose tables are missing, and a rebuild may take a day. */
+  private async openEngine(options: EngineOptions): Promise<string> {
+    const { engine, files } = this.parts;
+    try {
+      return await engine.open(options);
+    } catch (error) {
+      if (codeOf(error) !== 'LEVEL_CORRUPTION') throw error;
+      await engine.close();
+      await files.logs();
+      return await engine.open(options);
     }
   }
 
@@ -228,7 +243,7 @@ class LevelIndex implements IndexStore {
     this.outage ??= ioFailure('LevelDB is being opened again', options.path);
     try {
       await engine.close();
-      await engine.open({ ...options, createIfMissing: false });
+      await this.openEngine({ ...options, createIfMissing: false });
       // Invariant: the index never goes back. A failing disk may have dropped batches that were not synced.
       if (this.lastLink !== undefined && (await engine.lookUp([this.lastLink]))[0] === undefined)
         throw Object.assign(new Error('recent batches were lost'), { code: 'LEVEL_CORRUPTION' });

@@ -9,6 +9,7 @@
  */
 import { assert, Failure, InFlightMap } from '#common';
 import type { IndexBatch, IndexStore } from './index-store.ts';
+import type { KeyFilter } from './key-filter.ts';
 
 /** Each has its own lookups, so that a commit never waits behind clients, nor a client behind upkeep. */
 export type LookupQueue = 'client' | 'commit' | 'upkeep';
@@ -55,6 +56,7 @@ function queueOf(inFlightMax: number, waitersMax = Number.POSITIVE_INFINITY): Qu
 }
 
 export class Lookups {
+  filter: KeyFilter | undefined;
   private readonly index: IndexStore;
   private readonly isGathered: (key: string) => boolean;
   // The callers of the last two bound their own work.
@@ -74,8 +76,9 @@ export class Lookups {
   /** Only within a decision that named the key. */
   get(key: string): string | undefined {
     const value = this.young.get(key);
-    assert(value !== undefined || this.young.has(key), 'a decision names the keys that it reads');
-    return value;
+    if (value !== undefined || this.young.has(key)) return value;
+    assert(this.filter?.excludes(key) === true, 'a decision names the keys that it reads');
+    return undefined;
   }
 
   decide<T>(name: LookupQueue, keysOf: KeysOf, decision: () => T): Decided<T> {
@@ -96,6 +99,7 @@ export class Lookups {
 
   /** The index has applied the batch. */
   applied(batch: IndexBatch): void {
+    this.filter?.applied(batch);
     for (const [key, value] of batch) {
       if (this.young.has(key)) this.keep(key, value);
       this.old.delete(key);
@@ -119,7 +123,7 @@ export class Lookups {
 
   private isAtHand(key: string): boolean {
     if (this.young.has(key)) return true;
-    if (!this.old.has(key)) return this.isGathered(key);
+    if (!this.old.has(key)) return this.isGathered(key) || this.filter?.excludes(key) === true;
     this.keep(key, this.old.get(key));
     return true;
   }
@@ -179,6 +183,8 @@ export class Lookups {
     for (const [at, key] of keys.entries())
       this.keep(key, newer?.has(key) === true ? newer.get(key) : values[at]);
     for (const waiter of lookup.waiters) this.resume(queue, waiter);
+    if (queue !== this.queues.upkeep)
+      this.filter?.paid(values.filter((value) => value === undefined).length);
   }
 
   private end(queue: Queue, lookup: Lookup): void {

@@ -14,6 +14,7 @@ export class MemoryIndex implements IndexPlace, IndexStore {
   /** Thrown by every change, when set. */
   readonly faults: { apply: Error | undefined } = { apply: undefined };
   isClosed = false;
+  filterBytes = 0;
   private durable: Map<string, string> = new Map();
   private current: Map<string, string> = new Map();
   private sinceFlush: IndexBatch[] = [];

@@ -71,6 +71,7 @@ export async function openIndex(
 }
 
 async function begin(index: GatheredIndex): Promise<OpenedIndex> {
+  index.filterKeys(0);
   await index.apply(new Map([[checkpointKey, `0 ${writeLink(noLink, noLink.group, noLink)}`]]));
   return {
     index,
@@ -105,6 +106,7 @@ async function believe(index: GatheredIndex): Promise<OpenedIndex | undefined> {
     if (entries.length === 0) break;
   }
   const ledger = await readLedger(index, link);
+  index.filterKeys(link.rows + link.blobs);
   return { index, ledger, batch, link, clean, isMiscounted };
 }
 

@@ -22,6 +22,8 @@ import { openWithWorkers, type WorkersDevice, type WorkersOptions } from './open
 class FaultyIndex extends MemoryIndex {
   onApply: () => void = () => {};
   onGet: () => void = () => {};
+  /** So small that it is filled, saturated and filled again within a history. */
+  override filterBytes = 64;
   private lookups = 0;
 
   override get(key: string): string | undefined {
