@@ -197,7 +197,7 @@ describe('blobs to delete', () => {
     expect(cluster.stored.size).toBe(live.length);
   });
 
-  test('beyond the bound, and those whose deletion fails, are left to reclaim', async () => {
+  test('without a journal, beyond the bound, and those whose deletion fails, are left to reclaim', async () => {
     const garbage = garbageOf({ blobDeletesMax: 1 });
     const blobs = await store();
     garbage.add(undefined, blobs);

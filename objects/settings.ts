@@ -122,7 +122,7 @@ export const objectSettings = declareSettings({
     min: 1,
     max: 10_000_000,
     about:
-      'Maximum number of replaced objects queued for deletion. Any excess is left to garbage collection.',
+      'Maximum number of deleted and replaced objects that each worker queues in memory. Any excess waits on disk.',
   },
 });
 

@@ -188,12 +188,15 @@ async function writePart(context: ObjectContext, ref: PutPart, row: PartRow): Pr
     await context.tables.delete(at);
     const { account, name } = ref.container;
     if ((await context.tables.get(containerRef(account, name))) === undefined)
-      context.garbage.add(undefined, row.blobs);
+      context.garbage.add(at, row.blobs);
     throw uploadMissing(ref);
   }
   // The upload may be completing with the part that this one replaces; then that one's blobs belong to the object.
   if (outcome.previous !== undefined && decodeUpload(upload).state === 'open')
-    context.garbage.add(objectRef(ref.container, ref.name), decodePart(outcome.previous).blobs);
+    context.garbage.add(
+      [objectRef(ref.container, ref.name), at],
+      decodePart(outcome.previous).blobs,
+    );
 }
 
 async function listUploads(
