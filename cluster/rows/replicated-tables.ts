@@ -177,7 +177,7 @@ export class ReplicatedTables implements Tables {
     const scan = (one: ScanRequest) => this.scan.page(one);
     const spread = { partitions: request.leaving };
     return epochs.within(() =>
-      carryRows((one) => scanSpread(scan, hasher, spread, one), hasher, this.passages, request),
+      carryRows((one) => scanSpread(scan, hasher, spread, one), this.core, this.passages, request),
     );
   }
 

@@ -1,9 +1,10 @@
 /** Carries rows to their new partition keys, a page at a time, in the order of their names. */
 import { inParallel } from '#common';
 import { type Row, type ScanRequest, scanRowsMax } from '#wire';
-import type { KeyHasher } from '../key-hash.ts';
+import type { Core } from '../core.ts';
 import type { SettledPage } from '../rows/settled-scan.ts';
 import type { Carried, CarryRequest } from '../tables.ts';
+import { checkHeadroom } from './check-headroom.ts';
 import { isMoved } from './moved-mark.ts';
 import type { Passages } from './passages.ts';
 
@@ -12,10 +13,11 @@ const atOnceMax = 128;
 
 export async function carryRows(
   scan: (request: ScanRequest) => Promise<SettledPage>,
-  hasher: KeyHasher,
+  core: Core,
   passages: Passages,
   request: CarryRequest,
 ): Promise<Carried> {
+  const { hasher } = core;
   const { table, after, place, deletedSinceUs } = request;
   const page = await scan({
     table,
@@ -36,6 +38,11 @@ export async function carryRows(
     const { from, to } = place(row.sort);
     if (await passages.carry(keyAt(from, row), keyAt(to, row), row)) rows += 1;
   };
+  const targets = new Set(due.filter((row) => !row.deleted).map(({ sort }) => place(sort).to));
+  await checkHeadroom(
+    core,
+    [...targets].map((to) => hasher.ofPartition(table, to)),
+  );
   // One row goes ahead, so that full devices refuse one write and not a whole batch.
   const probe = due.find((row) => !row.deleted);
   if (probe !== undefined) await carry(probe);

@@ -189,3 +189,21 @@ test.each([2, 3])('with %i full devices, a move fails at its first row, as full'
   const moved = await world.run(cluster.tables.totals(ref.table, 'q'));
   expect(moved.rows).toBe(sorts.length);
 });
+
+test('no row moves to a quorum of devices that are nearly full', async () => {
+  const world = new World();
+  const cluster = world.cluster();
+  const value = { meta: Buffer.alloc(8), bytes: 0, body: Buffer.alloc(0) };
+  await world.run(cluster.tables.put(ref, value));
+  const setFree = (device: number, freeBytes: number) => {
+    const { service, memory } = world.device(device);
+    service.status = async () => ({ ...(await memory.status()), freeBytes });
+  };
+  const moved = async () => (await world.run(cluster.tables.totals(ref.table, 'q'))).rows;
+  for (const device of [0, 1]) setFree(device, 2 ** 20);
+  await expect(world.run(carryAll(cluster))).rejects.toMatchObject({ code: 'device-full' });
+  expect(await moved()).toBe(0);
+  setFree(1, 2 ** 30);
+  await world.run(carryAll(cluster));
+  expect(await moved()).toBe(1);
+});
