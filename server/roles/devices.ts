@@ -36,6 +36,7 @@ import { unlessLate } from '../planes/unless-late.ts';
 import type { Settings } from '../settings.ts';
 import type { StartChoice } from '../start-check.ts';
 import { createStores, isReplicated, openStore } from '../workers/create-stores.ts';
+import { checkDescriptors } from '../workers/open-files.ts';
 
 /** A cluster on one machine: each device a zone of its own, so that replicas never share one. */
 function embeddedSpec(
@@ -132,6 +133,8 @@ export async function openDevices(
     if (refusal !== undefined) throw refusal;
     if (failures.length > 0 && failures.length === ids.length) throw failures[0];
     if (pending > 0) context.log.warn({ pending }, 'devices go on opening in the background');
+    // What would fail next might not name the cause.
+    if (ids.length > 0) await checkDescriptors();
     await marks.write();
   } catch (error) {
     // The first failure is the one to report.

@@ -44,7 +44,8 @@ export class OpenFileShares {
 }
 
 /** Throws when the process has nearly no descriptor left. */
-export async function checkDescriptors(limit: number): Promise<void> {
+export async function checkDescriptors(limit = descriptorLimit()): Promise<void> {
+  if (!existsSync(descriptorsPath)) return;
   const used = await readdir(descriptorsPath).then(
     (names) => names.length,
     (error: unknown) => {
@@ -53,19 +54,18 @@ export async function checkDescriptors(limit: number): Promise<void> {
     },
   );
   if (used <= limit * usedShareMax) return;
-  const message = `The process has ${used} of its ${limit} file descriptors open, and requests fail when none is left`;
+  const message = `The process has ${used} of its ${limit} file descriptors open. Raise the limit (ulimit -n)`;
   throw new Failure('busy', 'too-many-open-files', message);
 }
 
 /** `status` shows a lasting shortage as failing background work. */
 export function watchDescriptors(log: Logger): RunningWorker {
   const limit = descriptorLimit();
-  const isKnown = existsSync(descriptorsPath);
   const work = {
     name: 'open-files',
     remedy: 'raise the limit (ulimit -n, or LimitNOFILE in the systemd unit) and restart',
     step: async () => {
-      if (isKnown) await checkDescriptors(limit);
+      await checkDescriptors(limit);
       return 'idle' as const;
     },
   };
