@@ -40,11 +40,15 @@ export interface SlotsStart {
 }
 
 export const slotsPerFolder = 1024;
+/** Beyond it, a folder that was emptied may stay. */
+const thinnedMax = 32_768;
 
 export class Slots {
   private readonly options: SlotsOptions;
   private readonly free: FreeSlot[] = [];
   private readonly opened = new Map<number, OpenSlot>();
+  /** Folders from which files were removed since they were last listed, the oldest first. */
+  private readonly thinned = new Set<number>();
   private madeFolder: string | undefined;
   private nextSlot: number;
   private making: Promise<void> | undefined;
@@ -198,6 +202,19 @@ export class Slots {
     this.opened.delete(slot);
     await this.options.disk.remove(this.pathOf(slot));
     if (open !== undefined) await (await open.opening).close();
+    const folder = folderNumberOf(slot);
+    // Invariant: no file is created in such a folder again, not even by the batch in progress.
+    const isComplete = folder < folderNumberOf(this.nextSlot) - 1;
+    if (isComplete && this.thinned.size < thinnedMax) this.thinned.add(folder);
+  }
+
+  /** Looks at one folder, and removes it if it is empty. Slot numbers only rise, so folders would pile up. */
+  async prune(): Promise<void> {
+    const [folder] = this.thinned;
+    if (folder === undefined) return;
+    this.thinned.delete(folder);
+    if ((await listFolder(this.options, folder))?.length === 0)
+      await this.options.disk.removeTree(folderOf(this.options, folder));
   }
 
   /** Runs `work` with the slot's file open. */
@@ -208,6 +225,13 @@ export class Slots {
     } finally {
       await this.unpin(open);
     }
+  }
+
+  /** For reading once, without displacing the files that are kept open. The slot may meanwhile be given to another blob. */
+  async peek<T>(slot: number, work: (file: DiskFile) => Promise<T>): Promise<T> {
+    this.checkOpen();
+    const file = await this.options.disk.open(this.pathOf(slot), 'read');
+    return await work(file).finally(() => file.close());
   }
 
   /** Once closed, a slot may be somebody else's. */

@@ -109,6 +109,25 @@ test('a file whose entry the index has lost is compacted, not dropped', async ()
   expect(await wrongBlobs(device, blobs, inLogBytes)).toEqual([]);
 });
 
+test('a file that cannot be read does not keep the others from being compacted', async () => {
+  const world = new CountedDevice();
+  const device = await world.open();
+  await putBlobs(device, range(0, 40), 800);
+  for (const at of range(0, 40).filter((one) => one % 4 > 0)) await device.deleteBlob(keyOf(at));
+  world.unreadable.add(pathOf(1));
+  await expect(device.compactNow()).rejects.toMatchObject({ code: 'disk-error' });
+  await device.compactNow();
+  expect(await Promise.all([1, 2, 9].map((file) => world.disk.exists(pathOf(file))))).toEqual([
+    true,
+    false,
+    false,
+  ]);
+  world.unreadable.clear();
+  await world.clock.advance(1000);
+  await device.compactNow();
+  expect(await world.disk.exists(pathOf(1))).toBe(false);
+});
+
 describe('an index rebuild', () => {
   async function stopAtHalf(world: CountedDevice): Promise<void> {
     await world.index.wipe();
@@ -185,6 +204,31 @@ describe('a scrub pass', () => {
     expect((await device.status()).quarantined).toBe(1);
   });
 
+  test.each([true, false])(
+    'goes past unreadable files, with other replicas: %s',
+    async (hasPeers) => {
+      const world = await filled();
+      const device = await world.open({ hasPeers });
+      await putBlobs(device, [100], inFileBytes);
+      await overwrite(world, 9, 1000);
+      world.unreadable.add(pathOf(3));
+      for (const { name } of await world.disk.list('/device/blobs/000000'))
+        world.unreadable.add(`/device/blobs/000000/${name}`);
+      await scrub(device);
+      expect((await device.status()).quarantined).toBe(hasPeers ? 3 : 1);
+    },
+  );
+
+  test('quarantines nothing while the whole disk fails', async () => {
+    const world = await filled();
+    const device = await world.open();
+    for (const file of blobs) world.unreadable.add(pathOf(file));
+    await expect(scrub(device)).rejects.toMatchObject({ code: 'disk-error' });
+    world.unreadable.clear();
+    await scrub(device);
+    expect((await device.status()).quarantined).toBe(0);
+  });
+
   test('ends although the log grows faster than it is read', async () => {
     const device = await (await filled()).open();
     let steps = 0;
@@ -195,12 +239,15 @@ describe('a scrub pass', () => {
     expect(cursor).toBeUndefined();
   });
 
-  test('reads few index entries for each blob file', async () => {
+  test('reads each blob file once, and few index entries for it', async () => {
     const world = new CountedDevice();
     const device = await world.open();
     await putBlobs(device, blobs, inFileBytes);
     const scan = vi.spyOn(world.index, 'scan');
+    const { openFiles } = world;
+    world.forgetCalls();
     await scrub(device, 'b');
+    expect([world.calls.read.length, world.openFiles]).toEqual([blobs.length, openFiles]);
     const pages = await Promise.all(scan.mock.results.map(({ value }) => value));
     expect(pages.flatMap(({ entries }) => entries).length).toBeLessThan(4 * blobs.length);
   });

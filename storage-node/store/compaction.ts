@@ -9,7 +9,7 @@
  * A crash anywhere leaves either the file or all of its live records' copies, or both, which is the same thing.
  * Tombstones of blobs and records of forgotten rows are carried along until no older file is left that could hold what they deleted.
  */
-import type { Clock, Logger, StepOutcome } from '#common';
+import { type Clock, isFailure, type Logger, type StepOutcome } from '#common';
 import type { IndexStore } from '../index/index-store.ts';
 import { type Log, type LogFile, logHeaderBytes } from '../log/log.ts';
 import { recordTypes } from '../log/record.ts';
@@ -44,6 +44,10 @@ export interface CompactionOptions {
 /** Requests wait while a step looks up what it has read. */
 const stepBytes = 256 * 1024;
 
+/** A file that cannot be read is tried again after a second, and then eight times later each time. */
+const retryMsMin = 1000;
+const retryMsMax = 86_400_000;
+
 interface Walk {
   readonly file: LogFile;
   readonly isOldest: boolean;
@@ -62,6 +66,11 @@ export class Compaction {
   private readonly stuck = new Map<number, string>();
   /** Files that go however full they are: they have damage in which nothing lives, or their removal was cut short. */
   private readonly due = new Set<number>();
+  /** Files that failed to be read. A bad sector must not keep the others from being compacted. */
+  private readonly unreadable = new Map<
+    number,
+    { readonly retryMs: number; readonly untilMs: number }
+  >();
 
   constructor(options: CompactionOptions) {
     this.options = options;
@@ -139,10 +148,11 @@ export class Compaction {
 
   /** It passes over no file but the tail and those that are stuck. */
   private emptiest(): number | undefined {
-    const { log, ledger } = this.options;
+    const { log, ledger, clock } = this.options;
     const isEligible = (number: number) =>
       number !== log.tailNumber &&
       log.has(number) &&
+      (this.unreadable.get(number)?.untilMs ?? 0) <= clock.monotonicMs() &&
       this.stuck.get(number) !== this.whyStuck(number);
     for (const number of this.due) if (isEligible(number)) return number;
     const liveFractionMax = this.options.liveFractionMax();
@@ -171,7 +181,7 @@ export class Compaction {
     let bytes = 0;
     let atEnd = false;
     while (bytes < stepBytes && (untilMs === undefined || clock.monotonicMs() < untilMs)) {
-      const next = await walk.found.next();
+      const next = await this.next(walk);
       if (next.done === true) {
         atEnd = true;
         break;
@@ -188,6 +198,22 @@ export class Compaction {
     }
     await Promise.all(copies);
     return atEnd;
+  }
+
+  private async next({ file, found }: Walk): Promise<IteratorResult<Found>> {
+    try {
+      return await found.next();
+    } catch (error) {
+      if (isFailure(error) && error.code === 'disk-error') {
+        const last = this.unreadable.get(file.number);
+        const retryMs = last === undefined ? retryMsMin : Math.min(8 * last.retryMs, retryMsMax);
+        this.unreadable.set(file.number, {
+          retryMs,
+          untilMs: this.options.clock.monotonicMs() + retryMs,
+        });
+      }
+      throw error;
+    }
   }
 
   private copyIfLive(
@@ -243,5 +269,6 @@ export class Compaction {
     await log.remove(number);
     this.due.delete(number);
     this.stuck.delete(number);
+    this.unreadable.delete(number);
   }
 }

@@ -150,7 +150,10 @@ export class DiskDevice implements DeviceStore {
     const nowMs = this.clock.monotonicMs();
     if (nowMs < this.nextFileCheckMs) return;
     this.nextFileCheckMs = nowMs + this.settings.upkeepIdleMs;
-    await this.checkFiles();
+    const { guard, log, slots } = this.parts;
+    await guard.check();
+    await guard.checkSealed(log);
+    await slots.prune();
   }
 
   private async upkeepStep() {
@@ -199,10 +202,8 @@ export class DiskDevice implements DeviceStore {
   }
 
   /** Throws when files of the device are lost. */
-  async checkFiles(): Promise<void> {
-    const { guard, log } = this.parts;
-    await guard.check();
-    await guard.checkSealed(log);
+  checkFiles(): Promise<void> {
+    return this.parts.guard.check();
   }
 
   private checkReadable(): void {

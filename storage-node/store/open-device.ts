@@ -142,6 +142,7 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
       writeBufferBytes: settings.indexWriteBufferBytes,
       onDamage: onIndexDamage,
       site: options.indexSite,
+      tablesMax: settings.indexTablesMax,
     });
   if (options.replaced === true && !hasLog && !refill.active) await refill.begin();
   const opened = await openIndex(place, {
@@ -321,6 +322,9 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     fences,
     committer,
     heads,
+    slots,
+    logger: options.log,
+    hasPeers: options.hasPeers,
     onIndexDamage,
     onDeadDamage: (file) => compaction.renew(file),
   });

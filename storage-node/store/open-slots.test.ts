@@ -24,3 +24,13 @@ test('a slot that a killed process was making outlives a power loss once it is t
   for (let seed = 1; seed <= 10; seed++)
     expect(await left.crash(seededRandom(seed)).exists(path)).toBe(true);
 });
+
+test('a folder goes with its last file, unless slots are still created in it', async () => {
+  const disk = new MemoryDisk();
+  const slots = await slotsOn(disk);
+  const taken = [];
+  while (taken.length < 3100) taken.push(await slots.take(100));
+  for (const slot of taken) if (slot.slot !== 1500) await slots.release(slot, false);
+  for (let step = 0; step < 4; step++) await slots.prune();
+  expect((await disk.list('/blobs')).map(({ name }) => Number(name))).toEqual([1, 2, 3]);
+});

@@ -6,12 +6,18 @@
  * 3. where something in the log was bad, all that the index has near it. Content that is bad is quarantined, as if a reader had come upon it; what is bad around it is
  *    rewritten.
  *
+ * A sector that cannot be read counts as bad, as long as the disk reads others. It must not stop the pass.
+ *
  * The cursor is a place in the log, or the name of the last entry that was checked. Log files that were begun during a pass are left to the next one.
  */
-import { giveBack, isFailure } from '#common';
+import { alignedPool, directBlockBytes, giveBack, isFailure, type Logger } from '#common';
 import { blobReadBytesMax, emptySurvey, type SurveyReply } from '#wire';
+import { encodeBlobHeader } from '../blobs/blob-file.ts';
+import { isIntact } from '../blobs/is-intact.ts';
+import type { Slots } from '../blobs/slots.ts';
 import type { IndexStore } from '../index/index-store.ts';
 import { blobKeyOf, rowKeyOf } from '../index/keys.ts';
+import { wholeBlocks } from '../log/group-buffer.ts';
 import { type Log, type LogPosition, logHeaderBytes } from '../log/log.ts';
 import type { RecordHeads } from '../log/record-heads.ts';
 import { Suspects } from '../log/suspects.ts';
@@ -37,6 +43,10 @@ export interface ScrubParts {
   readonly fences: Fences;
   readonly committer: Committer;
   readonly heads: RecordHeads;
+  readonly slots: Slots;
+  readonly logger: Logger;
+  /** Repair can replace what cannot be read. The only replica is never given up, since a later read may succeed. */
+  readonly hasPeers: boolean;
   readonly onIndexDamage: () => void;
   /** Part of the file cannot be read, and nothing lives there. */
   readonly onDeadDamage: (file: number) => void;
@@ -133,12 +143,49 @@ export class Scrub {
         if (end - start < bytesMax) continue;
         return { ...emptySurvey, next: `l${number}/${end}`, records, bytes: end - start };
       }
+    } catch (error) {
+      await this.checkIsLocal(error);
+      // The failed read began before this place.
+      const until = wholeBlocks(start + bytesMax + pieceBytes);
+      await this.suspects.add({ file: number, offset: end }, until - end);
+      const next = until < range.end ? `l${number}/${until}` : `l${number + 1}`;
+      return { ...emptySurvey, next, records, bytes: end - start };
     } finally {
       await log.unpin(file);
     }
     // A truncated file may be shorter than its header.
     const bytes = Math.max(0, range.end - start);
     return { ...emptySurvey, next: `l${number + 1}`, records, bytes };
+  }
+
+  /** Throws unless it is an I/O error of a disk that can read its newest log file. */
+  private async checkIsLocal(error: unknown): Promise<void> {
+    const { log, logger } = this.parts;
+    if (!isFailure(error) || error.code !== 'disk-error') throw error;
+    const tail = log.pin(log.lastNumber);
+    if (tail === undefined) throw error;
+    const block = alignedPool.take(directBlockBytes);
+    try {
+      await tail.file.read(block, 0, { isDirect: true });
+    } finally {
+      giveBack(block);
+      await log.unpin(tail);
+    }
+    logger.error({ err: error }, 'the scrub met a sector that cannot be read');
+  }
+
+  /** For content that could not be read a moment ago, or by the pass over the log. */
+  private async readAgain(
+    verify: () => Promise<boolean>,
+    quarantine: (() => Promise<void>) | undefined,
+  ): Promise<boolean> {
+    try {
+      return await verify();
+    } catch (error) {
+      await this.checkIsLocal(error);
+      if (this.parts.hasPeers) await quarantine?.();
+      return false;
+    }
   }
 
   private async check(section: string, name: string, text: string): Promise<Checked> {
@@ -163,9 +210,10 @@ export class Scrub {
     place: LogPosition,
     bytes: number,
     verify: () => Promise<boolean>,
+    quarantine?: () => Promise<void>,
   ): Promise<Checked> {
     if (!this.suspects.has(place)) return unread;
-    const good = await verify();
+    const good = await this.readAgain(verify, quarantine);
     if (!good) this.suspects.foundBad(place.file);
     return { bytes, good };
   }
@@ -178,7 +226,8 @@ export class Scrub {
     }
     if (row.lost) return unread;
     const verify = () => this.parts.rows.verify(rowKeyOf(name), row);
-    return this.ifSuspect(row, recordLength(row), verify);
+    const quarantine = () => this.parts.rows.quarantine(rowKeyOf(name), row);
+    return this.ifSuspect(row, recordLength(row), verify, quarantine);
   }
 
   private async checkBlob(name: string, text: string): Promise<Checked> {
@@ -188,8 +237,23 @@ export class Scrub {
       return { bytes: text.length, good: false };
     }
     if (blob.lost) return unread;
-    if (blob.slot !== 0) return { bytes: blob.length, good: await this.isWhole(name, blob) };
-    return this.ifSuspect(blob, blob.length, () => this.isWhole(name, blob));
+    const verify = () => this.isWhole(name, blob);
+    const quarantine = () => this.parts.blobs.quarantine(blobKeyOf(name), blob);
+    if (blob.slot === 0 || this.suspects.has(blob))
+      return this.ifSuspect(blob, blob.length, verify, quarantine);
+    const good = (await this.looksIntact(name, blob)) || (await this.readAgain(verify, quarantine));
+    return { bytes: blob.length, good };
+  }
+
+  /** One read of the file. What is wrong, and whether the blob still exists, is left to `isWhole`. */
+  private async looksIntact(name: string, { slot, length, table }: BlobState): Promise<boolean> {
+    const header = encodeBlobHeader({ ...blobKeyOf(name), length, table });
+    try {
+      return await this.parts.slots.peek(slot, (file) => isIntact(file, { header, length, table }));
+    } catch (error) {
+      if (isFailure(error, 'missing') || isFailure(error, 'unreachable')) return false;
+      throw error;
+    }
   }
 
   private async isWhole(name: string, blob: BlobState): Promise<boolean> {

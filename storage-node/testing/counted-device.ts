@@ -1,5 +1,12 @@
 /** A device in memory with many small files, whose calls to the disk are counted. */
-import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
+import {
+  createMetrics,
+  Failure,
+  MemoryDisk,
+  seededRandom,
+  silentLogger,
+  VirtualClock,
+} from '#common';
 import type { BlobKey } from '#wire';
 import { MemoryIndex } from '../index/memory-index.ts';
 import type { DeviceStore } from '../store/device-store.ts';
@@ -32,6 +39,8 @@ export class CountedDevice {
   /** The paths that were given to each call. */
   readonly calls = { open: [] as string[], read: [] as string[], list: [] as string[] };
   openFiles = 0;
+  /** Reads of these files fail. */
+  readonly unreadable = new Set<string>();
 
   constructor(disk = new MemoryDisk(), index = new MemoryIndex()) {
     this.disk = disk;
@@ -50,7 +59,8 @@ export class CountedDevice {
         readCached: () => 0,
         read: (...values) => {
           this.calls.read.push(path);
-          return file.read(...values);
+          if (!this.unreadable.has(path)) return file.read(...values);
+          return Promise.reject(new Failure('unreachable', 'disk-error', 'Disk I/O failed'));
         },
         close: () => {
           this.openFiles -= 1;

@@ -1,0 +1,31 @@
+/** Checks a whole blob file, header included, in one sequential read past all caches. */
+import { alignedPool, type DiskFile, giveBack } from '#common';
+import { wholeBlocks } from '../log/group-buffer.ts';
+import { blockBytes, blocksMatch } from './block-sums.ts';
+
+export interface ExpectedBlob {
+  readonly header: Buffer;
+  readonly length: number;
+  readonly table: Buffer;
+}
+
+const pieceBytes = 16 * blockBytes;
+
+export async function isIntact(file: DiskFile, blob: ExpectedBlob): Promise<boolean> {
+  const { header, length, table } = blob;
+  const memory = alignedPool.take(header.length + wholeBlocks(Math.min(length, pieceBytes)));
+  try {
+    for (let at = 0; at === 0 || at < length; at += pieceBytes) {
+      const lead = at === 0 ? header.length : 0;
+      const end = lead + Math.min(pieceBytes, length - at);
+      const target = memory.subarray(0, wholeBlocks(end));
+      if ((await file.read(target, header.length + at - lead, { isDirect: true })) < end)
+        return false;
+      if (at === 0 && !header.equals(memory.subarray(0, lead))) return false;
+      if (!blocksMatch(table, at / blockBytes, memory.subarray(lead, end))) return false;
+    }
+    return true;
+  } finally {
+    giveBack(memory);
+  }
+}
