@@ -13,8 +13,8 @@ import {
   systemClock,
   systemCodeOf,
 } from '#common';
+import { unlessHung } from '#common/system/unless-hung';
 import { type DataFolder, writePrivate } from './data-folder.ts';
-import { unlessHung } from './device-access.ts';
 
 const magic = 'pileus-kept 1';
 const keptBytesMax = 16 * 1024 * 1024;

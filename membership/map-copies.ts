@@ -7,9 +7,9 @@ import * as fs from 'node:fs';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { joinPath, KeyedLocks, type Logger, messageOf, replaceWhole, systemDisk } from '#common';
+import { unlessHung } from '#common/system/unless-hung';
 import { type ClusterMap, decodeMap, encodeMap, loadMap, MapFile, saveMap } from './cluster-map.ts';
 import type { DataFolder } from './data-folder.ts';
-import { unlessHung } from './device-access.ts';
 import { type DevicesInUse, readDevicesInUse, writeDevicesInUse } from './devices-in-use.ts';
 import { keepDeviceFiles, noteRestored } from './kept-files.ts';
 

@@ -1,5 +1,5 @@
 /** Work on the small files in a device's folder, which must not wait long for a hung disk. */
-import { type Clock, systemClock } from '#common';
+import { type Clock, systemClock } from '../clock.ts';
 
 const waitMsMax = 3000;
 

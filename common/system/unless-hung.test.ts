@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '#common';
-import { unlessHung } from './device-access.ts';
+import { VirtualClock } from '../clock.ts';
+import { unlessHung } from './unless-hung.ts';
 
 test('a hung disk is waited for once, and gets no more work until it answers', async () => {
   const clock = new VirtualClock();
