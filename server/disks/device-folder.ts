@@ -58,7 +58,7 @@ export async function checkRelink(folder: DataFolder, name: string, target: stri
     throw new Failure('invalid', 'bad-arguments', message);
   }
   if (!(await mountPoints()).includes(`${devices}/${name}`)) return;
-  const message = `The old disk is mounted on ${devices}/${name}. Run \`pileus disk stop ${name}\`, unmount it, and repeat this command`;
+  const message = `The old disk is mounted on ${devices}/${name}. Run \`pileus disk stop ${name}\`, unmount it with \`umount --lazy\`, and repeat this command`;
   throw new Failure('conflict', 'folder-not-empty', message);
 }
 
@@ -75,8 +75,9 @@ export async function relink(
   await fs.rm(`${link}.new`, { force: true });
   await fs.symlink(target, `${link}.new`);
   if (entry?.isDirectory()) {
-    old = `${link}.replaced-${Math.floor(nowUs / 1e6)}`;
-    await fs.rename(link, old);
+    // An empty one is the mount point of a disk that was unmounted.
+    if ((await fs.readdir(link)).length > 0) old = `${link}.replaced-${Math.floor(nowUs / 1e6)}`;
+    await (old === undefined ? fs.rmdir(link) : fs.rename(link, old));
   }
   await fs.rename(`${link}.new`, link);
   syncFolder(folder.path('devices'));

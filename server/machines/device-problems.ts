@@ -133,10 +133,10 @@ function stateProblems(device: DeviceLine, setting: Setting): DeviceProblem[] {
 function diskProblem(device: DeviceLine, setting: Setting): DeviceProblem {
   const { condition, disk } = device;
   const service = disk?.isSetAside ? 'is set aside' : 'stays in service because quorums need it';
-  const cause = condition === 'slow' ? 'other load on it, and its cable' : 'its cable';
+  const cause = condition === 'slow' ? 'its other load and its cable' : 'its cable';
   return tolerated(
     `has a ${condition} disk${locationOf(device)}, and ${service}`,
-    `check \`dmesg\`, ${cause}; it returns to normal service when it recovers. If it does not, ${replacement(device, setting)}`,
+    `read the kernel log with \`dmesg\`, and check ${cause}; it returns to normal service when it recovers. If it does not, ${replacement(device, setting)}`,
   );
 }
 

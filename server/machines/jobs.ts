@@ -7,13 +7,11 @@ const subjectLengthMax = 200;
 
 /** `threads` has the jobs of each worker. Idle jobs are the first to be left out. */
 export function nodeJobs(node: string, threads: readonly (readonly JobStatus[])[]): NodeJob[] {
-  const parts = threads
-    .flat()
-    .map((job) => ({
-      ...job,
-      subject: subjectOf(job),
-      pausedBecause: job.pausedBecause && withDeviceNames(job.pausedBecause),
-    }));
+  const parts = threads.flat().map((job) => ({
+    ...job,
+    subject: subjectOf(job),
+    pausedBecause: job.pausedBecause && withDeviceNames(job.pausedBecause),
+  }));
   return mergeJobs(parts)
     .toSorted((one, other) => Number(one.state === 'idle') - Number(other.state === 'idle'))
     .slice(0, jobsReportedMax)

@@ -107,7 +107,8 @@ export const cluster: PageWords['cluster'] = {
     subject: 'Ressource',
     progress: 'Fortschritt',
     expectedEnd: 'Voraussichtliches Ende',
-    states: { running: 'Läuft', paused: 'Pausiert', idle: 'Untätig' },
+    states: { running: 'Läuft', paused: 'Pausiert' },
+    none: 'Keine Aufgabe läuft.',
   },
   sharedFileSystem:
     'Geräte auf demselben Dateisystem zeigen je einen gleichen Teil seines freien Platzes.',

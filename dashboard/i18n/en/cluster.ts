@@ -100,7 +100,8 @@ export const cluster = {
     subject: 'Resource',
     progress: 'Progress',
     expectedEnd: 'Expected end',
-    states: { running: 'Running', paused: 'Paused', idle: 'Idle' },
+    states: { running: 'Running', paused: 'Paused' },
+    none: 'No job is in progress.',
   },
   sharedFileSystem: 'Devices that share a file system each show an equal part of its free space.',
   deviceOn: (name: string) =>

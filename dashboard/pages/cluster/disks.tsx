@@ -2,7 +2,13 @@
 import type { Device, Health, Job } from '../../api/cloud.ts';
 import { Section } from '../../components/layout.tsx';
 import { KnownState, State } from '../../components/state.tsx';
-import { nameColumn, numberColumn, Table, textColumn } from '../../components/table.tsx';
+import {
+  type Column,
+  nameColumn,
+  numberColumn,
+  Table,
+  textColumn,
+} from '../../components/table.tsx';
 import { integer, latency, size, w, when } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { StatusText } from './status-text.tsx';
@@ -10,6 +16,12 @@ import { StatusText } from './status-text.tsx';
 const diskOf = ({ disk, lastDisk }: Device) => disk ?? lastDisk;
 const serialsOf = (device: Device) =>
   (diskOf(device)?.drives ?? []).flatMap(({ serial }) => serial ?? []).join(', ');
+
+const unbrokenColumn = (title: string, text: (row: Device) => string): Column<Device> => ({
+  title,
+  sort: text,
+  cell: (row) => <bdi>{text(row)}</bdi>,
+});
 
 function smartOf({ disk }: Device): string {
   const reports = disk?.drives.flatMap(({ smart }) => smart ?? []) ?? [];
@@ -22,13 +34,12 @@ export function Disks({ cloud: { devices } }: { readonly cloud: Health }) {
   return (
     <Section title={words.title}>
       <Table<Device>
-        rows={devices}
+        rows={devices.map((device) => ({ ...device, name: `${device.id} (${device.node})` }))}
         columns={[
           nameColumn('volume'),
-          textColumn(p.cloud.machine, (row) => row.node),
           textColumn(words.mountPoint, (row) => diskOf(row)?.mountPoint ?? ''),
-          textColumn(words.blockDevice, (row) => diskOf(row)?.blockDevice ?? ''),
-          textColumn(words.serial, serialsOf),
+          unbrokenColumn(words.blockDevice, (row) => diskOf(row)?.blockDevice ?? ''),
+          unbrokenColumn(words.serial, serialsOf),
           numberColumn(words.latency, ({ disk }) => disk && disk.latencyUs / 1e6, latency),
           numberColumn(words.errors, ({ disk }) => disk?.ioErrors),
           {
@@ -44,19 +55,23 @@ export function Disks({ cloud: { devices } }: { readonly cloud: Health }) {
 
 type JobRow = Job & { readonly id: string };
 
-/** Idle jobs come last. */
+/** A large cluster has thousands of idle jobs, so only the others are listed. */
 export function Jobs({ cloud: { jobs = [] } }: { readonly cloud: Health }) {
-  if (jobs.length === 0) return null;
   const words = p.cluster.jobs;
   const rows = jobs
-    .map((job) => ({ ...job, id: [job.name, job.node, job.subject].join('\n') }))
-    .sort((one, other) => Number(one.state === 'idle') - Number(other.state === 'idle'));
+    .filter(({ state }) => state !== 'idle')
+    .map((job) => ({ ...job, id: [job.name, job.node, job.subject].join('\n') }));
   return (
     <Section title={words.title}>
       <Table<JobRow>
         rows={rows}
+        empty={['volume', words.none]}
         columns={[
-          { title: w.name, sort: (row) => row.name, cell: (row) => <StatusText of={row.name} /> },
+          {
+            title: w.name,
+            sort: (row) => row.name,
+            cell: ({ name }) => <StatusText of={name.charAt(0).toUpperCase() + name.slice(1)} />,
+          },
           textColumn(words.subject, (row) => row.subject ?? ''),
           textColumn(p.cloud.machine, (row) => row.node),
           {
@@ -65,7 +80,10 @@ export function Jobs({ cloud: { jobs = [] } }: { readonly cloud: Health }) {
             sort: (row) => row.state,
             cell: ({ state, pausedBecause }) => (
               <>
-                <State word={words.states[state]} kind={state === 'running' ? 'working' : 'off'} />{' '}
+                <State
+                  word={words.states[state === 'running' ? state : 'paused']}
+                  kind={state === 'running' ? 'working' : 'off'}
+                />{' '}
                 {pausedBecause && (
                   <small>
                     <StatusText of={pausedBecause} />
