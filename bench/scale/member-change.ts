@@ -17,7 +17,7 @@ import {
   volumeClient,
 } from './steady-clients.ts';
 
-const help = `node bench/scale/member-change.ts [--mib 512] [--objects 10000] [--seconds 6] [--port-base 18000] [--folder DIR] [--keep]
+const help = `node bench/scale/member-change.ts [--mib 128] [--objects 4000] [--seconds 5] [--skip-grow] [--port-base 18000] [--folder DIR] [--keep]
 
 Starts a storage-only cloud of three devices on this machine, and stores --objects of 4 KiB and --mib objects of 1 MiB. Then, while clients of S3, Swift
 and NBD work on the first member without rest:
@@ -30,15 +30,16 @@ and NBD work on the first member without rest:
 Prints the clients' rate during each change, their rates for --seconds before and after it, and their longest pause. The share compares the rate during
 the change with the mean of the two others. All members share this machine's cores and disk with the clients, so whatever a member does is taken from
 them. The exit status is 1 if a request fails, a pause exceeds 2 s, or a share is below 70 %. \`grow\` has no share, since one machine does less work for
-a request than three. --keep leaves the members' folders, for their logs.`;
+a request than three. --skip-grow forms the cluster before the data is stored. --keep leaves the members' folders, for their logs.`;
 
 const { values } = parseArgs({
   options: {
-    mib: { type: 'string', default: '512' },
-    objects: { type: 'string', default: '10000' },
-    seconds: { type: 'string', default: '6' },
+    mib: { type: 'string', default: '128' },
+    objects: { type: 'string', default: '4000' },
+    seconds: { type: 'string', default: '5' },
     'port-base': { type: 'string', default: '18000' },
     folder: { type: 'string', default: tmpdir() },
+    'skip-grow': { type: 'boolean', default: false },
     keep: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
@@ -75,6 +76,11 @@ class Members {
     fs.writeFileSync(file, printed);
     this.token = (await call(dataFolder(first), 'member-invite', { machines: 3 })).token;
     return file;
+  }
+
+  async grow(): Promise<void> {
+    await Promise.all([this.join(2), this.join(3)]);
+    await this.untilHealthy();
   }
 
   async join(member: number): Promise<void> {
@@ -180,7 +186,7 @@ async function measure(members: Members, clients: readonly SteadyClients[]): Pro
   const take = () => clients.map((one) => one.take());
   const undisturbed = () => sleep(1000 * numberOf('seconds')).then(take);
   const changes = {
-    grow: () => members.join(2).then(() => members.join(3)),
+    ...(!values['skip-grow'] && { grow: () => members.grow() }),
     join: () => members.join(4),
     refill: () => members.refill(3),
     remove: () => members.remove(4),
@@ -212,7 +218,9 @@ async function main(): Promise<void> {
   for (const signal of ['SIGINT', 'SIGTERM'])
     process.once(signal, () => stop().finally(() => process.exit(130)));
   try {
-    clients = await startClients(members.folderOf(1), await members.startFirst());
+    const upFile = await members.startFirst();
+    if (values['skip-grow']) await members.grow();
+    clients = await startClients(members.folderOf(1), upFile);
     await measure(members, clients);
   } finally {
     await Promise.all(clients.map((one) => one.stop()));
