@@ -2,9 +2,9 @@
 import { Command, Option } from 'commander';
 import { compareRows, renderComparison } from './compare.ts';
 import { type MeasureOptions, measure } from './measure.ts';
-import { whole, within } from './number-options.ts';
 import { objectPreset, parsePreset, presetNames, volumePreset } from './presets.ts';
 import { type Row, readResult } from './result.ts';
+import { whole, within } from './scale/number-options.ts';
 import { benchStart, type StartBenchOptions } from './scale/start-bench.ts';
 import { scaleCommand } from './scale/stores/scale-command.ts';
 import { renderRows } from './table.ts';

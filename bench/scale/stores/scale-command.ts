@@ -1,7 +1,7 @@
 /** The options and help of `pileus bench scale`. */
 import * as fs from 'node:fs';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { whole } from '../../number-options.ts';
+import { whole } from '../number-options.ts';
 import { parts } from './figures.ts';
 import { interruptibly } from './interruption.ts';
 import { renderResult, type ScaleResult } from './render-report.ts';
