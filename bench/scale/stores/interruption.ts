@@ -1,7 +1,7 @@
-/** SIGINT and SIGTERM as an abort signal, so that a benchmark stops its clouds and removes its files. */
+/** Signals and a closed standard error as an abort signal, so that a benchmark stops its clouds and removes its files. */
 import { Failure } from '#common';
 
-const signals = ['SIGINT', 'SIGTERM'] as const;
+const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** A second signal of the same kind ends the process at once. */
 export async function interruptibly<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
@@ -9,6 +9,8 @@ export async function interruptibly<T>(run: (signal: AbortSignal) => Promise<T>)
   const abort = () =>
     controller.abort(new Failure('closed', 'bench-interrupted', 'The benchmark was interrupted'));
   for (const name of signals) process.once(name, abort);
+  // It stays, since the last message may fail after the run has ended.
+  process.stderr.on('error', abort);
   try {
     return await run(controller.signal);
   } finally {
