@@ -37,7 +37,8 @@ export class FailureDomains {
     this.rackOf = (device) => racks[device];
     const isEachInOne = count((id) => `${racks[id]} ${machines[id]}`) === this.machines;
     const hasRacks = isEachInOne && count(this.rackOf) < this.machines;
-    const levels = [regionOf, ...(hasRacks ? [this.rackOf] : []), this.machineOf];
+    const levels = [regionOf, this.machineOf];
+    if (hasRacks) levels.splice(-1, 0, this.rackOf);
     this.levels = levels.filter((one) => count(one) >= redundantDomainsMin);
   }
 

@@ -6,7 +6,7 @@ import { Failure, ifThere, isFailure, type Logger } from '#common';
 import { type DataFolder, writePrivate } from '#membership/data-folder';
 import { keepFiles } from '#membership/kept-files';
 import type { ClusterRecord } from '#membership/record/cluster-record';
-import { savePrivate } from '#membership/save-private';
+import { savePrivate } from '#membership/record/save-private';
 import { readSettings } from '../settings.ts';
 import { readYamlFile } from '../yaml-file.ts';
 import { sharedDocuments, sharedKeys } from './shared-paths.ts';
