@@ -241,9 +241,11 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
   const start = (
     name: string,
     duty: Pick<BackgroundWork, 'step' | 'lastError'>,
-    options: Partial<Pick<WorkerOptions, 'restRatio' | 'isPaused' | 'idleMs'>>,
+    options: Partial<Pick<WorkerOptions, 'restRatio' | 'isPaused' | 'idleMs' | 'subject'>>,
+    listed: Pick<BackgroundWork, 'job' | 'progress'> = {},
   ) => {
     const work = {
+      ...listed,
       name,
       step: (signal: AbortSignal) => duty.step(signal),
       get lastError() {
@@ -262,7 +264,12 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     make: (peer) => new ScrubDevice({ ...common, peer, onBad: healNow }),
     start: (scrub) =>
       settings.enabled
-        ? start(`scrub-${scrub.device}`, scrub, { restRatio: settings.scrubRestRatio })
+        ? start(
+            `scrub-${scrub.device}`,
+            scrub,
+            { restRatio: settings.scrubRestRatio, subject: `device ${scrub.device}` },
+            { job: 'scrub', progress: () => scrub.progress() },
+          )
         : undefined,
   });
   const followMachines = async () => {

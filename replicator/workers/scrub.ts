@@ -1,5 +1,5 @@
 /** Scrubs a device in small steps. The device quarantines corrupt records, and `Heal` repairs them. The pause after a pass is proportional to its cost. */
-import { type Clock, isFailure, type StepOutcome } from '#common';
+import { type Clock, isFailure, type RoundProgress, type StepOutcome } from '#common';
 import type { CursorStore } from '../cursor.ts';
 import { isLasting } from '../lasting-error.ts';
 import type { Peer } from '../peer.ts';
@@ -32,6 +32,9 @@ export class ScrubDevice {
   private workedMs = 0;
   private nextPassMs = 0;
   private sinceSavedBytes = 0;
+  private doneBytes = 0;
+  /** The device's used bytes, as of the last saved cursor. */
+  private totalBytes: number | undefined;
 
   constructor(parts: ScrubParts) {
     this.parts = parts;
@@ -39,6 +42,12 @@ export class ScrubDevice {
 
   get device(): number {
     return this.parts.peer.device;
+  }
+
+  progress(): RoundProgress | undefined {
+    if (this.after === undefined) return undefined;
+    const pausedBecause = this.failure === undefined ? undefined : 'the device does not answer';
+    return { done: this.doneBytes, total: this.totalBytes, unit: 'bytes', pausedBecause };
   }
 
   async step(_signal: AbortSignal): Promise<StepOutcome> {
@@ -50,6 +59,8 @@ export class ScrubDevice {
     try {
       const reply = await peer.survey({ what: 'scrub', bytesMax: settings.scrubBytes, ...where });
       this.lastError = undefined;
+      this.failure = undefined;
+      this.doneBytes += reply.bytes;
       tally.scrubbedBytes += reply.bytes;
       tally.scrubbedRecords += reply.records;
       tally.foundBad += reply.bad;
@@ -64,7 +75,10 @@ export class ScrubDevice {
     }
     this.workedMs += clock.monotonicMs() - startedMs;
     if (this.after !== undefined) {
-      if (this.sinceSavedBytes >= savedEveryBytes) await this.save();
+      const isDue = this.sinceSavedBytes >= savedEveryBytes;
+      if (isDue || this.totalBytes === undefined)
+        this.totalBytes = (await peer.findStatus())?.usedBytes;
+      if (isDue) await this.save();
       return 'busy';
     }
     await this.end();
@@ -86,6 +100,8 @@ export class ScrubDevice {
     const cursor = await this.parts.cursors.load(`scrub-${this.device}`);
     this.after = typeof cursor === 'string' ? cursor : undefined;
     this.hasCursor = this.after !== undefined;
+    if (this.hasCursor)
+      this.doneBytes = Number((await this.parts.cursors.load(`scrub-${this.device}-bytes`)) ?? 0);
     this.begun = true;
   }
 
@@ -93,6 +109,8 @@ export class ScrubDevice {
     this.sinceSavedBytes = 0;
     this.hasCursor = this.after !== undefined;
     await this.parts.cursors.save(`scrub-${this.device}`, this.after);
+    const doneBytes = this.hasCursor ? this.doneBytes : undefined;
+    await this.parts.cursors.save(`scrub-${this.device}-bytes`, doneBytes);
   }
 
   private async end(): Promise<void> {
@@ -102,6 +120,8 @@ export class ScrubDevice {
     this.nextPassMs =
       this.endedMs + Math.min(Math.max(restMs, settings.scrubEveryMs), passRestMsMax);
     this.workedMs = 0;
+    this.doneBytes = 0;
+    this.totalBytes = undefined;
     if (this.hasCursor) await this.save();
     this.sinceSavedBytes = 0;
   }
