@@ -94,7 +94,7 @@ export class Forgetting {
     // A row that is back, as it was or newer, outlives what the older file holds. To carry the record behind it would need the row once more
     // behind that, and a group torn between the two would have lost it.
     if (row !== undefined && compareVersions(row.version, head.version) >= 0) return true;
-    const content = row && (await rows.contentOf(row));
+    const content = row && (await rows.records.contentOf(row));
     return await registers.decide('upkeep', at, async () => {
       const now = registers.current(at).row;
       if (now?.file !== row?.file || now?.offset !== row?.offset) return false;

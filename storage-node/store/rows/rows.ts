@@ -1,5 +1,5 @@
 /** The row half of a device: registers decided, written, read and scanned. */
-import { afterPrefix, giveBack, isFailure } from '#common';
+import { afterPrefix, isFailure } from '#common';
 import type {
   AcceptOutcome,
   Aggregate,
@@ -12,7 +12,6 @@ import type {
   ScanRequest,
   Version,
 } from '#wire';
-import type { ReadMemory } from '../../blobs/read-memory.ts';
 import { scanBytesMax } from '../../checks.ts';
 import { aggregateOf } from '../../digest.ts';
 import { rowCorrupt } from '../../failures.ts';
@@ -20,7 +19,7 @@ import { decodeAggregate } from '../../index/aggregate-entry.ts';
 import type { IndexRange } from '../../index/index-store.ts';
 import { aggregateKey, partitionPrefix } from '../../index/keys.ts';
 import type { Decided } from '../../index/lookups.ts';
-import type { Log, LogPosition } from '../../log/log.ts';
+import type { LogPosition } from '../../log/log.ts';
 import {
   type Encoded,
   flagDeleted,
@@ -39,7 +38,6 @@ import {
   forgottenInTheWay,
   type RegisterState,
 } from '../../register.ts';
-import type { Committer } from '../committer.ts';
 import type { Fences } from '../fences.ts';
 import { ScannedPage } from '../scanned-page.ts';
 import {
@@ -49,38 +47,27 @@ import {
   type RegisterChange,
   type Registers,
 } from './registers.ts';
-import type { RowReader } from './row-reader.ts';
-import { type RowState, rowOf, rowWithBody } from './row-state.ts';
+import { type RowContent, RowRecords, type RowRecordsOptions } from './row-records.ts';
+import { type RowState, rowOf } from './row-state.ts';
 import { named, recordOf } from './same-call.ts';
 
-export interface RowsOptions {
-  readonly registers: Registers;
-  readonly committer: Committer;
-  readonly log: Log;
-  readonly reader: RowReader;
-  readonly readMemory: ReadMemory;
+export interface RowsOptions extends RowRecordsOptions {
   readonly heads: RecordHeads;
   readonly fences: Fences;
-  /** Bodies up to this are kept with their cached rows. */
-  readonly cachedBodyBytesMax: number;
-}
-
-/** A part is undefined when it failed its checksum. */
-export interface RowContent {
-  readonly meta: Buffer | undefined;
-  readonly body: Buffer | undefined;
 }
 
 const nothing = Buffer.alloc(0);
 const noBody: readonly Buffer[] = [];
 
 export class Rows {
+  readonly records: RowRecords;
   private readonly options: RowsOptions;
   private readonly registers: Registers;
 
   constructor(options: RowsOptions) {
     this.options = options;
     this.registers = options.registers;
+    this.records = new RowRecords(options);
   }
 
   accept(write: RowWrite): Promise<AcceptOutcome> {
@@ -148,7 +135,7 @@ export class Rows {
     if (row === undefined) return undefined;
     if (row.meta !== undefined) return rowOf(at.key.sort, row, row.meta);
     if (row.lost) return undefined;
-    const previous = this.withMetaFromLog(at, row).catch((error: unknown) => {
+    const previous = this.records.withMetaFromLog(at, row).catch((error: unknown) => {
       // Of a copy that went bad there is nothing to tell, and it must not keep its own repair out.
       if (isFailure(error, 'corrupt')) return undefined;
       throw error;
@@ -220,7 +207,7 @@ export class Rows {
     const done = this.writePromise(at, ballot, before.row);
     await done;
     if (before.row === undefined) return { outcome: 'promised', row: undefined };
-    return { outcome: 'promised', row: await this.withBody(at, before.row) };
+    return { outcome: 'promised', row: await this.records.withBody(at, before.row) };
   }
 
   private writePromise(at: NamedKey, ballot: Version, row: RowState | undefined): Promise<void> {
@@ -249,85 +236,14 @@ export class Rows {
     const row = this.registers.committedRow(at);
     if (row === undefined) return undefined;
     if (row.lost) throw rowCorrupt(key, 'checksum');
-    if (body) return this.withBody(at, row);
-    return row.meta === undefined ? this.withMetaFromLog(at, row) : rowOf(key.sort, row, row.meta);
+    if (body) return this.records.withBody(at, row);
+    return row.meta === undefined
+      ? this.records.withMetaFromLog(at, row)
+      : rowOf(key.sort, row, row.meta);
   }
 
-  /** A body that is too large for the cache is lent. */
-  private withBody(at: NamedKey, row: RowState): Row | Promise<Row> {
-    const { meta } = row;
-    const { sort } = at.key;
-    if (meta === undefined)
-      return Promise.all([this.withMetaFromLog(at, row), this.bodyFromLog(at, row)]).then(
-        ([plain, body]) => ({ ...plain, body }),
-      );
-    const body = row.bodyLength === 0 ? nothing : row.body;
-    if (body !== undefined) return rowWithBody(sort, row, { meta, body });
-    return this.bodyFromLog(at, row).then((body) => rowWithBody(sort, row, { meta, body }));
-  }
-
-  private async bodyFromLog(at: NamedKey, row: RowState): Promise<Buffer> {
-    const { reader, readMemory, cachedBodyBytesMax } = this.options;
-    const place = placeOf(this.hasMoved(row) ? await this.findAgain(at, row) : row, 'body');
-    const isCached = row.bodyLength <= cachedBodyBytesMax;
-    const body = isCached
-      ? Buffer.allocUnsafe(row.bodyLength)
-      : readMemory.take(row.bodyLength, place.offset);
-    const filled = reader.fill(body, place);
-    // Without a wait, the bytes are checked while the processor still caches them.
-    if (!(filled === true || (await filled)) || !matches(body, row.bodyCrc)) {
-      giveBack(body);
-      this.condemn(at, row);
-    }
-    const { cache } = this.registers.parts;
-    if (isCached && cache.get(at.name) === row) cache.set(at.name, { ...row, body });
-    return body;
-  }
-
-  private async withMetaFromLog(at: NamedKey, row: RowState): Promise<Row> {
-    const meta = Buffer.allocUnsafe(row.metaLength);
-    const place = placeOf(this.hasMoved(row) ? await this.findAgain(at, row) : row, 'meta');
-    const isFilled = await this.options.reader.fill(meta, place);
-    if (!isFilled || !matches(meta, row.metaCrc)) this.condemn(at, row);
-    return rowOf(at.key.sort, row, meta);
-  }
-
-  /** Compaction may have moved the record since the row was looked up. */
-  private hasMoved(row: RowState): boolean {
-    return this.options.log.find(row.file) === undefined;
-  }
-
-  private findAgain(at: NamedKey, row: RowState): Decided<RowState> {
-    const { registers } = this;
-    const find = () => registers.committedRow(at) ?? row;
-    return registers.parts.index.decide('client', () => registers.keysOfRow(at), find);
-  }
-
-  /** Marks the copy corrupt, in the index as well, and says so. */
-  private condemn(at: NamedKey, row: RowState): never {
-    this.markLost(at, row);
-    throw rowCorrupt(at.key, 'checksum');
-  }
-
-  private markLost(at: NamedKey, row: RowState): void {
-    // The caller is told `corrupt` whether or not this could be noted.
-    this.quarantine(at.key, row).catch(() => {});
-  }
-
-  /** The copy is corrupt until a write replaces it. */
-  async quarantine(key: RowKey, row: RowState): Promise<void> {
-    const { registers } = this;
-    const at = named(key);
-    const mark = async () => {
-      if (registers.pending.get(at.name) !== undefined) return;
-      const current = registers.current(at);
-      if (current.row?.file !== row.file || current.row.offset !== row.offset) return;
-      const lost = { ...current.row, lost: true, body: undefined };
-      const change = registers.change(at, { row: lost, promise: current.promise }, 'none');
-      change.done = this.options.committer.note(change);
-      await change.done;
-    };
-    await registers.decide('commit', at, mark);
+  quarantine(key: RowKey, row: RowState): Promise<void> {
+    return this.records.quarantine(key, row);
   }
 
   /** Reads the record from the log, past the cache; false when it has gone bad, which is then noted. */
@@ -344,7 +260,7 @@ export class Rows {
       const body = stored.subarray(bodyAt);
       const good =
         got === stored.length && matches(meta, row.metaCrc) && matches(body, row.bodyCrc);
-      if (!good) this.markLost(at, row);
+      if (!good) this.records.markLost(at, row);
       if (!good || this.options.heads.holds(stored)) return good;
       // What readers want is well, but a new index would not find it.
       await this.copy(key, row, { meta, body });
@@ -392,7 +308,7 @@ export class Rows {
       throw rowCorrupt(key, 'index-entry');
     }
     if (row.lost) throw rowCorrupt(key, 'checksum');
-    return this.withMetaFromLog(named(key), row);
+    return this.records.withMetaFromLog(named(key), row);
   }
 
   async aggregate(
@@ -449,18 +365,6 @@ export class Rows {
     });
   }
 
-  async contentOf(row: RowState): Promise<RowContent> {
-    const read = async (part: 'meta' | 'body', length: number, crc: number) => {
-      const bytes = Buffer.allocUnsafe(length);
-      const isFilled = await this.options.reader.fill(bytes, placeOf(row, part));
-      return isFilled && matches(bytes, crc) ? bytes : undefined;
-    };
-    return {
-      meta: await read('meta', row.metaLength, row.metaCrc),
-      body: await read('body', row.bodyLength, row.bodyCrc),
-    };
-  }
-
   /** Copies a promise's record to the log's end, if it is live. */
   copyPromise(key: RowKey, place: LogPosition): Promise<void> | undefined {
     const at = named(key);
@@ -471,11 +375,6 @@ export class Rows {
       return this.writePromise(at, promise.ballot, row);
     });
   }
-}
-
-function placeOf(row: RowState, part: 'meta' | 'body'): LogPosition {
-  const offset = row.offset + row.headBytes + (part === 'meta' ? 0 : row.metaLength);
-  return { file: row.file, offset };
 }
 
 function rangeOf(prefix: string, request: ScanRequest): IndexRange {

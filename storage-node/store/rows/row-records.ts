@@ -1,0 +1,133 @@
+/** Reads the meta and body of a row from its log record, and quarantines a row whose record fails its checksum. */
+import { giveBack } from '#common';
+import type { Row, RowKey } from '#wire';
+import type { ReadMemory } from '../../blobs/read-memory.ts';
+import { rowCorrupt } from '../../failures.ts';
+import type { Decided } from '../../index/lookups.ts';
+import type { Log, LogPosition } from '../../log/log.ts';
+import { matches } from '../../log/record.ts';
+import type { Committer } from '../committer.ts';
+import type { NamedKey, Registers } from './registers.ts';
+import type { RowReader } from './row-reader.ts';
+import { type RowState, rowOf, rowWithBody } from './row-state.ts';
+import { named } from './same-call.ts';
+
+export interface RowRecordsOptions {
+  readonly registers: Registers;
+  readonly committer: Committer;
+  readonly log: Log;
+  readonly reader: RowReader;
+  readonly readMemory: ReadMemory;
+  /** Bodies up to this are kept with their cached rows. */
+  readonly cachedBodyBytesMax: number;
+}
+
+/** A part is undefined when it failed its checksum. */
+export interface RowContent {
+  readonly meta: Buffer | undefined;
+  readonly body: Buffer | undefined;
+}
+
+const nothing = Buffer.alloc(0);
+
+export class RowRecords {
+  private readonly options: RowRecordsOptions;
+
+  constructor(options: RowRecordsOptions) {
+    this.options = options;
+  }
+
+  /** A body that is too large for the cache is lent. */
+  withBody(at: NamedKey, row: RowState): Row | Promise<Row> {
+    const { meta } = row;
+    const { sort } = at.key;
+    if (meta === undefined)
+      return Promise.all([this.withMetaFromLog(at, row), this.bodyFromLog(at, row)]).then(
+        ([plain, body]) => ({ ...plain, body }),
+      );
+    const body = row.bodyLength === 0 ? nothing : row.body;
+    if (body !== undefined) return rowWithBody(sort, row, { meta, body });
+    return this.bodyFromLog(at, row).then((body) => rowWithBody(sort, row, { meta, body }));
+  }
+
+  private async bodyFromLog(at: NamedKey, row: RowState): Promise<Buffer> {
+    const { reader, readMemory, cachedBodyBytesMax } = this.options;
+    const place = placeOf(this.hasMoved(row) ? await this.findAgain(at, row) : row, 'body');
+    const isCached = row.bodyLength <= cachedBodyBytesMax;
+    const body = isCached
+      ? Buffer.allocUnsafe(row.bodyLength)
+      : readMemory.take(row.bodyLength, place.offset);
+    const filled = reader.fill(body, place);
+    // Without a wait, the bytes are checked while the processor still caches them.
+    if (!(filled === true || (await filled)) || !matches(body, row.bodyCrc)) {
+      giveBack(body);
+      this.condemn(at, row);
+    }
+    const { cache } = this.options.registers.parts;
+    if (isCached && cache.get(at.name) === row) cache.set(at.name, { ...row, body });
+    return body;
+  }
+
+  async withMetaFromLog(at: NamedKey, row: RowState): Promise<Row> {
+    const meta = Buffer.allocUnsafe(row.metaLength);
+    const place = placeOf(this.hasMoved(row) ? await this.findAgain(at, row) : row, 'meta');
+    const isFilled = await this.options.reader.fill(meta, place);
+    if (!isFilled || !matches(meta, row.metaCrc)) this.condemn(at, row);
+    return rowOf(at.key.sort, row, meta);
+  }
+
+  /** Compaction may have moved the record since the row was looked up. */
+  private hasMoved(row: RowState): boolean {
+    return this.options.log.find(row.file) === undefined;
+  }
+
+  private findAgain(at: NamedKey, row: RowState): Decided<RowState> {
+    const { registers } = this.options;
+    const find = () => registers.committedRow(at) ?? row;
+    return registers.parts.index.decide('client', () => registers.keysOfRow(at), find);
+  }
+
+  /** Marks the copy corrupt, in the index as well, and says so. */
+  private condemn(at: NamedKey, row: RowState): never {
+    this.markLost(at, row);
+    throw rowCorrupt(at.key, 'checksum');
+  }
+
+  markLost(at: NamedKey, row: RowState): void {
+    // The caller is told `corrupt` whether or not this could be noted.
+    this.quarantine(at.key, row).catch(() => {});
+  }
+
+  /** The copy is corrupt until a write replaces it. */
+  async quarantine(key: RowKey, row: RowState): Promise<void> {
+    const { registers } = this.options;
+    const at = named(key);
+    const mark = async () => {
+      if (registers.pending.get(at.name) !== undefined) return;
+      const current = registers.current(at);
+      if (current.row?.file !== row.file || current.row.offset !== row.offset) return;
+      const lost = { ...current.row, lost: true, body: undefined };
+      const change = registers.change(at, { row: lost, promise: current.promise }, 'none');
+      change.done = this.options.committer.note(change);
+      await change.done;
+    };
+    await registers.decide('commit', at, mark);
+  }
+
+  async contentOf(row: RowState): Promise<RowContent> {
+    const read = async (part: 'meta' | 'body', length: number, crc: number) => {
+      const bytes = Buffer.allocUnsafe(length);
+      const isFilled = await this.options.reader.fill(bytes, placeOf(row, part));
+      return isFilled && matches(bytes, crc) ? bytes : undefined;
+    };
+    return {
+      meta: await read('meta', row.metaLength, row.metaCrc),
+      body: await read('body', row.bodyLength, row.bodyCrc),
+    };
+  }
+}
+
+function placeOf(row: RowState, part: 'meta' | 'body'): LogPosition {
+  const offset = row.offset + row.headBytes + (part === 'meta' ? 0 : row.metaLength);
+  return { file: row.file, offset };
+}
