@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { silentLogger, systemClock, systemDisk } from '#common';
 import { until } from '#common/testing/until';
-import { levelIndex } from '../../../storage-node/index/level-index.ts';
-import { IndexProcesses } from './index-processes.ts';
+import { IndexProcesses } from '#server/workers/indexes/index-processes';
+import { levelIndex } from '../../storage-node/index/level-index.ts';
 
 function pidsOf(socket: string): number[] {
   const children = fs.readFileSync(`/proc/self/task/${process.pid}/children`, 'utf8').split(' ');
