@@ -126,6 +126,7 @@ export class StripeRepairer {
     const { lacking, strange } = amissIn(layout, stripe);
     const ownerOf = (index: number) => peers.find((peer) => peer === owners[index]);
     let isSettled = true;
+    let isHopeless: boolean | undefined;
     for (const index of lacking) {
       const owner = ownerOf(index);
       if (owner === undefined) {
@@ -141,14 +142,19 @@ export class StripeRepairer {
       }
       if (outcome?.outcome === 'irreparable') {
         if (!isLast) return 'doubtful';
-        if (this.isHopeless(stripe, { device: owner.device, reason: outcome.reason }, run))
-          return 'done';
+        isHopeless ??= this.isHopeless(
+          stripe,
+          { device: owner.device, reason: outcome.reason },
+          run,
+        );
+        // Its other fragments still go to their primaries, or a drained device would never be empty.
+        if (isHopeless) continue;
         findings.behind.add(owner.device);
       } else if (outcome !== undefined) findings.failed([owner.device], outcome.error);
       findings.lacking += 1;
       isSettled = false;
     }
-    if (!isSettled) findings.unsettled += 1;
+    if (!isSettled && isHopeless !== true) findings.unsettled += 1;
     if (layout.isJoint) return 'done';
     for (const index of strange) await this.handBack(stripe, index, ownerOf(index), signal);
     return 'done';

@@ -227,6 +227,18 @@ describe('a wave', () => {
     expect(fleet.coordinator.status().fragments.settled).toBe(settled);
   });
 
+  test('empties a drained device of a blob with too few fragments', async () => {
+    const fleet = new Fleet({ machines: 6, devicesPerMachine: 1, partPower: 3 });
+    await fleet.fill(1, code);
+    for (const memory of fleet.memories.slice(0, 5))
+      for (const fragment of await memory.listBlobs({ limit: 10 }))
+        await memory.deleteBlob(fragment);
+    expect(await fleet.coordinator.holds(5)).toBe(true);
+    await fleet.follow(withWeights(fleet.ring, { 5: 0 }), 2);
+    for (let pass = 0; pass < 2; pass++) await fleet.drive(fleet.coordinator.rebuildOnce());
+    expect(await fleet.coordinator.holds(5)).toBe(false);
+  });
+
   test('stops a machine from deleting what it took for a handoff under the ring before', async () => {
     const fleet = await filled();
     const next = withWeights(fleet.ring, { 5: 0 });
