@@ -1,5 +1,5 @@
 /**
- * The processor time of garbage collection on three disk devices in one process: `node replicator/reclaim/bench/garbage-bench.ts OBJECTS FOLDER`.
+ * The processor time of garbage collection on three disk devices in one process: `node tools/garbage-bench.ts OBJECTS FOLDER`.
  * Every tenth object has a blob. After the passes, a fifth of the objects are deleted and their tombstones purged.
  */
 import { rmSync } from 'node:fs';
@@ -15,9 +15,9 @@ import {
   systemRandom,
 } from '#common';
 import { objectReferrers } from '#objects';
+import { createReplicator, memoryCursors, replicatorSettings } from '#replicator';
 import { openDevice, storageNodeSettings } from '#storage-node';
-import { encodeObjectRow } from '../../../objects/rows/object-row.ts';
-import { createReplicator, memoryCursors, replicatorSettings } from '../../index.ts';
+import { encodeObjectRow } from '../objects/rows/object-row.ts';
 
 const objects = Number(process.argv[2] ?? 100_000);
 const folder = join(process.argv[3] ?? '.', `garbage-bench-${process.pid}`);
