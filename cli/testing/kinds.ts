@@ -37,6 +37,7 @@ const release = [
     'stack-kills',
   ].map((name) => `test/conformance/${name}.test.ts`),
   ...[
+    'bad-disk-waits',
     'database-outlives-control-plane',
     'database-outlives-api-node',
     'engine-upgrade',
