@@ -15,3 +15,4 @@ export { type DeviceStores, type StorePlace, WorkerStores } from './slices/worke
 export type { DeviceStore } from './store/device-store.ts';
 export type { DeviceIdentity } from './store/identity.ts';
 export { type OpenDeviceOptions, openDevice } from './store/open-device.ts';
+export { type ThreadTime, Turns } from './store/turns.ts';

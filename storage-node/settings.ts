@@ -241,7 +241,7 @@ export const storageNodeSettings = declareSettings({
     min: 0,
     max: 1000,
     about:
-      'Pause of compaction and scrubbing, as a multiple of their working time, for all devices of a process: 3 limits them to a quarter of the time. The pause triples under client load if space is plentiful, and shrinks when the disk is nearly full.',
+      'Pause of compaction and scrubbing, as a multiple of their working time, for each disk and for each worker: 3 limits them to a quarter of the time of either. The pause triples under client load if space is plentiful, and shrinks when the disk is nearly full.',
   },
   upkeepIdleMs: {
     type: 'integer',

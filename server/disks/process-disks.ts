@@ -16,6 +16,8 @@ import {
   SharedDisk,
   type StorePlace,
   sharedDiskWords,
+  type ThreadTime,
+  Turns,
   watchedDisk,
   watchedStore,
 } from '#storage-node';
@@ -29,6 +31,7 @@ import { RingQuorums } from './ring-quorums.ts';
 export interface DiskAccess {
   readonly disk: Disk;
   readonly watch: DiskCalls['watch'];
+  readonly turns: Turns;
 }
 
 interface FileSystem {
@@ -54,6 +57,11 @@ export class ProcessDisks {
   private readonly context: Pick<RoleContext, 'settings' | 'log'>;
   private readonly table: SharedArrayBuffer;
   private readonly calls = new Map<number, DiskCalls>();
+  private readonly turns = new Map<DiskCalls, Turns>();
+  private readonly threadTime: ThreadTime = {
+    busyMs: () => performance.eventLoopUtilization().active,
+    notBeforeMs: 0,
+  };
   // These are used in the main thread only.
   private readonly monitor: DiskMonitor;
   private readonly fileSystems = new Map<string, FileSystem>();
@@ -84,8 +92,10 @@ export class ProcessDisks {
     const calls = this.callsAt(await this.threads.call<number>(0, 'place of disk', [device]));
     const disk = watchedDisk(systemDisk, calls);
     const name = deviceName(device);
+    const turns = this.turns.get(calls) ?? new Turns(this.threadTime);
+    this.turns.set(calls, turns);
     try {
-      return watchedStore(await openStore({ disk, watch: calls.watch }), {
+      return watchedStore(await openStore({ disk, watch: calls.watch, turns }), {
         name,
         calls,
         log: this.context.log.child({ room: 'storage', device: name, store }),

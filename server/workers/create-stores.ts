@@ -68,12 +68,13 @@ export function openStore(
   });
   const { indexFolder } = settings.storage;
   const site = { threads: shared.threads, folder, place: storePlace, indexFolder, random };
-  return shared.disks.open(storePlace, ({ disk, watch }) =>
+  return shared.disks.open(storePlace, ({ disk, watch, turns }) =>
     openDevice({
       ...place,
       hasPeers: () => isReplicated(loadMap(folder)),
       settings: settings.storage,
       disk,
+      turns,
       clock: systemClock,
       random,
       log: storeLog,

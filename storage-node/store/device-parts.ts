@@ -18,6 +18,7 @@ import type { Rows } from './rows/rows.ts';
 import type { ScanPacer } from './rows/scan-pacer.ts';
 import type { Space } from './space.ts';
 import type { Surveys } from './survey.ts';
+import type { Turns } from './turns.ts';
 
 export interface DeviceParts {
   readonly index: GatheredIndex;
@@ -47,5 +48,6 @@ export interface DeviceSurroundings {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
+  readonly turns: Turns | undefined;
   readonly onIndexDamage: (reason: string) => void;
 }

@@ -103,7 +103,7 @@ export class DiskDevice implements DeviceStore {
     this.metrics = around.metrics;
     const { clock, logger: log, settings } = around;
     const subject = around.folder;
-    this.turns = turnsOf(around.metrics);
+    this.turns = around.turns ?? turnsOf(around.metrics);
     const step = (signal: AbortSignal) =>
       this.turns.take(async () => (signal.aborted ? 'idle' : await this.upkeepStep()), {
         clock,

@@ -55,6 +55,7 @@ import { ScanPacer } from './rows/scan-pacer.ts';
 import { Scrub } from './scrub.ts';
 import { Space } from './space.ts';
 import { Surveys } from './survey.ts';
+import type { Turns } from './turns.ts';
 
 /** Open blob files of a store that is given no share. */
 const unsharedFilesMax = 128;
@@ -83,6 +84,8 @@ export interface OpenDeviceOptions extends OpeningWatch {
   /** Where the index is kept; LevelDB in the folder unless told otherwise. */
   readonly index?: IndexPlace;
   readonly indexSite?: IndexSite | undefined;
+  /** Shared by the stores that a thread has on one disk. */
+  readonly turns?: Turns | undefined;
   /** Shared by the stores of a thread. */
   readonly readCache?: ReadCache | undefined;
   /** How many blob files the process's limit on descriptors allows this store now. It may keep half as many log files open. */
@@ -363,6 +366,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     clock,
     logger,
     metrics,
+    turns: options.turns,
     onIndexDamage: onDamage,
   });
 }

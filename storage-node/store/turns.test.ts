@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { createMetrics, VirtualClock } from '#common';
-import { turnsOf } from './turns.ts';
+import { Turns, turnsOf } from './turns.ts';
 
 test('devices of a process take turns, and wait only seconds for one that hangs', async () => {
   const clock = new VirtualClock();
@@ -53,4 +53,30 @@ test('it is known whether clients were served since the last turn', async () => 
   expect(await isServing(20)).toBe(false);
   expect(await isServing(2000)).toBe(true);
   expect(await isServing(0)).toBe(false);
+});
+
+test.each([
+  ['wait for their disks work side by side', 0, 12 * 25],
+  ['keep the thread busy share a quarter of it', 10, 10_000 / 30],
+])('disks whose steps %s', async (_, busyMs, steps) => {
+  const clock = new VirtualClock();
+  let busy = 0;
+  const thread = { busyMs: () => busy, notBeforeMs: 0 };
+  const stop = new AbortController();
+  let done = 0;
+  const work = async () => {
+    busy += busyMs;
+    done += 1;
+    if (busyMs === 0) await clock.sleep(100);
+  };
+  const run = async (turns: Turns) => {
+    while (!stop.signal.aborted)
+      await turns.take(work, { clock, signal: stop.signal, restRatio: () => 3 });
+  };
+  const disks = Array.from({ length: 12 }, () => run(new Turns(thread)));
+  await clock.advance(9_999);
+  expect(Math.abs(done - steps)).toBeLessThanOrEqual(24);
+  stop.abort();
+  await clock.advance(100);
+  await Promise.all(disks);
 });

@@ -1,4 +1,7 @@
-/** Serializes the background work of a process's devices under one time budget. A turn includes the pause after its work, which the caller does not await. */
+/**
+ * Serializes the background work of the stores that a thread has on one disk. A turn includes the pause after its work, which the caller does not await.
+ * Disks work side by side, and share only the thread's time.
+ */
 import { type Clock, isFailure, type Metrics } from '#common';
 
 export interface Turn<T> {
@@ -9,9 +12,18 @@ export interface Turn<T> {
   readonly signal: AbortSignal;
 }
 
-/** A disk that hangs does not keep the others from theirs for longer. */
+/** What the disks of a thread share. */
+export interface ThreadTime {
+  /** The time in which the thread was not idle. */
+  readonly busyMs: () => number;
+  /** No turn starts earlier. */
+  notBeforeMs: number;
+}
+
+/** A store that hangs does not keep the others from their turns for longer. */
 const waitMsMax = 5_000;
 const restMsMax = 60_000;
+const threadMsMax = 10;
 /** From so many requests a second on, a process has better things to do. */
 const servingRate = 100;
 
@@ -21,6 +33,11 @@ export class Turns {
   private last: Promise<void> = Promise.resolve();
   private requests = 0;
   private countedMs = 0;
+  private readonly thread: ThreadTime;
+
+  constructor(thread: ThreadTime = { busyMs: () => 0, notBeforeMs: 0 }) {
+    this.thread = thread;
+  }
 
   /** To be told of each request of a client. */
   served(): void {
@@ -34,12 +51,21 @@ export class Turns {
       end = resolve;
     });
     await waitFor(before, turn);
+    const { thread } = this;
+    const earlyMs = thread.notBeforeMs - turn.clock.monotonicMs();
+    if (earlyMs >= 1) await rest(earlyMs, turn);
     const startedMs = turn.clock.monotonicMs();
+    const busyMs = thread.busyMs();
     this.count(startedMs);
     let restMs = 0;
     try {
       const result = await work();
-      restMs = (turn.clock.monotonicMs() - startedMs) * turn.restRatio(result);
+      const [endedMs, restRatio] = [turn.clock.monotonicMs(), turn.restRatio(result)];
+      restMs = (endedMs - startedMs) * restRatio;
+      // A long step has mostly waited for its disk, while the thread served others.
+      const workedMs = Math.min(thread.busyMs() - busyMs, threadMsMax);
+      if (workedMs * restRatio > 0)
+        thread.notBeforeMs = Math.max(thread.notBeforeMs, endedMs) + workedMs * restRatio;
       return result;
     } finally {
       void rest(restMs, turn).finally(end);
@@ -78,6 +104,7 @@ async function rest(ms: number, { clock, signal }: Pick<Turn<never>, 'clock' | '
 // As with their gauges, what devices have in common goes by the metrics of their process.
 const ofProcess = new WeakMap<Metrics, Turns>();
 
+/** For stores whose disk is not known. */
 export function turnsOf(metrics: Metrics): Turns {
   let turns = ofProcess.get(metrics);
   if (turns === undefined) {
