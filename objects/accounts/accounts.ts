@@ -8,11 +8,7 @@ import { noFields } from '../fields.ts';
 import { decodeContainer } from '../rows/container-row.ts';
 import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
 import { accountRef, containerTable } from '../rows/tables.ts';
-import type {
-  Account,
-  AccountService,
-  ContainerListEntry,
-} from './account-service.ts';
+import type { Account, AccountService, ContainerListEntry } from './account-service.ts';
 import { countAccount } from './count-account.ts';
 import { RecentAccounts } from './recent-accounts.ts';
 import type { RecentUsage } from './recent-usage.ts';
