@@ -22,6 +22,7 @@ import type { Progress } from '../control/protocol.ts';
 import { deviceLines } from '../machines/device-status.ts';
 import { unlessLate } from '../planes/unless-late.ts';
 import { checkRelink, examineFolder, type FolderFacts, relink } from './device-folder.ts';
+import { forgetMount } from './expected-mounts.ts';
 import {
   checkAcceptable,
   checkMayReplace,
@@ -155,6 +156,7 @@ async function replace(
   await close(parts, own);
   const nowUs = clock.nowUs();
   const old = isMoved ? await relink(folder, name, { target: target.path, nowUs }) : undefined;
+  await forgetMount(folder, name);
   await own.devices.open(own.id);
   log.warn({ device: name, path: target.path }, 'the disk of the device was replaced');
   await parts.askController('disk-changed', {});

@@ -21,7 +21,8 @@ export function findMount(table: string, path: string): Mount | undefined {
     });
 }
 
-const contains = (folder: string, path: string): boolean => `${path}/`.startsWith(`${folder}/`);
+export const contains = (folder: string, path: string): boolean =>
+  `${path}/`.startsWith(`${folder}/`);
 
 function parseLine(line: string): Mount[] {
   const fields = line.split(' ').map(unescaped);

@@ -35,3 +35,25 @@ test.each([
     expect([status?.state, status?.refilling]).toEqual(['ok', refilling]);
   },
 );
+
+test('the empty mount point of a disk is not taken for a new disk', async () => {
+  const folder = dataFolder(fs.mkdtempSync(join(root, 'data-')));
+  const [clusterId, settings] = ['cluster-1', readSettings(folder)];
+  await ensureMap(folder, clusterId, settings);
+  const context = { clusterId, settings, random: systemRandom, log: silentLogger };
+  const open = () => openDevices(folder, [1], { ...context, metrics: createMetrics() });
+  await closeDevices(await open());
+  const place = fs.realpathSync(folder.path('devices', 'd2'));
+  fs.mkdirSync(folder.path('ring', 'mount-points'));
+  fs.writeFileSync(folder.path('ring', 'mount-points', 'd2'), place);
+  fs.renameSync(place, `${place}.disk`);
+  fs.mkdirSync(place);
+  await expect(open()).rejects.toThrow(`No disk is mounted on ${place}`);
+  expect(fs.readdirSync(place)).toEqual([]);
+
+  fs.renameSync(`${place}.disk`, place);
+  const devices = await open();
+  const status = await devices.get(1)?.status();
+  await closeDevices(devices);
+  expect([status?.state, status?.refilling]).toEqual(['ok', undefined]);
+});

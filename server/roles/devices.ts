@@ -32,6 +32,7 @@ import {
   type WorkerStores,
 } from '#storage-node';
 import type { DeviceService } from '#wire';
+import { checkMounted, recordMount } from '../disks/expected-mounts.ts';
 import { unlessLate } from '../planes/unless-late.ts';
 import type { Settings } from '../settings.ts';
 import type { StartChoice } from '../start-check.ts';
@@ -209,7 +210,10 @@ async function openOne(attempt: Attempt, context: DeviceContext): Promise<WholeD
   const name = deviceName(device);
   const path = folder.path('devices', name);
   const mark = marks.get(name);
-  if (attempt.isRetry && mark !== undefined) await refuseEmptied(path);
+  if (mark !== undefined && !(await systemDisk.exists(joinPath(path, 'device.json')))) {
+    await checkMounted(folder, name);
+    if (attempt.isRetry) throw emptied(path);
+  }
   await systemDisk.makeDirectory(path);
   const hasPeers = isReplicated(loadMap(folder));
   const place = {
@@ -224,18 +228,20 @@ async function openOne(attempt: Attempt, context: DeviceContext): Promise<WholeD
     ...(mark === undefined || mark === '' ? {} : { mark }),
   };
   const first = await openStore(folder, { ...place, ...stores.watch }, context);
-  await marks.record(name, first.identity.mark).catch(async (error: unknown) => {
+  try {
+    await marks.record(name, first.identity.mark);
+    await recordMount(folder, name);
+  } catch (error) {
     await first.close();
     throw error;
-  });
+  }
   return await openSlices(first, { device, folder: path, stores, hasPeers, log, disk: systemDisk });
 }
 
 /** A retry must not fill the mount point of a disk that was taken out. */
-async function refuseEmptied(path: string): Promise<void> {
-  if (await systemDisk.exists(joinPath(path, 'device.json'))) return;
+function emptied(path: string): Failure {
   const message = `${path} holds no device. Mount its disk again, or replace the disk (docs/operator/disks.md)`;
-  throw new Failure('missing', 'device-files-lost', message);
+  return new Failure('missing', 'device-files-lost', message);
 }
 
 /** A disk mounted in another's place, or another cluster's, is noticed by this. */

@@ -1,0 +1,45 @@
+/**
+ * Remembers the mount point of each device that has a disk of its own, in `ring/mount-points/dN`. Without it, the empty mount point of a
+ * disk that is late or dead would pass for a new disk: repair would fill the root file system, and the real disk would be refused.
+ */
+import * as fs from 'node:fs/promises';
+import { Failure, replaceWhole, systemDisk } from '#common';
+import type { DataFolder } from '#membership/data-folder';
+import { ifReadable } from './block-devices.ts';
+import { contains, findMount } from './mount-table.ts';
+
+const recordOf = (folder: DataFolder, name: string) => folder.path('ring', 'mount-points', name);
+
+const readRecord = (folder: DataFolder, name: string) =>
+  ifReadable(fs.readFile(recordOf(folder, name), 'utf8'));
+
+async function locate(given: string): Promise<{ path: string; mountPoint: string } | undefined> {
+  const path = await ifReadable(fs.realpath(given));
+  const table = await ifReadable(fs.readFile('/proc/self/mountinfo', 'utf8'));
+  const mount = path === undefined ? undefined : findMount(table ?? '', path);
+  return path === undefined || mount === undefined ? undefined : { path, ...mount };
+}
+
+/** For a device that has opened. */
+export async function recordMount(folder: DataFolder, name: string): Promise<void> {
+  const [device, home] = await Promise.all([folder.path('devices', name), folder.root].map(locate));
+  if (device === undefined || device.mountPoint === home?.mountPoint)
+    return await forgetMount(folder, name);
+  if ((await readRecord(folder, name)) === device.mountPoint) return;
+  await systemDisk.makeDirectory(folder.path('ring', 'mount-points'));
+  await replaceWhole(systemDisk, recordOf(folder, name), Buffer.from(device.mountPoint));
+}
+
+export function forgetMount(folder: DataFolder, name: string): Promise<void> {
+  return fs.rm(recordOf(folder, name), { force: true });
+}
+
+/** For a device whose folder is empty. */
+export async function checkMounted(folder: DataFolder, name: string): Promise<void> {
+  const expected = await readRecord(folder, name);
+  const now = await locate(folder.path('devices', name));
+  if (expected === undefined || now === undefined || !contains(expected, now.path)) return;
+  if (contains(expected, now.mountPoint)) return;
+  const message = `No disk is mounted on ${expected}. Mount the disk of ${name} again, or mount a new one and run \`pileus disk replace ${name}\``;
+  throw new Failure('missing', 'device-files-lost', message);
+}
