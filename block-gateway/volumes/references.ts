@@ -24,11 +24,11 @@ const attemptsMax = 5;
 /** Checkpoints that the head may be made to name next. */
 const serialsAhead = 3;
 
-export function volumeReferrers({ tables, blobs }: Store): Referrers {
+export function volumeReferrers(store: Store): Referrers {
+  const draining = (drain: Store['drain']) => ({ tables: store.tables, blobs: store.blobs, drain });
   return {
-    volume: (row, found, drain) => ofHead({ tables, blobs, drain }, row.partition, found),
-    'volume-pin': (row, found, drain) =>
-      ofPin({ tables, blobs, drain }, row.partition, row.sort, found),
+    volume: (row, found, drain) => ofHead(draining(drain), row.partition, found),
+    'volume-pin': (row, found, drain) => ofPin(draining(drain), row.partition, row.sort, found),
     'volume-pin-user': 'nothing',
     'volume-attach': 'nothing',
     'volume-boot': 'nothing',
