@@ -31,6 +31,7 @@ test('health hides the cause of a restart from other machines', async () => {
     failingWork: [],
     services: [],
     processes: [{ lastEnd }],
+    devices: [],
   };
   const app = adminRoutes({
     metrics: createMetrics(),
