@@ -84,7 +84,7 @@ test('its log is deleted: doctor names the device, and a restart refills it', as
   );
   const { stdout } = await pileus(['doctor', '--data', front()]);
   expect(stdout).toMatch(
-    /device d1 is failed: .*d1\/log.* was deleted.*\n +→ mount the disk again/,
+    /device d1 is failed: .*d1\/log.* was deleted.*\n +→ .*mount it again and restart storage-1/,
   );
   await cloud.killNine('storage-1');
   await cloud.startProcess('storage-1', ['storage']);
