@@ -45,6 +45,7 @@ export function codeOf(error: unknown): string | undefined {
 
 /** A listing of 1,000 rows asks for a few more, which should not take a second call. */
 const pageRows = 1024;
+const releasedRowsMin = 32;
 /** Twice the default, which halves the memory for the block index of each table. */
 const blockBytes = 8192;
 
@@ -94,7 +95,6 @@ export class LocalEngine implements LevelEngine {
         [range.afterFrom === true ? 'gt' : 'gte']: range.from,
         [range.throughUntil === true ? 'lte' : 'lt']: range.until,
         reverse: range.reverse === true,
-        limit: range.limit,
         snapshot,
         values: range.keysOnly !== true,
         fillCache: range.keysOnly !== true,
@@ -152,5 +152,7 @@ async function walk(iterator: Pages, range: IndexRange, take: TakeEntries): Prom
     count += page.length;
     take(page);
   }
+  // The binding keeps its copy of the last page until V8's next full collection, which does not count it: 400 MB for a million rows.
+  if (count >= releasedRowsMin) await iterator.nextv(1);
   return count < range.limit;
 }
