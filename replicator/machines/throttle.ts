@@ -24,7 +24,7 @@ interface Sample {
 
 const periodMs = 1000;
 /** Less than the 30 % that clients may lose, since copies in flight run on into the pause. */
-const lossTarget = 0.15;
+const lossTarget = 0.1;
 /** While there are clients, the pause is long enough to measure them. */
 const measuredShareMax = 0.85;
 const pauseMeasuredMsMin = 500;
