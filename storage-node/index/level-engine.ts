@@ -5,6 +5,7 @@
 import { ClassicLevel } from 'classic-level';
 import { Level } from 'level';
 import type { IndexPage, IndexRange, TakeEntries } from './index-store.ts';
+import { countUnfreed } from './unfreed-memory.ts';
 import { unmapTables } from './unmapped-tables.ts';
 
 export interface EngineOptions {
@@ -46,6 +47,8 @@ export function codeOf(error: unknown): string | undefined {
 /** A listing of 1,000 rows asks for a few more, which should not take a second call. */
 const pageRows = 1024;
 const releasedRowsMin = 32;
+/** What the binding reserves for each entry that a page may have. */
+const entryBytes = 64;
 /** Twice the default, which halves the memory for the block index of each table. */
 const blockBytes = 8192;
 
@@ -142,17 +145,23 @@ interface Pages {
 /** Hands over the entries a page at a time; true when it ended early because of `bytesMax`. */
 async function walk(iterator: Pages, range: IndexRange, take: TakeEntries): Promise<boolean> {
   const bytesMax = range.bytesMax ?? Number.POSITIVE_INFINITY;
-  let bytes = 0;
-  let count = 0;
+  const reservedBytes = entryBytes * Math.min(pageRows, range.limit);
+  let [bytes, count, pageBytes] = [0, 0, 0];
   while (bytes < bytesMax && count < range.limit) {
     const page = await iterator.nextv(Math.min(pageRows, range.limit - count));
-    if (page.length === 0) return false;
+    if (page.length === 0) {
+      countUnfreed(reservedBytes + pageBytes);
+      return false;
+    }
     if (range.keysOnly === true) for (const entry of page) entry[1] = '';
-    for (const [key, value] of page) bytes += key.length + value.length;
+    pageBytes = 0;
+    for (const [key, value] of page) pageBytes += key.length + value.length;
+    bytes += pageBytes;
     count += page.length;
     take(page);
   }
-  // The binding keeps its copy of the last page until V8's next full collection, which does not count it: 400 MB for a million rows.
+  // The binding keeps its copy of the last page, so a large one is followed by a page of one entry.
   if (count >= releasedRowsMin) await iterator.nextv(1);
+  countUnfreed(reservedBytes + (count >= releasedRowsMin ? 0 : pageBytes));
   return count < range.limit;
 }
