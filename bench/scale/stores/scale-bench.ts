@@ -151,7 +151,7 @@ function resultOf({ small, large, diskReads, added }: Outcome): ScaleResult {
     added > 0 && `Earlier runs have added up to ${added} objects to each store.`,
     rows.length > 0 && [
       `Logs and indexes were evicted from the page cache before each measurement. Inodes and directories stay cached${cached}.`,
-      'Memory is the anonymous and shared memory of all server processes. Mapped index files are page cache, and have their own row.',
+      'Memory is the anonymous and shared memory of all server processes. Mapped files are page cache, and have their own row.',
       'Calculated figures extend the measured slopes, and assume the disk, cores and workers of this run.',
     ],
     diskReads.length > 0 && [
