@@ -21,3 +21,16 @@ it('keeps most of the reserve when 32 stores fill one disk within a second', asy
   expect(freeBytes).toBeLessThanOrEqual(reserveBytes + mib);
   expect(freeBytes).toBeGreaterThan(reserveBytes * 0.75);
 });
+
+it('a device that refused a write is no longer full once space is back, without another write', async () => {
+  const [disk, clock] = [new MemoryDisk(), new VirtualClock()];
+  const space = new Space({ disk, clock, folder: '/', reserveBytes: 1000 });
+  disk.faults.capacityBytes = 1000;
+  await expect(space.ensureOpen(5000, 'deletion')).rejects.toMatchObject({ kind: 'busy' });
+  disk.faults.capacityBytes = 1_000_000;
+  await space.refresh();
+  expect(space.state).toBe('full');
+  await clock.advance(11_000);
+  await space.refresh();
+  expect(space.state).toBe('ok');
+});

@@ -18,6 +18,9 @@ const unaskedBytesMin = 1024 * 1024;
 /** Of the disk: as long as so much is free, nothing is done for the sake of space. */
 const plentyShare = 1 / 16;
 
+/** After so long, a poll of the free space overrules a write that found none. */
+const refusalRememberedMs = 10_000;
+
 export class Space {
   private readonly options: SpaceOptions;
   private known: DiskSpace = { totalBytes: 0, freeBytes: 0 };
@@ -49,7 +52,11 @@ export class Space {
 
   get state(): DeviceState {
     if (this.closed) return 'closed';
-    if (this.trouble !== undefined) return this.trouble.state;
+    const { trouble } = this;
+    // Repair sends nothing to a full device, so no write may come to show that there is space again.
+    const isOutdated =
+      trouble?.state === 'full' && this.knownAtMs - trouble.atMs > refusalRememberedMs;
+    if (trouble !== undefined && !isOutdated) return trouble.state;
     return this.freeBytes === 0 ? 'full' : 'ok';
   }
 
