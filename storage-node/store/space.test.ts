@@ -26,7 +26,7 @@ it('a device that refused a write is no longer full once space is back, without 
   const [disk, clock] = [new MemoryDisk(), new VirtualClock()];
   const space = new Space({ disk, clock, folder: '/', reserveBytes: 1000 });
   disk.faults.capacityBytes = 1000;
-  await expect(space.ensureOpen(5000, 'deletion')).rejects.toMatchObject({ kind: 'busy' });
+  await expect(space.ensureOpen(5000, 'data')).rejects.toMatchObject({ kind: 'busy' });
   disk.faults.capacityBytes = 1_000_000;
   await space.refresh();
   expect(space.state).toBe('full');
