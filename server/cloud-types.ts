@@ -89,7 +89,7 @@ export interface CloudInfo {
   readonly ca?: string;
 }
 
-/** The most important thing to say about a device. */
+/** The most important fact about a device. */
 export type DeviceCondition =
   | DeviceState
   | Exclude<DiskHealth, 'healthy'>

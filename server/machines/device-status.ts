@@ -123,7 +123,7 @@ export function withRebuilds(
   );
 }
 
-/** Firmware chooses serial numbers, and whoever mounts a disk chooses the path. */
+/** Firmware chooses serial numbers, and the operator chooses the path. */
 function printableDisk(disk: DiskStatus): DiskStatus {
   const bounded = { ...disk, drives: disk.drives.slice(0, drivesMax) };
   return JSON.parse(JSON.stringify(bounded), (_, value) =>

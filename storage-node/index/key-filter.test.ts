@@ -48,7 +48,7 @@ test('new keys soon need no lookup, and every stored key is still found', async 
   for (let at = 0; at < 300; at++) expect(await get(`r old ${at}`)).toBe('old');
 });
 
-test('a filter that deleted keys have saturated is filled anew', async () => {
+test('a filter that deleted keys have saturated is filled again', async () => {
   const { inner, get, write } = await setUp(100);
   for (let at = 0; at < 10_000; at++) {
     await write(`b ${at}`, 'new');

@@ -3,7 +3,7 @@
  * than two keys for each of its bytes has none.
  *
  * It is not stored. Each lookup of an absent key pays for a few keys of a scan that fills it, so an index that gets no new keys is never
- * scanned. Deleted keys stay in it; when it is saturated, it is filled anew.
+ * scanned. Deleted keys stay in it; when it is saturated, it is filled again.
  */
 import { finishMix, mixText } from '../mixing.ts';
 import type { IndexBatch, IndexStore } from './index-store.ts';

@@ -256,7 +256,7 @@ class LevelIndex implements IndexStore {
 
   async close(): Promise<void> {
     this.isClosed = true;
-    // Whoever asked for it has its failure.
+    // Its caller has received its failure.
     await Promise.allSettled([this.reopening]);
     await this.parts.engine.close();
   }

@@ -78,7 +78,7 @@ export class LazyFile implements DiskFile {
   async close(): Promise<void> {
     if (this.isClosed) return;
     this.isClosed = true;
-    // Whoever asked for the file was told why it did not open.
+    // The caller was told why it did not open.
     await Promise.allSettled([this.opening]);
     const { opened } = this;
     this.opened = undefined;
