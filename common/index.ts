@@ -47,6 +47,8 @@ export { memoryThreads } from './threads/memory-threads.ts';
 export { soleThread, ThreadCalls } from './threads/thread-calls.ts';
 export { type Locks, ThreadLocks } from './threads/thread-locks.ts';
 export * from './time/iso-time.ts';
+export * from './time/poll.ts';
+export * from './time/retry.ts';
 export * from './time/steady-time.ts';
 export * from './undo.ts';
 export * from './utf8.ts';
@@ -54,6 +56,7 @@ export { Budget, type BudgetLimits, threadProcessorMs, type Usage } from './work
 export { shrinkCaches, shrinkWhenIdle } from './work/idle-caches.ts';
 export { inParallel } from './work/in-parallel.ts';
 export { type RepeatableTask, runInlineFirst } from './work/inline-first.ts';
+export type { ProcessContext } from './work/process-context.ts';
 export {
   inProcessPool,
   type Task,

@@ -1,7 +1,7 @@
 /** Collects the cloud's status from its devices, the replicator and the control plane. */
 
 import type { Cluster, Code } from '#cluster';
-import { checksumImplementations, isFailure, messageOf, systemClock } from '#common';
+import { checksumImplementations, isFailure, messageOf, systemClock, unlessLate } from '#common';
 import { weightedDevices, widthProblems } from '#membership/code-width';
 import type { Links } from '#membership/links';
 import type { Membership } from '#membership/membership';
@@ -31,7 +31,6 @@ import {
 import { machineProblems, placementProblems } from './machines/machine-problems.ts';
 import { type MachineStatus, machineStatus } from './machines/machine-status.ts';
 import type { Supervisor } from './planes/supervisor.ts';
-import { unlessLate } from './planes/unless-late.ts';
 import type { ControlStatus } from './roles/plane-interfaces.ts';
 import { downServices, outageText } from './services/outages.ts';
 
@@ -175,7 +174,10 @@ async function movingContainers({
 }: StatusParts): Promise<CloudStatus['containers'] | string> {
   try {
     const waitMs = membership.map.nodes.length === 0 ? localWaitMs : remoteWaitMs;
-    return (await unlessLate(waitMs, shards.moving())) ?? 'the replicas did not respond in time';
+    return (
+      (await unlessLate(systemClock, waitMs, shards.moving())) ??
+      'the replicas did not respond in time'
+    );
   } catch (error) {
     if (!isFailure(error)) throw error;
     return messageOf(error);

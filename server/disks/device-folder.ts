@@ -1,8 +1,7 @@
 /** Examines and repoints `devices/dN` while the cloud runs. A disk may hang, so every call on it has a deadline. */
 import * as fs from 'node:fs/promises';
-import { Failure, messageOf, systemCodeOf } from '#common';
+import { Failure, messageOf, systemClock, systemCodeOf, unlessLate } from '#common';
 import { type DataFolder, syncFolder } from '#membership/data-folder';
-import { unlessLate } from '../planes/unless-late.ts';
 
 const answerMsMax = 5000;
 
@@ -14,7 +13,7 @@ export interface FolderFacts {
 }
 
 export async function examineFolder(path: string): Promise<FolderFacts> {
-  const found = await unlessLate(answerMsMax, read(path)).catch((cause: unknown) => {
+  const found = await unlessLate(systemClock, answerMsMax, read(path)).catch((cause: unknown) => {
     const message =
       systemCodeOf(cause) === 'ENOENT'
         ? `The folder ${path} does not exist. Create it, and mount the disk there`

@@ -11,7 +11,7 @@
  * After a crash, the next start opens whatever `devices/dN` holds.
  */
 import type { Code } from '#cluster';
-import { type Clock, Failure, KeyedLocks, type Logger } from '#common';
+import { type Clock, Failure, KeyedLocks, type Logger, systemClock, unlessLate } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import { deviceName } from '#membership/device-ids';
 import { type Membership, nodeName, noSuchDevice } from '#membership/membership';
@@ -20,7 +20,6 @@ import type { DeviceLine } from '../cloud-types.ts';
 import type { CallArguments, CallResult, Handlers } from '../control/call-table.ts';
 import type { Progress } from '../control/protocol.ts';
 import { deviceLines } from '../machines/device-status.ts';
-import { unlessLate } from '../planes/unless-late.ts';
 import { checkRelink, examineFolder, type FolderFacts, relink } from './device-folder.ts';
 import { forgetMount } from './expected-mounts.ts';
 import {
@@ -111,7 +110,7 @@ async function close(
   log.warn({ device: name }, 'stopping the device for the operator');
   const closed = devices.close(id).then(() => true);
   await askController('disk-changed', {});
-  if (await unlessLate(closeMsMax, closed)) return;
+  if (await unlessLate(systemClock, closeMsMax, closed)) return;
   // A call that returns late could create or delete files on the next disk.
   const message = `${name} is out of service, but calls to its disk still hang. Unplug the disk so that they fail, then repeat this command`;
   throw new Failure('busy', 'disk-hung', message);

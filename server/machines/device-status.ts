@@ -1,12 +1,11 @@
 /** The devices' lines of `status`. No device can delay them beyond a deadline. */
-import { isFailure, messageOf, printable } from '#common';
+import { isFailure, messageOf, printable, systemClock, unlessLate } from '#common';
 import { type Membership, nodeName } from '#membership/membership';
 import type { NodeJob } from '#membership/peer-work';
 import type { Replicator } from '#replicator';
 import type { RingDevice } from '#ring';
 import type { DeviceService, DeviceStatus, DiskStatus } from '#wire';
 import type { DeviceCondition, DeviceLine } from '../cloud-types.ts';
-import { unlessLate } from '../planes/unless-late.ts';
 
 export interface DeviceParts {
   readonly membership: Pick<Membership, 'view' | 'devices' | 'nodeOf'>;
@@ -93,9 +92,9 @@ async function examine(
 
 async function askStatus(device: DeviceService | undefined): Promise<DeviceStatus | undefined> {
   if (device === undefined) return undefined;
-  if (device.contact === undefined) return unlessLate(localWaitMs, device.status());
+  if (device.contact === undefined) return unlessLate(systemClock, localWaitMs, device.status());
   // A refused connection fails at once, with its reason.
-  return unlessLate(device.contact.isResponsive ? remoteWaitMs : 0, device.status());
+  return unlessLate(systemClock, device.contact.isResponsive ? remoteWaitMs : 0, device.status());
 }
 
 function conditionOf(device: Found): DeviceCondition {

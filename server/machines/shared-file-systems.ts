@@ -1,10 +1,10 @@
 /** Finds this machine's devices that share a file system. */
 import * as fs from 'node:fs';
+import { systemClock, unlessLate } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import { deviceName } from '#membership/device-ids';
 import type { Membership } from '#membership/membership';
 import type { DeviceService } from '#wire';
-import { unlessLate } from '../planes/unless-late.ts';
 
 const statMsMax = 300;
 
@@ -23,7 +23,7 @@ export function watchFileSystems(
         () => void known.delete(device),
       );
     known.set(device, found);
-    return unlessLate(statMsMax, found);
+    return unlessLate(systemClock, statMsMax, found);
   };
   return async () => {
     const names = [...membership.local.keys()].map(deviceName);

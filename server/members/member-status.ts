@@ -1,10 +1,9 @@
 /** `status` on a member. The controller composes it, since repair and ring changes run there; without one, each member composes its own. */
-import { isFailure, messageOf } from '#common';
+import { isFailure, messageOf, systemClock, unlessLate } from '#common';
 import type { NodeWork } from '#membership/peer-work';
 import { activeMembers } from '#membership/record/cluster-record';
 import type { CloudStatus, PublishedEndpoints } from '../cloud-types.ts';
 import { remoteWaitMs } from '../machines/device-status.ts';
-import { unlessLate } from '../planes/unless-late.ts';
 import { type ControlPlane, type ControlStatus, joinStatus } from '../roles/plane-interfaces.ts';
 import { processFailingWork, processJobs } from '../workers/worker-threads.ts';
 import type { ControllerClient } from './controller/controller-client.ts';
@@ -57,7 +56,7 @@ export class MemberStatus {
   async whole(): Promise<CloudStatus> {
     const { core, compose, supervisor, endpoints } = this.parts;
     const asked = this.ofController();
-    let status = await unlessLate(hedgeMs, asked);
+    let status = await unlessLate(systemClock, hedgeMs, asked);
     if (status === undefined) {
       const own = await compose();
       const isDown = own.machines.some(({ controller, state }) => controller && state === 'down');
@@ -104,7 +103,11 @@ export class MemberStatus {
     const { controller, record, mesh } = this.parts.core;
     if (controller === undefined || record.isLeading) return undefined;
     try {
-      return await unlessLate(wholeMsMax, mesh.of<StatusCalls>(controller, 'status').whole());
+      return await unlessLate(
+        systemClock,
+        wholeMsMax,
+        mesh.of<StatusCalls>(controller, 'status').whole(),
+      );
     } catch (error) {
       if (isFailure(error, 'unreachable')) return undefined;
       throw error;
@@ -114,7 +117,7 @@ export class MemberStatus {
   private async gather<T>(ask: (peer: StatusCalls) => Promise<T>): Promise<T[]> {
     const { mesh } = this.parts.core;
     const answers = await mesh.gather('status', (peer: StatusCalls) =>
-      unlessLate(remoteWaitMs, ask(peer)),
+      unlessLate(systemClock, remoteWaitMs, ask(peer)),
     );
     return [...answers.values()].filter((answer) => answer !== undefined);
   }

@@ -4,13 +4,13 @@
  */
 import * as fs from 'node:fs';
 import type { Undo } from '#common';
+import { systemClock, unlessLate } from '#common';
 import { decodeMap, encodeMap } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/data-folder';
 import { deviceName } from '#membership/device-ids';
 import type { Told } from '#membership/membership';
 import type { MemberDevice } from '#membership/record/cluster-record';
 import { notTheController } from '#membership/record/replicated-record';
-import { unlessLate } from '../planes/unless-late.ts';
 import { addressOf } from '../ports.ts';
 import { serveFromWorkers } from '../workers/device-workers.ts';
 import type { MemberCore } from './member-core.ts';
@@ -69,7 +69,9 @@ export async function openMemberStorage(
   });
   const members: Told = {
     tell: async ({ epoch }) => {
-      await mesh.gather('map', (peer: MapCalls) => unlessLate(adoptMsMax, peer.adopt()));
+      await mesh.gather('map', (peer: MapCalls) =>
+        unlessLate(systemClock, adoptMsMax, peer.adopt()),
+      );
       const [fenced] = await Promise.all([
         mesh.gather('map', (peer: MapCalls) => peer.fence(epoch)),
         fence(epoch),

@@ -1,8 +1,7 @@
 /** On a member: exchanges counters and histories with the others, and reports what only this machine knows. */
-import { isFailure } from '#common';
+import { isFailure, systemClock, unlessLate } from '#common';
 import { watchFileSystems } from '../machines/shared-file-systems.ts';
 import type { MemberRole } from '../members/member-interfaces.ts';
-import { unlessLate } from '../planes/unless-late.ts';
 import { addressOf } from '../ports.ts';
 import type { HistoryPeer } from './history-recorder.ts';
 
@@ -18,7 +17,7 @@ export const overviewRole: MemberRole = async (member) => {
       .filter(({ name }) => name !== peers.self.name && peers.isReachable(name));
     const answers = await Promise.all(
       others.map(({ name }) =>
-        unlessLate(answerMsMax, ask(peers.of<HistoryPeer>(name, service))).catch(
+        unlessLate(systemClock, answerMsMax, ask(peers.of<HistoryPeer>(name, service))).catch(
           (error: unknown) => {
             if (isFailure(error, 'unreachable')) return undefined;
             throw error;

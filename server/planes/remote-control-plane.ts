@@ -1,11 +1,10 @@
 /** `ControlPlane` over the control plane's process. Each call says how long it may wait for one that is restarting. */
 
-import { isFailure, systemClock } from '#common';
+import { isFailure, systemClock, unlessLate } from '#common';
 import { type ControlPlane, type ControlStatus, joinStatus } from '../roles/plane-interfaces.ts';
 import { controlWaitMs } from './api-listener.ts';
 import type { ControlProcess } from './control-process.ts';
 import { passHost } from './host-connections.ts';
-import { unlessLate } from './unless-late.ts';
 
 /** For `status`, `/health` and `/metrics`, which must answer when the control plane does not. */
 const reportMsMax = 5_000;
@@ -54,7 +53,7 @@ async function unlessAway<Control, T>(
 ): Promise<T | undefined> {
   if (control === undefined) return undefined;
   try {
-    return await unlessLate(reportMsMax, ask(control));
+    return await unlessLate(systemClock, reportMsMax, ask(control));
   } catch (error) {
     if (isFailure(error) && error.code === 'process-ended') return undefined;
     throw error;

@@ -9,12 +9,13 @@ import {
   listenFailure,
   type Metrics,
   noteListener,
+  systemClock,
   type TrustedProxies,
+  unlessLate,
 } from '#common';
 import type { CloudStatus } from '../cloud-types.ts';
 import { workProblem } from '../failing-work.ts';
 import { locationOf } from '../machines/device-problems.ts';
-import { unlessLate } from '../planes/unless-late.ts';
 import { downServices, outageText, publicOutageText } from '../services/outages.ts';
 
 export interface AdminListener {
@@ -80,7 +81,7 @@ export function adminRoutes({
   app.get('/health', async (request, reply) => {
     const now = await (isServing() === undefined
       ? status()
-      : unlessLate(memberStatusMsMax, status()));
+      : unlessLate(systemClock, memberStatusMsMax, status()));
     const serving = isServing();
     if (now === undefined) {
       const problems = ['a machine is slow to answer; see `pileus status`'];

@@ -15,6 +15,7 @@ import {
   soleThread,
   systemClock,
   systemDisk,
+  unlessLate,
 } from '#common';
 import { type ClusterMap, loadMap, saveMap, viewOf } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/data-folder';
@@ -33,7 +34,6 @@ import {
 } from '#storage-node';
 import type { DeviceService } from '#wire';
 import { checkMounted, recordMount } from '../disks/expected-mounts.ts';
-import { unlessLate } from '../planes/unless-late.ts';
 import type { Settings } from '../settings.ts';
 import type { StartChoice } from '../start-check.ts';
 import { createStores, isReplicated, openStore } from '../workers/create-stores.ts';
@@ -256,7 +256,7 @@ const closeMsMax = 15_000;
 
 async function closeInTime(id: number, device: OwnDevice): Promise<void> {
   const closed = device.close().then(() => true);
-  if ((await unlessLate(closeMsMax, closed)) === true) return;
+  if ((await unlessLate(systemClock, closeMsMax, closed)) === true) return;
   const message = `Device ${deviceName(id)} did not close within ${closeMsMax / 1000} s. Check its disk and the kernel log`;
   throw new Failure('unreachable', 'disk-error', message);
 }

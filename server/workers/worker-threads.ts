@@ -4,11 +4,11 @@ import { type FailingWork, type Metrics, mergeMetrics, ThreadCalls, type Undo } 
 import { connectThreads, SharedTransport } from '#common/threads/shared-transport';
 // Workers inherit its counter only if it exists before they start.
 import '#common/work/client-calls';
+import { systemClock, unlessLate } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import type { NodeJob } from '#membership/peer-work';
 import type { WorkerStores } from '#storage-node';
 import { nodeJobs } from '../machines/jobs.ts';
-import { unlessLate } from '../planes/unless-late.ts';
 import type { RoleContext } from '../roles/context.ts';
 import { createStores } from './create-stores.ts';
 import { watchDescriptors } from './open-files.ts';
@@ -60,7 +60,11 @@ export async function startWorkers(
   const common = { counters, clusterId, name, settings, folder: folder.root };
   const started: Worker[] = [];
   opened.add(async () => {
-    await unlessLate(terminateMsMax, Promise.all(started.map((worker) => worker.terminate())));
+    await unlessLate(
+      systemClock,
+      terminateMsMax,
+      Promise.all(started.map((worker) => worker.terminate())),
+    );
   });
   await Promise.all(ends.map((end) => startThread({ ...common, end }, context, started)));
   const workers: WorkerThreads = {

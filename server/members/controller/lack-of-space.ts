@@ -1,10 +1,9 @@
 /** Whether the remaining members can hold a departing one's data. A wave that fills a device cannot end, and would also keep a replacement from being filled. */
-import { isFailure } from '#common';
+import { isFailure, systemClock, unlessLate } from '#common';
 import { deviceName } from '#membership/device-ids';
 import { type Membership, nodeName } from '#membership/membership';
 import type { Ring } from '#ring';
 import { type DeviceSpace, findSpaceObstacle } from '../../maintenance/drain/drain-obstacles.ts';
-import { unlessLate } from '../../planes/unless-late.ts';
 
 const answerMsMax = 3_000;
 
@@ -16,7 +15,7 @@ export async function findLackOfSpace(
   const living = new Map<number, DeviceSpace>();
   const asked = [...membership.devices].map(async ([id, device]) => {
     try {
-      const status = await unlessLate(answerMsMax, device.status());
+      const status = await unlessLate(systemClock, answerMsMax, device.status());
       if (status === undefined) return;
       const [name, { usedBytes, freeBytes }] = [deviceName(id), status];
       living.set(id, {

@@ -2,11 +2,18 @@
 
 import * as fs from 'node:fs';
 import { type CopyEnd, type CopyPart, CopyTransfer } from '#cloud/identity/follower';
-import { Failure, ifThere, type Logger, replaceWhole, systemClock, systemDisk } from '#common';
+import {
+  Failure,
+  ifThere,
+  type Logger,
+  replaceWhole,
+  systemClock,
+  systemDisk,
+  unlessLate,
+} from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import type { ClusterRecord } from '#membership/record/cluster-record';
 import type { ReplicatedRecord } from '#membership/record/replicated-record';
-import { unlessLate } from '../../planes/unless-late.ts';
 import { identityFiles } from '../../roles/authenticator.ts';
 import type { Mesh } from '../mesh/mesh.ts';
 import { type CopyVersion, IdentityReplica, isNewerCopy } from './identity-replica.ts';
@@ -37,6 +44,7 @@ const transferMsMax = 10_000;
 /** A member whose disk hangs still answers heartbeats, and must not hold up changes for ever. */
 export async function inTime<T>(transfer: Promise<T>): Promise<T> {
   const done = await unlessLate(
+    systemClock,
     transferMsMax,
     transfer.then((result) => ({ result })),
   );
