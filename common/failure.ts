@@ -85,3 +85,13 @@ export function systemCodeOf(error: unknown): string | undefined {
   }
   return undefined;
 }
+
+/** For probes: undefined if the peer is unreachable or busy. */
+export async function ifReachable<T>(call: Promise<T>): Promise<T | undefined> {
+  try {
+    return await call;
+  } catch (error) {
+    if (isFailure(error, 'unreachable') || isFailure(error, 'busy')) return undefined;
+    throw error;
+  }
+}

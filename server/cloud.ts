@@ -6,6 +6,7 @@ import {
   messageOf,
   type Random,
   systemClock,
+  systemNet,
   Undo,
   WorkHealth,
 } from '#common';
@@ -75,7 +76,9 @@ export async function openCloud(
       clusterId: cluster.clusterId,
       name: self?.processName ?? firstProcessName,
       settings,
+      clock: systemClock,
       random: components.random,
+      net: systemNet,
       log,
       metrics: createMetrics({ process: true }),
       work: new WorkHealth(log, systemClock),

@@ -2,6 +2,7 @@
 import type { Clock } from '../clock.ts';
 import { isFailure } from '../failure.ts';
 import type { Logger } from '../log.ts';
+import type { Undo } from '../undo.ts';
 import type { RoundProgress } from './job-progress.ts';
 import { reportFailure, reportSuccess, trackJob, type Work } from './work-health.ts';
 
@@ -55,6 +56,19 @@ export function startWorker(work: BackgroundWork, options: WorkerOptions): Runni
       await ended;
     },
   };
+}
+
+export interface PeriodicWork extends Pick<WorkerOptions, 'clock' | 'log'> {
+  readonly name: string;
+  readonly everyMs: number;
+  run(signal: AbortSignal): Promise<void>;
+}
+
+/** Runs until `opened` closes. Failures are logged, and appear in `status` when they last. */
+export function repeat({ name, everyMs, clock, log, run }: PeriodicWork, opened: Undo): void {
+  const step = (signal: AbortSignal) => run(signal).then(() => 'idle' as const);
+  const worker = startWorker({ name, step }, { clock, log, restRatio: 0, idleMs: everyMs });
+  opened.add(() => worker.stop());
 }
 
 async function run(

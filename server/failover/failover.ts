@@ -2,14 +2,14 @@
 
 import * as fs from 'node:fs';
 import { pipeline } from 'node:stream/promises';
-import { Failure, Gate, randomHex, systemClock } from '#common';
+import { Failure, Gate, ifReachable, randomHex, systemClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
 import type { MemberContext } from '../members/member-interfaces.ts';
 import type { FailoverMode, FailoverStatus, RecoverReport } from './failover-mode.ts';
 import { forceRing } from './forced-ring.ts';
 import { hasQuorum } from './quorum.ts';
-import { ifReachable, waitFor } from './repeat.ts';
 import { removeSqlite } from './sqlite-file.ts';
+import { waitFor } from './wait-for.ts';
 
 /** Answered by the controller. */
 interface ControllerCalls {

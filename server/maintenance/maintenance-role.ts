@@ -1,7 +1,7 @@
 /** The member role behind `pileus maintenance`, `upgrade` and `restart`, and the automatic drain. */
 import { once } from 'node:events';
-import { Gate, Gauge } from '#common';
-import { repeat } from '../failover/repeat.ts';
+import { Gate, Gauge, repeat, systemClock } from '#common';
+
 import type { MemberRole } from '../members/member-interfaces.ts';
 import { joinStatus } from '../roles/plane-interfaces.ts';
 import { AutomaticDrain } from './drain/automatic-drain.ts';
@@ -49,8 +49,17 @@ export const maintenanceRole: MemberRole = async (member, opened) => {
     if (leadership.isLeading()) await upgrade.pass();
   };
   const run = (signal: AbortSignal) => unlessStopped(turn.within(pass), signal);
-  repeat({ name: 'maintenance', everyMs: 1_000, log, run }, opened);
-  repeat({ name: 'automatic drain', everyMs: 2_000, log, run: (stop) => drain.pass(stop) }, opened);
+  repeat({ clock: systemClock, name: 'maintenance', everyMs: 1_000, log, run }, opened);
+  repeat(
+    {
+      clock: systemClock,
+      name: 'automatic drain',
+      everyMs: 2_000,
+      log,
+      run: (stop) => drain.pass(stop),
+    },
+    opened,
+  );
   new Gauge({
     name: 'pileus_machine_maintenance',
     help: '1 for a machine in maintenance, or one that a rolling upgrade is restarting.',

@@ -8,6 +8,7 @@ import {
   type Logger,
   ServerTls,
   systemClock,
+  systemNet,
   systemRandom,
   Undo,
   WorkHealth,
@@ -98,7 +99,8 @@ function contextOf({ context }: Handover): RoleContext {
   const level = context.settings.cloud.logLevel;
   log = createLogger({ level, file: folder.path('log', 'pileus.log') });
   const metrics = createMetrics({ process: true, processPrefix: 'pileus_control_plane_' });
-  return { ...context, log, metrics, random: systemRandom, work: new WorkHealth(log, systemClock) };
+  const system = { clock: systemClock, random: systemRandom, net: systemNet };
+  return { ...context, ...system, log, metrics, work: new WorkHealth(log, systemClock) };
 }
 
 function remoteDataPlane({ tls, tables, gateway, ...rest }: ServedDataPlane): DataPlane {

@@ -5,6 +5,7 @@ import {
   createMetrics,
   metricsAsText,
   systemClock,
+  systemNet,
   systemRandom,
   ThreadCalls,
   WorkHealth,
@@ -29,7 +30,8 @@ const log = createLogger({ level: settings.cloud.logLevel, file }).child({ worke
 const metrics = createMetrics();
 meterWorker(end.self, metrics);
 const work = new WorkHealth(log, systemClock);
-const context = { clusterId, name, settings, log, metrics, work, random: systemRandom };
+const system = { clock: systemClock, random: systemRandom, net: systemNet };
+const context = { clusterId, name, settings, log, metrics, work, ...system };
 const threads = new ThreadCalls(new SharedTransport(end));
 const { devices } = createStores(threads, folder, context);
 

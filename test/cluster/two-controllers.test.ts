@@ -10,6 +10,7 @@ import {
   parseSettings,
   silentLogger,
   systemClock,
+  systemNet,
   systemRandom,
   Undo,
   WorkHealth,
@@ -43,6 +44,8 @@ async function open(name: string): Promise<Controller> {
     random: systemRandom,
     log: silentLogger,
     metrics: createMetrics(),
+    clock: systemClock,
+    net: systemNet,
     work: new WorkHealth(silentLogger.child({}), systemClock),
   };
   const controller = await openController(

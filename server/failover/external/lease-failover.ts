@@ -1,5 +1,5 @@
 /** Failover with the operator's PostgreSQL (`state.url`): the controller is the member that holds a lease in it. */
-import { systemClock, type Undo } from '#common';
+import { ifReachable, repeat, systemClock, type Undo } from '#common';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import { Candidate, type Election, leaseMs } from '../candidate.ts';
 import {
@@ -9,8 +9,8 @@ import {
   type ModeStatus,
 } from '../failover-mode.ts';
 import { hasQuorum, reachableSuccessors } from '../quorum.ts';
-import { ifReachable, repeat, waitFor } from '../repeat.ts';
 import { SqlSession } from '../sql-session.ts';
+import { waitFor } from '../wait-for.ts';
 import { ControllerLease } from './controller-lease.ts';
 
 export class LeaseFailover implements FailoverMode {
@@ -34,7 +34,13 @@ export class LeaseFailover implements FailoverMode {
       if (this.hasLease) await ifReachable(election.handOver(undefined));
     });
     repeat(
-      { name: 'controller-election', everyMs: 1_000, log, run: () => this.candidate.step() },
+      {
+        clock: systemClock,
+        name: 'controller-election',
+        everyMs: 1_000,
+        log,
+        run: () => this.candidate.step(),
+      },
       opened,
     );
   }

@@ -1,11 +1,11 @@
 /** Runs on this member the daemons that the plan gives it. */
 import { lookup } from 'node:dns/promises';
 import * as fs from 'node:fs';
-import { assert, ifThere, systemClock } from '#common';
+import { assert, ifReachable, ifThere, systemClock } from '#common';
 import { startTimeOf } from '#membership/data-folder';
 import { issueCertificate } from '#wire';
 import type { MemberContext } from '../../members/member-interfaces.ts';
-import { ifReachable, waitFor } from '../repeat.ts';
+import { waitFor } from '../wait-for.ts';
 import { ChildDaemon } from './child-daemon.ts';
 import { EngineClient } from './engine-client.ts';
 import {

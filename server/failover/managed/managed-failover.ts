@@ -1,5 +1,14 @@
 /** Failover with the PostgreSQL that Pileus runs: the controller is the member whose PostgreSQL is primary. */
-import { assert, Failure, Gate, messageOf, systemClock, type Undo } from '#common';
+import {
+  assert,
+  Failure,
+  Gate,
+  ifReachable,
+  messageOf,
+  repeat,
+  systemClock,
+  type Undo,
+} from '#common';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import { Candidate, type Election } from '../candidate.ts';
 import {
@@ -8,8 +17,8 @@ import {
   lostTermsMax,
   type ModeStatus,
 } from '../failover-mode.ts';
-import { ifReachable, repeat, waitFor } from '../repeat.ts';
 import { SqlSession } from '../sql-session.ts';
+import { waitFor } from '../wait-for.ts';
 import { withCopier } from './copier.ts';
 import type { NodeState } from './engine-client.ts';
 import { Engines } from './engines.ts';
@@ -70,6 +79,7 @@ export class ManagedFailover implements FailoverMode {
     opened.add(() => this.candidate.close());
     repeat(
       {
+        clock: systemClock,
         name: 'database-engines',
         everyMs: 1_000,
         log,
@@ -79,6 +89,7 @@ export class ManagedFailover implements FailoverMode {
     );
     repeat(
       {
+        clock: systemClock,
         name: 'controller-election',
         everyMs: 500,
         log,
@@ -86,7 +97,16 @@ export class ManagedFailover implements FailoverMode {
       },
       opened,
     );
-    repeat({ name: 'database-cluster', everyMs: 1_000, log, run: () => this.reconcile() }, opened);
+    repeat(
+      {
+        clock: systemClock,
+        name: 'database-cluster',
+        everyMs: 1_000,
+        log,
+        run: () => this.reconcile(),
+      },
+      opened,
+    );
   }
 
   get databaseUrl(): string {

@@ -6,12 +6,12 @@
  *  3. One file write switches over. After a crash before it SQLite is in force, and all starts again.
  */
 import * as fs from 'node:fs';
-import { Failure, randomHex, systemClock } from '#common';
+import { Failure, ifReachable, randomHex, systemClock } from '#common';
 import { createAuthority } from '#wire';
 import type { MemberContext } from '../../members/member-interfaces.ts';
-import { ifReachable, waitFor } from '../repeat.ts';
 import { SqlSession } from '../sql-session.ts';
 import { sqlitePathIn } from '../sqlite-file.ts';
+import { waitFor } from '../wait-for.ts';
 import { withCopier } from './copier.ts';
 import { type Engines, validDays } from './engines.ts';
 import { ensurePrograms } from './install.ts';

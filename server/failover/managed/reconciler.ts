@@ -1,9 +1,9 @@
 /** On the controller: adapts the replicas, etcd's members and the commit quorum to the cluster's members, one step at a time. */
 import { isDeepStrictEqual } from 'node:util';
-import { Failure, isFailure, systemClock } from '#common';
+import { Failure, ifReachable, isFailure, systemClock } from '#common';
 import type { Member, MemberContext } from '../../members/member-interfaces.ts';
 import type { ModeStatus, ReplicaLine } from '../failover-mode.ts';
-import { ifReachable } from '../repeat.ts';
+
 import type {
   ClusterState,
   EngineClient,

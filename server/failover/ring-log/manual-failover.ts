@@ -1,6 +1,7 @@
 /** Failover with SQLite: the controller stays until `pileus recover` or a switchover names another, which rebuilds the file from the ring. */
 import * as fs from 'node:fs';
 import type { Undo } from '#common';
+import { ifReachable, repeat, systemClock } from '#common';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import { markerPathIn } from '../../recovery/marker.ts';
 import {
@@ -10,7 +11,7 @@ import {
   type ModeStatus,
 } from '../failover-mode.ts';
 import { hasQuorum, reachableSuccessors } from '../quorum.ts';
-import { ifReachable, repeat } from '../repeat.ts';
+
 import { snapshotSqlite, sqlitePathIn } from '../sqlite-file.ts';
 import { LogRows } from './log-rows.ts';
 import { dropLog, salvageLog, takeLogTerm } from './ring-log.ts';
@@ -37,7 +38,10 @@ export class ManualFailover implements FailoverMode {
         : fs.existsSync(markerPathIn(folder));
       if (isDue) await this.takeOver();
     };
-    repeat({ name: 'sqlite-takeover', everyMs: 5_000, log: context.log, run }, opened);
+    repeat(
+      { clock: systemClock, name: 'sqlite-takeover', everyMs: 5_000, log: context.log, run },
+      opened,
+    );
   }
 
   status(): ModeStatus {

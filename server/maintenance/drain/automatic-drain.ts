@@ -6,13 +6,13 @@
  */
 import * as fs from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { systemClock } from '#common';
+import { ifReachable, systemClock } from '#common';
 import type { ClusterNode } from '#membership/cluster-map';
 import { deviceName } from '#membership/device-ids';
 import type { Ring } from '#ring';
 import type { DeviceLine } from '../../cloud-types.ts';
 import { hasQuorum } from '../../failover/quorum.ts';
-import { ifReachable } from '../../failover/repeat.ts';
+
 import type { DrainLine } from '../../machines/machine-types.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import type { ControlStatus } from '../../roles/plane-interfaces.ts';
