@@ -1,7 +1,8 @@
 /** Reads the template, environments and parameters of a `pileus stack` command into the body of a stack request. */
+
+import { readSmallFile } from '#common/documents/typed-file';
 import { Failure } from '#common/failure';
 import { call } from '#server/control/client';
-import { readSmallFile } from '#server/typed-file';
 import { type DataOptions, folderOf } from './commands/options.ts';
 
 export interface StackFileOptions extends DataOptions {

@@ -1,9 +1,9 @@
 /** What `up` says about the choices that only a first start makes. */
 import * as fs from 'node:fs';
 import { isFailure } from '#common/failure';
+import { self } from '#common/system/command-name';
 import type { DataFolder } from '#membership/data-folder';
 import type { CloudInfo, CloudStatus } from '#server/cloud-types';
-import { self } from '#server/command-name';
 import { call } from '#server/control/client';
 import type { FirstStart } from '#server/first-start';
 import { renderBytes } from '#server/progress';

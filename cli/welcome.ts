@@ -1,8 +1,8 @@
 /** What `pileus up` prints for a person. */
 
+import { self } from '#common/system/command-name';
 import { distribution } from '#common/system/distribution';
 import type { CloudInfo, CloudStatus, MissingRequirement } from '#server/cloud-types';
-import { self } from '#server/command-name';
 import type { MemberInvitation } from '#server/control/answers';
 import { catalogAt } from '#server/roles/endpoints';
 import { downServices, outageText } from '#server/services/outages';

@@ -4,7 +4,7 @@ import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { PolicyRules } from '#cloud/api';
 import { Failure } from '#common';
-import { readYamlFile } from './yaml-file.ts';
+import { readYamlFile } from '#common/documents/yaml-file';
 
 const Policies = Type.Record(Type.String(), Type.Record(Type.String(), Type.String()));
 

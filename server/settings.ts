@@ -21,6 +21,7 @@ import { stateSettings } from '#cloud/state/settings';
 import { volumeSettings } from '#cloud/volume/settings';
 import { clusterSettings } from '#cluster/settings';
 import { declareSettings, Failure, parseSettings } from '#common';
+import { readYamlFile } from '#common/documents/yaml-file';
 import { computeSettings } from '#compute-hooks/settings';
 import type { DataFolder } from '#membership/data-folder';
 import { s3Settings } from '#proxy/s3/settings';
@@ -29,7 +30,6 @@ import { swiftSettings } from '#proxy/swift/settings';
 import { replicatorSettings } from '#replicator/settings';
 import { storageNodeSettings } from '#storage-node/settings';
 import { wireSettings } from '#wire/settings';
-import { readYamlFile } from './yaml-file.ts';
 
 const cloudSettings = declareSettings({
   logLevel: {

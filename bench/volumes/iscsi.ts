@@ -4,8 +4,8 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
+import { ensurePackages } from '#common/system/packages';
 import { lun, Tgt } from '#server/iscsi/tgt';
-import { ensurePackages } from '#server/packages';
 
 const help = `node bench/volumes/iscsi.ts [--mib 256] [--rounds 3] [--port-base 18000]
 

@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
+import { self } from '#common/system/command-name';
 import {
   type DataFolder,
   findOccupant,
@@ -10,7 +11,6 @@ import {
   guestsFolders,
   releaseRunning,
 } from '#membership/data-folder';
-import { self } from '#server/command-name';
 import { call } from '#server/control/client';
 import { findPlane, waitsForDisk } from '#server/planes/pid-files';
 import { type DataOptions, dataOption, folderOf, integerArgument, print } from './options.ts';

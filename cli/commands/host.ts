@@ -2,8 +2,8 @@
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Command } from 'commander';
+import { self } from '#common/system/command-name';
 import { writePrivate } from '#membership/data-folder';
-import { self } from '#server/command-name';
 import { call } from '#server/control/client';
 import {
   type DataOptions,

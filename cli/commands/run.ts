@@ -3,7 +3,7 @@
 import { Argument, Command } from 'commander';
 import { Failure } from '#common/failure';
 import { systemRandom } from '#common/random';
-import { self } from '#server/command-name';
+import { self } from '#common/system/command-name';
 import { ensureDataPlaneFlags } from '#server/planes/supervisor';
 import { integerArgument, print } from './options.ts';
 

@@ -1,7 +1,7 @@
 /** `pileus status`: the health of the cloud, and its problems. */
 import { Command } from 'commander';
+import { self } from '#common/system/command-name';
 import type { CloudStatus, CopiesLine, ProcessLine } from '#server/cloud-types';
-import { self } from '#server/command-name';
 import { call } from '#server/control/client';
 import { renderBytes } from '#server/progress';
 import { renderMachines } from '../doctor/machines.ts';

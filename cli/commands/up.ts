@@ -12,6 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { ifThere } from '#common/if-there';
+import { self } from '#common/system/command-name';
 import {
   claimRunning,
   type DataFolder,
@@ -22,7 +23,6 @@ import {
 import { unlockFolder } from '#membership/folder-lock';
 import { findMemberId } from '#membership/record/member-id';
 import type { CloudInfo, CloudStatus, Only } from '#server/cloud-types';
-import { self } from '#server/command-name';
 import type { MemberInvitation } from '#server/control/answers';
 import { call } from '#server/control/client';
 import { readFirstStart } from '#server/first-start';

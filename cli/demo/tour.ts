@@ -5,10 +5,10 @@
 
 import { join } from 'node:path';
 import { Failure } from '#common/failure';
+import { ensurePackages, packagesFor } from '#common/system/packages';
 import { dataFolder } from '#membership/data-folder';
 import type { CloudInfo } from '#server/cloud-types';
 import { call } from '#server/control/client';
-import { ensurePackages, packagesFor } from '#server/packages';
 import { demoFailure, Shell } from './shell.ts';
 
 const launcher = join(import.meta.dirname, '../../pileus');

@@ -1,6 +1,6 @@
 /** Findings about stored documents that this version would refuse. */
 import { printable } from '#common/documents/printable';
-import { self } from '#server/command-name';
+import { self } from '#common/system/command-name';
 import type { DoubtfulDocuments } from '#server/control/answers';
 import type { Finding } from './findings.ts';
 

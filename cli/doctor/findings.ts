@@ -1,12 +1,12 @@
 /** The problems of a cloud and its machine, ordered so that causes come before their effects. */
 import * as fs from 'node:fs';
 import { isFailure, systemDisk } from '#common';
+import { self } from '#common/system/command-name';
 import { type DataFolder, findOccupant } from '#membership/data-folder';
 import { findMemberId } from '#membership/record/member-id';
 import { version } from '#membership/version';
 import type { CloudStatus } from '#server/cloud-types';
 import { findCluster } from '#server/cluster-file';
-import { self } from '#server/command-name';
 import type { DoubtfulDocuments } from '#server/control/answers';
 import { call } from '#server/control/client';
 import { findRoleFolder, type RoleFolder } from '#server/machines/role-folder';

@@ -1,11 +1,11 @@
 /** What `pileus cluster …` does, for both kinds of simulated cluster: members, and storage nodes with one API node. */
 import * as fs from 'node:fs';
 import { Failure } from '#common';
+import { readYamlFile } from '#common/documents/yaml-file';
+import { self } from '#common/system/command-name';
+import { ensurePackages, packagesFor } from '#common/system/packages';
 import { dataFolder, findRunning } from '#membership/data-folder';
-import { self } from '#server/command-name';
 import { installMemberPrograms } from '#server/failover/managed/install';
-import { ensurePackages, packagesFor } from '#server/packages';
-import { readYamlFile } from '#server/yaml-file';
 import { print } from '../commands/options.ts';
 import { MemberCluster } from './member-cluster.ts';
 import * as nodes from './test-cluster.ts';

@@ -6,7 +6,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ensurePackages } from '#server/packages';
+import { ensurePackages } from '#common/system/packages';
 import { bridgeOf, ip, type Namespaces, remove } from './namespaces.ts';
 
 export const regionBridge = ({ tag }: Namespaces, region: number): string => `pcr${tag}-${region}`;

@@ -3,7 +3,7 @@
  * cluster member), a feature of `distribution.packages`, or the name of a Debian package.
  */
 import { Failure } from '#common/failure';
-import { ensurePackages, isInstalled, mayInstall, packagesFor } from '#server/packages';
+import { ensurePackages, isInstalled, mayInstall, packagesFor } from '#common/system/packages';
 import type { TestFile } from './test-files.ts';
 
 const features = new Map<string, readonly string[]>(Object.entries(packagesFor));

@@ -22,11 +22,11 @@ import {
   reportSuccess,
   systemNet,
 } from '#common';
+import { AcmeClient, parseAs, type ServeChallenge } from '#common/http/acme-client';
 import { findPair, writePair } from '#membership/certificates';
 import { type DataFolder, ensureSecret, writePrivate } from '#membership/data-folder';
 import { type CertificateAndKey, requestCertificate } from '#wire';
 import type { Place } from '../start-check.ts';
-import { AcmeClient, parseAs, type ServeChallenge } from './client.ts';
 
 export interface AcmeCertificateParts {
   readonly folder: DataFolder;

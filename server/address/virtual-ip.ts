@@ -3,8 +3,8 @@ import { lookup } from 'node:dns/promises';
 import { networkInterfaces } from 'node:os';
 import { Failure, messageOf, systemClock } from '#common';
 import { findProgram, installAdvice } from '#common/system/distribution';
+import { installPackages, mayInstall, packagesFor } from '#common/system/packages';
 import type { MemberContext } from '../members/member-interfaces.ts';
-import { installPackages, mayInstall, packagesFor } from '../packages.ts';
 import { Keepalived } from './keepalived.ts';
 import { badAddress, planVrrp, type VrrpPlan } from './vrrp-plan.ts';
 

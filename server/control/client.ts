@@ -3,8 +3,8 @@
 import type { IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
 import { Failure, type FailureKind, systemCodeOf } from '#common/failure';
+import { self } from '#common/system/command-name';
 import type { DataFolder } from '#membership/data-folder';
-import { self } from '../command-name.ts';
 import type { CallArguments, CallName, CallResult } from './call-table.ts';
 import type { Progress } from './protocol.ts';
 

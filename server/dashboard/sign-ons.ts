@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { type Static, Type } from 'typebox';
 import { isFailure, type Logger } from '#common';
-import { readSecretFile } from '../secret-file.ts';
+import { readSecretFile } from '#common/documents/secret-file';
 
 const text = Type.String({ minLength: 1, maxLength: 1_024 });
 const SignOn = Type.Object(

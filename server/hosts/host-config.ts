@@ -3,8 +3,8 @@ import { dirname, resolve } from 'node:path';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, parseSettings } from '#common';
+import { readYamlFile } from '#common/documents/yaml-file';
 import { type Settings, settingsSections } from '../settings.ts';
-import { readYamlFile } from '../yaml-file.ts';
 
 const HostConfig = Type.Object(
   {

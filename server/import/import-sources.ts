@@ -1,7 +1,7 @@
 /** `import-sources.yaml`: the stores that the operator allows imports from, with their credentials. */
 import { type Static, Type } from 'typebox';
 import { Failure } from '#common';
-import { readSecretFile } from '../secret-file.ts';
+import { readSecretFile } from '#common/documents/secret-file';
 
 const text = Type.Optional(Type.String({ minLength: 1 }));
 const url = Type.Optional(Type.String({ pattern: '^https?://[^/?#@\\s]+(/[^?#\\s]*)?$' }));

@@ -19,8 +19,8 @@ import {
   type Timer,
 } from '#common';
 import { NbdFile } from '#common/system/nbd-file';
+import { ensureFeature } from '#common/system/packages';
 import { runTool } from '#common/system/tools';
-import { ensureFeature } from '../packages.ts';
 import type { IscsiParts, IscsiTarget } from './iscsi.ts';
 import { lun, type TargetName, Tgt } from './tgt.ts';
 

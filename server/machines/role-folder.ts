@@ -2,8 +2,8 @@
 import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
+import { self } from '#common/system/command-name';
 import { type DataFolder, findRunning } from '#membership/data-folder';
-import { self } from '../command-name.ts';
 
 export interface RoleFolder {
   readonly kind: keyof typeof rolesOf;

@@ -3,12 +3,12 @@ import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { Failure, ifThere, isFailure, type Logger } from '#common';
+import { readYamlFile } from '#common/documents/yaml-file';
 import { type DataFolder, writePrivate } from '#membership/data-folder';
 import { keepFiles } from '#membership/kept-files';
 import type { ClusterRecord } from '#membership/record/cluster-record';
 import { savePrivate } from '#membership/record/save-private';
 import { readSettings } from '../settings.ts';
-import { readYamlFile } from '../yaml-file.ts';
 import { sharedDocuments, sharedKeys } from './shared-paths.ts';
 
 type Files = ClusterRecord['files'];

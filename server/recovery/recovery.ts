@@ -3,7 +3,7 @@ import type { Events } from '#cloud/journal';
 import type { Adoption, Difference, Differences, Operation, Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
 import { Failure, isFailure, messageOf } from '#common';
-import { self } from '../command-name.ts';
+import { self } from '#common/system/command-name';
 import {
   type ActionLine,
   type DifferenceLine,

@@ -1,6 +1,6 @@
 /** A recovery as the commands show it, and as `status` and `doctor` summarise it. */
 import type { Difference } from '#cloud/operations';
-import { self } from '../command-name.ts';
+import { self } from '#common/system/command-name';
 
 export type RecoveryAction = 'repair' | 'adopt' | 'delete';
 

@@ -1,6 +1,7 @@
 /** Opens the link between regions in a data plane, and what runs over it. */
 import { hostname, networkInterfaces } from 'node:os';
 import { renderAddress, startWorker, systemClock, type Undo } from '#common';
+import { onceSuccessful } from '#common/work/once-successful';
 import type { Handlers } from '../control/call-table.ts';
 import { addressOf } from '../ports.ts';
 import type { Place } from '../start-check.ts';
@@ -9,7 +10,6 @@ import { JoinedRegions } from './joined-regions.ts';
 import { admissionAccess, type JoiningParts } from './joining.ts';
 import { listenForRegions } from './link/listener.ts';
 import { type Invocation, invoke } from './link/remote-calls.ts';
-import { onceSuccessful } from './once-successful.ts';
 import {
   controlService,
   type IdentityControl,

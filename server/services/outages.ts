@@ -2,8 +2,8 @@
 
 import { printable } from '#common/documents/printable';
 import { Failure, isFailure, messageOf } from '#common/failure';
+import { self } from '#common/system/command-name';
 import type { ServiceLine } from '../cloud-types.ts';
-import { self } from '../command-name.ts';
 
 export type Outage = ServiceLine & { readonly cause: string; readonly remedy: string };
 

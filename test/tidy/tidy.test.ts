@@ -120,7 +120,12 @@ describe('seams', () => {
       pattern: /\bMath\.random\(|\brandomBytes\(|\brandomUUID\(/,
       except: /^common\/random/,
     },
-    { what: 'the environment', pattern: /\bprocess\.env\b/, except: /^(cli|server)\// },
+    {
+      what: 'the environment',
+      pattern: /\bprocess\.env\b/,
+      // The launcher tells these two how it was called and whether it may install packages.
+      except: /^(cli\/|server\/|common\/system\/(command-name|packages))/,
+    },
     {
       what: 'rows that usage follows from',
       pattern: /(insertInto|updateTable|deleteFrom)\('compute_server'\)/,

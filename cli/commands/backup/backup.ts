@@ -3,8 +3,8 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { Failure } from '#common/failure';
+import { self } from '#common/system/command-name';
 import { type DataFolder, dataFolder, findOccupant } from '#membership/data-folder';
-import { self } from '#server/command-name';
 import { readPassword } from '../../password-input.ts';
 import { type DataOptions, dataOption, folderOf, print } from '../options.ts';
 

@@ -1,7 +1,7 @@
 /** `pileus recovery …`: review a restored control plane before it may delete anything. */
 import { Command } from 'commander';
 import { Failure } from '#common/failure';
-import { self } from '#server/command-name';
+import { self } from '#common/system/command-name';
 import { call } from '#server/control/client';
 import type { ActionLine, DifferenceLine, HeldLine, RecoveryReport } from '#server/recovery/report';
 import {

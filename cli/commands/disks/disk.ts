@@ -3,9 +3,9 @@ import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Failure } from '#common/failure';
+import { self } from '#common/system/command-name';
 import type { DataFolder } from '#membership/data-folder';
 import type { DeviceLine } from '#server/cloud-types';
-import { self } from '#server/command-name';
 import { call } from '#server/control/client';
 import { progressLine } from '#server/progress';
 import {

@@ -2,13 +2,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError } from 'commander';
 import { Failure, isFailure } from '#common/failure';
+import { self } from '#common/system/command-name';
 import {
   type DataFolder,
   findRunning,
   lockUnlessOccupied,
   occupiedFailure,
 } from '#membership/data-folder';
-import { self } from '#server/command-name';
 import { call } from '#server/control/client';
 import type { Progress } from '#server/control/protocol';
 import { portBaseMax } from '#server/ports';

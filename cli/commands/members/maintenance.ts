@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
-import { self } from '#server/command-name';
+import { self } from '#common/system/command-name';
 import { call } from '#server/control/client';
 import type { MaintenanceLine } from '#server/machines/machine-types';
 import { progressLine } from '#server/progress';

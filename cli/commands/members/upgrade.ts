@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
-import { self } from '#server/command-name';
+import { self } from '#common/system/command-name';
 import { call } from '#server/control/client';
 import type { UpgradeReport } from '#server/maintenance/planned-work';
 import { type ProgressLine, progressLine } from '#server/progress';

@@ -1,8 +1,8 @@
 /** `pileus container import …`: migrates a bucket from an S3 or Swift store while clients use it. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { self } from '#common/system/command-name';
 import type { ImportStatus } from '#objects';
-import { self } from '#server/command-name';
 import { call } from '#server/control/client';
 import { renderBytes } from '#server/progress';
 import {

@@ -1,7 +1,7 @@
 /** `pileus policy …` and `pileus conflict …`: buckets with asynchronous copies in several regions. */
 import { Command } from 'commander';
 import { printable } from '#common/documents/printable';
-import { self } from '#server/command-name';
+import { self } from '#common/system/command-name';
 import { call } from '#server/control/client';
 import type { BucketCopies, ConflictPage } from '#server/regions/buckets/bucket-lines';
 import {

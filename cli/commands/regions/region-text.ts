@@ -1,5 +1,5 @@
 /** Joined regions as text. */
-import { self } from '#server/command-name';
+import { self } from '#common/system/command-name';
 import { renderBytes } from '#server/progress';
 import type { RegionJoined, RegionLine, ReplicationLine } from '#server/regions/region-lines';
 import { renderTable } from '../table.ts';

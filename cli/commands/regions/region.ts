@@ -1,7 +1,7 @@
 /** `pileus region …`: joins whole clouds as regions, and shows how far each is behind. */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { parseBytes, parseDuration } from '#common/amounts';
-import { self } from '#server/command-name';
+import { self } from '#common/system/command-name';
 import { call } from '#server/control/client';
 import { progressLine } from '#server/progress';
 import {

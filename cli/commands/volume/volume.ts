@@ -3,9 +3,9 @@
 import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
+import { ensurePackages, packagesFor } from '#common/system/packages';
 import type { DataFolder } from '#membership/data-folder';
 import { call } from '#server/control/client';
-import { ensurePackages, packagesFor } from '#server/packages';
 import { progressLine, renderBytes } from '#server/progress';
 import {
   type DataOptions,

@@ -2,9 +2,9 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { Failure, messageOf } from '#common/failure';
+import { self } from '#common/system/command-name';
 import { distribution } from '#common/system/distribution';
-import { self } from '../../command-name.ts';
-import { installPackages, isInstalled, mayInstall, packagesFor } from '../../packages.ts';
+import { installPackages, isInstalled, mayInstall, packagesFor } from '#common/system/packages';
 import {
   findPatroni,
   findPrograms,

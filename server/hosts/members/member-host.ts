@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import type { NetworkHost } from '#cloud/network/member';
 import { Failure, messageOf, systemClock } from '#common';
+import { installServerPackages, mayInstall } from '#common/system/packages';
 import {
   directMigrationCalls,
   type Hypervisor,
@@ -11,7 +12,6 @@ import {
 } from '#compute-hooks/member';
 import { guestsFolder } from '#membership/data-folder';
 import type { MemberContext, MemberRole } from '../../members/member-interfaces.ts';
-import { installServerPackages, mayInstall } from '../../packages.ts';
 import { readLine } from '../../planes/host-connections.ts';
 import { isQemuMissing, openHypervisor } from '../../roles/hosts/hypervisor.ts';
 import { stopGuests } from '../../roles/hosts/stop-guests.ts';

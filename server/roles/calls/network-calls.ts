@@ -1,9 +1,9 @@
 /** How networks are: for `pileus network status`, as lines of `pileus status`, and as metrics. */
 import type { Networks } from '#cloud/network';
 import { Counter, Gauge, type Metrics } from '#common';
+import { comingPackages } from '#common/system/packages';
 import type { NetworkStatus } from '../../cloud-types.ts';
 import type { Handlers } from '../../control/call-table.ts';
-import { comingPackages } from '../../packages.ts';
 import type { Settings } from '../../settings.ts';
 import { networkBar } from '../hosts/network-host.ts';
 

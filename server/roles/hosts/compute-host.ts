@@ -21,6 +21,7 @@ import {
   Undo,
   WorkHealth,
 } from '#common';
+import { installPackages } from '#common/system/packages';
 import { hypervisorCalls } from '#compute-hooks';
 import { claimWhenFree, dataFolder, releaseRunning } from '#membership/data-folder';
 import { openNodeCertificate, readNodeCertificate } from '#membership/node-certificate';
@@ -35,7 +36,6 @@ import { KnownMembers } from '../../hosts/known-members.ts';
 import { metadataRelay } from '../../hosts/metadata-relay.ts';
 import { alpn } from '../../hosts/protocols.ts';
 import { hostTag, uplinkOf } from '../../hosts/registry.ts';
-import { installPackages } from '../../packages.ts';
 import { tellReady } from '../../start-steps.ts';
 import { guestSockets, letGuestsIn } from './guest-sockets.ts';
 import { openHypervisor } from './hypervisor.ts';

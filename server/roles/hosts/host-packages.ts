@@ -2,7 +2,7 @@
 import Type from 'typebox';
 import { declareWorkflow, hasEnded, type Operations, type Workflow } from '#cloud/operations';
 import { type Logger, messageOf } from '#common';
-import { installServerPackages, mayInstall } from '../../packages.ts';
+import { installServerPackages, mayInstall } from '#common/system/packages';
 import type { Settings } from '../../settings.ts';
 import { isQemuMissing } from './hypervisor.ts';
 import { packagesResource } from './server-requirements.ts';

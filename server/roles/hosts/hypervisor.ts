@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import { systemClock, systemNet } from '#common';
 import { distribution, findProgram } from '#common/system/distribution';
+import { ensureFeature } from '#common/system/packages';
 import {
   containerDriver,
   type DriverFacts,
@@ -16,7 +17,6 @@ import {
   openDriverSet,
   qemuDriver,
 } from '#compute-hooks/member';
-import { ensureFeature } from '../../packages.ts';
 import type { Settings } from '../../settings.ts';
 import type { RoleContext } from '../context.ts';
 

@@ -2,9 +2,9 @@
 
 import * as fs from 'node:fs';
 import { Failure, systemCodeOf } from '#common';
+import { self } from '#common/system/command-name';
 import { findProgram, installAdvice } from '#common/system/distribution';
-import { self } from '../../command-name.ts';
-import { installPackages, packagesFor } from '../../packages.ts';
+import { installPackages, packagesFor } from '#common/system/packages';
 
 /** Of the folder of all sockets, whose own names have up to 20 more characters; a socket's path may have 107. */
 const folderLengthMax = 85;

@@ -5,9 +5,9 @@ import type { Networks } from '#cloud/network';
 import type { Operation, Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
 import { installAdvice } from '#common/system/distribution';
+import { mayInstall } from '#common/system/packages';
 import { hostSummaries } from '#compute-hooks';
 import type { MissingRequirement } from '../../cloud-types.ts';
-import { mayInstall } from '../../packages.ts';
 import type { Settings } from '../../settings.ts';
 import {
   canBuildGuest,

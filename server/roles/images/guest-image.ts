@@ -11,7 +11,7 @@ import type { LocalImages } from '#cloud/image';
 import { declareWorkflow, hasEnded, type Operations, type Workflow } from '#cloud/operations';
 import { Failure } from '#common';
 import { distribution } from '#common/system/distribution';
-import { installPackages, isInstalled, packagesFor } from '../../packages.ts';
+import { installPackages, isInstalled, packagesFor } from '#common/system/packages';
 
 export const guestName = 'pileus-guest';
 

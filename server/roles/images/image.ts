@@ -3,11 +3,11 @@
 import { authenticatorFor, type Identity } from '#cloud/identity';
 import { createImages, type Images, type ImageVolumes } from '#cloud/image';
 import { Failure, systemClock, type Undo } from '#common';
+import { ensureFeature } from '#common/system/packages';
 import { withoutHoles } from '#common/system/sparse';
 import type { DataFolder } from '#membership/data-folder';
 import { accountOf } from '#proxy/authenticator';
 import type { Endpoints } from '../../cloud-types.ts';
-import { ensureFeature } from '../../packages.ts';
 import type { GatewayCalls, ObjectStore } from '../../planes/storage-calls.ts';
 import type { RoleContext } from '../context.ts';
 import type { Controller } from '../controller.ts';

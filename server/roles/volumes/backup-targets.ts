@@ -4,7 +4,7 @@
  */
 import { type Static, Type } from 'typebox';
 import { Failure } from '#common';
-import { readSecretFile } from '../../secret-file.ts';
+import { readSecretFile } from '#common/documents/secret-file';
 
 const anyone = '*';
 const projectWord = '{project}';

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import type { Static, TSchema } from 'typebox';
 import { Value } from 'typebox/value';
-import { Failure } from '#common';
+import { Failure } from '../failure.ts';
 import { readYamlFile } from './yaml-file.ts';
 
 const othersBits = 0o077;

@@ -12,7 +12,9 @@ import { calculateJwkThumbprint, exportJWK, FlattenedSign } from 'jose';
 import { type Static, type TSchema, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Agent, request } from 'undici';
-import { type Clock, Failure, isFailure, messageOf, retryDelayMs, systemTrust } from '#common';
+import type { Clock } from '../clock.ts';
+import { Failure, isFailure, messageOf } from '../failure.ts';
+import { retryDelayMs, systemTrust } from './outgoing.ts';
 
 export interface AcmeParts {
   readonly directory: string;

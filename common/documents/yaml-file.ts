@@ -1,8 +1,8 @@
 /** Reads a YAML file that an operator wrote. Every refusal names the file and, where there is one, the trace that copying left in it. */
 import { parse, YAMLParseError } from 'yaml';
-import { typingHint } from '#common/documents/typing-hints';
-import { Failure, isFailure, messageOf } from '#common/failure';
+import { Failure, isFailure, messageOf } from '../failure.ts';
 import { readTypedFile } from './typed-file.ts';
+import { typingHint } from './typing-hints.ts';
 
 export interface YamlFile<T> {
   /** Of the failure for a file that is not YAML. */

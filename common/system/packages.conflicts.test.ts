@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { distribution, distributionOf, isProvided } from '#common/system/distribution';
+import { distribution, distributionOf, isProvided } from './distribution.ts';
 import { ensurePackages, installPackages } from './packages.ts';
 
 const conflict = `cat <<END

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { dataFolder } from '#membership/data-folder';
-import { readPolicies } from './policy-file.ts';
-import { readSettings } from './settings.ts';
+import { readPolicies } from '#server/policy-file';
+import { readSettings } from '#server/settings';
 import { readTypedFile } from './typed-file.ts';
 
 const folder = dataFolder(fs.mkdtempSync(join(tmpdir(), 'pileus-typed-')));

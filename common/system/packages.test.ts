@@ -3,8 +3,8 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { systemClock } from '#common';
-import { distribution } from '#common/system/distribution';
+import { systemClock } from '../clock.ts';
+import { distribution } from './distribution.ts';
 import { comingPackages, installPackages } from './packages.ts';
 
 let folder: string;

@@ -1,7 +1,7 @@
 /** Files that people write: read as the text they meant, or refused with what to change. Misread, a file would be wrong in silence. */
 import * as fs from 'node:fs';
-import { Failure, systemCodeOf } from '#common/failure';
-import { decodeText } from '#common/text';
+import { Failure, systemCodeOf } from '../failure.ts';
+import { decodeText } from '../text.ts';
 
 const bytesMax = 1024 * 1024;
 

@@ -1,7 +1,9 @@
 /** Installs missing system packages when running as root on Debian or Ubuntu. Otherwise the error says what to install. */
 import { execFile, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
-import { Failure } from '#common/failure';
+import { systemClock } from '../clock.ts';
+import { Failure } from '../failure.ts';
+import { withBackports } from './backports.ts';
 import {
   aptOptions,
   distribution,
@@ -9,8 +11,7 @@ import {
   hasPrograms,
   installCommand,
   isProvided,
-} from '#common/system/distribution';
-import { withBackports } from './backports.ts';
+} from './distribution.ts';
 
 export const packagesFor = distribution.packages;
 
@@ -65,7 +66,7 @@ let lastInstall: Promise<unknown> = Promise.resolve();
 let coming: { readonly names: readonly string[]; readonly sinceMs: number } | undefined;
 
 /** What is being installed beside the cloud just now, for those who wait for it; undefined when nothing is. */
-export function comingPackages(nowMs = performance.now()): string | undefined {
+export function comingPackages(nowMs = systemClock.monotonicMs()): string | undefined {
   if (coming === undefined) return undefined;
   const seconds = Math.round((nowMs - coming.sinceMs) / 1000);
   const time = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
@@ -83,7 +84,7 @@ export async function installPackages(
       'packages-missing',
       `Required packages are missing; as root: ${installCommand(names)}`,
     );
-  const mine = { names, sinceMs: performance.now() };
+  const mine = { names, sinceMs: systemClock.monotonicMs() };
   coming = mine;
   const installing = lastInstall.then(() => install(names, signal));
   // Whoever asked for it hears of a failure; the next one begins in any case.
