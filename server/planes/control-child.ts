@@ -6,6 +6,7 @@ import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import type { Clock, Logger, Timer } from '#common';
 import type { DataFolder } from '#membership/data-folder';
+import { Link } from '#wire/rpc/link';
 import type { DataPlane } from '../roles/plane-interfaces.ts';
 import type { ControlInput, ControlLife } from './control-process.ts';
 import {
@@ -14,7 +15,6 @@ import {
   type ServedControlPlane,
   type ServedDataPlane,
 } from './handover.ts';
-import { Link } from './link/link.ts';
 import { pidFileOf, writePidFile } from './pid-files.ts';
 import { serveRows } from './remote-rows.ts';
 import { controlPlaneFlags, dataPlaneFlags } from './supervisor.ts';

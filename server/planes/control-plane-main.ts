@@ -14,6 +14,7 @@ import {
   WorkHealth,
 } from '#common';
 import { dataFolder } from '#membership/data-folder';
+import { Link } from '#wire/rpc/link';
 import { watchIdleMemory } from '../idle-memory.ts';
 import { nodeJobs } from '../machines/jobs.ts';
 import type { RoleContext } from '../roles/context.ts';
@@ -30,7 +31,6 @@ import {
   socketsOf,
 } from './handover.ts';
 import { receiveHosts } from './host-connections.ts';
-import { Link } from './link/link.ts';
 import { remoteRows } from './remote-rows.ts';
 
 const [root = '', parent] = process.argv.slice(2);

@@ -2,6 +2,7 @@
 import { connect, createServer } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { joinStreams, listenPrivately } from '#common';
+import { readLine } from '#wire/rpc/read-line';
 import type { HostConnection } from '../hosts/protocols.ts';
 import type { ControlPlane } from '../roles/plane-interfaces.ts';
 
@@ -21,19 +22,4 @@ export async function receiveHosts(
   });
   await listenPrivately(server, path);
   return { close: () => void server.close() };
-}
-
-/** Leaves the socket as if nothing more had been read. */
-export function readLine(socket: Duplex, hear: (line: string) => void): void {
-  let held = Buffer.alloc(0);
-  const read = () => {
-    held = Buffer.concat([held, socket.read() ?? Buffer.alloc(0)]);
-    const end = held.indexOf('\n');
-    if (end < 0) return;
-    socket.off('readable', read);
-    socket.unshift(held.subarray(end + 1));
-    // Node resets the stream's mode one tick after the listener has gone.
-    process.nextTick(hear, held.toString('utf8', 0, end));
-  };
-  socket.on('readable', read);
 }

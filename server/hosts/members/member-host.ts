@@ -11,8 +11,8 @@ import {
   shutdownCalls,
 } from '#compute-hooks/member';
 import { guestsFolder } from '#membership/data-folder';
+import { readLine } from '#wire/rpc/read-line';
 import type { MemberContext, MemberRole } from '../../members/member-interfaces.ts';
-import { readLine } from '../../planes/host-connections.ts';
 import { isQemuMissing, openHypervisor } from '../../roles/hosts/hypervisor.ts';
 import { stopGuests } from '../../roles/hosts/stop-guests.ts';
 import { ControllerSession } from './controller-session.ts';

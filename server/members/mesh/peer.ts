@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream';
 import { type Clock, type Logger, messageOf, type Timer } from '#common';
 import type { Electorate, Position } from '#membership/record/replicated-record';
-import { Link } from '../../planes/link/link.ts';
+import { Link } from '#wire/rpc/link';
 import type { CopyVersion } from '../identity/identity-replica.ts';
 import type { Member } from '../member-interfaces.ts';
 import { memberUnreachable } from './member-tls.ts';

@@ -1,0 +1,17 @@
+/** Reads the one line of text that precedes a stream. */
+import type { Duplex } from 'node:stream';
+
+/** Leaves the socket as if nothing more had been read. */
+export function readLine(socket: Duplex, receive: (line: string) => void): void {
+  let held = Buffer.alloc(0);
+  const read = () => {
+    held = Buffer.concat([held, socket.read() ?? Buffer.alloc(0)]);
+    const end = held.indexOf('\n');
+    if (end < 0) return;
+    socket.off('readable', read);
+    socket.unshift(held.subarray(end + 1));
+    // Node resets the stream's mode one tick after the listener has gone.
+    process.nextTick(receive, held.toString('utf8', 0, end));
+  };
+  socket.on('readable', read);
+}
