@@ -1,12 +1,12 @@
 /** What `up` says about the choices that only a first start makes. */
 import * as fs from 'node:fs';
+import { renderBytes } from '#common/amounts';
 import { isFailure } from '#common/failure';
 import { self } from '#common/system/command-name';
 import type { DataFolder } from '#membership/data-folder';
 import type { CloudInfo, CloudStatus } from '#server/cloud-types';
 import { call } from '#server/control/client';
 import type { FirstStart } from '#server/first-start';
-import { renderBytes } from '#server/progress';
 
 /** Empty unless several copies are kept and all of them on one file system. */
 export function copiesNote(folder: DataFolder, { devices, replicas }: CloudStatus): string[] {

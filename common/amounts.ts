@@ -37,3 +37,15 @@ export function writeDuration(ms: number): string {
   const [unit, length] = units.find(([, one]) => ms > 0 && ms % one === 0) ?? ['ms', 1];
   return ms === 0 ? '0' : `${ms / length}${unit}`;
 }
+
+/** `1.5 MiB` and the like. */
+export function renderBytes(count: number): string {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+  let value = count;
+  let unit = 0;
+  while (value >= 1024 && unit < units.length - 1) {
+    value /= 1024;
+    unit++;
+  }
+  return `${Number.isInteger(value) ? value : value.toFixed(1)} ${units[unit]}`;
+}

@@ -5,7 +5,15 @@
 
 import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { ensureFree, Failure, isFailure, systemCodeOf, systemDisk, systemNet } from '#common';
+import {
+  ensureFree,
+  Failure,
+  isFailure,
+  renderBytes,
+  systemCodeOf,
+  systemDisk,
+  systemNet,
+} from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import { keepFiles } from '#membership/kept-files';
 import { checkPlaces, linkedDevices } from '#membership/link-device';
@@ -14,7 +22,6 @@ import type { Only } from './cloud-types.ts';
 import { type ClusterFile, findCluster } from './cluster-file.ts';
 import { waitForKilledPlanes } from './planes/pid-files.ts';
 import { portBaseDefault, portOf, type Service } from './ports.ts';
-import { renderBytes } from './progress.ts';
 
 /** What the person typed; what they did not is remembered by the data folder, or the default. */
 export interface StartChoice {

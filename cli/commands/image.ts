@@ -2,9 +2,10 @@
 import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
+import { renderBytes } from '#common/amounts';
 import type { ImageLine } from '#server/control/answers';
 import { call } from '#server/control/client';
-import { progressLine, renderBytes } from '#server/progress';
+import { progressLine } from '../progress.ts';
 import {
   type DataOptions,
   dataOption,

@@ -6,7 +6,7 @@ import { self } from '#common/system/command-name';
 import type { DataFolder } from '#membership/data-folder';
 import type { NodeLine } from '#server/control/answers';
 import { call } from '#server/control/client';
-import { progressLine } from '#server/progress';
+import { progressLine } from '../progress.ts';
 import {
   type DataOptions,
   dataOption,

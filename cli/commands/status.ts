@@ -1,9 +1,9 @@
 /** `pileus status`: the health of the cloud, and its problems. */
 import { Command } from 'commander';
+import { renderBytes } from '#common/amounts';
 import { self } from '#common/system/command-name';
 import type { CloudStatus, CopiesLine, ProcessLine } from '#server/cloud-types';
 import { call } from '#server/control/client';
-import { renderBytes } from '#server/progress';
 import { renderMachines } from '../doctor/machines.ts';
 import { renderMissing } from '../welcome.ts';
 import { renderShards } from './container.ts';

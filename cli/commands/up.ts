@@ -28,10 +28,10 @@ import { call } from '#server/control/client';
 import { readFirstStart } from '#server/first-start';
 import { becomeSupervisor, supervised, takeSupervisor } from '#server/planes/supervisor';
 import { portBaseDefault, portBaseMax } from '#server/ports';
-import { progressLine } from '#server/progress';
 import { lastStep, tellReady } from '#server/start-steps';
 import { runDetached } from '../detached.ts';
 import { failureOf } from '../exit-codes.ts';
+import { progressLine } from '../progress.ts';
 import { copiesNote, type FirstStartOptions, ignoredOptions } from '../start-notes.ts';
 import { renderInvitation, renderOutages, renderWelcome } from '../welcome.ts';
 import {

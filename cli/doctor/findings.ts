@@ -1,6 +1,6 @@
 /** The problems of a cloud and its machine, ordered so that causes come before their effects. */
 import * as fs from 'node:fs';
-import { isFailure, systemDisk } from '#common';
+import { isFailure, renderBytes, systemDisk } from '#common';
 import { self } from '#common/system/command-name';
 import { type DataFolder, findOccupant } from '#membership/data-folder';
 import { findMemberId } from '#membership/record/member-id';
@@ -10,7 +10,6 @@ import { findCluster } from '#server/cluster-file';
 import type { DoubtfulDocuments } from '#server/control/answers';
 import { call } from '#server/control/client';
 import { findRoleFolder, type RoleFolder } from '#server/machines/role-folder';
-import { renderBytes } from '#server/progress';
 import { readSettings } from '#server/settings';
 import { checkStart } from '#server/start-check';
 import { documentFindings } from './documents.ts';

@@ -1,10 +1,23 @@
 /** Every operator call, with the schema of its arguments and the type of its result. Commands and the control API use the same calls. */
 
-import { type Static, type TObject, type TProperties, Type } from 'typebox';
+import { Type } from 'typebox';
 import type { BackupRecord } from '#block-gateway/backups';
 import type { RingProgress } from '#membership/ring-change';
 import { RingChangeRequest, type RingPlan } from '#membership/ring-plan';
 import type { ImportStatus, RegionPolicy, ShardState } from '#objects';
+import {
+  type ArgumentsOf,
+  flag,
+  type HandlersOf,
+  ids,
+  integer,
+  name,
+  optional,
+  path,
+  type ResultOf,
+  takes,
+  text,
+} from '#wire/operator/call-table';
 import type {
   CloudInfo,
   CloudStatus,
@@ -23,50 +36,21 @@ import type { ActionLine, DifferenceLine, RecoveryReport } from '../recovery/rep
 import type { BucketCopies, ConflictPage } from '../regions/buckets/bucket-lines.ts';
 import type * as regions from '../regions/region-lines.ts';
 import type * as answers from './answers.ts';
-import type { Progress } from './protocol.ts';
 
 export type CallName = keyof typeof callTable;
-export type CallArguments<Name extends CallName> = Static<(typeof callTable)[Name]['schema']>;
-export type CallResult<Name extends CallName> = ReturnType<
-  NonNullable<(typeof callTable)[Name]['result']>
->;
+export type CallArguments<Name extends CallName> = ArgumentsOf<typeof callTable, Name>;
+export type CallResult<Name extends CallName> = ResultOf<typeof callTable, Name>;
+export type Handlers<Prefix extends string = ''> = HandlersOf<typeof callTable, Prefix>;
 
-/** The handlers of all calls whose names start with `Prefix`. */
-export type Handlers<Prefix extends string = ''> = {
-  readonly [Name in Extract<CallName, `${Prefix}${string}`>]: (
-    args: CallArguments<Name>,
-    report: (progress: Progress) => void,
-  ) => Promise<CallResult<Name>>;
-};
-
-interface Call<Properties extends TProperties, Result> {
-  readonly schema: TObject<Properties>;
-  /** Never set: it carries the type. */
-  readonly result?: () => Result;
-}
-
-function takes<Properties extends TProperties>(
-  properties: Properties,
-): { returns<Result>(): Call<Properties, Result> } {
-  return { returns: () => ({ schema: Type.Object(properties) }) };
-}
-
-const { Optional: optional } = Type;
-const text = (maxLength: number) => Type.String({ minLength: 1, maxLength });
-const integer = (minimum: number, maximum: number) => Type.Integer({ minimum, maximum });
-const [name, path, password] = [text(255), text(4_096), text(4_096)];
-const [flag, filter, limit] = [
-  optional(Type.Boolean()),
-  optional(name),
-  optional(integer(1, 1_000)),
-];
+const password = text(4_096);
+const filter = optional(name);
+const limit = optional(integer(1, 1_000));
 const machine = { name: Type.String({ pattern: '^[a-z0-9-]{1,63}$' }) };
 const zone = integer(0, 65_535);
 const ringRegion = optional(integer(0, 65_535));
 const container = { account: text(256), container: text(256) };
 const importOptions = { bytesPerSecond: optional(integer(0, 2 ** 50)), follows: flag };
 const shards = optional(integer(1, 256));
-const ids = Type.Array(name, { minItems: 1, maxItems: 10_000 });
 const idsOrAll = { ids: Type.Union([ids, Type.Null()]) };
 const textMap = optional(Type.Record(Type.String(), Type.String()));
 const stackUpdate = {

@@ -5,8 +5,8 @@ import { createInterface } from 'node:readline';
 import { Failure, type FailureKind, systemCodeOf } from '#common/failure';
 import { self } from '#common/system/command-name';
 import type { DataFolder } from '#membership/data-folder';
+import type { Progress } from '#wire/operator/protocol';
 import type { CallArguments, CallName, CallResult } from './call-table.ts';
-import type { Progress } from './protocol.ts';
 
 /** The values are what the user typed; the cloud checks them. */
 type CommandArguments<Name extends CallName> = {

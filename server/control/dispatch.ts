@@ -2,8 +2,8 @@
 import type { TSchema } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
+import type { Progress } from '#wire/operator/protocol';
 import { type CallName, callTable, type Handlers } from './call-table.ts';
-import type { Progress } from './protocol.ts';
 
 const ofMembers = /^(address-|maintenance-|upgrade-|join-|controller-|recover$)/;
 const isCallName = (name: string): name is CallName => Object.hasOwn(callTable, name);

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import * as http from 'node:http';
 import { Failure, isFailure, type Logger, messageOf, systemNet } from '#common';
-import type { ControlHandler, ControlLine } from './protocol.ts';
+import type { ControlHandler, ControlLine } from '#wire/operator/protocol';
 
 /** `stack plan` sends a template with its files. */
 const requestBytesMax = 4 * 1024 * 1024;

@@ -1,7 +1,7 @@
 /** The calls behind `pileus region`. */
 import { Failure, isFailure, isoSeconds, KeyedLocks } from '#common';
+import type { Progress } from '#wire/operator/protocol';
 import type { CallArguments, Handlers } from '../control/call-table.ts';
-import type { Progress } from '../control/protocol.ts';
 import { chooseName, withHome, withoutRegions } from './directory.ts';
 import { createInvitation } from './invitations.ts';
 import { type JoiningParts, joinRegion } from './joining.ts';

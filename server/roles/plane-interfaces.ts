@@ -11,6 +11,7 @@ import type { Rows } from '#cluster';
 import type { DoubtfulDocument } from '#common';
 import type { NodeJob, NodeWork } from '#membership/peer-work';
 import type { TrafficByContainer } from '#proxy';
+import type { ControlHandler } from '#wire/operator/protocol';
 import type {
   CloudStatus,
   Endpoints,
@@ -19,7 +20,6 @@ import type {
   ServiceLine,
 } from '../cloud-types.ts';
 import type { Handlers } from '../control/call-table.ts';
-import type { ControlHandler } from '../control/protocol.ts';
 import type { HostConnection, KnownHost } from '../hosts/protocols.ts';
 import type { MachineReport } from '../machines/machine-types.ts';
 import type { GatewayCalls, ObjectStore } from '../planes/storage-calls.ts';

@@ -8,9 +8,9 @@
 import assert from 'node:assert/strict';
 import type { UnavailableService } from '#cloud/api';
 import { Failure, isFailure, messageOf, Undo } from '#common';
+import type { ControlHandler } from '#wire/operator/protocol';
 import type { ServiceLine } from '../cloud-types.ts';
 import { dispatch } from '../control/dispatch.ts';
-import type { ControlHandler } from '../control/protocol.ts';
 import { type ControlCalls, type ControlStatus, joinStatus } from '../roles/plane-interfaces.ts';
 import {
   disabledOutage,

@@ -1,7 +1,6 @@
 /** Refuses to build stores that the file systems have no space or inodes for. */
 import * as fs from 'node:fs';
-import { Failure } from '#common';
-import { renderBytes } from '#server/progress';
+import { Failure, renderBytes } from '#common';
 import type { StoreSpec } from './dataset.ts';
 
 /** Per replica of an object, averaged over the dataset: its log record, its index entry, and a tenth of a blob file. */

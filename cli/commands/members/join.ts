@@ -10,9 +10,9 @@ import {
   occupiedFailure,
 } from '#membership/data-folder';
 import { call } from '#server/control/client';
-import type { Progress } from '#server/control/protocol';
 import { portBaseMax } from '#server/ports';
-import { type ProgressLine, progressLine } from '#server/progress';
+import type { Progress } from '#wire/operator/protocol';
+import { type ProgressLine, progressLine } from '../../progress.ts';
 import { renderInvitation } from '../../welcome.ts';
 import {
   type DataOptions,

@@ -5,7 +5,7 @@ import { Failure, isFailure } from '#common/failure';
 import { self } from '#common/system/command-name';
 import { call } from '#server/control/client';
 import type { MaintenanceLine } from '#server/machines/machine-types';
-import { progressLine } from '#server/progress';
+import { progressLine } from '../../progress.ts';
 import {
   type DataOptions,
   dataOption,

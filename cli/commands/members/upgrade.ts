@@ -6,7 +6,7 @@ import { Failure, isFailure } from '#common/failure';
 import { self } from '#common/system/command-name';
 import { call } from '#server/control/client';
 import type { UpgradeReport } from '#server/maintenance/planned-work';
-import { type ProgressLine, progressLine } from '#server/progress';
+import { type ProgressLine, progressLine } from '../../progress.ts';
 import {
   type DataOptions,
   dataOption,

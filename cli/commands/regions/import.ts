@@ -1,10 +1,10 @@
 /** `pileus container import …`: migrates a bucket from an S3 or Swift store while clients use it. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { renderBytes } from '#common/amounts';
 import { self } from '#common/system/command-name';
 import type { ImportStatus } from '#objects';
 import { call } from '#server/control/client';
-import { renderBytes } from '#server/progress';
 import {
   type DataOptions,
   dataOption,

@@ -1,6 +1,7 @@
 /** Joined regions as text. */
+
+import { renderBytes } from '#common/amounts';
 import { self } from '#common/system/command-name';
-import { renderBytes } from '#server/progress';
 import type { RegionJoined, RegionLine, ReplicationLine } from '#server/regions/region-lines';
 import { renderTable } from '../table.ts';
 

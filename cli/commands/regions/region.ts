@@ -3,7 +3,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { parseBytes, parseDuration } from '#common/amounts';
 import { self } from '#common/system/command-name';
 import { call } from '#server/control/client';
-import { progressLine } from '#server/progress';
+import { progressLine } from '../../progress.ts';
 import {
   type DataOptions,
   dataOption,

@@ -3,9 +3,10 @@
 import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { BackupRecord } from '#block-gateway/backups';
+import { renderBytes } from '#common/amounts';
 import type { AttachmentLine, SnapshotLine } from '#server/control/answers';
 import { call } from '#server/control/client';
-import { progressLine, renderBytes } from '#server/progress';
+import { progressLine } from '../../progress.ts';
 import {
   bytesArgument,
   type DataOptions,

@@ -3,10 +3,11 @@
 import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
+import { renderBytes } from '#common/amounts';
 import { ensurePackages, packagesFor } from '#common/system/packages';
 import type { DataFolder } from '#membership/data-folder';
 import { call } from '#server/control/client';
-import { progressLine, renderBytes } from '#server/progress';
+import { progressLine } from '../../progress.ts';
 import {
   type DataOptions,
   dataOption,

@@ -1,5 +1,6 @@
 /** Whether the other machines can take a dead machine's replicas and fragments. Pure. */
 import type { Code } from '#cluster';
+import { renderBytes } from '#common/amounts';
 import {
   buildClusterRing,
   machineOf,
@@ -9,7 +10,6 @@ import {
 } from '#ring';
 import type { DeviceLine } from '../../cloud-types.ts';
 import { exposureOf } from '../../machines/ring-exposure.ts';
-import { renderBytes } from '../../progress.ts';
 
 /** By ring ID. */
 export type Weights = Readonly<Record<number, number>>;

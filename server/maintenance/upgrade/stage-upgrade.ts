@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { ifThere, messageOf, randomHex } from '#common';
+import type { Progress } from '#wire/operator/protocol';
 import type { CallArguments } from '../../control/call-table.ts';
-import type { Progress } from '../../control/protocol.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import {
   findUpgrade,

@@ -4,9 +4,9 @@ import type { Identity } from '#cloud/identity';
 import type { LocalImage, LocalImages } from '#cloud/image';
 import type { Operations } from '#cloud/operations';
 import { Failure } from '#common';
+import type { Progress } from '#wire/operator/protocol';
 import type { ImageLine } from '../../control/answers.ts';
 import type { Handlers } from '../../control/call-table.ts';
-import type { Progress } from '../../control/protocol.ts';
 import { guestName } from '../images/guest-image.ts';
 
 export interface ImageCallParts {

@@ -9,9 +9,9 @@ import {
 } from '#block-gateway/backups';
 import { Failure, isFailure, systemClock } from '#common';
 import { accountOf } from '#proxy/authenticator';
+import type { Progress } from '#wire/operator/protocol';
 import type { ExportLine, VolumeLine } from '../../control/answers.ts';
 import type { CallArguments, Handlers } from '../../control/call-table.ts';
-import type { Progress } from '../../control/protocol.ts';
 import { containerBackups, folderBackups } from '../volumes/backup-stores.ts';
 import {
   checkNameFree,

@@ -1,5 +1,6 @@
 /** Progress of what takes longer than two seconds, on standard error: one line redrawn on a terminal, a line now and then elsewhere. */
-import type { Progress } from './control/protocol.ts';
+import { renderBytes } from '#common/amounts';
+import type { Progress } from '#wire/operator/protocol';
 
 const quietMs = 2000;
 const terminalEveryMs = 100;
@@ -38,16 +39,4 @@ export function renderProgress(progress: Progress, elapsedMs: number): string {
   const steps = progress.done > 0 ? ` ${progress.done}` : '';
   const amount = progress.unit === 'bytes' ? ` ${renderBytes(progress.done)}` : steps;
   return `${progress.what}${share}${amount} after ${Math.round(elapsedMs / 1000)} s`;
-}
-
-/** `1.5 MiB` and the like. */
-export function renderBytes(count: number): string {
-  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
-  let value = count;
-  let unit = 0;
-  while (value >= 1024 && unit < units.length - 1) {
-    value /= 1024;
-    unit++;
-  }
-  return `${Number.isInteger(value) ? value : value.toFixed(1)} ${units[unit]}`;
 }
