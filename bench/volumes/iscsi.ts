@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { ensurePackages } from '#common/system/packages';
-import { lun, Tgt } from '#server/iscsi/tgt';
+import { lun, Tgt } from '../../block-gateway/iscsi/tgt.ts';
 
 const help = `node bench/volumes/iscsi.ts [--mib 256] [--rounds 3] [--port-base 18000]
 

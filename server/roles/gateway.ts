@@ -14,12 +14,12 @@ import {
   type VolumesOfGateway,
   volumeExports,
 } from '#block-gateway';
+import { type Iscsi, openIscsi } from '#block-gateway/iscsi';
 import type { Cluster } from '#cluster';
 import { openKeptMemory, systemClock, systemDisk, systemNet, type Undo } from '#common';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/data-folder';
 import { findMemberId } from '#membership/record/member-id';
 import type { TlsIdentity } from '#wire';
-import { type Iscsi, openIscsi } from '../iscsi/iscsi.ts';
 import { addressOf } from '../ports.ts';
 import type { RoleContext } from './context.ts';
 import { hostSocketOf, letGuestsIn } from './hosts/guest-sockets.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { runtimeFolder } from '#server/iscsi/targets';
+import { runtimeFolder } from '../../block-gateway/iscsi/targets.ts';
 import { exportTarget, io } from '../conformance/hypervisors/initiator.ts';
 import { runOk, TestCloud } from '../support/cloud.ts';
 

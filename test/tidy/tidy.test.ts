@@ -134,7 +134,8 @@ describe('seams', () => {
     {
       what: 'the disk that data lies on',
       pattern: /from 'node:fs/,
-      except: /^(?!(storage-node|cluster|replicator|objects|block-gateway)\/)/,
+      // The iSCSI targets' files are mounts and sockets of tgtd, and hold no data.
+      except: /^(?!(storage-node|cluster|replicator|objects|block-gateway)\/)|\/iscsi\//,
     },
     {
       what: 'text read as HTML',

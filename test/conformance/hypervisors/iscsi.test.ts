@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { signalProcess } from '#common/system/tools';
 import { until } from '#common/testing/until';
-import { runtimeFolder } from '#server/iscsi/targets';
+import { runtimeFolder } from '../../../block-gateway/iscsi/targets.ts';
 import { root, run, runOk, TestCloud } from '../../support/cloud.ts';
 import { ProjectClient } from '../../support/project-client.ts';
 import { exportTarget, io } from './initiator.ts';

@@ -1,7 +1,8 @@
 /** The gateway's iSCSI exports. Nothing is loaded or started until there is one. */
 import * as fs from 'node:fs';
-import type { NbdServer, VolumesOfGateway } from '#block-gateway';
 import { ifThere, type Logger } from '#common';
+import type { NbdServer } from '../nbd/server.ts';
+import type { VolumesOfGateway } from '../volumes/volumes.ts';
 import type { IscsiTargets } from './targets.ts';
 import type { Portal } from './tgt.ts';
 
