@@ -2,6 +2,7 @@
 
 import { Type } from 'typebox';
 import type { BackupRecord } from '#block-gateway/backups';
+import type { HistoryReport } from '#cloud/dashboard/history/history-report';
 import type { RingProgress } from '#membership/ring-change';
 import { RingChangeRequest, type RingPlan } from '#membership/ring-plan';
 import type { ImportStatus, RegionPolicy, ShardState } from '#objects';
@@ -29,7 +30,6 @@ import type {
 import type { FailoverStatus, RecoverReport } from '../failover/failover-mode.ts';
 import type { LossForecast, MaintenanceLine } from '../machines/machine-types.ts';
 import type { UpgradeReport } from '../maintenance/planned-work.ts';
-import type { HistoryReport } from '../overview/history-report.ts';
 import type { LargestBuckets } from '../overview/largest-buckets.ts';
 import type { ReplicationBacklog } from '../overview/replication-backlog.ts';
 import type { ActionLine, DifferenceLine, RecoveryReport } from '../recovery/report.ts';

@@ -1,6 +1,7 @@
 /** What the data plane and the member's code know of each other. A cloud of one machine loads none of the latter. */
 
 import type { SecureContext, TLSSocket } from 'node:tls';
+import type { HistoryRecorder } from '#cloud/dashboard/history/history-recorder';
 import type { ObjectIdentity } from '#cloud/identity/follower';
 import type { Cluster } from '#cluster';
 import type { DeviceIds } from '#membership/device-ids';
@@ -9,7 +10,6 @@ import type { RingChange } from '#membership/ring-change';
 import type { ObjectService } from '#objects';
 import type { Replicator } from '#replicator';
 import type { CloudStatus } from '../cloud-types.ts';
-import type { HistoryRecorder } from '../overview/history-recorder.ts';
 import type { Gateway } from '../roles/gateway.ts';
 import type { ListenersTls } from '../roles/public-tls.ts';
 

@@ -1,5 +1,6 @@
 /** What the roles of a cluster member are given. `member-roles.ts` lists the roles, and `DESIGN.md` explains the parts. */
 import type { Duplex } from 'node:stream';
+import type { HistoryRecorder } from '#cloud/dashboard/history/history-recorder';
 import type { Cluster } from '#cluster';
 import type { Undo } from '#common';
 import type { HostLeases } from '#compute-hooks';
@@ -9,7 +10,6 @@ import type { Membership } from '#membership/membership';
 import type { ObjectService } from '#objects';
 import type { CertificateAndKey, TlsIdentity } from '#wire';
 import type { CloudStatus, Only } from '../cloud-types.ts';
-import type { HistoryRecorder } from '../overview/history-recorder.ts';
 import type { RoleContext } from '../roles/context.ts';
 import type { Gateway } from '../roles/gateway.ts';
 import type { ControlCalls, ControlPlane, ControlStatus } from '../roles/plane-interfaces.ts';

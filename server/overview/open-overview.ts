@@ -1,4 +1,9 @@
 /** The data plane's part of the operator's overview: the history, and the calls that forecast a failure or a join. */
+
+import { readCounters } from '#cloud/dashboard/history/counters';
+import { spans } from '#cloud/dashboard/history/history';
+import { HistoryRecorder } from '#cloud/dashboard/history/history-recorder';
+import { reportOf } from '#cloud/dashboard/history/history-report';
 import { Counter, type Metrics, startWorker, systemClock, systemDisk, type Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import type { Membership } from '#membership/membership';
@@ -10,10 +15,6 @@ import type { Handlers } from '../control/call-table.ts';
 import { capacityOf } from '../machines/capacity.ts';
 import { deviceLines } from '../machines/device-status.ts';
 import type { RoleContext } from '../roles/context.ts';
-import { readCounters } from './counters.ts';
-import { spans } from './history.ts';
-import { HistoryRecorder } from './history-recorder.ts';
-import { reportOf } from './history-report.ts';
 import { replicationBacklog } from './replication-backlog.ts';
 
 export interface OverviewParts {

@@ -1,9 +1,10 @@
 /** On a member: exchanges counters and histories with the others, and reports what only this machine knows. */
+
+import type { HistoryPeer } from '#cloud/dashboard/history/history-recorder';
 import { isFailure, systemClock, unlessLate } from '#common';
 import { watchFileSystems } from '../machines/shared-file-systems.ts';
 import type { MemberRole } from '../members/member-interfaces.ts';
 import { addressOf } from '../ports.ts';
-import type { HistoryPeer } from './history-recorder.ts';
 
 const service = 'metrics-history';
 const answerMsMax = 2_000;

@@ -194,7 +194,7 @@ export class Planes {
       'dashboard',
       this.localRoute(() => forwarder),
     );
-    const { withoutController } = await import('../dashboard/without-controller.ts');
+    const { withoutController } = await import('../members/dashboard-without-controller.ts');
     const route = withoutController(toController, member, parts);
     await this.listenAt('dashboard', parts, () => route).catch((error: unknown) => {
       const outages = [`the dashboard does not listen on ${parts.place.host}: ${messageOf(error)}`];

@@ -1,15 +1,15 @@
 /** The dashboard of this cloud: a port of its own before the API of the same process. */
 import type { IncomingMessage } from 'node:http';
 import { trustedProxiesOf } from '#cloud/api/settings';
+import { Bundler } from '#cloud/dashboard/bundle';
+import { Downloads } from '#cloud/dashboard/downloads';
+import { type DashboardListener, listenDashboard } from '#cloud/dashboard/listener';
+import { Live } from '#cloud/dashboard/live';
+import { SessionCookies, sessionSealer } from '#cloud/dashboard/session';
+import { followSignOns } from '#cloud/dashboard/sign-ons';
+import { SingleSignOn } from '#cloud/dashboard/single-sign-on';
 import { type Address, clientOf, originOf, type ServerTls, systemClock } from '#common';
 import type { Only } from '../cloud-types.ts';
-import { Bundler } from '../dashboard/bundle.ts';
-import { Downloads } from '../dashboard/downloads.ts';
-import { type DashboardListener, listenDashboard } from '../dashboard/listener.ts';
-import { Live } from '../dashboard/live.ts';
-import { SessionCookies, sessionSealer } from '../dashboard/session.ts';
-import { followSignOns } from '../dashboard/sign-ons.ts';
-import { SingleSignOn } from '../dashboard/single-sign-on.ts';
 import type { RoleContext } from './context.ts';
 import type { Controller } from './controller.ts';
 

@@ -28,8 +28,8 @@ replication:
   test: objects/regions/golden/replication.test.ts
   1: objects/regions/golden/replication-v1.json
 metrics-history:
-  test: server/overview/golden/metrics-history.test.ts
-  1: server/overview/golden/metrics-history-1.json
+  test: cloud/dashboard/history/golden/metrics-history.test.ts
+  1: cloud/dashboard/history/golden/metrics-history-1.json
 import:
   test: objects/import/golden/import.test.ts
   1: objects/import/golden/import-v1.json

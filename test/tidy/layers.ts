@@ -24,6 +24,7 @@ const layerOf: Readonly<Record<string, number>> = {
   'cloud/balancer': 3,
   'cloud/billing': 3,
   'cloud/control': 3,
+  'cloud/dashboard': 3,
   membership: 4,
   server: 5,
   cli: 6,
@@ -33,6 +34,7 @@ const layerOf: Readonly<Record<string, number>> = {
 const over: Readonly<Record<string, string>> = {
   proxy: 'objects',
   'cloud/balancer': 'cloud/network',
+  'cloud/dashboard': 'cloud/identity',
 };
 
 /** What the cloud's services are made of, by floor: each may import the floors below it and `common`, and only services import it. */

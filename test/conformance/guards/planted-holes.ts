@@ -26,7 +26,7 @@ const holes: readonly Hole[] = [
   },
   {
     name: 'a page without a project hears paths',
-    file: 'server/dashboard/live.ts',
+    file: 'cloud/dashboard/live.ts',
     in: ['orchestration'],
     from: 'else if (projectId === undefined) socket.send(hint);',
     to: 'else if (projectId === undefined) socket.send(whole);',

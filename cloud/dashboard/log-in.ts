@@ -2,7 +2,6 @@
 import { type Static, Type } from 'typebox';
 import type { AskForClient, NeighbourReply } from '#cloud/api';
 import { Failure } from '#common';
-import type { Only } from '../cloud-types.ts';
 import type { Arrived } from './single-sign-on.ts';
 
 export const LogIn = Type.Object(
@@ -43,12 +42,12 @@ export interface Who {
   readonly may: readonly string[];
   readonly expires_at: string;
   /** Which services the cloud has, and so which pages. */
-  readonly only: Only;
+  readonly only: 'all' | 'storage';
 }
 
 export class Accounts {
   private readonly ask: AskForClient;
-  private readonly only: Only;
+  private readonly only: 'all' | 'storage';
 
   constructor(ask: AskForClient, only: Only) {
     this.ask = ask;

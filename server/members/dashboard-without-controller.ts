@@ -6,13 +6,13 @@
  *  - any other GET with `Prefer: wait=0`, with 503. A browser has six connections, and waiting requests would take them all.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { Bundler } from '#cloud/dashboard/bundle';
+import { refuse, send, sendPage, setSecurityHeaders } from '#cloud/dashboard/responses';
+import { findAnySession, sessionSealer } from '#cloud/dashboard/session';
 import { Failure, isFailure, systemClock } from '#common';
-import type { MemberParts, RunningMember } from '../members/running-member.ts';
 import type { HttpRoute, HttpTarget } from '../planes/api-listener.ts';
 import { adaptIdentity } from '../roles/authenticator.ts';
-import { Bundler } from './bundle.ts';
-import { refuse, send, sendPage, setSecurityHeaders } from './responses.ts';
-import { findAnySession, sessionSealer } from './session.ts';
+import type { MemberParts, RunningMember } from './running-member.ts';
 
 const cloudPath = '/api/control/v1/cloud';
 

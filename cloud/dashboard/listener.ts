@@ -33,7 +33,6 @@ import {
   type TrustedProxies,
   withoutHeaders,
 } from '#common';
-import type { Only } from '../cloud-types.ts';
 import type { Bundler } from './bundle.ts';
 import type { Downloads } from './downloads.ts';
 import type { Live } from './live.ts';
@@ -50,7 +49,7 @@ export interface DashboardParts {
   readonly proxies?: TrustedProxies | undefined;
   /** The dashboard's origin, as the browser knows it. */
   readonly originOf: (request: Request) => string;
-  readonly only: Only;
+  readonly only: 'all' | 'storage';
   /** For the client configurations that the page shows. */
   readonly s3?: { readonly endpoint: string; readonly region: string };
   readonly api: Pick<ApiServer, 'serve' | 'upgrade' | 'askFor'>;
