@@ -6,7 +6,7 @@ import * as fs from 'node:fs';
 import { Type } from 'typebox';
 import type { RestoreState } from '#cloud/operations';
 import type { Rows } from '#cluster';
-import { ControlRecords } from './control-records.ts';
+import { ControlRecords } from '#cluster/control-records';
 
 const schema = Type.Object({ generation: Type.Integer({ minimum: 0 }) });
 

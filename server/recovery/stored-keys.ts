@@ -3,8 +3,8 @@ import { hkdfSync } from 'node:crypto';
 import { Type } from 'typebox';
 import type { KeyCopies, KeyCopy } from '#cloud/secret';
 import type { Rows } from '#cluster';
+import { ControlRecords } from '#cluster/control-records';
 import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random } from '#common';
-import { ControlRecords } from './control-records.ts';
 
 const schema = Type.Object({ projectId: Type.String(), sealed: Type.String() });
 

@@ -5,8 +5,8 @@
  */
 import { type Static, Type } from 'typebox';
 import type { Rows } from '#cluster';
+import { ControlRecords } from '#cluster/control-records';
 import { type Clock, messageOf } from '#common';
-import { ControlRecords } from '../recovery/control-records.ts';
 import type { RegionEntry } from './directory.ts';
 import type { Lag } from './region-interfaces.ts';
 

@@ -1,9 +1,9 @@
 /** The data plane's entry to joined regions. It loads their code only when the ring has a region record, or a command creates one. */
 import { Type } from 'typebox';
+import { ControlRecords } from '#cluster/control-records';
 import { Failure, isFailure, systemClock, type Timer, Undo } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
 import type { Handlers } from '../control/call-table.ts';
-import { ControlRecords } from '../recovery/control-records.ts';
 import type { OpenedRegions, RegionParts } from './open-regions.ts';
 
 export interface LazyRegions {

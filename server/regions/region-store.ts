@@ -3,6 +3,7 @@ import { hkdfSync, X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { type Static, Type } from 'typebox';
 import type { Rows } from '#cluster';
+import { ControlRecords } from '#cluster/control-records';
 import {
   assert,
   type Clock,
@@ -14,7 +15,6 @@ import {
   randomHex,
 } from '#common';
 import { type CertificateAndKey, createAuthority } from '#wire';
-import { ControlRecords } from '../recovery/control-records.ts';
 import { chooseName, Directory, type RegionEntry } from './directory.ts';
 
 export const RegionRecord = Type.Object({

@@ -2,6 +2,7 @@
 import { volumeReferrers } from '#block-gateway';
 import { measureReferrers } from '#cloud/metering/referrers';
 import { type Cluster, joinReferrers } from '#cluster';
+import { controlReferrers } from '#cluster/control-records';
 import { systemClock, systemDisk, type Undo } from '#common';
 import { clientCalls } from '#common/work/client-calls';
 import { computeReferrers } from '#compute-hooks/referrers';
@@ -9,7 +10,6 @@ import type { DataFolder } from '#membership/data-folder';
 import type { Membership } from '#membership/membership';
 import { lentBlobs, OrphanUploads, objectReferrers } from '#objects';
 import { createReplicator, type Replicator } from '#replicator';
-import { controlReferrers } from '../recovery/control-records.ts';
 import { openCursors } from '../repair/cursor-files.ts';
 import type { RoleContext } from './context.ts';
 

@@ -5,9 +5,9 @@ import { expect, test } from 'vitest';
 import { volumeReferrers } from '#block-gateway';
 import { measureReferrers } from '#cloud/metering/referrers';
 import { type Blobs, joinReferrers, type Tables } from '#cluster';
+import { controlReferrers } from '#cluster/control-records';
 import { computeReferrers } from '#compute-hooks/referrers';
 import { objectReferrers } from '#objects';
-import { controlReferrers } from '#server/recovery/control-records';
 
 const root = join(import.meta.dirname, '../..');
 const named = /(?:\b\w*[tT]able = |\btable: )'([a-z][a-z0-9-]{0,15})'/g;

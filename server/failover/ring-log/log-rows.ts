@@ -2,8 +2,8 @@
 import { hkdfSync } from 'node:crypto';
 import { type Static, Type } from 'typebox';
 import type { RowRef, Rows } from '#cluster';
+import { ControlRecords, table } from '#cluster/control-records';
 import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random } from '#common';
-import { ControlRecords, table } from '../../recovery/control-records.ts';
 
 const LogHead = Type.Object({
   term: Type.Integer(),

@@ -1,9 +1,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
+import { ControlRecords } from '#cluster/control-records';
 import { systemClock, systemRandom } from '#common';
 import { MemoryStore } from '../../../block-gateway/testing/memory-store.ts';
-import { ControlRecords } from '../../recovery/control-records.ts';
 import { claimInvitation, parseInvitation } from '../invitations.ts';
 import { encodeMessage } from '../link/messages.ts';
 import { RegionRecord, RegionStore } from '../region-store.ts';

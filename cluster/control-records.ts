@@ -1,8 +1,8 @@
 /** What the control plane keeps in the store so that it outlives a restore of the database (docs/formats/control-record.md). */
 import type { Static, TSchema } from 'typebox';
 import { Value } from 'typebox/value';
-import type { RowRef, Rows, RowValue, StoredRow } from '#cluster';
 import { Failure } from '#common';
+import type { RowRef, Rows, RowValue, StoredRow } from './tables.ts';
 
 export const table = 'control-record';
 export const controlReferrers = { [table]: 'nothing' } as const;
