@@ -3,6 +3,7 @@
 import { Type } from 'typebox';
 import type { BackupRecord } from '#block-gateway/backups';
 import type { HistoryReport } from '#cloud/dashboard/history/history-report';
+import type { ActionLine, DifferenceLine, RecoveryReport } from '#cloud/recovery/report';
 import type { RingProgress } from '#membership/ring-change';
 import { RingChangeRequest, type RingPlan } from '#membership/ring-plan';
 import type { ImportStatus, RegionPolicy, ShardState } from '#objects';
@@ -32,7 +33,6 @@ import type { LossForecast, MaintenanceLine } from '../machines/machine-types.ts
 import type { UpgradeReport } from '../maintenance/planned-work.ts';
 import type { LargestBuckets } from '../overview/largest-buckets.ts';
 import type { ReplicationBacklog } from '../overview/replication-backlog.ts';
-import type { ActionLine, DifferenceLine, RecoveryReport } from '../recovery/report.ts';
 import type { BucketCopies, ConflictPage } from '../regions/buckets/bucket-lines.ts';
 import type * as regions from '../regions/region-lines.ts';
 import type * as answers from './answers.ts';

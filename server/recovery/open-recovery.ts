@@ -1,12 +1,13 @@
 /** Checks at the start whether the database was restored, repairs what is safe, and from then on keeps the generation moving. */
+
+import { Generation } from '#cloud/recovery/generation';
+import { Recovery } from '#cloud/recovery/recovery';
 import { type BackgroundWork, isFailure, startWorker, systemClock, type Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import type { RoleContext } from '../roles/context.ts';
 import type { Controller } from '../roles/controller.ts';
 import { type CompareSources, compareAll } from './compare.ts';
-import { Generation } from './generation.ts';
 import { markerPathIn } from './marker.ts';
-import { Recovery } from './recovery.ts';
 import { StoredProjects } from './stored-projects.ts';
 
 export interface OpenRecoveryParts

@@ -4,13 +4,13 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { ActionLine, RecoveryReport } from '#cloud/recovery/report';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/data-folder';
 import type { CloudStatus } from '#server/cloud-types';
 import type { CallName } from '#server/control/call-table';
 import { call } from '#server/control/client';
-import type { ActionLine, RecoveryReport } from '#server/recovery/report';
 import { pileus, type TestCloud } from '../support/cloud.ts';
 import { startSimulated } from '../support/light-clouds.ts';
 import { withNbd } from '../support/nbd-client.ts';

@@ -24,6 +24,7 @@ const layerOf: Readonly<Record<string, number>> = {
   'cloud/balancer': 3,
   'cloud/billing': 3,
   'cloud/control': 3,
+  'cloud/recovery': 3,
   'cloud/dashboard': 3,
   membership: 4,
   server: 5,

@@ -1,9 +1,9 @@
 /** `pileus recovery …`: review a restored control plane before it may delete anything. */
 import { Command } from 'commander';
+import type { ActionLine, DifferenceLine, HeldLine, RecoveryReport } from '#cloud/recovery/report';
 import { Failure } from '#common/failure';
 import { self } from '#common/system/command-name';
 import { call } from '#server/control/client';
-import type { ActionLine, DifferenceLine, HeldLine, RecoveryReport } from '#server/recovery/report';
 import {
   type DataOptions,
   dataOption,

@@ -1,10 +1,10 @@
 /** The control records that a restore relies on, as 88e80482 wrote them. */
 import { expect, test } from 'vitest';
 import type { RestoreState } from '#cloud/operations';
+import { Generation } from '#cloud/recovery/generation';
 import { table } from '#cluster/control-records';
 import { MemoryStore } from '../../../block-gateway/testing/memory-store.ts';
 import { backupCatalog } from '../backup-catalog.ts';
-import { Generation } from '../generation.ts';
 import { StoredProjects } from '../stored-projects.ts';
 import golden from './control-records-1.json' with { type: 'json' };
 

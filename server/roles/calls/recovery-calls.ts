@@ -1,6 +1,6 @@
+import type { Recovery } from '#cloud/recovery/recovery';
 import { Failure } from '#common';
 import type { Handlers } from '../../control/call-table.ts';
-import type { Recovery } from '../../recovery/recovery.ts';
 import type { Controller } from '../controller.ts';
 
 export function recoveryCalls(
