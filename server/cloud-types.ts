@@ -3,6 +3,7 @@
 import type { NodeJob, NodeWork } from '#membership/peer-work';
 import type { RingProgress } from '#membership/ring-change';
 import type { ShardState } from '#objects';
+import type { RegionLine } from '#replicator/regions/region-lines';
 import type { DeviceState, DiskHealth, DiskStatus } from '#wire';
 import type {
   CapacityLine,
@@ -10,7 +11,6 @@ import type {
   RedundancyLine,
   RingRegionLine,
 } from './machines/machine-types.ts';
-import type { RegionLine } from './regions/region-lines.ts';
 
 /** Where each service listens; printed names are part of the command line's contract. */
 export interface Endpoints {

@@ -49,7 +49,7 @@ export class Accounts {
   private readonly ask: AskForClient;
   private readonly only: 'all' | 'storage';
 
-  constructor(ask: AskForClient, only: Only) {
+  constructor(ask: AskForClient, only: 'all' | 'storage') {
     this.ask = ask;
     this.only = only;
   }

@@ -67,7 +67,7 @@ test('a package is not needed when all of its programs are present', () => {
 
 test('the printed command and the launcher pass --no-remove', () => {
   expect(distributionOf('ID=debian').install(['runc'])).toContain(' --no-remove ');
-  const launcher = fs.readFileSync(join(import.meta.dirname, '..', 'pileus'), 'utf8');
+  const launcher = fs.readFileSync(join(import.meta.dirname, '../..', 'pileus'), 'utf8');
   const commands = launcher.match(/apt-get install .*/g) ?? [];
   expect(commands).not.toEqual([]);
   for (const command of commands) expect(command).toContain('--no-remove');

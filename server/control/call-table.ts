@@ -7,6 +7,8 @@ import type { ActionLine, DifferenceLine, RecoveryReport } from '#cloud/recovery
 import type { RingProgress } from '#membership/ring-change';
 import { RingChangeRequest, type RingPlan } from '#membership/ring-plan';
 import type { ImportStatus, RegionPolicy, ShardState } from '#objects';
+import type { BucketCopies, ConflictPage } from '#replicator/regions/bucket-lines';
+import { regionCallTable } from '#replicator/regions/call-table';
 import {
   type ArgumentsOf,
   flag,
@@ -33,8 +35,6 @@ import type { LossForecast, MaintenanceLine } from '../machines/machine-types.ts
 import type { UpgradeReport } from '../maintenance/planned-work.ts';
 import type { LargestBuckets } from '../overview/largest-buckets.ts';
 import type { ReplicationBacklog } from '../overview/replication-backlog.ts';
-import type { BucketCopies, ConflictPage } from '../regions/buckets/bucket-lines.ts';
-import type * as regions from '../regions/region-lines.ts';
 import type * as answers from './answers.ts';
 
 export type CallName = keyof typeof callTable;
@@ -71,10 +71,6 @@ const volumeSettings = {
 /** An absolute path on the cloud's machine, or a container of the admin project. */
 const backupTarget = { folder: optional(path), container: optional(name) };
 const role = Type.Enum(['admin', 'manager', 'member', 'reader']);
-const region = {
-  name: optional(name),
-  addresses: optional(Type.Array(name, { minItems: 1, maxItems: 9 })),
-};
 const invocation = { service: name, method: name, args: Type.Array(Type.Unknown()) };
 
 export const callTable = {
@@ -176,20 +172,7 @@ export const callTable = {
     id: name,
     as: optional(text(1_024)),
   }).returns<{ object: string }>(),
-  'region-invite': takes(region).returns<regions.RegionInvited>(),
-  'region-join': takes({ ...region, token: path }).returns<regions.RegionJoined>(),
-  'region-status': takes({}).returns<regions.RegionLine[]>(),
-  'region-wait': takes({ name: filter, timeoutS: Type.Number({ minimum: 0 }) }).returns<
-    regions.RegionLine[]
-  >(),
-  'region-set': takes({
-    ...region,
-    name,
-    bytesPerSecond: optional(Type.Union([Type.Integer({ minimum: 65_536 }), Type.Null()])),
-    identityHome: flag,
-    force: flag,
-  }).returns<regions.RegionLine[]>(),
-  'region-remove': takes({ name, lost: flag }).returns<regions.RegionRemoved>(),
+  ...regionCallTable,
   // Between the two planes of a joined region: see regions/plane-calls.ts.
   'to-control-plane': takes(invocation).returns<unknown>(),
   'to-regions': takes(invocation).returns<unknown>(),

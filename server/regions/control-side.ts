@@ -3,10 +3,10 @@ import type { Identity, IdentityReplication } from '#cloud/identity';
 import type { VolumeMirrors } from '#cloud/volume';
 import type { Undo } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
+import { invoke, remoteCalls } from '#replicator/regions/link/remote-calls';
 import type { Handlers } from '../control/call-table.ts';
 import { dispatch } from '../control/dispatch.ts';
 import type { DataPlane } from '../roles/plane-interfaces.ts';
-import { invoke, remoteCalls } from './link/remote-calls.ts';
 import type { LinkCalls, PeerCalls } from './plane-calls.ts';
 
 export interface ControlSideParts {

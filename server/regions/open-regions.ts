@@ -2,26 +2,26 @@
 import { hostname, networkInterfaces } from 'node:os';
 import { renderAddress, startWorker, systemClock, type Undo } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
+import { addressesMax, withHome } from '#replicator/regions/directory';
+import { JoinedRegions } from '#replicator/regions/joined-regions';
+import { admissionAccess, type JoiningParts } from '#replicator/regions/joining';
+import { listenForRegions } from '#replicator/regions/link/listener';
+import { type Invocation, invoke } from '#replicator/regions/link/remote-calls';
+import { regionCalls } from '#replicator/regions/region-calls';
+import type { RegionLine } from '#replicator/regions/region-lines';
+import { meterRegions, regionLines, regionProblems } from '#replicator/regions/region-report';
+import { RegionStore } from '#replicator/regions/region-store';
 import type { Handlers } from '../control/call-table.ts';
 import { addressOf } from '../ports.ts';
 import type { Place } from '../start-check.ts';
-import { addressesMax, withHome } from './directory.ts';
-import { JoinedRegions } from './joined-regions.ts';
-import { admissionAccess, type JoiningParts } from './joining.ts';
-import { listenForRegions } from './link/listener.ts';
-import { type Invocation, invoke } from './link/remote-calls.ts';
 import {
   controlService,
   type IdentityControl,
   type LinkCalls,
   type PeerCalls,
 } from './plane-calls.ts';
-import { regionCalls } from './region-calls.ts';
-import type { RegionContext } from './region-interfaces.ts';
-import type { RegionLine } from './region-lines.ts';
-import { meterRegions, regionLines, regionProblems } from './region-report.ts';
+import type { RegionContext } from './region-context.ts';
 import { regionRoles } from './region-roles.ts';
-import { RegionStore } from './region-store.ts';
 
 export interface RegionParts extends Omit<RegionContext, 'regions'> {
   readonly place: Place;

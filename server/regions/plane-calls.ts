@@ -3,9 +3,9 @@
  * two calls of the call table, `to-control-plane` and `to-regions`, which carry the services declared here.
  */
 import type { IdentityReplication, RegionView } from '#cloud/identity';
+import { type Invocation, remoteCalls } from '#replicator/regions/link/remote-calls';
+import type { Lag } from '#replicator/regions/region-interfaces';
 import type { ControlPlane } from '../roles/plane-interfaces.ts';
-import { type Invocation, remoteCalls } from './link/remote-calls.ts';
-import type { Lag } from './region-interfaces.ts';
 
 /** The control plane's service `identity`. */
 export type IdentityControl = IdentityReplication['control'];

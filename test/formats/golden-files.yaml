@@ -109,8 +109,8 @@ host-lease:
   test: compute-hooks/availability/golden/golden.test.ts
   1: compute-hooks/availability/golden/host-lease-1.bin
 region-link:
-  test: server/regions/golden/region-link.test.ts
-  1: server/regions/golden/region-link-1.json
+  test: replicator/regions/golden/region-link.test.ts
+  1: replicator/regions/golden/region-link-1.json
 measure-block:
   test: cloud/metering/store/measure-store.test.ts
   1: cloud/metering/store/golden/measure-block-v1-packed.bin

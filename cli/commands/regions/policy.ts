@@ -2,8 +2,8 @@
 import { Command } from 'commander';
 import { printable } from '#common/documents/printable';
 import { self } from '#common/system/command-name';
+import type { BucketCopies, ConflictPage } from '#replicator/regions/bucket-lines';
 import { call } from '#server/control/client';
-import type { BucketCopies, ConflictPage } from '#server/regions/buckets/bucket-lines';
 import {
   type DataOptions,
   dataOption,

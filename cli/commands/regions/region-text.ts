@@ -2,7 +2,7 @@
 
 import { renderBytes } from '#common/amounts';
 import { self } from '#common/system/command-name';
-import type { RegionJoined, RegionLine, ReplicationLine } from '#server/regions/region-lines';
+import type { RegionJoined, RegionLine, ReplicationLine } from '#replicator/regions/region-lines';
 import { renderTable } from '../table.ts';
 
 const noRegions = `This cloud has not joined any region. Begin with: ${self} region invite`;

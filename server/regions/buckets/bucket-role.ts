@@ -1,7 +1,7 @@
 /** Runs asynchronous buckets over the link between regions. */
 import type { BucketCalls, RegionLink } from '#objects';
 import { shareRegions } from '../../workers/region-workers.ts';
-import type { RegionRole } from '../region-interfaces.ts';
+import type { RegionRole } from '../region-context.ts';
 
 const service = 'buckets';
 

@@ -1,8 +1,8 @@
 /** The operator's calls about asynchronous buckets. */
 import { Failure, isoSeconds } from '#common';
 import { type AsyncBuckets, type ObjectService, regionsOf } from '#objects';
+import type { BucketCopies } from '#replicator/regions/bucket-lines';
 import type { Handlers } from '../../control/call-table.ts';
-import type { BucketCopies } from './bucket-lines.ts';
 
 const conflictsMax = 1_000;
 

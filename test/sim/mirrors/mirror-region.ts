@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import { mirrorCalls, type VolumesOfGateway, volumeExports } from '#block-gateway';
 import type { MirrorLink, VolumeEngine } from '#cloud/volume';
 import { Failure } from '#common';
-import { invoke, remoteCalls } from '#server/regions/link/remote-calls';
+import { invoke, remoteCalls } from '#replicator/regions/link/remote-calls';
 import { MemoryStore } from '../../../block-gateway/testing/memory-store.ts';
 import { testKeys } from '../../../block-gateway/testing/service-world.ts';
 import { type Answer, newRemains, type VolumeCloud } from '../../../cloud/volume/testing/cloud.ts';

@@ -8,7 +8,6 @@
  * Until the end of step 3 the newcomer is a cloud of its own. Repeating the command repeats all steps harmlessly.
  */
 import { Value } from 'typebox/value';
-import type { FormerName } from '#cloud/identity';
 import { type Clock, Failure, messageOf, type Random, randomHex } from '#common';
 import { chooseName, Directory, RegionEntry, regionsMax } from './directory.ts';
 import { type Claim, claimInvitation, parseInvitation } from './invitations.ts';
@@ -18,7 +17,7 @@ import { dialAny } from './link/connection.ts';
 import type { Access } from './link/listener.ts';
 import { invitationHeader } from './link/messages.ts';
 import { remoteCalls } from './link/remote-calls.ts';
-import type { IdentityControl } from './plane-calls.ts';
+import type { FormerName, IdentityControl } from './region-interfaces.ts';
 import type { RegionStore } from './region-store.ts';
 
 export interface JoiningParts {

@@ -1,11 +1,4 @@
-/** Joined regions, as the data plane of each member sees them. Nothing here is loaded until the cloud invites or joins a region. */
-import type { Cluster } from '#cluster';
-import type { Undo } from '#common';
-import type { DataFolder } from '#membership/data-folder';
-import type { ObjectService } from '#objects';
-import type { RoleContext } from '../roles/context.ts';
-import type { Gateway } from '../roles/gateway.ts';
-import type { ControlPlane, DataPlane } from '../roles/plane-interfaces.ts';
+/** Joined regions, as the data plane of each member sees them. */
 
 export interface Region {
   /** As in the Keystone catalog. It never changes. */
@@ -65,17 +58,25 @@ export interface Regions {
   addLag(source: () => Promise<readonly Lag[]>): void;
 }
 
-export interface RegionContext {
-  readonly regions: Regions;
-  readonly folder: DataFolder;
-  readonly salt: Buffer;
-  readonly cluster: Cluster;
-  readonly objects: ObjectService;
-  readonly gateway: Gateway;
-  readonly data: DataPlane;
-  readonly control: () => ControlPlane;
-  readonly context: RoleContext;
+/** A resource of a joining region that was renamed, because its name was taken. */
+export interface FormerName {
+  readonly kind: string;
+  readonly name: string;
+  readonly new_name: string;
 }
 
-/** Opened on every member before the link listens: at startup, or when the cloud first invites or joins. */
-export type RegionRole = (region: RegionContext, opened: Undo) => Promise<void>;
+/** What joining and leaving need of the identity service. */
+export interface IdentityControl {
+  /** Refuses changes until `endJoin`, and returns all rows. */
+  beginJoin(): Promise<Buffer>;
+  completeJoin(region: string, names: readonly FormerName[]): Promise<void>;
+  endJoin(): Promise<void>;
+  isFollowing(): Promise<boolean>;
+  /** On identity's home: merges the rows of a joining region. */
+  admit(admission: {
+    region: string;
+    tables: Buffer;
+    leftAtUs: number | undefined;
+  }): Promise<readonly FormerName[]>;
+  handOver(region: string): Promise<void>;
+}

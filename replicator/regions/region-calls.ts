@@ -1,7 +1,7 @@
 /** The calls behind `pileus region`. */
 import { Failure, isFailure, isoSeconds, KeyedLocks } from '#common';
 import type { Progress } from '#wire/operator/protocol';
-import type { CallArguments, Handlers } from '../control/call-table.ts';
+import type { RegionArguments, RegionHandlers } from './call-table.ts';
 import { chooseName, withHome, withoutRegions } from './directory.ts';
 import { createInvitation } from './invitations.ts';
 import { type JoiningParts, joinRegion } from './joining.ts';
@@ -25,7 +25,7 @@ const pollMs = 100;
 const drainSeconds = 60;
 const joinMsMax = 60_000;
 
-export function regionCalls(parts: RegionCallParts): Handlers<'region-'> {
+export function regionCalls(parts: RegionCallParts): RegionHandlers {
   const { store, regions, identity } = parts;
   const locks = new KeyedLocks();
   const own: OperatorCalls = {
@@ -64,7 +64,7 @@ const invalid = (message: string): Failure => new Failure('invalid', 'bad-argume
 /** Applies `--name` and `--address`. */
 async function prepare(
   parts: RegionCallParts,
-  args: CallArguments<'region-invite'>,
+  args: RegionArguments<'region-invite'>,
 ): Promise<void> {
   const { store } = parts;
   await store.refresh();
@@ -96,7 +96,7 @@ async function setAddresses({ store }: RegionCallParts, addresses: string[]): Pr
 
 async function join(
   parts: RegionCallParts,
-  args: CallArguments<'region-join'>,
+  args: RegionArguments<'region-join'>,
 ): Promise<RegionJoined> {
   const { store, identity, regions, clock } = parts;
   await prepare(parts, args);
@@ -117,7 +117,7 @@ async function join(
 
 async function wait(
   { store, regions, clock }: RegionCallParts,
-  { name, timeoutS }: CallArguments<'region-wait'>,
+  { name, timeoutS }: RegionArguments<'region-wait'>,
   report?: (progress: Progress) => void,
 ): Promise<void> {
   if (name !== undefined && store.get(name) === store.self)
@@ -142,7 +142,7 @@ async function wait(
 
 async function set(
   parts: RegionCallParts,
-  { name, bytesPerSecond, addresses, identityHome, force }: CallArguments<'region-set'>,
+  { name, bytesPerSecond, addresses, identityHome, force }: RegionArguments<'region-set'>,
   at: (region: string) => OperatorCalls,
 ): Promise<void> {
   const { store, regions } = parts;
@@ -176,7 +176,7 @@ async function set(
 
 async function remove(
   { store, regions, clock }: RegionCallParts,
-  { name, lost }: CallArguments<'region-remove'>,
+  { name, lost }: RegionArguments<'region-remove'>,
   at: (region: string) => OperatorCalls,
 ): Promise<RegionRemoved> {
   const entry = store.get(name);
