@@ -7,7 +7,7 @@ import { Command } from 'commander';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import { silentLogger } from '#common';
-import { type DataFolder, dataFolder } from '#membership/data-folder';
+import { type DataFolder, dataFolder } from '#membership/folder/data-folder';
 import { AdminAccess } from '#server/admin-access';
 import { endpointsAt } from '#server/roles/endpoints';
 import { settingsOf } from '#server/settings';

@@ -15,7 +15,7 @@ import {
   dataFolder,
   findRunning,
   releaseRunning,
-} from '#membership/data-folder';
+} from '#membership/folder/data-folder';
 
 let folder: DataFolder;
 let cloud: ChildProcess | undefined;

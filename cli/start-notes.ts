@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { renderBytes } from '#common/amounts';
 import { isFailure } from '#common/failure';
 import { self } from '#common/system/command-name';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 import type { CloudInfo, CloudStatus } from '#server/cloud-types';
 import { call } from '#server/control/client';
 import type { FirstStart } from '#server/first-start';

@@ -4,7 +4,7 @@ import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
 import { decodeRingFile, encodeRingFile, JointRing, type Ring, type RingView } from '#ring';
-import { type DataFolder, writePrivate } from './data-folder.ts';
+import { type DataFolder, writePrivate } from './folder/data-folder.ts';
 import { savePrivate } from './record/save-private.ts';
 
 const Name = Type.String({ pattern: '^[a-z0-9-]{1,63}$' });
@@ -110,4 +110,12 @@ function filesOf(folder: DataFolder, map: ClusterMap): (readonly [string, string
     // For those who look at rings with Swift's tools.
     [folder.path('ring', 'storage.ring.gz'), encodeRingFile(map.next ?? map.ring)],
   ];
+}
+
+/** Devices that no node but the controller has. */
+export function ownDevices(map: ClusterMap): number[] {
+  const elsewhere = new Set(map.nodes.flatMap(({ devices }) => devices));
+  return viewOf(map).devices.flatMap((device) =>
+    device === undefined || elsewhere.has(device.id) ? [] : [device.id],
+  );
 }

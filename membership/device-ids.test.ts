@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { buildRing, decodeRingFile, encodeRingFile, parseRingSpec, type Ring } from '#ring';
 import type { ClusterMap } from './cluster-map.ts';
-import { type DataFolder, dataFolder } from './data-folder.ts';
 import { DeviceIds } from './device-ids.ts';
-import { writeDevicesInUse } from './devices-in-use.ts';
-import { linkDevice } from './link-device.ts';
-import { targetOf } from './ring-plan.ts';
+import { type DataFolder, dataFolder } from './folder/data-folder.ts';
+import { linkDevice } from './folder/link-device.ts';
+import { writeDevicesInUse } from './ring/devices-in-use.ts';
+import { targetOf } from './ring/ring-plan.ts';
 
 const clusterId = 'some-cluster';
 let root: string;

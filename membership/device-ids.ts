@@ -2,10 +2,10 @@
 import * as fs from 'node:fs';
 import { ifThere } from '#common/if-there';
 import { decodeRingFile } from '#ring';
-import { changeIn } from './change-file.ts';
 import type { ClusterMap } from './cluster-map.ts';
-import { type DataFolder, writePrivate } from './data-folder.ts';
-import { readDevicesInUse } from './devices-in-use.ts';
+import { type DataFolder, writePrivate } from './folder/data-folder.ts';
+import { changeIn } from './ring/change-file.ts';
+import { readDevicesInUse } from './ring/devices-in-use.ts';
 
 /** For machines and disks that come at once: what one of them was given is in no map yet when the next one asks. */
 export class DeviceIds {

@@ -5,10 +5,10 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { silentLogger } from '#common';
 import { buildRing, parseRingSpec } from '#ring';
 import { type ClusterMap, loadMap, saveMap } from './cluster-map.ts';
-import { type DataFolder, dataFolder } from './data-folder.ts';
-import { readDevicesInUse, writeDevicesInUse } from './devices-in-use.ts';
-import { restoredFiles } from './kept-files.ts';
+import { type DataFolder, dataFolder } from './folder/data-folder.ts';
+import { restoredFiles } from './folder/kept-files.ts';
 import { copyMap, disksInUse, takeNewerMap } from './map-copies.ts';
+import { readDevicesInUse, writeDevicesInUse } from './ring/devices-in-use.ts';
 
 const clusterId = 'some-cluster';
 let folder: DataFolder;

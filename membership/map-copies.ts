@@ -9,9 +9,9 @@ import { Value } from 'typebox/value';
 import { joinPath, KeyedLocks, type Logger, messageOf, replaceWhole, systemDisk } from '#common';
 import { unlessHung } from '#common/system/unless-hung';
 import { type ClusterMap, decodeMap, encodeMap, loadMap, MapFile, saveMap } from './cluster-map.ts';
-import type { DataFolder } from './data-folder.ts';
-import { type DevicesInUse, readDevicesInUse, writeDevicesInUse } from './devices-in-use.ts';
-import { keepDeviceFiles, noteRestored } from './kept-files.ts';
+import type { DataFolder } from './folder/data-folder.ts';
+import { keepDeviceFiles, noteRestored } from './folder/kept-files.ts';
+import { type DevicesInUse, readDevicesInUse, writeDevicesInUse } from './ring/devices-in-use.ts';
 
 const Copy = Type.Object({
   version: Type.Literal(1),

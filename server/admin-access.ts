@@ -4,7 +4,7 @@
  */
 import { type AdminCredentials, type Identity, writeAdminCredentials } from '#cloud/identity';
 import { type Logger, messageOf, systemDisk } from '#common';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 import { writeClientFiles } from './client-files.ts';
 import type { CloudInfo } from './cloud-types.ts';
 

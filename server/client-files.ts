@@ -1,7 +1,7 @@
 /** The configuration files for clients that `pileus up` leaves in the data folder. */
 import * as fs from 'node:fs';
 import { stringify } from 'yaml';
-import { type DataFolder, writePrivate } from '#membership/data-folder';
+import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
 import type { CloudInfo } from './cloud-types.ts';
 
 /** The one region of a cloud, as its catalog calls it. */

@@ -1,7 +1,7 @@
 /** What a running cloud tells about itself; printed by `up --json`, `status --json` and the rest, so names are kept stable. */
 
-import type { NodeJob, NodeWork } from '#membership/peer-work';
-import type { RingProgress } from '#membership/ring-change';
+import type { NodeJob, NodeWork } from '#membership/nodes/peer-work';
+import type { RingProgress } from '#membership/ring/ring-change';
 import type { ShardState } from '#objects';
 import type { RegionLine } from '#replicator/regions/region-lines';
 import type { DeviceState, DiskHealth, DiskStatus } from '#wire';

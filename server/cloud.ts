@@ -10,23 +10,33 @@ import {
   Undo,
   WorkHealth,
 } from '#common';
-import { loadMap, saveNextMap } from '#membership/cluster-map';
-import { type DataFolder, ensureSecret, randomSecret, writePrivate } from '#membership/data-folder';
+import { loadMap, ownDevices, saveNextMap } from '#membership/cluster-map';
 import { deviceName } from '#membership/device-ids';
-import { keepFiles, startKeeping } from '#membership/kept-files';
-import { linkDevices } from '#membership/link-device';
+import {
+  type ClusterFile,
+  dataFormatVersion,
+  findCluster,
+  newCluster,
+} from '#membership/folder/cluster-file';
+import {
+  type DataFolder,
+  ensureSecret,
+  randomSecret,
+  writePrivate,
+} from '#membership/folder/data-folder';
+import { keepFiles, startKeeping } from '#membership/folder/kept-files';
+import { linkDevices } from '#membership/folder/link-device';
 import { copyMap, takeNewerMap } from '#membership/map-copies';
 import { Membership, noSuchDevice } from '#membership/membership';
 import { findMemberId } from '#membership/record/member-id';
 import { prepareChecksums } from './checksums/prepare-checksums.ts';
 import type { CloudInfo, CloudStatus, Only } from './cloud-types.ts';
-import { type ClusterFile, dataFormatVersion, findCluster, newCluster } from './cluster-file.ts';
 import { OwnDevices } from './disks/own-devices.ts';
 import { readFirstStart } from './first-start.ts';
 import { Planes } from './planes/planes.ts';
 import type { Supervisor } from './planes/supervisor.ts';
 import { firstProcessName, type RoleContext } from './roles/context.ts';
-import { closeDevices, ensureMap, openDevices, ownDevices } from './roles/devices.ts';
+import { closeDevices, ensureMap, openDevices } from './roles/devices.ts';
 import { connectNodes, openControllerCertificate } from './roles/node-connections.ts';
 import { readSettings } from './settings.ts';
 import { onlyOf, type Place, placeOf, type StartChoice } from './start-check.ts';

@@ -1,6 +1,6 @@
 /** Runs a cloud's data plane in this process, under its supervisor, until a signal ends it. The caller has claimed the folder. */
 import { dieWithParent, systemClock, systemRandom } from '#common';
-import { type DataFolder, releaseRunning } from '#membership/data-folder';
+import { type DataFolder, releaseRunning } from '#membership/folder/data-folder';
 import { openCloud } from './cloud.ts';
 import type { CloudInfo, CloudStatus } from './cloud-types.ts';
 import { watchIdleMemory } from './idle-memory.ts';

@@ -23,7 +23,7 @@ import { clusterSettings } from '#cluster/settings';
 import { declareSettings, Failure, parseSettings } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
 import { computeSettings } from '#compute-hooks/settings';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 import { s3Settings } from '#proxy/s3/settings';
 import { proxySettings } from '#proxy/settings';
 import { swiftSettings } from '#proxy/swift/settings';

@@ -14,12 +14,12 @@ import {
   systemDisk,
   systemNet,
 } from '#common';
-import type { DataFolder } from '#membership/data-folder';
-import { keepFiles } from '#membership/kept-files';
-import { checkPlaces, linkedDevices } from '#membership/link-device';
+import { type ClusterFile, findCluster } from '#membership/folder/cluster-file';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { keepFiles } from '#membership/folder/kept-files';
+import { checkPlaces, linkedDevices } from '#membership/folder/link-device';
 import { findMemberId } from '#membership/record/member-id';
 import type { Only } from './cloud-types.ts';
-import { type ClusterFile, findCluster } from './cluster-file.ts';
 import { waitForKilledPlanes } from './planes/pid-files.ts';
 import { portBaseDefault, portOf, type Service } from './ports.ts';
 

@@ -1,7 +1,7 @@
 /** What `status`, `/health` and the metrics say of a cloud that is damaged. */
 import { afterEach, expect, test } from 'vitest';
 import { assert, createMetrics, Failure, systemClock } from '#common';
-import type { NodeWork } from '#membership/peer-work';
+import type { NodeWork } from '#membership/nodes/peer-work';
 import { buildRing, parseRingSpec } from '#ring';
 import type { DeviceStatus, DiskStatus } from '#wire';
 import { World } from '../replicator/testing/world.ts';

@@ -2,11 +2,11 @@
 
 import type { Cluster, Code } from '#cluster';
 import { checksumImplementations, isFailure, messageOf, systemClock, unlessLate } from '#common';
-import { weightedDevices, widthProblems } from '#membership/code-width';
-import type { Links } from '#membership/links';
 import type { Membership } from '#membership/membership';
-import type { NodeJob, NodeWork } from '#membership/peer-work';
-import type { RingProgress } from '#membership/ring-change';
+import type { Links } from '#membership/nodes/links';
+import type { NodeJob, NodeWork } from '#membership/nodes/peer-work';
+import { weightedDevices, widthProblems } from '#membership/ring/code-width';
+import type { RingProgress } from '#membership/ring/ring-change';
 import { version } from '#membership/version';
 import type { CodingPolicy, ContainerShards } from '#objects';
 import type { Replicator } from '#replicator';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { dataFolder, findRunning } from '#membership/data-folder';
+import { dataFolder, findRunning } from '#membership/folder/data-folder';
 import { call } from '#server/control/client';
 import { parseTarget } from '../target.ts';
 import { pileus, stopMembers } from './local-members.ts';

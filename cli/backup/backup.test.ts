@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import { ensureMap } from '#server/roles/devices';
 import { settingsOf } from '#server/settings';
 import { packFolder, unpackInto } from './contents.ts';

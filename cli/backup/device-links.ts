@@ -5,9 +5,9 @@ import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
 import { loadMap, viewOf } from '#membership/cluster-map';
-import { type DataFolder, syncFolder } from '#membership/data-folder';
 import { deviceName } from '#membership/device-ids';
-import { readDevicesInUse } from '#membership/devices-in-use';
+import { type DataFolder, syncFolder } from '#membership/folder/data-folder';
+import { readDevicesInUse } from '#membership/ring/devices-in-use';
 
 /** Its name in the backup. */
 export const deviceLinksFile = 'ring/device-links.json';

@@ -3,8 +3,8 @@ import { lookup } from 'node:dns/promises';
 import * as fs from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { Failure } from '#common';
-import type { DataFolder } from '#membership/data-folder';
-import type { ClusterFile } from '#server/cluster-file';
+import type { ClusterFile } from '#membership/folder/cluster-file';
+import type { DataFolder } from '#membership/folder/data-folder';
 import { portOf } from '#server/ports';
 
 type Listener = Pick<ClusterFile, 'host' | 'portBase'>;

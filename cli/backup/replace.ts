@@ -2,10 +2,10 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { Failure } from '#common';
-import { type DataFolder, syncFolder, writePrivate } from '#membership/data-folder';
+import { findCluster } from '#membership/folder/cluster-file';
+import { type DataFolder, syncFolder, writePrivate } from '#membership/folder/data-folder';
+import { markerPathIn } from '#membership/folder/restore-marker';
 import { findMemberId } from '#membership/record/member-id';
-import { findCluster } from '#server/cluster-file';
-import { markerPathIn } from '#server/recovery/marker';
 import { leftOut } from './contents.ts';
 import { restoreDeviceLinks } from './device-links.ts';
 

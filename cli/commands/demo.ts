@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { ensureFree, systemNet } from '#common/net';
-import { dataFolder, findRunning, guestsFolders } from '#membership/data-folder';
+import { dataFolder, findRunning, guestsFolders } from '#membership/folder/data-folder';
 import type { Only } from '#server/cloud-types';
 import { portOf } from '#server/ports';
 import { giveStorageTour } from '../demo/storage-tour.ts';

@@ -10,7 +10,7 @@ import {
   findRunning,
   guestsFolders,
   releaseRunning,
-} from '#membership/data-folder';
+} from '#membership/folder/data-folder';
 import { call } from '#server/control/client';
 import { findPlane, waitsForDisk } from '#server/planes/pid-files';
 import { type DataOptions, dataOption, folderOf, integerArgument, print } from './options.ts';

@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { self } from '#common/system/command-name';
-import { writePrivate } from '#membership/data-folder';
+import { writePrivate } from '#membership/folder/data-folder';
 import { call } from '#server/control/client';
 import {
   type DataOptions,

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { parseBytes } from '#common/amounts';
-import { type DataFolder, dataFolder } from '#membership/data-folder';
+import { type DataFolder, dataFolder } from '#membership/folder/data-folder';
 import { printableText } from './printable.ts';
 
 export interface DataOptions {

@@ -19,8 +19,8 @@ import {
   findRunning,
   lockUnlessOccupied,
   occupiedFailure,
-} from '#membership/data-folder';
-import { unlockFolder } from '#membership/folder-lock';
+} from '#membership/folder/data-folder';
+import { unlockFolder } from '#membership/folder/folder-lock';
 import { findMemberId } from '#membership/record/member-id';
 import type { CloudInfo, CloudStatus, Only } from '#server/cloud-types';
 import type { MemberInvitation } from '#server/control/answers';

@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { pack } from 'tar-stream';
 import { messageOf } from '#common';
-import { type DataFolder, findRunning } from '#membership/data-folder';
+import { type DataFolder, findRunning } from '#membership/folder/data-folder';
 import { version } from '#membership/version';
 import type { CallName } from '#server/control/call-table';
 import { call } from '#server/control/client';

@@ -2,14 +2,14 @@
 import * as fs from 'node:fs';
 import { isFailure, renderBytes, systemDisk } from '#common';
 import { self } from '#common/system/command-name';
-import { type DataFolder, findOccupant } from '#membership/data-folder';
+import { findCluster } from '#membership/folder/cluster-file';
+import { type DataFolder, findOccupant } from '#membership/folder/data-folder';
+import { findRoleFolder, type RoleFolder } from '#membership/folder/role-folder';
 import { findMemberId } from '#membership/record/member-id';
 import { version } from '#membership/version';
 import type { CloudStatus } from '#server/cloud-types';
-import { findCluster } from '#server/cluster-file';
 import type { DoubtfulDocuments } from '#server/control/answers';
 import { call } from '#server/control/client';
-import { findRoleFolder, type RoleFolder } from '#server/machines/role-folder';
 import { readSettings } from '#server/settings';
 import { checkStart } from '#server/start-check';
 import { documentFindings } from './documents.ts';

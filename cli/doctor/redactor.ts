@@ -1,7 +1,7 @@
 /** Takes secrets out of text that leaves the machine: those of this data folder by their value, others by what stands before them. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 
 const mark = '[secret]';
 /** Shorter texts are words that stand everywhere: `admin` is a user's name and may be a password. */

@@ -4,7 +4,7 @@ import { Failure } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
 import { self } from '#common/system/command-name';
 import { ensurePackages, packagesFor } from '#common/system/packages';
-import { dataFolder, findRunning } from '#membership/data-folder';
+import { dataFolder, findRunning } from '#membership/folder/data-folder';
 import { installMemberPrograms } from '#server/failover/managed/install';
 import { print } from '../commands/options.ts';
 import { MemberCluster } from './member-cluster.ts';

@@ -7,7 +7,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '#common';
-import { isMounted, mountsOf } from '#membership/mounts';
+import { isMounted, mountsOf } from '#membership/folder/mounts';
 
 const mebibyte = 1024 * 1024;
 const unmountTriesMax = 100;

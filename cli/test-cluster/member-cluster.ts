@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, systemRandom } from '#common';
-import { writePrivate } from '#membership/data-folder';
+import { writePrivate } from '#membership/folder/data-folder';
 import { addressAt, bridgeOf, claimNetwork, removeNamespaces } from './namespaces.ts';
 import { makeRegions, regionBridge, removeRegions } from './region-links.ts';
 import { SimulatedMachine } from './simulated-machine.ts';

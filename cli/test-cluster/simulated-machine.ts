@@ -8,7 +8,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure, ifThere } from '#common';
-import { startTimeOf } from '#membership/data-folder';
+import { startTimeOf } from '#membership/folder/data-folder';
 import { addressAt, ip, type Namespaces, remove } from './namespaces.ts';
 
 export interface MachinePlan {

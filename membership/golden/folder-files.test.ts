@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { decodeRingFile } from '#ring';
-import { changeIn } from '../change-file.ts';
 import { loadMap } from '../cluster-map.ts';
-import { type DataFolder, dataFolder } from '../data-folder.ts';
-import { keepFiles } from '../kept-files.ts';
+import { type DataFolder, dataFolder } from '../folder/data-folder.ts';
+import { keepFiles } from '../folder/kept-files.ts';
+import { changeIn } from '../ring/change-file.ts';
 
 function folderWith(golden: string, path: string): DataFolder {
   const folder = dataFolder(fs.mkdtempSync(join(tmpdir(), 'pileus-golden-')));

@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { crc32 } from 'node:zlib';
 import { Failure, ifThere } from '#common';
 import type { MapFile } from '../cluster-map.ts';
-import type { DataFolder } from '../data-folder.ts';
+import type { DataFolder } from '../folder/data-folder.ts';
 import type { RecordState } from './replicated-record.ts';
 import { savePrivate } from './save-private.ts';
 

@@ -1,8 +1,8 @@
 /** The ring that a set of members should have. Of two machines the first keeps a majority of every partition, so the second may fail. */
 
 import { buildClusterRing, machineOf, type Ring, type RingDevice } from '#ring';
-import { weightedDevices } from '../code-width.ts';
 import { deviceName } from '../device-ids.ts';
+import { weightedDevices } from '../ring/code-width.ts';
 import type { MemberEntry } from './cluster-record.ts';
 
 export interface FormOptions {

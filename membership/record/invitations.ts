@@ -3,8 +3,8 @@ import * as fs from 'node:fs';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { type Clock, Failure, ifThere, type Random, randomHex } from '#common';
-import { type DataFolder, writePrivate } from '../data-folder.ts';
-import { hashOf, tokenLifeUs } from '../join-tokens.ts';
+import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
+import { hashOf, tokenLifeUs } from '../nodes/join-tokens.ts';
 
 const Stored = Type.Object({
   secretHash: Type.String(),

@@ -23,8 +23,8 @@ import {
   systemNet,
 } from '#common';
 import { AcmeClient, parseAs, type ServeChallenge } from '#common/http/acme-client';
-import { findPair, writePair } from '#membership/certificates';
-import { type DataFolder, ensureSecret, writePrivate } from '#membership/data-folder';
+import { type DataFolder, ensureSecret, writePrivate } from '#membership/folder/data-folder';
+import { findPair, writePair } from '#membership/tls/certificates';
 import { type CertificateAndKey, requestCertificate } from '#wire';
 import type { Place } from '../start-check.ts';
 

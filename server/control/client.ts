@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
 import { Failure, type FailureKind, systemCodeOf } from '#common/failure';
 import { self } from '#common/system/command-name';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 import type { Progress } from '#wire/operator/protocol';
 import type { CallArguments, CallName, CallResult } from './call-table.ts';
 
@@ -54,7 +54,7 @@ function post(folder: DataFolder, name: string, body: string): Promise<IncomingM
 }
 
 async function whyNoSocket(folder: DataFolder): Promise<string> {
-  const { findRoleFolder } = await import('../machines/role-folder.ts');
+  const { findRoleFolder } = await import('#membership/folder/role-folder');
   const role = findRoleFolder(folder);
   if (role === undefined)
     return `No cloud runs on ${folder.root}: start it with ${self} up --data ${folder.root}`;

@@ -12,8 +12,8 @@
  */
 import type { Code } from '#cluster';
 import { type Clock, Failure, KeyedLocks, type Logger, systemClock, unlessLate } from '#common';
-import type { DataFolder } from '#membership/data-folder';
 import { deviceName } from '#membership/device-ids';
+import type { DataFolder } from '#membership/folder/data-folder';
 import { type Membership, nodeName, noSuchDevice } from '#membership/membership';
 import type { Replicator } from '#replicator';
 import type { Progress } from '#wire/operator/protocol';

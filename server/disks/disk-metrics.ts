@@ -1,6 +1,6 @@
 /** Metrics of the disks and background jobs that this process answers for. */
 import { type Clock, Counter, Gauge, type Metrics } from '#common';
-import type { NodeJob } from '#membership/peer-work';
+import type { NodeJob } from '#membership/nodes/peer-work';
 import type { DiskStatus, SmartStatus } from '#wire';
 import type { DeviceLine } from '../cloud-types.ts';
 

@@ -1,8 +1,8 @@
 /** Which replaced devices cannot finish their refill, and what accepting their loss means. Pure. */
 import type { Code } from '#cluster';
 import { Failure } from '#common';
-import { weightedDevices } from '#membership/code-width';
 import { noSuchDevice } from '#membership/membership';
+import { weightedDevices } from '#membership/ring/code-width';
 import type { RingView } from '#ring';
 import type { DeviceLine, LossReport } from '../cloud-types.ts';
 import { acceptLossCommand } from '../machines/device-problems.ts';

@@ -1,7 +1,7 @@
 /** Wires the calls of `pileus disk`, and the metrics of disks and background jobs, into the data plane. */
 import { systemClock, type Undo } from '#common';
-import type { Links } from '#membership/links';
-import type { NodeJob } from '#membership/peer-work';
+import type { Links } from '#membership/nodes/links';
+import type { NodeJob } from '#membership/nodes/peer-work';
 import type { CodingPolicy } from '#objects';
 import type { Replicator } from '#replicator';
 import type { Handlers } from '../control/call-table.ts';

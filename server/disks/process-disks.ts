@@ -6,8 +6,8 @@ import * as fs from 'node:fs';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 import { type Disk, Failure, ifThere, systemClock, systemDisk, type ThreadCalls } from '#common';
 import { loadMap, viewOf } from '#membership/cluster-map';
-import type { DataFolder } from '#membership/data-folder';
 import { deviceName } from '#membership/device-ids';
+import type { DataFolder } from '#membership/folder/data-folder';
 import type { RingView } from '#ring';
 import {
   type DeviceStore,

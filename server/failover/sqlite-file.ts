@@ -1,7 +1,7 @@
 /** The control plane's SQLite file as a whole. */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import { type DataFolder, syncFolder } from '#membership/data-folder';
+import { type DataFolder, syncFolder } from '#membership/folder/data-folder';
 
 export const sqlitePathIn = (folder: DataFolder): string => folder.path('state', 'pileus.sqlite');
 

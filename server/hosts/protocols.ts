@@ -10,7 +10,7 @@
  *   pileus-member/1        another member (`members/mesh/`)
  *   pileus-member-join/1   a machine with a member's token
  */
-import { nodeAlpn } from '#membership/links';
+import { nodeAlpn } from '#membership/nodes/links';
 
 export const alpn = {
   host: 'pileus-host/1',

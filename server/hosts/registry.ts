@@ -6,7 +6,7 @@ import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, systemClock } from '#common';
 import type { Member, Members } from '#compute-hooks';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 
 const List = Type.Object({
   version: Type.Literal(1),

@@ -6,7 +6,7 @@ import { Value } from 'typebox/value';
 import type { Networks } from '#cloud/network';
 import { Failure, joinStreams, messageOf, systemClock } from '#common';
 import type { Compute, ComputeHost } from '#compute-hooks';
-import { PeerWork } from '#membership/peer-work';
+import { PeerWork } from '#membership/nodes/peer-work';
 import { Asking } from '#wire';
 import type { RoleContext } from '../roles/context.ts';
 import type { MemberHost, MemberHosts } from './members/member-hosts.ts';

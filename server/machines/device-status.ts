@@ -1,7 +1,7 @@
 /** The devices' lines of `status`. No device can delay them beyond a deadline. */
 import { isFailure, messageOf, printable, systemClock, unlessLate } from '#common';
 import { type Membership, nodeName } from '#membership/membership';
-import type { NodeJob } from '#membership/peer-work';
+import type { NodeJob } from '#membership/nodes/peer-work';
 import type { Replicator } from '#replicator';
 import type { RingDevice } from '#ring';
 import type { DeviceService, DeviceStatus, DiskStatus } from '#wire';

@@ -1,8 +1,8 @@
 /** Finds this machine's devices that share a file system. */
 import * as fs from 'node:fs';
 import { systemClock, unlessLate } from '#common';
-import type { DataFolder } from '#membership/data-folder';
 import { deviceName } from '#membership/device-ids';
+import type { DataFolder } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';
 import type { DeviceService } from '#wire';
 

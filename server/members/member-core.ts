@@ -1,7 +1,7 @@
 /** What a member has before any role opens: its record, the connections to the others, and the heartbeats that keep record and identity current. */
 import * as fs from 'node:fs';
 import { Failure, type Logger, systemClock } from '#common';
-import { type DataFolder, writePrivate } from '#membership/data-folder';
+import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';
 import {
   type ClusterRecord,

@@ -5,8 +5,8 @@ import type { HistoryRecorder } from '#cloud/dashboard/history/history-recorder'
 import type { ObjectIdentity } from '#cloud/identity/follower';
 import type { Cluster } from '#cluster';
 import type { DeviceIds } from '#membership/device-ids';
-import type { Links } from '#membership/links';
-import type { RingChange } from '#membership/ring-change';
+import type { Links } from '#membership/nodes/links';
+import type { RingChange } from '#membership/ring/ring-change';
 import type { ObjectService } from '#objects';
 import type { Replicator } from '#replicator';
 import type { CloudStatus } from '../cloud-types.ts';

@@ -5,7 +5,7 @@ import type { Cluster } from '#cluster';
 import type { Undo } from '#common';
 import type { HostLeases } from '#compute-hooks';
 import type { ClusterMap } from '#membership/cluster-map';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';
 import type { ObjectService } from '#objects';
 import type { CertificateAndKey, TlsIdentity } from '#wire';

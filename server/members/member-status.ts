@@ -1,6 +1,6 @@
 /** `status` on a member. The controller composes it, since repair and ring changes run there; without one, each member composes its own. */
 import { isFailure, messageOf, systemClock, unlessLate } from '#common';
-import type { NodeWork } from '#membership/peer-work';
+import type { NodeWork } from '#membership/nodes/peer-work';
 import { activeMembers } from '#membership/record/cluster-record';
 import type { CloudStatus, PublishedEndpoints } from '../cloud-types.ts';
 import { remoteWaitMs } from '../machines/device-status.ts';

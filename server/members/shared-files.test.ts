@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { silentLogger } from '#common';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import { readSettings } from '../settings.ts';
 import { SharedFiles } from './shared-files.ts';
 

@@ -5,7 +5,7 @@ import { spans } from '#cloud/dashboard/history/history';
 import { HistoryRecorder } from '#cloud/dashboard/history/history-recorder';
 import { reportOf } from '#cloud/dashboard/history/history-report';
 import { Counter, type Metrics, startWorker, systemClock, systemDisk, type Undo } from '#common';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';
 import type { CodingPolicy, ObjectService } from '#objects';
 import type { TrafficCounts } from '#proxy/traffic';

@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import type { Clock, Logger, Timer } from '#common';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 import { Link } from '#wire/rpc/link';
 import type { DataPlane } from '../roles/plane-interfaces.ts';
 import type { ControlInput, ControlLife } from './control-process.ts';

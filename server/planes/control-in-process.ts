@@ -1,10 +1,11 @@
 /** One life of a control plane that shares the data plane's process. */
 import { createMetrics, systemClock, Undo } from '#common';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { socketsOf } from '#membership/folder/sockets';
 import type { RoleContext } from '../roles/context.ts';
 import type { HttpTarget } from './api-listener.ts';
 import type { ControlInput, ControlLife } from './control-process.ts';
-import { type ServedControlPlane, socketsOf } from './handover.ts';
+import type { ServedControlPlane } from './handover.ts';
 import { receiveHosts } from './host-connections.ts';
 
 /** An orderly stop has no successor yet, so it may take longer before storage pays with a restart. */

@@ -13,7 +13,8 @@ import {
   Undo,
   WorkHealth,
 } from '#common';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
+import { socketsOf } from '#membership/folder/sockets';
 import { Link } from '#wire/rpc/link';
 import { watchIdleMemory } from '../idle-memory.ts';
 import { nodeJobs } from '../machines/jobs.ts';
@@ -28,7 +29,6 @@ import {
   linkDescriptor,
   type ServedControlPlane,
   type ServedDataPlane,
-  socketsOf,
 } from './handover.ts';
 import { receiveHosts } from './host-connections.ts';
 import { remoteRows } from './remote-rows.ts';

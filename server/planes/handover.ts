@@ -1,6 +1,5 @@
 /** What the two processes give each other at the start of the control plane, and the sockets that they share. */
 import type { KeyAndCertificate } from '#common';
-import type { DataFolder } from '#membership/data-folder';
 import type { CloudInfo } from '../cloud-types.ts';
 import type { RoleContext } from '../roles/context.ts';
 import type { ControlPlaneParts } from '../roles/control-plane.ts';
@@ -10,18 +9,6 @@ import type { GatewayCalls } from './storage-calls.ts';
 
 /** The control plane's file descriptor of the link. */
 export const linkDescriptor = 3;
-
-/** No name is longer than `control.sock`, which sets the limit for the data folder's path. */
-export const socketsOf = (folder: DataFolder) => ({
-  /** The control plane's HTTP APIs. */
-  api: folder.path('run', 'api.sock'),
-  /** The dashboard, on a member. */
-  dashboard: folder.path('run', 'web.sock'),
-  /** Compute hosts' connections, after the data plane has ended their TLS. */
-  hosts: folder.path('run', 'hosts.sock'),
-  /** S3 and Swift, for the dashboard and for stacks. */
-  objects: folder.path('run', 'objects.sock'),
-});
 
 export interface ServedDataPlane
   extends Omit<DataPlane, 'tls' | 'tables' | 'gateway' | 'swift' | 's3'> {

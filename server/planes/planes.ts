@@ -24,7 +24,8 @@ import {
   systemNet,
   Undo,
 } from '#common';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { socketsOf } from '#membership/folder/sockets';
 import type { Only } from '../cloud-types.ts';
 import type { MemberParts, RunningMember } from '../members/running-member.ts';
 import { addressOf } from '../ports.ts';
@@ -44,7 +45,6 @@ import {
 import { ControlChild } from './control-child.ts';
 import { ControlInProcess } from './control-in-process.ts';
 import { ControlProcess } from './control-process.ts';
-import { socketsOf } from './handover.ts';
 import { remoteControlPlane } from './remote-control-plane.ts';
 import type { Supervisor } from './supervisor.ts';
 

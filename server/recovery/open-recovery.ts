@@ -3,11 +3,11 @@
 import { Generation } from '#cloud/recovery/generation';
 import { Recovery } from '#cloud/recovery/recovery';
 import { type BackgroundWork, isFailure, startWorker, systemClock, type Undo } from '#common';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { markerPathIn } from '#membership/folder/restore-marker';
 import type { RoleContext } from '../roles/context.ts';
 import type { Controller } from '../roles/controller.ts';
 import { type CompareSources, compareAll } from './compare.ts';
-import { markerPathIn } from './marker.ts';
 import { StoredProjects } from './stored-projects.ts';
 
 export interface OpenRecoveryParts

@@ -1,7 +1,7 @@
 /** What the roles that use the link between regions receive. */
 import type { Cluster } from '#cluster';
 import type { Undo } from '#common';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 import type { ObjectService } from '#objects';
 import type { Regions } from '#replicator/regions/region-interfaces';
 import type { RoleContext } from '../roles/context.ts';

@@ -2,8 +2,8 @@
 import type { Static, TSchema } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
-import type { Links } from '#membership/links';
 import type { Membership } from '#membership/membership';
+import type { Links } from '#membership/nodes/links';
 import { type RepairMachine, type RepairService, repairSchemas } from '#replicator';
 import type { CallHandler } from '#wire';
 

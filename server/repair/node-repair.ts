@@ -1,7 +1,7 @@
 /** The replicator of a storage node. It scrubs and heals the node's devices and runs the controller's tasks; it never coordinates. */
 import { Failure, systemClock, Undo } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 import { Membership, type MembershipParts } from '#membership/membership';
 import { createReplicator, type RepairService, type Replicator } from '#replicator';
 import type { CallHandler, DeviceService } from '#wire';

@@ -8,19 +8,14 @@ import {
   type ObjectIdentity,
 } from '#cloud/identity/follower';
 import { systemClock, systemDisk, type Undo } from '#common';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { identityFiles } from '#membership/folder/identity-files';
 import type { Authenticator, Identity } from '#proxy';
 import type { IdentityLease } from '../members/member-hooks.ts';
 import type { RoleContext } from './context.ts';
 
 /** Administrators of the whole cloud: the `admin` role on the system or on the project `admin`, or on this region's former one if a join renamed it. */
 const cloudProject = 'admin';
-
-/** The control plane writes these files, and the data plane reads them. */
-export const identityFiles = (folder: DataFolder) => ({
-  path: folder.path('state', 'identity.copy'),
-  sealingKeyPath: folder.path('secrets', 'sealing.key'),
-});
 
 /** The data plane's authenticator, which answers from its copy of identity. */
 export function followIdentity(

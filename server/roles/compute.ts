@@ -12,7 +12,7 @@ import {
   type ServerVolumes,
   type ServiceCalls,
 } from '#compute-hooks';
-import { type DataFolder, guestsFolder } from '#membership/data-folder';
+import { type DataFolder, guestsFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '../cloud-types.ts';
 import type { GatewayCalls } from '../planes/storage-calls.ts';
 import { usableSpace } from '../usable-space.ts';

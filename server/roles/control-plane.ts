@@ -1,9 +1,9 @@
 /** The control plane: the database, identity, the OpenStack services, their API port and the dashboard. */
 import { systemClock, type Undo } from '#common';
-import type { DataFolder } from '#membership/data-folder';
+import { findCluster } from '#membership/folder/cluster-file';
+import type { DataFolder } from '#membership/folder/data-folder';
 import { AdminAccess } from '../admin-access.ts';
 import type { CloudInfo, Only } from '../cloud-types.ts';
-import { findCluster } from '../cluster-file.ts';
 import { dispatch } from '../control/dispatch.ts';
 import { readFirstStart } from '../first-start.ts';
 import type { ControllerMember } from '../members/member-interfaces.ts';

@@ -35,11 +35,11 @@ import { openState, type State, type StateOptions } from '#cloud/state';
 import { listUsage, withLabels } from '#cloud/usage';
 import { Failure, type Logger, systemClock, systemDisk, type Undo } from '#common';
 import type { DeploymentsFor, GuestSignal } from '#compute-hooks';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { identityFiles } from '#membership/folder/identity-files';
 import type { FirstStart } from '../first-start.ts';
 import { readPolicies } from '../policy-file.ts';
 import { allMigrations } from '../services/migrations.ts';
-import { identityFiles } from './authenticator.ts';
 import type { RoleContext } from './context.ts';
 import { type SignalTaker, signalsOf } from './hosts/signals.ts';
 

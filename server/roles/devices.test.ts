@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { createMetrics, silentLogger, systemRandom } from '#common';
 import { saveMap } from '#membership/cluster-map';
-import { dataFolder } from '#membership/data-folder';
-import { targetOf } from '#membership/ring-plan';
+import { dataFolder } from '#membership/folder/data-folder';
+import { targetOf } from '#membership/ring/ring-plan';
 import { readSettings } from '../settings.ts';
 import { closeDevices, ensureMap, openDevices } from './devices.ts';
 

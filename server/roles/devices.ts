@@ -17,11 +17,11 @@ import {
   systemDisk,
   unlessLate,
 } from '#common';
-import { type ClusterMap, loadMap, saveMap, viewOf } from '#membership/cluster-map';
-import type { DataFolder } from '#membership/data-folder';
+import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
 import { deviceName } from '#membership/device-ids';
-import { writeDevicesInUse } from '#membership/devices-in-use';
+import type { DataFolder } from '#membership/folder/data-folder';
 import { copyMap, disksInUse } from '#membership/map-copies';
+import { writeDevicesInUse } from '#membership/ring/devices-in-use';
 import { buildRing, decodeRingFile, parseRingSpec, type RingSpec } from '#ring';
 import {
   awaitDevices,
@@ -74,14 +74,6 @@ export async function ensureMap(
   const map = { clusterId, epoch: 1, ring, nodes: [] };
   saveMap(folder, map);
   return map;
-}
-
-/** Devices that no node but the controller has. */
-export function ownDevices(map: ClusterMap): number[] {
-  const elsewhere = new Set(map.nodes.flatMap(({ devices }) => devices));
-  return viewOf(map).devices.flatMap((device) =>
-    device === undefined || elsewhere.has(device.id) ? [] : [device.id],
-  );
 }
 
 export interface DeviceContext {

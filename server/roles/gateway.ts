@@ -17,7 +17,7 @@ import {
 import { type Iscsi, openIscsi } from '#block-gateway/iscsi';
 import type { Cluster } from '#cluster';
 import { openKeptMemory, systemClock, systemDisk, systemNet, type Undo } from '#common';
-import { type DataFolder, ensureSecret, randomSecret } from '#membership/data-folder';
+import { type DataFolder, ensureSecret, randomSecret } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/record/member-id';
 import type { TlsIdentity } from '#wire';
 import { addressOf } from '../ports.ts';

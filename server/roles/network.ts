@@ -15,7 +15,7 @@ import { type MasterKeys, PayloadCipher } from '#cloud/secret';
 import { systemClock, systemNet, type Undo } from '#common';
 import { installPackages } from '#common/system/packages';
 import type { Members } from '#compute-hooks';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 import { ipOf } from '../hosts/members/member-addresses.ts';
 import type { MemberHosts } from '../hosts/members/member-hosts.ts';
 import { clusterTag, hostNames, playedTag, tunnelAddress, uplinkOf } from '../hosts/registry.ts';

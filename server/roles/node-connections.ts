@@ -1,8 +1,8 @@
 /** How an API node reaches storage nodes: by the node protocol, over TLS or a unix socket of this machine. */
 import { systemClock, type Undo } from '#common';
-import { ensureCertificate, keepRenewed } from '#membership/certificates';
 import type { ClusterNode } from '#membership/cluster-map';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { ensureCertificate, keepRenewed } from '#membership/tls/certificates';
 import { connectNode, type NodeClient, type TlsIdentity } from '#wire';
 import type { RoleContext } from './context.ts';
 import { fitsSocket, nearbyAt } from './node-socket.ts';

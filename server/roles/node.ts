@@ -1,8 +1,8 @@
 /** A storage node: its devices, and the map that it was told of last, which outlives it. */
 
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
-import type { DataFolder } from '#membership/data-folder';
-import { keepFiles } from '#membership/kept-files';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { keepFiles } from '#membership/folder/kept-files';
 import { copyMap, takeNewerMap } from '#membership/map-copies';
 import type { RingEpochs } from '#wire';
 import type { RoleContext } from './context.ts';

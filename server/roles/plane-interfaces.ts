@@ -9,7 +9,7 @@ import type { RawHandler } from '#cloud/api';
 import type { IdentitySource } from '#cloud/identity/follower';
 import type { Rows } from '#cluster';
 import type { DoubtfulDocument } from '#common';
-import type { NodeJob, NodeWork } from '#membership/peer-work';
+import type { NodeJob, NodeWork } from '#membership/nodes/peer-work';
 import type { TrafficByContainer } from '#proxy';
 import type { ControlHandler } from '#wire/operator/protocol';
 import type {

@@ -13,12 +13,12 @@ import {
   Undo,
   WorkHealth,
 } from '#common';
-import { ApiNodeStartup } from '#membership/api-node-startup';
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
-import { claimWhenFree, dataFolder, releaseRunning } from '#membership/data-folder';
+import { claimWhenFree, dataFolder, releaseRunning } from '#membership/folder/data-folder';
 import { Membership } from '#membership/membership';
-import { openNodeCertificate, readNodeCertificate } from '#membership/node-certificate';
-import { type ClusterPort, stayLinked } from '#membership/node-link';
+import { ApiNodeStartup } from '#membership/nodes/api-node-startup';
+import { type ClusterPort, stayLinked } from '#membership/nodes/node-link';
+import { openNodeCertificate, readNodeCertificate } from '#membership/tls/node-certificate';
 import { decodeRingFile } from '#ring';
 import { type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
 import { prepareChecksums } from '../checksums/prepare-checksums.ts';

@@ -18,8 +18,8 @@ import {
   type Timer,
   type Undo,
 } from '#common';
-import { ensureClusterCa, findPair, writePair } from '#membership/certificates';
-import { type DataFolder, writePrivate } from '#membership/data-folder';
+import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
+import { ensureClusterCa, findPair, writePair } from '#membership/tls/certificates';
 import { type CertificateAndKey, issueCertificate } from '#wire';
 import type { Place } from '../start-check.ts';
 import type { RoleContext } from './context.ts';

@@ -6,7 +6,7 @@ import { controlReferrers } from '#cluster/control-records';
 import { systemClock, systemDisk, type Undo } from '#common';
 import { clientCalls } from '#common/work/client-calls';
 import { computeReferrers } from '#compute-hooks/referrers';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';
 import { lentBlobs, OrphanUploads, objectReferrers } from '#objects';
 import { createReplicator, type Replicator } from '#replicator';

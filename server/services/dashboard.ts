@@ -1,6 +1,6 @@
 /** The dashboard's listener. */
 
-import { socketsOf } from '../planes/handover.ts';
+import { socketsOf } from '#membership/folder/sockets';
 import { addressOf } from '../ports.ts';
 import { dashboardOf } from '../roles/dashboard.ts';
 import type { OpenService } from './service.ts';

@@ -1,8 +1,8 @@
 /** How a worker opens its stores. */
 import { assert, type Metrics, systemClock, type ThreadCalls } from '#common';
 import { type ClusterMap, loadMap } from '#membership/cluster-map';
-import type { DataFolder } from '#membership/data-folder';
 import { deviceName } from '#membership/device-ids';
+import type { DataFolder } from '#membership/folder/data-folder';
 import {
   type DeviceStore,
   openDevice,

@@ -1,6 +1,6 @@
 /** Serves this process's devices to other nodes, from every worker at one port. */
 import { ensureFree, systemClock, systemNet, type ThreadCalls, Undo } from '#common';
-import { keepRenewed } from '#membership/certificates';
+import { keepRenewed } from '#membership/tls/certificates';
 import { type DeviceService, type RingEpochs, serveDevices, type TlsIdentity } from '#wire';
 import type { RoleContext } from '../roles/context.ts';
 import {

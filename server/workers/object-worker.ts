@@ -1,9 +1,9 @@
 /** The object API in a worker other than the main thread. It is one more API node to the cluster, without background work. */
 import { ServerTls, startWorker, systemClock, type ThreadCalls, Undo } from '#common';
-import { keepRenewed } from '#membership/certificates';
 import { decodeMap } from '#membership/cluster-map';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 import { Membership } from '#membership/membership';
+import { keepRenewed } from '#membership/tls/certificates';
 import { TrafficCounts } from '#proxy';
 import type { DeviceService } from '#wire';
 import { batched } from '../planes/remote-control-plane.ts';

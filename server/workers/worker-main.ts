@@ -11,7 +11,7 @@ import {
   WorkHealth,
 } from '#common';
 import { SharedTransport } from '#common/threads/shared-transport';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import { prepareCollector, watchIdleMemory } from '../idle-memory.ts';
 import { createStores } from './create-stores.ts';
 import { deviceWorkerCalls } from './device-workers.ts';

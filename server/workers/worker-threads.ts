@@ -5,8 +5,8 @@ import { connectThreads, SharedTransport } from '#common/threads/shared-transpor
 // Workers inherit its counter only if it exists before they start.
 import '#common/work/client-calls';
 import { systemClock, unlessLate } from '#common';
-import type { DataFolder } from '#membership/data-folder';
-import type { NodeJob } from '#membership/peer-work';
+import type { DataFolder } from '#membership/folder/data-folder';
+import type { NodeJob } from '#membership/nodes/peer-work';
 import type { WorkerStores } from '#storage-node';
 import { nodeJobs } from '../machines/jobs.ts';
 import type { RoleContext } from '../roles/context.ts';

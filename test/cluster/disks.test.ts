@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { isMounted } from '#membership/mounts';
+import { isMounted } from '#membership/folder/mounts';
 import {
   type Disk,
   diskOf,

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ActionLine, RecoveryReport } from '#cloud/recovery/report';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#server/cloud-types';
 import type { CallName } from '#server/control/call-table';
 import { call } from '#server/control/client';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#server/cloud-types';
 import { call } from '#server/control/client';
 import type { TestCloud } from '../support/cloud.ts';

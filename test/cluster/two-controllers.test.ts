@@ -17,7 +17,7 @@ import {
 } from '#common';
 import { request } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import { type Controller, openController } from '#server/roles/controller';
 import { settingsSections } from '#server/settings';
 import { childWorkflow, sampleWorkflow } from '../../cloud/operations/testing/sample.ts';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { startTimeOf } from '#membership/data-folder';
+import { startTimeOf } from '#membership/folder/data-folder';
 import { launcher, type TestCloud } from '../support/cloud.ts';
 import { Keystone } from '../support/keystone.ts';
 import { cloudStatus, startSimulated } from '../support/light-clouds.ts';

@@ -99,6 +99,6 @@ test('runs joined sources until one of them changes', async () => {
     { text: before.text, main: 'ts' },
     { text: before.text, main: 'js' },
   ]);
-  fs.appendFileSync(join(sources, 'membership/data-folder.ts'), '// changed\n');
+  fs.appendFileSync(join(sources, 'membership/folder/data-folder.ts'), '// changed\n');
   expect((await traced()).main).toBe('ts');
 });

@@ -3,7 +3,7 @@
 
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/control/client';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';

@@ -6,7 +6,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/control/client';
 import { runOk } from '../support/cloud.ts';
 import type { TestMachine } from '../support/machines/test-machine.ts';

@@ -2,7 +2,7 @@
 // @needs root namespaces procps vde2 chromium
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/control/client';
 import { lookAt } from '../conformance/dashboard/looks.ts';
 import { Person } from '../conformance/dashboard/person.ts';

@@ -1,10 +1,10 @@
 /** What a change of the ring is to have moved before it says that it is done: whoever reads that pulls the disks. */
 import { expect, test } from 'vitest';
 import { type Clock, silentLogger, systemClock, Undo } from '#common';
-import type { ChangeFile } from '#membership/change-file';
 import { Membership } from '#membership/membership';
-import { RingChange } from '#membership/ring-change';
-import { type RingChangeRequest, targetOf } from '#membership/ring-plan';
+import type { ChangeFile } from '#membership/ring/change-file';
+import { RingChange } from '#membership/ring/ring-change';
+import { type RingChangeRequest, targetOf } from '#membership/ring/ring-plan';
 import { buildRing, parseRingSpec } from '#ring';
 import { World } from '../../replicator/testing/world.ts';
 

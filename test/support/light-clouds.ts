@@ -1,5 +1,5 @@
 /** Clouds that need neither root nor a system package, and start no more than a test uses. */
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#server/cloud-types';
 import { call } from '#server/control/client';
 import { TestCloud } from './cloud.ts';

@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { type DataFolder, dataFolder, findRunning } from '#membership/data-folder';
+import { type DataFolder, dataFolder, findRunning } from '#membership/folder/data-folder';
 import type { CallName, CallResult } from '#server/control/call-table';
 import { call } from '#server/control/client';
 import { portOf, type Service } from '#server/ports';

@@ -10,7 +10,7 @@ import { text } from 'node:stream/consumers';
 import { type ApiSettings, apiSettings } from '#cloud/api/settings';
 import { type Clock, defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
 import { until } from '#common/testing/until';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import { createAuthority, issueCertificate } from '#wire';
 import { AcmeCertificate } from '../../server/acme/certificate.ts';
 import { freePortBase, scratchFolder } from './cloud.ts';

@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure, systemCodeOf } from '#common';
-import { dataFolder, findRunning } from '#membership/data-folder';
+import { dataFolder, findRunning } from '#membership/folder/data-folder';
 import type { CloudInfo } from '#server/cloud-types';
 import { family, readProcesses } from '../../processes.ts';
 import type { S3Session } from '../../session.ts';

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Failure } from '#common';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import { replicatorSettings } from '#replicator/settings';
 import { call } from '#server/control/client';
 import { storageNodeSettings } from '#storage-node/settings';

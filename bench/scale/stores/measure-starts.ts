@@ -1,7 +1,7 @@
 /** The time from `pileus up` until a stored object is served: after an orderly stop, and after `kill -9` under writes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isFailure, systemCodeOf } from '#common';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/control/client';
 import { bodyOf } from '../../bodies.ts';
 import type { S3Session } from '../../session.ts';

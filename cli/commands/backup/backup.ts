@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { Failure } from '#common/failure';
 import { self } from '#common/system/command-name';
-import { type DataFolder, dataFolder, findOccupant } from '#membership/data-folder';
+import { type DataFolder, dataFolder, findOccupant } from '#membership/folder/data-folder';
 import { readPassword } from '../../password-input.ts';
 import { type DataOptions, dataOption, folderOf, print } from '../options.ts';
 
@@ -27,7 +27,7 @@ export function backupCommand(): Command {
         { encrypt },
       ] = await Promise.all([
         import('#common'),
-        import('#server/cluster-file'),
+        import('#membership/folder/cluster-file'),
         import('../../backup/contents.ts'),
         import('../../backup/places.ts'),
         import('../../backup/encrypted-stream.ts'),

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { NodeJob } from '#membership/peer-work';
+import type { NodeJob } from '#membership/nodes/peer-work';
 import type { CloudStatus, DeviceLine } from '#server/cloud-types';
 import { nodeJobs } from '#server/machines/jobs';
 import { renderStatus } from '../status.ts';

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Failure } from '#common/failure';
 import { self } from '#common/system/command-name';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 import type { DeviceLine } from '#server/cloud-types';
 import { call } from '#server/control/client';
 import { progressLine } from '../../progress.ts';

@@ -1,7 +1,7 @@
 /** The background jobs of `status`, as a table. */
 
 import { renderBytes } from '#common/amounts';
-import type { NodeJob } from '#membership/peer-work';
+import type { NodeJob } from '#membership/nodes/peer-work';
 import { renderTable } from '../table.ts';
 
 /** More parts of one job, such as the scrub of each device, share a line. */

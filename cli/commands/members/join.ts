@@ -8,7 +8,7 @@ import {
   findRunning,
   lockUnlessOccupied,
   occupiedFailure,
-} from '#membership/data-folder';
+} from '#membership/folder/data-folder';
 import { call } from '#server/control/client';
 import { portBaseMax } from '#server/ports';
 import type { Progress } from '#wire/operator/protocol';
@@ -96,7 +96,7 @@ export function joinCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (token: string, options: JoinOptions) => {
-      const { parseToken } = await import('#membership/join-tokens');
+      const { parseToken } = await import('#membership/nodes/join-tokens');
       await (parseToken(token).kind === 'member' ? joinAsMember : joinAsNode)(token, options);
     });
 }
@@ -108,7 +108,7 @@ async function joinAsNode(token: string, options: JoinOptions): Promise<void> {
       'This token is for a storage node, whose name, zone and region are set by `node add`. Leave out --name, --zone, --region and --port-base';
     throw new Failure('invalid', 'bad-arguments', message);
   }
-  const { joinCluster } = await import('#membership/join');
+  const { joinCluster } = await import('#membership/nodes/join');
   const config = await joinCluster(token, { data, host, port, devices });
   print(options.json === true ? { config } : `${self} run storage --config ${config}`);
 }

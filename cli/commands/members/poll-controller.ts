@@ -1,7 +1,7 @@
 /** Polling across a change of the controller, or a restart of this member. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure, isFailure, messageOf, systemCodeOf } from '#common/failure';
-import { type DataFolder, findRunning } from '#membership/data-folder';
+import { type DataFolder, findRunning } from '#membership/folder/data-folder';
 
 const silenceMsMax = 600_000;
 const transientCodes = ['not-running', 'not-the-controller', 'stale-term', 'not-a-cluster'];

@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError } from 'commander';
-import type { RingPlan } from '#membership/ring-plan';
+import type { RingPlan } from '#membership/ring/ring-plan';
 import { call } from '#server/control/client';
 import {
   bytesArgument,

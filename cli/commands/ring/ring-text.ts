@@ -1,8 +1,8 @@
 /** Plans and progress of ring changes, for people. */
 
 import { renderBytes } from '#common/amounts';
-import type { RingProgress } from '#membership/ring-change';
-import type { RingPlan } from '#membership/ring-plan';
+import type { RingProgress } from '#membership/ring/ring-change';
+import type { RingPlan } from '#membership/ring/ring-plan';
 
 export function renderRingPlan(plan: RingPlan): string {
   if (plan.replicas_moved === 0) return 'Nothing would move.';

@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
 import { ensurePackages, packagesFor } from '#common/system/packages';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/control/client';
 import { progressLine } from '../../progress.ts';
 import {

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { type Clock, ifThere, type Logger } from '#common';
 import { systemPath } from '#common/system/distribution';
-import { type DataFolder, startTimeOf } from '#membership/data-folder';
+import { type DataFolder, startTimeOf } from '#membership/folder/data-folder';
 
 export interface Launch {
   readonly command: readonly string[];

@@ -7,7 +7,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Failure, ifThere } from '#common';
-import { type DataFolder, syncFolder, writePrivate } from '#membership/data-folder';
+import { type DataFolder, syncFolder, writePrivate } from '#membership/folder/data-folder';
 import { portOffsets } from './plan.ts';
 import { run } from './programs.ts';
 

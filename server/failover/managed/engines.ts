@@ -2,7 +2,7 @@
 import { lookup } from 'node:dns/promises';
 import * as fs from 'node:fs';
 import { assert, ifReachable, ifThere, systemClock } from '#common';
-import { startTimeOf } from '#membership/data-folder';
+import { startTimeOf } from '#membership/folder/data-folder';
 import { issueCertificate } from '#wire';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import { waitFor } from '../wait-for.ts';

@@ -1,9 +1,9 @@
 /** The plan in force on this member: the one that it has created and not yet published, or else the cluster's. */
 import * as fs from 'node:fs';
 import { ifThere } from '#common';
-import { syncFolder, writePrivate } from '#membership/data-folder';
+import { syncFolder, writePrivate } from '#membership/folder/data-folder';
+import { markerPathIn } from '#membership/folder/restore-marker';
 import type { MemberContext } from '../../members/member-interfaces.ts';
-import { markerPathIn } from '../../recovery/marker.ts';
 import { retireSqlite, sqlitePathIn } from '../sqlite-file.ts';
 import { type Plan, parsePlan } from './plan.ts';
 

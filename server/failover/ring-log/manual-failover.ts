@@ -2,8 +2,8 @@
 import * as fs from 'node:fs';
 import type { Undo } from '#common';
 import { ifReachable, repeat, systemClock } from '#common';
+import { markerPathIn } from '#membership/folder/restore-marker';
 import type { MemberContext } from '../../members/member-interfaces.ts';
-import { markerPathIn } from '../../recovery/marker.ts';
 import {
   type FailoverMode,
   type ForcedLead,

@@ -10,7 +10,7 @@ import {
   type MemoryStreams,
   shutdownCalls,
 } from '#compute-hooks/member';
-import { guestsFolder } from '#membership/data-folder';
+import { guestsFolder } from '#membership/folder/data-folder';
 import { readLine } from '#wire/rpc/read-line';
 import type { MemberContext, MemberRole } from '../../members/member-interfaces.ts';
 import { isQemuMissing, openHypervisor } from '../../roles/hosts/hypervisor.ts';

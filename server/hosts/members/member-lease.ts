@@ -9,7 +9,7 @@ import {
   leaseStore,
   ProcessGuard,
 } from '#compute-hooks/member';
-import { guestsFolder } from '#membership/data-folder';
+import { guestsFolder } from '#membership/folder/data-folder';
 import { findMaintenance } from '../../maintenance/planned-work.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 

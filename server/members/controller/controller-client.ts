@@ -2,9 +2,9 @@
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { Failure, Forwarder, isFailure, joinStreams } from '#common';
+import { socketsOf } from '#membership/folder/sockets';
 import type { HttpRoute } from '../../planes/api-listener.ts';
 import type { ControlProcess, Stage } from '../../planes/control-process.ts';
-import { socketsOf } from '../../planes/handover.ts';
 import { type MemberCore, removedText } from '../member-core.ts';
 
 /** `leading` needs only the controller's data plane. */

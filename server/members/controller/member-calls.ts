@@ -2,14 +2,14 @@
 
 import { Failure } from '#common';
 import { deviceName } from '#membership/device-ids';
-import { checkPlace, linkDevice } from '#membership/link-device';
+import { checkPlace, linkDevice } from '#membership/folder/link-device';
 import {
   type MemberDevice,
   type MemberEntry,
   withMember,
   withoutMembers,
 } from '#membership/record/cluster-record';
-import { findUnhealthy } from '#membership/unhealthy-devices';
+import { findUnhealthy } from '#membership/ring/unhealthy-devices';
 import { version } from '#membership/version';
 import type { DeviceService } from '#wire';
 import type { NodeLine } from '../../control/answers.ts';

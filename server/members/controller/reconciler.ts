@@ -9,7 +9,6 @@
 
 import { Gate } from '#common';
 import type { ClusterMap, ClusterNode } from '#membership/cluster-map';
-import { widthProblems } from '#membership/code-width';
 import {
   activeMembers,
   type ClusterRecord,
@@ -18,6 +17,7 @@ import {
   withoutMembers,
 } from '#membership/record/cluster-record';
 import { formRing } from '#membership/record/form-ring';
+import { widthProblems } from '#membership/ring/code-width';
 import { planMoves, type Ring, waveSizeOf } from '#ring';
 import { addressOf } from '../../ports.ts';
 import type { MemberCore } from '../member-core.ts';

@@ -1,6 +1,6 @@
 /** What a role on the controller needs to change the ring. */
 import type { Code } from '#cluster';
-import type { RingProgress } from '#membership/ring-change';
+import type { RingProgress } from '#membership/ring/ring-change';
 import { parseCodingPolicies } from '#objects';
 import type { Ring } from '#ring';
 import type { DeviceLine } from '../../cloud-types.ts';

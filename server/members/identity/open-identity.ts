@@ -11,10 +11,10 @@ import {
   systemDisk,
   unlessLate,
 } from '#common';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { identityFiles } from '#membership/folder/identity-files';
 import type { ClusterRecord } from '#membership/record/cluster-record';
 import type { ReplicatedRecord } from '#membership/record/replicated-record';
-import { identityFiles } from '../../roles/authenticator.ts';
 import type { Mesh } from '../mesh/mesh.ts';
 import { type CopyVersion, IdentityReplica, isNewerCopy } from './identity-replica.ts';
 

@@ -1,12 +1,11 @@
 /** Turns the data folder of a single machine into that of a cluster's only member. `member-id` is written last, so a crash before it changes nothing. */
 import { hostname } from 'node:os';
 import { Failure, randomHex } from '#common';
-import { type ClusterMap, encodeMap } from '#membership/cluster-map';
-import type { DataFolder } from '#membership/data-folder';
+import { type ClusterMap, encodeMap, ownDevices } from '#membership/cluster-map';
+import type { DataFolder } from '#membership/folder/data-folder';
 import { type MemberEntry, saveRecord } from '#membership/record/cluster-record';
 import { saveMemberId } from '#membership/record/member-id';
 import type { RoleContext } from '../../roles/context.ts';
-import { ownDevices } from '../../roles/devices.ts';
 import type { Place } from '../../start-check.ts';
 import { saveCopyVersion } from '../identity/open-identity.ts';
 import { measureDevices } from '../member-storage.ts';

@@ -2,7 +2,7 @@
 import type { TLSSocket } from 'node:tls';
 import { Value } from 'typebox/value';
 import { Failure, type Logger, systemClock } from '#common';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 import { Invitations } from '#membership/record/invitations';
 import { serveCalls } from '#wire';
 import { Application, applicantAddress, type Welcome } from './application.ts';

@@ -1,8 +1,8 @@
 /** A member's certificate, which it issues and renews itself, and the TLS connections that it opens with it. */
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import { Failure, messageOf, systemClock } from '#common';
-import { ensureCertificate, ensureClusterCa } from '#membership/certificates';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { ensureCertificate, ensureClusterCa } from '#membership/tls/certificates';
 import type { CertificateAndKey, TlsIdentity } from '#wire';
 import { readLine } from '#wire/rpc/read-line';
 import { alpn, memberServerName } from '../../hosts/protocols.ts';

@@ -1,9 +1,9 @@
 /** The call behind `pileus invite`. It only stores a token: a single machine becomes a member when one is used. */
 import { networkInterfaces } from 'node:os';
 import { Failure, systemClock } from '#common';
-import { ensureClusterCa, fingerprintOf } from '#membership/certificates';
-import { renderToken, tokenLifeUs } from '#membership/join-tokens';
+import { renderToken, tokenLifeUs } from '#membership/nodes/join-tokens';
 import { Invitations } from '#membership/record/invitations';
+import { ensureClusterCa, fingerprintOf } from '#membership/tls/certificates';
 import type { Handlers } from '../../control/call-table.ts';
 import { isWildcard } from '../../start-check.ts';
 import type { NodeCallsParts } from './node-calls.ts';

@@ -23,11 +23,11 @@ import {
 } from '#common';
 import { installPackages } from '#common/system/packages';
 import { hypervisorCalls } from '#compute-hooks';
-import { claimWhenFree, dataFolder, releaseRunning } from '#membership/data-folder';
-import { openNodeCertificate, readNodeCertificate } from '#membership/node-certificate';
-import { tlsTo } from '#membership/node-link';
-import { Outage } from '#membership/outage';
-import { workCalls } from '#membership/peer-work';
+import { claimWhenFree, dataFolder, releaseRunning } from '#membership/folder/data-folder';
+import { tlsTo } from '#membership/nodes/node-link';
+import { Outage } from '#membership/nodes/outage';
+import { workCalls } from '#membership/nodes/peer-work';
+import { openNodeCertificate, readNodeCertificate } from '#membership/tls/node-certificate';
 import { type CallHandler, serveCalls, type TlsIdentity } from '#wire';
 import { serveControl } from '../../control/server.ts';
 import { firstSignal } from '../../first-signal.ts';

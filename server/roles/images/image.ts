@@ -5,7 +5,7 @@ import { createImages, type Images, type ImageVolumes } from '#cloud/image';
 import { Failure, systemClock, type Undo } from '#common';
 import { ensureFeature } from '#common/system/packages';
 import { withoutHoles } from '#common/system/sparse';
-import type { DataFolder } from '#membership/data-folder';
+import type { DataFolder } from '#membership/folder/data-folder';
 import { accountOf } from '#proxy/authenticator';
 import type { Endpoints } from '../../cloud-types.ts';
 import type { GatewayCalls, ObjectStore } from '../../planes/storage-calls.ts';

@@ -1,7 +1,7 @@
 /** What the gateway needs to know of the cluster, from the current map and links. */
 import type { ClusterTraits } from '#block-gateway';
-import type { Links } from '#membership/links';
 import type { Membership } from '#membership/membership';
+import type { Links } from '#membership/nodes/links';
 import { machineOf } from '#ring';
 
 interface TraitSources {

@@ -6,7 +6,7 @@ import * as fs from 'node:fs';
 import type { KeyStore } from '#block-gateway';
 import type { Differences } from '#cloud/operations';
 import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random } from '#common';
-import { type DataFolder, ensureSecret, randomSecret } from '#membership/data-folder';
+import { type DataFolder, ensureSecret, randomSecret } from '#membership/folder/data-folder';
 import type { StoredKeys } from '../../recovery/stored-keys.ts';
 
 const keyBytes = 32;

@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { systemClock, systemRandom } from '#common';
-import { writePrivate } from '#membership/data-folder';
+import { writePrivate } from '#membership/folder/data-folder';
 import { portOf } from '#server/ports';
 import { issueCertificate } from '#wire';
 import { addressAt, makeNamespace, namespaceOf } from '../../../cli/test-cluster/namespaces.ts';

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { until } from '#common/testing/until';
-import { findRunning } from '#membership/data-folder';
+import { findRunning } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#server/cloud-types';
 import { call } from '#server/control/client';
 import { type Disk, makeDisk, unmountDisk } from '../../../cli/test-cluster/disks.ts';

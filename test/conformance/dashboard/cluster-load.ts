@@ -1,6 +1,6 @@
 /** Real traffic on a cluster, for a little longer than the overview's graphs reach back. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/control/client';
 import { runOk } from '../../support/cloud.ts';
 import type { TestMachine } from '../../support/machines/test-machine.ts';

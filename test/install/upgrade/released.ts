@@ -1,7 +1,7 @@
 /** A release of this program, out of the repository's history; it runs on the packages that are installed here. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { type DataFolder, findRunning } from '#membership/data-folder';
+import { type DataFolder, findRunning } from '#membership/folder/data-folder';
 import {
   type CloudInfo,
   launcher,

@@ -8,7 +8,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { dataFormatVersion } from '#server/cluster-file';
+import { dataFormatVersion } from '#membership/folder/cluster-file';
 import {
   type CloudInfo,
   freePortBase,

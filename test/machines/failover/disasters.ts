@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/control/client';
 import { failoverOf, type Trial } from './trial.ts';
 

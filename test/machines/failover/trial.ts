@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/control/client';
 import { Keystone } from '../../support/keystone.ts';
 import type { TestMachine } from '../../support/machines/test-machine.ts';

@@ -8,8 +8,8 @@ import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vit
 import { assert, systemClock as clock, systemRandom as random } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { findPair, isDue } from '#membership/certificates';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
+import { findPair, isDue } from '#membership/tls/certificates';
 import type { CloudInfo } from '#server/cloud-types';
 import { call } from '#server/control/client';
 import { renewCertificate } from '#wire';

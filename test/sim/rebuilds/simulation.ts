@@ -5,11 +5,11 @@
  */
 import type { Code } from '#cluster';
 import { silentLogger, Undo } from '#common';
-import type { ChangeFile } from '#membership/change-file';
 import { viewOf } from '#membership/cluster-map';
 import { Membership } from '#membership/membership';
-import { RingChange } from '#membership/ring-change';
-import { targetOf } from '#membership/ring-plan';
+import type { ChangeFile } from '#membership/ring/change-file';
+import { RingChange } from '#membership/ring/ring-change';
+import { targetOf } from '#membership/ring/ring-plan';
 import { Fleet, type FleetOptions } from '../../../replicator/testing/fleet.ts';
 import type { SimulationReport } from '../simulation/simulation.ts';
 import { Verdicts } from '../simulation/verdicts.ts';

@@ -3,11 +3,11 @@
  * and some of it is undone halfway. Production code of the cluster's map and of ring changes (`membership/`) does it; the first API node is the controller.
  */
 import { type Random, silentLogger, Undo, type VirtualClock } from '#common';
-import type { ChangeFile, KeptChange } from '#membership/change-file';
 import type { ClusterMap } from '#membership/cluster-map';
 import type { Told } from '#membership/membership';
-import { RingChange } from '#membership/ring-change';
-import { type RingChangeRequest, targetOf } from '#membership/ring-plan';
+import type { ChangeFile, KeptChange } from '#membership/ring/change-file';
+import { RingChange } from '#membership/ring/ring-change';
+import { type RingChangeRequest, targetOf } from '#membership/ring/ring-plan';
 import { Ring, type RingDevice, type RingView } from '#ring';
 import type { ApiNode } from './api-node.ts';
 import type { Machine } from './machine.ts';

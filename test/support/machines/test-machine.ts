@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { dataFolder } from '#membership/data-folder';
+import { dataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#server/cloud-types';
 import { call } from '#server/control/client';
 import {

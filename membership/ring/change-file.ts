@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
-import { type DataFolder, writePrivate } from './data-folder.ts';
+import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 
 const ChangeFile = Type.Object({
   version: Type.Literal(1),

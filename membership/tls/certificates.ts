@@ -9,7 +9,7 @@ import {
   renewCertificate,
   type TlsIdentity,
 } from '#wire';
-import { type DataFolder, writePrivate } from './data-folder.ts';
+import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 
 export interface OwnCertificate {
   /** Of its two files. */

@@ -10,10 +10,10 @@ import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Logger, messageOf, systemClock } from '#common';
 import { Asking, lastingFingerprint } from '#wire';
-import { type ClusterMap, encodeMap } from './cluster-map.ts';
-import type { Membership, Told } from './membership.ts';
+import { type ClusterMap, encodeMap } from '../cluster-map.ts';
+import type { Membership, Told } from '../membership.ts';
+import { abilities, version, worksWith } from '../version.ts';
 import { PeerWork } from './peer-work.ts';
-import { abilities, version, worksWith } from './version.ts';
 
 export const nodeAlpn = {
   node: 'pileus-node/1',

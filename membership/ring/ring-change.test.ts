@@ -3,8 +3,8 @@ import { silentLogger, systemClock, Undo } from '#common';
 import type { Replicator } from '#replicator';
 import { buildRing, nextWave, parseRingSpec, type Ring } from '#ring';
 import type { NodeClient } from '#wire';
-import type { ClusterMap } from './cluster-map.ts';
-import { Membership } from './membership.ts';
+import type { ClusterMap } from '../cluster-map.ts';
+import { Membership } from '../membership.ts';
 import { RingChange } from './ring-change.ts';
 
 const ringOf = (weights: readonly number[], old?: Ring) => {

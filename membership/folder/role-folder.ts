@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
 import { self } from '#common/system/command-name';
-import { type DataFolder, findRunning } from '#membership/data-folder';
+import { type DataFolder, findRunning } from './data-folder.ts';
 
 export interface RoleFolder {
   readonly kind: keyof typeof rolesOf;

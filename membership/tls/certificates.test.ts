@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock as clock, systemRandom as random } from '#common';
 import { createAuthority, issueCertificate, lastingFingerprint, renewCertificate } from '#wire';
+import { dataFolder } from '../folder/data-folder.ts';
 import {
   ensureCertificate,
   fingerprintOf,
@@ -12,7 +13,6 @@ import {
   isDue,
   writePair,
 } from './certificates.ts';
-import { dataFolder } from './data-folder.ts';
 
 const cluster = 'some-cluster';
 

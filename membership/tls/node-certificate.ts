@@ -14,10 +14,10 @@ import {
   type Undo,
 } from '#common';
 import { type CertificateAndKey, renewCertificate, type TlsIdentity } from '#wire';
+import { writePrivate } from '../folder/data-folder.ts';
+import { nodeAlpn } from '../nodes/links.ts';
+import { type ClusterPort, tlsTo } from '../nodes/node-link.ts';
 import { isAuthorityDue, isDue, keepRenewed } from './certificates.ts';
-import { writePrivate } from './data-folder.ts';
-import { nodeAlpn } from './links.ts';
-import { type ClusterPort, tlsTo } from './node-link.ts';
 
 export interface NodeCertificateParts {
   /** The folder with `authority.pem`, `NAME.pem` and `NAME.key`. */

@@ -3,7 +3,7 @@
  * Maps that arrive during startup are deferred until it ends, since its components would miss them.
  */
 import type { Clock } from '#common';
-import type { ClusterMap } from './cluster-map.ts';
+import type { ClusterMap } from '../cluster-map.ts';
 
 /** A controller that takes connections and says nothing, or whose machine is gone, is not waited for any longer. */
 const controllerMsMax = 10_000;

@@ -5,7 +5,7 @@ import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { type Clock, Failure, type Random, randomHex } from '#common';
 import { decodeToken, encodeToken } from '#common/documents/pasted-token';
-import { type DataFolder, writePrivate } from './data-folder.ts';
+import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 
 const Token = Type.Object({
   name: Type.String(),

@@ -11,7 +11,7 @@ import {
   type Ring,
   type RingDevice,
 } from '#ring';
-import { memberOverload } from './record/form-ring.ts';
+import { memberOverload } from '../record/form-ring.ts';
 import type { UnhealthyDevices } from './unhealthy-devices.ts';
 
 const DeviceName = Type.String({ pattern: '^d[1-9][0-9]{0,4}$' });

@@ -21,10 +21,10 @@ import {
 } from '#common';
 import type { Replicator } from '#replicator';
 import { countWaves, decodeRingFile, encodeRingFile, nextWave, Ring } from '#ring';
+import type { ClusterMap } from '../cluster-map.ts';
+import { deviceName } from '../device-ids.ts';
+import type { Membership } from '../membership.ts';
 import type { ChangeFile, KeptChange } from './change-file.ts';
-import type { ClusterMap } from './cluster-map.ts';
-import { deviceName } from './device-ids.ts';
-import type { Membership } from './membership.ts';
 
 export interface RingChangeParts {
   readonly kept: KeptChange;

@@ -12,14 +12,14 @@ import { Value } from 'typebox/value';
 import { stringify } from 'yaml';
 import { Failure, messageOf, silentLogger, systemClock } from '#common';
 import { serveCalls } from '#wire';
-import { fingerprintOf } from './certificates.ts';
-import { dataFolder, writePrivate } from './data-folder.ts';
-import { deviceName } from './device-ids.ts';
+import { deviceName } from '../device-ids.ts';
+import { dataFolder, writePrivate } from '../folder/data-folder.ts';
+import { linkDevice } from '../folder/link-device.ts';
+import { fingerprintOf } from '../tls/certificates.ts';
+import { version } from '../version.ts';
 import { type Invitation, parseToken } from './join-tokens.ts';
-import { linkDevice } from './link-device.ts';
 import { nodeAlpn } from './links.ts';
 import { tlsTo } from './node-link.ts';
-import { version } from './version.ts';
 
 export interface JoinOptions {
   readonly data: string;

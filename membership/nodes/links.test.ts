@@ -4,9 +4,9 @@ import { expect, test } from 'vitest';
 import { silentLogger, systemClock } from '#common';
 import { buildRing, parseRingSpec } from '#ring';
 import { serveCalls } from '#wire';
+import type { Membership } from '../membership.ts';
+import { abilities, version } from '../version.ts';
 import { Links } from './links.ts';
-import type { Membership } from './membership.ts';
-import { abilities, version } from './version.ts';
 
 const devices = [{ id: 0, region: 1, zone: 1, ip: '10.0.0.1', port: 1, device: 'd1', weight: 1 }];
 const { ring } = buildRing(parseRingSpec({ part_power: 2, replicas: 1, overload: 0, devices }));

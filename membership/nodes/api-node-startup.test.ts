@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '#common';
+import type { ClusterMap } from '../cluster-map.ts';
 import { ApiNodeStartup } from './api-node-startup.ts';
-import type { ClusterMap } from './cluster-map.ts';
 
 const mapOf = (epoch: number) => ({ epoch }) as ClusterMap;
 

@@ -2,11 +2,11 @@
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import { type JobStatus, type Logger, systemClock, type Undo, type WorkHealth } from '#common';
 import { type CallHandler, nodeServerName, serveCalls, type TlsIdentity } from '#wire';
-import { type ClusterMap, decodeMap } from './cluster-map.ts';
+import { type ClusterMap, decodeMap } from '../cluster-map.ts';
+import { abilities, version } from '../version.ts';
 import { nodeAlpn } from './links.ts';
 import { Outage } from './outage.ts';
 import { workCalls } from './peer-work.ts';
-import { abilities, version } from './version.ts';
 
 export interface ClusterPort {
   readonly host: string;
