@@ -18,10 +18,10 @@ import { type ClusterFile, findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { keepFiles } from '#membership/folder/kept-files';
 import { checkPlaces, linkedDevices } from '#membership/folder/link-device';
+import { type Place, portBaseDefault, portOf, type Service } from '#membership/ports';
 import { findMemberId } from '#membership/record/member-id';
 import type { Only } from './cloud-types.ts';
 import { waitForKilledPlanes } from './planes/pid-files.ts';
-import { portBaseDefault, portOf, type Service } from './ports.ts';
 
 /** What the person typed; what they did not is remembered by the data folder, or the default. */
 export interface StartChoice {
@@ -36,11 +36,6 @@ export interface StartChoice {
   readonly devices?: readonly string[];
 }
 
-export interface Place {
-  readonly portBase: number;
-  readonly host: string;
-}
-
 /** Below this the devices of a new cloud would take nothing. */
 const newFreeBytesMin = 512 * 1024 * 1024;
 /** For logs, indexes and the state. A cloud whose devices are full must start: only a running one can delete. */
@@ -49,8 +44,6 @@ const againFreeBytesMin = 32 * 1024 * 1024;
 const essential: readonly Service[] = ['swift', 's3', 'identity', 'nbd', 'admin'];
 /** Without one of these a cloud starts and reports the failed service. They are checked only when the ports are being chosen. */
 const optional: readonly Service[] = ['dashboard', 'hosts'];
-
-export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';
 
 export function placeOf(cluster: ClusterFile | undefined, choice: StartChoice): Place {
   return {

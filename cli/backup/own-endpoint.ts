@@ -5,7 +5,7 @@ import { networkInterfaces } from 'node:os';
 import { Failure } from '#common';
 import type { ClusterFile } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
-import { portOf } from '#server/ports';
+import { portOf } from '#membership/ports';
 
 type Listener = Pick<ClusterFile, 'host' | 'portBase'>;
 

@@ -71,7 +71,7 @@ export function prepareCommand(): Command {
           region?: number[];
         },
       ) => {
-        const { machinesAt, prepareCluster } = await import('#server/roles/prepare');
+        const { machinesAt, prepareCluster } = await import('#membership/nodes/prepare');
         const { nodes, replicas, portBase, host } = options;
         const machines = machinesAt(host, portBase, nodes, options.region);
         const front = { host, port: portBase };

@@ -21,13 +21,13 @@ import {
   occupiedFailure,
 } from '#membership/folder/data-folder';
 import { unlockFolder } from '#membership/folder/folder-lock';
+import { portBaseDefault, portBaseMax } from '#membership/ports';
 import { findMemberId } from '#membership/record/member-id';
 import type { CloudInfo, CloudStatus, Only } from '#server/cloud-types';
 import type { MemberInvitation } from '#server/control/answers';
 import { call } from '#server/control/client';
 import { readFirstStart } from '#server/first-start';
 import { becomeSupervisor, supervised, takeSupervisor } from '#server/planes/supervisor';
-import { portBaseDefault, portBaseMax } from '#server/ports';
 import { lastStep, tellReady } from '#server/start-steps';
 import { runDetached } from '../detached.ts';
 import { failureOf } from '../exit-codes.ts';

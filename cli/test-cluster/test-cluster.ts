@@ -8,8 +8,8 @@ import { Value } from 'typebox/value';
 import { Failure, systemRandom } from '#common';
 import { deviceName } from '#membership/device-ids';
 import { dataFolder, findRunning, startTimeOf, writePrivate } from '#membership/folder/data-folder';
+import { prepareCluster } from '#membership/nodes/prepare';
 import { call } from '#server/control/client';
-import { prepareCluster } from '#server/roles/prepare';
 import { diskOf, makeDisk, mountDisk, shareMounts, unmountDisk, unshareMounts } from './disks.ts';
 import {
   addressAt,

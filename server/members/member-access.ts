@@ -2,11 +2,11 @@
 import * as fs from 'node:fs';
 import type { AdminCredentials } from '#cloud/identity';
 import { isFailure } from '#common';
+import { clientCa } from '#membership/tls/public-tls';
 import { writeClientFiles } from '../client-files.ts';
 import type { CloudInfo, Endpoints, Only } from '../cloud-types.ts';
 import { endpointsAt, publishedEndpoints } from '../roles/endpoints.ts';
 import type { ControlPlane } from '../roles/plane-interfaces.ts';
-import { clientCa } from '../roles/public-tls.ts';
 import type { ControllerClient } from './controller/controller-client.ts';
 import type { MemberCore } from './member-core.ts';
 import type { SharedAddress } from './member-interfaces.ts';

@@ -7,11 +7,11 @@ import type { Cluster } from '#cluster';
 import type { DeviceIds } from '#membership/device-ids';
 import type { Links } from '#membership/nodes/links';
 import type { RingChange } from '#membership/ring/ring-change';
+import type { ListenersTls } from '#membership/tls/public-tls';
 import type { ObjectService } from '#objects';
 import type { Replicator } from '#replicator';
 import type { CloudStatus } from '../cloud-types.ts';
 import type { Gateway } from '../roles/gateway.ts';
-import type { ListenersTls } from '../roles/public-tls.ts';
 
 export interface DataPlaneInternals {
   readonly cluster: Cluster;

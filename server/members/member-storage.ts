@@ -9,9 +9,9 @@ import { decodeMap, encodeMap } from '#membership/cluster-map';
 import { deviceName } from '#membership/device-ids';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Told } from '#membership/membership';
+import { addressOf } from '#membership/ports';
 import type { MemberDevice } from '#membership/record/cluster-record';
 import { notTheController } from '#membership/record/replicated-record';
-import { addressOf } from '../ports.ts';
 import { serveFromWorkers } from '../workers/device-workers.ts';
 import type { MemberCore } from './member-core.ts';
 

@@ -1,7 +1,6 @@
 /** `SharedAddress`: a value in the cluster record, which each member's certificates, client files and control plane follow. */
 import { acceptAlsoAt, Gate, Undo } from '#common';
-import { addressOf, type Service } from '../ports.ts';
-import { isWildcard, type Place } from '../start-check.ts';
+import { addressOf, isWildcard, type Place, type Service } from '#membership/ports';
 import type { ObjectWorkerCalls } from '../workers/worker-calls.ts';
 import { workerServices } from '../workers/worker-listeners.ts';
 import { type ControllerClient, controllerWaitMs } from './controller/controller-client.ts';

@@ -2,9 +2,9 @@
 
 import type { HistoryPeer } from '#cloud/dashboard/history/history-recorder';
 import { isFailure, systemClock, unlessLate } from '#common';
+import { addressOf } from '#membership/ports';
 import { watchFileSystems } from '../machines/shared-file-systems.ts';
 import type { MemberRole } from '../members/member-interfaces.ts';
-import { addressOf } from '../ports.ts';
 
 const service = 'metrics-history';
 const answerMsMax = 2_000;

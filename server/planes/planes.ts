@@ -26,14 +26,13 @@ import {
 } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
+import { addressOf, isWildcard } from '#membership/ports';
 import type { Only } from '../cloud-types.ts';
 import type { MemberParts, RunningMember } from '../members/running-member.ts';
-import { addressOf } from '../ports.ts';
 import type { ApiNode } from '../roles/api-node.ts';
 import { firstProcessName, type RoleContext } from '../roles/context.ts';
 import { openDataPlane } from '../roles/data-plane.ts';
 import type { DataPlane } from '../roles/plane-interfaces.ts';
-import { isWildcard } from '../start-check.ts';
 import {
   closeServer,
   controlWaitMs,

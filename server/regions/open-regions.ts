@@ -2,6 +2,8 @@
 import { hostname, networkInterfaces } from 'node:os';
 import { renderAddress, startWorker, systemClock, type Undo } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
+import type { Place } from '#membership/ports';
+import { addressOf } from '#membership/ports';
 import { addressesMax, withHome } from '#replicator/regions/directory';
 import { JoinedRegions } from '#replicator/regions/joined-regions';
 import { admissionAccess, type JoiningParts } from '#replicator/regions/joining';
@@ -12,8 +14,6 @@ import type { RegionLine } from '#replicator/regions/region-lines';
 import { meterRegions, regionLines, regionProblems } from '#replicator/regions/region-report';
 import { RegionStore } from '#replicator/regions/region-store';
 import type { Handlers } from '../control/call-table.ts';
-import { addressOf } from '../ports.ts';
-import type { Place } from '../start-check.ts';
 import {
   controlService,
   type IdentityControl,

@@ -2,17 +2,18 @@
 import { systemClock, type Undo } from '#common';
 import { findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
+import type { Place } from '#membership/ports';
+import { addressOf } from '#membership/ports';
+import { clientCa } from '#membership/tls/public-tls';
 import { AdminAccess } from '../admin-access.ts';
 import type { CloudInfo, Only } from '../cloud-types.ts';
 import { dispatch } from '../control/dispatch.ts';
 import { readFirstStart } from '../first-start.ts';
 import type { ControllerMember } from '../members/member-interfaces.ts';
 import { largestBuckets } from '../overview/largest-buckets.ts';
-import { addressOf } from '../ports.ts';
 import { openControlSide } from '../regions/control-side.ts';
 import { isEnabled } from '../services/service-table.ts';
 import { Services } from '../services/services.ts';
-import type { Place } from '../start-check.ts';
 import { doctorCalls } from './calls/doctor-calls.ts';
 import { containerFinder } from './calls/find-containers.ts';
 import { createBuckets, firstBucketCalls } from './calls/first-buckets.ts';
@@ -24,7 +25,6 @@ import { catalogAt, catalogOriginOf, publishedEndpoints } from './endpoints.ts';
 import { ObjectTraffic } from './metering/traffic.ts';
 import { followStoredBytes } from './metering/usage.ts';
 import type { ControlCalls, ControlPlane, DataPlane } from './plane-interfaces.ts';
-import { clientCa } from './public-tls.ts';
 import { serviceProject } from './service-project.ts';
 
 export interface ControlPlaneParts {

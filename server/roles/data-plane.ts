@@ -12,10 +12,14 @@ import { type DataFolder, ensureSecret, randomSecret } from '#membership/folder/
 import { restoredFiles } from '#membership/folder/kept-files';
 import type { Membership } from '#membership/membership';
 import { Links } from '#membership/nodes/links';
+import { repairingNodes } from '#membership/nodes/repair-calls';
+import type { Place } from '#membership/ports';
+import { addressOf } from '#membership/ports';
 import { changeIn } from '#membership/ring/change-file';
 import { RingChange } from '#membership/ring/ring-change';
 import { ensureClusterCa, keepRenewed, nbdCertificates } from '#membership/tls/certificates';
 import { renewalOf } from '#membership/tls/node-certificate';
+import { openPublicTls, type PublicTls } from '#membership/tls/public-tls';
 import { type ObjectService, parseCodingPolicies } from '#objects';
 import { doubtfulS3Documents, TrafficCounts } from '#proxy';
 import { expectedBytesPerSecond } from '#replicator';
@@ -33,12 +37,9 @@ import type { DataPlaneInternals, MemberSlot } from '../members/member-hooks.ts'
 import { openOverview } from '../overview/open-overview.ts';
 import { gatewayCalls, objectCalls, rowCalls } from '../planes/storage-calls.ts';
 import { type Supervisor, tellSupervisorReady } from '../planes/supervisor.ts';
-import { addressOf } from '../ports.ts';
 import { StoredKeys, type StoredKeysParts } from '../recovery/stored-keys.ts';
 import { policyCalls } from '../regions/buckets/policy-calls.ts';
 import { lazyRegions } from '../regions/lazy-regions.ts';
-import { repairingNodes } from '../repair/node-calls.ts';
-import type { Place } from '../start-check.ts';
 import { watchStatus } from '../status.ts';
 import { meterWork } from '../work-metrics.ts';
 import { type ApiParts, createObjects, openCluster } from '../workers/object-api.ts';
@@ -61,7 +62,6 @@ import {
   type DataPlane,
   joinStatus,
 } from './plane-interfaces.ts';
-import { openPublicTls, type PublicTls } from './public-tls.ts';
 import { openReplicator } from './replicator.ts';
 import { blobHolds } from './volumes/blob-holds.ts';
 import { clusterTraits } from './volumes/cluster-traits.ts';

@@ -2,11 +2,11 @@
 
 import type { ApiSettings } from '#cloud/api/settings';
 import type { CatalogEntry } from '#cloud/identity';
+import type { Place } from '#membership/ports';
+import { portOf, type Service } from '#membership/ports';
 import type { BeyondStorage, Endpoints, Only, PublishedEndpoints } from '../cloud-types.ts';
 import type { ControllerMember } from '../members/member-interfaces.ts';
-import { portOf, type Service } from '../ports.ts';
 import type { Settings } from '../settings.ts';
-import type { Place } from '../start-check.ts';
 
 const publicOrigin = (setting: string): string | undefined => URL.parse(setting)?.origin;
 

@@ -10,6 +10,7 @@ import type { IdentitySource } from '#cloud/identity/follower';
 import type { Rows } from '#cluster';
 import type { DoubtfulDocument } from '#common';
 import type { NodeJob, NodeWork } from '#membership/nodes/peer-work';
+import type { ListenersTls } from '#membership/tls/public-tls';
 import type { TrafficByContainer } from '#proxy';
 import type { ControlHandler } from '#wire/operator/protocol';
 import type {
@@ -23,7 +24,6 @@ import type { Handlers } from '../control/call-table.ts';
 import type { HostConnection, KnownHost } from '../hosts/protocols.ts';
 import type { MachineReport } from '../machines/machine-types.ts';
 import type { GatewayCalls, ObjectStore } from '../planes/storage-calls.ts';
-import type { ListenersTls } from './public-tls.ts';
 
 export type ControlCalls = Partial<Handlers>;
 

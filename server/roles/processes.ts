@@ -17,15 +17,17 @@ import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
 import { claimWhenFree, dataFolder, releaseRunning } from '#membership/folder/data-folder';
 import { Membership } from '#membership/membership';
 import { ApiNodeStartup } from '#membership/nodes/api-node-startup';
+import { connectNodes } from '#membership/nodes/node-connections';
 import { type ClusterPort, stayLinked } from '#membership/nodes/node-link';
+import { NodeRepair } from '#membership/nodes/node-repair';
+import { fitsSocket, nearbyAt, nodeSocketName } from '#membership/nodes/node-socket';
+import { addressOf, portOf } from '#membership/ports';
 import { openNodeCertificate, readNodeCertificate } from '#membership/tls/node-certificate';
 import { decodeRingFile } from '#ring';
 import { type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
 import { prepareChecksums } from '../checksums/prepare-checksums.ts';
 import { firstSignal } from '../first-signal.ts';
 import { watchIdleMemory } from '../idle-memory.ts';
-import { addressOf, portOf } from '../ports.ts';
-import { NodeRepair } from '../repair/node-repair.ts';
 import { tellReady } from '../start-steps.ts';
 import { serveFromWorkers } from '../workers/device-workers.ts';
 import { processJobs, startWorkers } from '../workers/worker-threads.ts';
@@ -33,8 +35,6 @@ import type { RoleContext } from './context.ts';
 import { closeDevices } from './devices.ts';
 import { openNode } from './node.ts';
 import type { NodeConfig } from './node-config.ts';
-import { connectNodes } from './node-connections.ts';
-import { fitsSocket, nearbyAt, nodeSocketName } from './node-socket.ts';
 
 type Say = (line: string) => void;
 

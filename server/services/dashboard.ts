@@ -1,7 +1,7 @@
 /** The dashboard's listener. */
 
 import { socketsOf } from '#membership/folder/sockets';
-import { addressOf } from '../ports.ts';
+import { addressOf } from '#membership/ports';
 import { dashboardOf } from '../roles/dashboard.ts';
 import type { OpenService } from './service.ts';
 

@@ -5,14 +5,14 @@ import { type Cluster, createCluster, ownedTables } from '#cluster';
 import { type ServerTls, systemClock, systemDisk, type ThreadCalls, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';
+import type { Place } from '#membership/ports';
+import { addressOf } from '#membership/ports';
 import { weightedDevices } from '#membership/ring/code-width';
 import { createObjectService, type ObjectService, type ObjectServiceOptions } from '#objects';
 import { createS3Server, createSwiftServer } from '#proxy';
-import { addressOf } from '../ports.ts';
 import type { RoleContext } from '../roles/context.ts';
 import type { DataPlane } from '../roles/plane-interfaces.ts';
 import { replicationTargets } from '../roles/volumes/replication-targets.ts';
-import type { Place } from '../start-check.ts';
 import type { SharedCounters } from './worker-calls.ts';
 
 export interface ApiParts {

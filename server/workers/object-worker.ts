@@ -3,13 +3,13 @@ import { ServerTls, startWorker, systemClock, type ThreadCalls, Undo } from '#co
 import { decodeMap } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { Membership } from '#membership/membership';
+import { connectNodes } from '#membership/nodes/node-connections';
 import { keepRenewed } from '#membership/tls/certificates';
 import { TrafficCounts } from '#proxy';
 import type { DeviceService } from '#wire';
 import { batched } from '../planes/remote-control-plane.ts';
 import { followIdentity } from '../roles/authenticator.ts';
 import type { RoleContext } from '../roles/context.ts';
-import { connectNodes } from '../roles/node-connections.ts';
 import { borrowLease } from './borrowed-lease.ts';
 import { createObjects, listenForObjects, openCluster } from './object-api.ts';
 import { followRegions } from './region-workers.ts';

@@ -2,12 +2,12 @@
 import type { FailingWork, JobStatus, KeyAndCertificate, ThreadCalls } from '#common';
 import type { ThreadEnd } from '#common/threads/shared-transport';
 import type { MapFile } from '#membership/cluster-map';
+import type { Place } from '#membership/ports';
 import type { RegionLink } from '#objects';
 import type { Traffic } from '#proxy/traffic';
 import type { RingEpochs, TlsIdentity } from '#wire';
 import type { ControlPlane } from '../roles/plane-interfaces.ts';
 import type { Settings } from '../settings.ts';
-import type { Place } from '../start-check.ts';
 
 /** Counters that all workers see. */
 export interface SharedCounters {

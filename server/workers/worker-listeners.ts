@@ -1,7 +1,7 @@
 /** The S3 and Swift listeners of a worker other than the main thread, at the machine's own address and at a cluster's shared ones. */
 import { acceptAlsoAt, KeyedLocks, Undo } from '#common';
-import { addressOf } from '../ports.ts';
-import type { Place } from '../start-check.ts';
+import type { Place } from '#membership/ports';
+import { addressOf } from '#membership/ports';
 
 export const workerServices = ['s3', 'swift'] as const;
 

@@ -8,7 +8,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { portOf } from '#server/ports';
+import { portOf } from '#membership/ports';
 import { pileus, type TestCloud } from '../support/cloud.ts';
 import { cloudStatus, startSimulated } from '../support/light-clouds.ts';
 import { S3Client } from '../support/s3-client.ts';

@@ -12,7 +12,7 @@ import { type Clock, defaultsOf, silentLogger, systemClock, systemRandom } from 
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { createAuthority, issueCertificate } from '#wire';
-import { AcmeCertificate } from '../../server/acme/certificate.ts';
+import { AcmeCertificate } from '../../membership/tls/acme-certificate.ts';
 import { freePortBase, scratchFolder } from './cloud.ts';
 
 export type Pebble = Awaited<ReturnType<typeof startPebble>>;

@@ -9,8 +9,8 @@ import {
   lockUnlessOccupied,
   occupiedFailure,
 } from '#membership/folder/data-folder';
+import { portBaseMax } from '#membership/ports';
 import { call } from '#server/control/client';
-import { portBaseMax } from '#server/ports';
 import type { Progress } from '#wire/operator/protocol';
 import { type ProgressLine, progressLine } from '../../progress.ts';
 import { renderInvitation } from '../../welcome.ts';

@@ -2,8 +2,8 @@
 import { hostname } from 'node:os';
 import { Failure, systemClock } from '#common';
 import type { Members as Registry } from '#compute-hooks';
+import { portOf } from '#membership/ports';
 import type { ControllerMember, Member } from '../../members/member-interfaces.ts';
-import { portOf } from '../../ports.ts';
 import type { RoleContext } from '../../roles/context.ts';
 import type { Greeting } from '../greeting.ts';
 import {

@@ -3,6 +3,7 @@
 import { Failure } from '#common';
 import { deviceName } from '#membership/device-ids';
 import { checkPlace, linkDevice } from '#membership/folder/link-device';
+import { addressOf } from '#membership/ports';
 import {
   type MemberDevice,
   type MemberEntry,
@@ -15,7 +16,6 @@ import type { DeviceService } from '#wire';
 import type { NodeLine } from '../../control/answers.ts';
 import type { CallArguments, CallResult } from '../../control/call-table.ts';
 import { findMaintenance } from '../../maintenance/planned-work.ts';
-import { addressOf } from '../../ports.ts';
 import { newDevice, ringChangeRunning, withDevices } from '../../roles/calls/ring-calls.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { DataPlaneInternals } from '../member-hooks.ts';

@@ -9,6 +9,7 @@
 
 import { Gate } from '#common';
 import type { ClusterMap, ClusterNode } from '#membership/cluster-map';
+import { addressOf } from '#membership/ports';
 import {
   activeMembers,
   type ClusterRecord,
@@ -19,7 +20,6 @@ import {
 import { formRing } from '#membership/record/form-ring';
 import { widthProblems } from '#membership/ring/code-width';
 import { planMoves, type Ring, waveSizeOf } from '#ring';
-import { addressOf } from '../../ports.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { DataPlaneInternals } from '../member-hooks.ts';
 import type { Member } from '../member-interfaces.ts';

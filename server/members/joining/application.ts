@@ -1,6 +1,6 @@
 /** What a joining machine and the cluster say to each other. */
 import { type Static, Type } from 'typebox';
-import { portBaseMax } from '../../ports.ts';
+import { portBaseMax } from '#membership/ports';
 
 export const Application = Type.Object({
   secret: Type.String({ maxLength: 100 }),

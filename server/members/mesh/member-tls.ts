@@ -2,11 +2,11 @@
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import { Failure, messageOf, systemClock } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
+import { addressOf } from '#membership/ports';
 import { ensureCertificate, ensureClusterCa } from '#membership/tls/certificates';
 import type { CertificateAndKey, TlsIdentity } from '#wire';
 import { readLine } from '#wire/rpc/read-line';
 import { alpn, memberServerName } from '../../hosts/protocols.ts';
-import { addressOf } from '../../ports.ts';
 import type { RoleContext } from '../../roles/context.ts';
 import type { Member } from '../member-interfaces.ts';
 

@@ -2,10 +2,10 @@
 import { networkInterfaces } from 'node:os';
 import { Failure, systemClock } from '#common';
 import { renderToken, tokenLifeUs } from '#membership/nodes/join-tokens';
+import { isWildcard } from '#membership/ports';
 import { Invitations } from '#membership/record/invitations';
 import { ensureClusterCa, fingerprintOf } from '#membership/tls/certificates';
 import type { Handlers } from '../../control/call-table.ts';
-import { isWildcard } from '../../start-check.ts';
 import type { NodeCallsParts } from './node-calls.ts';
 
 export function inviteCalls(parts: NodeCallsParts): Handlers<'member-invite'> {

@@ -2,7 +2,7 @@
 import * as os from 'node:os';
 import { firstFreeRange } from '#cloud/network/member';
 import { Failure } from '#common';
-import { portOf } from '../../ports.ts';
+import { portOf } from '#membership/ports';
 
 /** What the cloud serves to everybody who has credentials: `api` in the setting. */
 const publicServices = ['swift', 's3', 'identity'] as const;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { systemClock, systemRandom } from '#common';
 import { writePrivate } from '#membership/folder/data-folder';
-import { portOf } from '#server/ports';
+import { portOf } from '#membership/ports';
 import { issueCertificate } from '#wire';
 import { addressAt, makeNamespace, namespaceOf } from '../../../cli/test-cluster/namespaces.ts';
 import { type Machine, readCluster } from '../../../cli/test-cluster/test-cluster.ts';

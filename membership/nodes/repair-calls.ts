@@ -2,10 +2,10 @@
 import type { Static, TSchema } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
-import type { Membership } from '#membership/membership';
-import type { Links } from '#membership/nodes/links';
 import { type RepairMachine, type RepairService, repairSchemas } from '#replicator';
 import type { CallHandler } from '#wire';
+import type { Membership } from '../membership.ts';
+import type { Links } from './links.ts';
 
 type Method = keyof RepairService;
 

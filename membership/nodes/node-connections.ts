@@ -1,16 +1,16 @@
 /** How an API node reaches storage nodes: by the node protocol, over TLS or a unix socket of this machine. */
 import { systemClock, type Undo } from '#common';
-import type { ClusterNode } from '#membership/cluster-map';
-import type { DataFolder } from '#membership/folder/data-folder';
-import { ensureCertificate, keepRenewed } from '#membership/tls/certificates';
 import { connectNode, type NodeClient, type TlsIdentity } from '#wire';
-import type { RoleContext } from './context.ts';
+import type { ClusterNode } from '../cluster-map.ts';
+import type { MembershipContext } from '../context.ts';
+import type { DataFolder } from '../folder/data-folder.ts';
+import { ensureCertificate, keepRenewed } from '../tls/certificates.ts';
 import { fitsSocket, nearbyAt } from './node-socket.ts';
 
 /** For a cloud of `pileus up`. It is renewed in place. */
 export async function openControllerCertificate(
   folder: DataFolder,
-  context: RoleContext,
+  context: MembershipContext,
   opened: Undo,
 ): Promise<TlsIdentity> {
   const renew = () =>
@@ -20,7 +20,7 @@ export async function openControllerCertificate(
 
 export function connectNodes(
   { tls, salt }: { readonly tls: TlsIdentity; readonly salt: Buffer | undefined },
-  { settings, random, log, clusterId, name }: RoleContext,
+  { settings, random, log, clusterId, name }: MembershipContext,
 ): (node: ClusterNode, ringEpoch: number) => NodeClient {
   return ({ socket, host, port }, ringEpoch) =>
     connectNode({

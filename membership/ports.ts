@@ -31,3 +31,10 @@ export const addressOf = (
   place: { readonly host: string; readonly portBase: number },
   service: Service,
 ) => ({ host: place.host, port: portOf(place.portBase, service) });
+
+export interface Place {
+  readonly portBase: number;
+  readonly host: string;
+}
+
+export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';

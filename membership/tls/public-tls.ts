@@ -18,11 +18,11 @@ import {
   type Timer,
   type Undo,
 } from '#common';
-import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
-import { ensureClusterCa, findPair, writePair } from '#membership/tls/certificates';
 import { type CertificateAndKey, issueCertificate } from '#wire';
-import type { Place } from '../start-check.ts';
-import type { RoleContext } from './context.ts';
+import type { MembershipContext } from '../context.ts';
+import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
+import type { Place } from '../ports.ts';
+import { ensureClusterCa, findPair, writePair } from './certificates.ts';
 
 export interface PublicTls extends CertificateAndKey {
   /** The CA that clients must trust, if it is the cluster's own. */
@@ -62,7 +62,7 @@ export interface CertificateReport {
 
 export async function openPublicTls(
   parts: PublicTlsParts,
-  context: RoleContext,
+  context: MembershipContext,
   opened: Undo,
 ): Promise<ListenersTls> {
   const { api } = context.settings;
@@ -88,10 +88,10 @@ export async function openPublicTls(
 /** The start does not depend on the CA: the listeners use the stored certificate, or one of the cluster's CA, until there is a better one. */
 async function openAcme(
   parts: PublicTlsParts,
-  context: RoleContext,
+  context: MembershipContext,
   opened: Undo,
 ): Promise<ListenersTls> {
-  const { AcmeCertificate } = await import('../acme/certificate.ts');
+  const { AcmeCertificate } = await import('./acme-certificate.ts');
   const common = { clock: systemClock, log: context.log };
   const acme = new AcmeCertificate({ ...parts, ...common, settings: context.settings.api });
   opened.add(() => acme.close());
@@ -184,7 +184,7 @@ export function expiryReport(
 
 async function publicTls(
   { folder, place, prepared, sharedAddress }: PublicTlsParts,
-  context: RoleContext,
+  context: MembershipContext,
 ): Promise<PublicTls> {
   const { certificateFile, keyFile } = context.settings.api;
   if (certificateFile !== '') return ownCertificate(certificateFile, keyFile);

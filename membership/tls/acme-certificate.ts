@@ -23,10 +23,10 @@ import {
   systemNet,
 } from '#common';
 import { AcmeClient, parseAs, type ServeChallenge } from '#common/http/acme-client';
-import { type DataFolder, ensureSecret, writePrivate } from '#membership/folder/data-folder';
-import { findPair, writePair } from '#membership/tls/certificates';
 import { type CertificateAndKey, requestCertificate } from '#wire';
-import type { Place } from '../start-check.ts';
+import { type DataFolder, ensureSecret, writePrivate } from '../folder/data-folder.ts';
+import type { Place } from '../ports.ts';
+import { findPair, writePair } from './certificates.ts';
 
 export interface AcmeCertificateParts {
   readonly folder: DataFolder;

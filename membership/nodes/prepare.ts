@@ -3,10 +3,10 @@ import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { stringify } from 'yaml';
 import { Failure, type Random, randomUuid, systemClock } from '#common';
-import { deviceName } from '#membership/device-ids';
-import { randomSecret, writePrivate } from '#membership/folder/data-folder';
 import { buildClusterRing, encodeRingFile, parseRingSpec } from '#ring';
 import { createAuthority, issueCertificate } from '#wire';
+import { deviceName } from '../device-ids.ts';
+import { randomSecret, writePrivate } from '../folder/data-folder.ts';
 import { portOf } from '../ports.ts';
 import { nodeSocketName } from './node-socket.ts';
 

@@ -1,20 +1,20 @@
 /** The replicator of a storage node. It scrubs and heals the node's devices and runs the controller's tasks; it never coordinates. */
 import { Failure, systemClock, Undo } from '#common';
-import type { ClusterMap } from '#membership/cluster-map';
-import type { DataFolder } from '#membership/folder/data-folder';
-import { Membership, type MembershipParts } from '#membership/membership';
 import { createReplicator, type RepairService, type Replicator } from '#replicator';
+import { openCursors } from '#server/repair/cursor-files';
 import type { CallHandler, DeviceService } from '#wire';
-import type { RoleContext } from '../roles/context.ts';
-import { openCursors } from './cursor-files.ts';
-import { repairCalls } from './node-calls.ts';
+import type { ClusterMap } from '../cluster-map.ts';
+import type { MembershipContext } from '../context.ts';
+import type { DataFolder } from '../folder/data-folder.ts';
+import { Membership, type MembershipParts } from '../membership.ts';
+import { repairCalls } from './repair-calls.ts';
 
 export interface NodeRepairParts {
   readonly folder: DataFolder;
   /** It grows when a map adds devices. */
   readonly devices: ReadonlyMap<number, DeviceService>;
   readonly connect: MembershipParts['connect'];
-  readonly context: RoleContext;
+  readonly context: MembershipContext;
 }
 
 interface Running {

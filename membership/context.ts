@@ -1,0 +1,21 @@
+/** The process's components, and the settings that this module reads. */
+import type { ApiSettings } from '#cloud/api/settings';
+import type { NetworkSettings } from '#cloud/network/settings';
+import type { ProcessContext } from '#common';
+import type { ReplicatorSettings } from '#replicator/settings';
+import type { WireSettings } from '#wire/settings';
+
+export interface MembershipSettings {
+  readonly cloud: {
+    readonly memberTimeoutMs: number;
+    readonly drainAfterMs: number;
+    readonly waveMovesMax: number;
+  };
+  readonly proxy: { readonly erasurePolicies: string };
+  readonly api: ApiSettings;
+  readonly network: NetworkSettings;
+  readonly replicator: ReplicatorSettings;
+  readonly wire: WireSettings;
+}
+
+export type MembershipContext = ProcessContext<MembershipSettings>;
