@@ -4,7 +4,8 @@ import { renderBytes } from '#common/amounts';
 import { isFailure } from '#common/failure';
 import { self } from '#common/system/command-name';
 import type { DataFolder } from '#membership/folder/data-folder';
-import type { CloudInfo, CloudStatus } from '#server/cloud-types';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import type { CloudInfo } from '#server/control/answers';
 import { call } from '#server/control/client';
 import type { FirstStart } from '#server/first-start';
 

@@ -2,10 +2,10 @@
 
 import { self } from '#common/system/command-name';
 import { distribution } from '#common/system/distribution';
-import type { CloudInfo, CloudStatus, MissingRequirement } from '#server/cloud-types';
-import type { MemberInvitation } from '#server/control/answers';
+import type { CloudStatus, MissingRequirement } from '#membership/status/cloud-status';
+import { downServices, outageText } from '#membership/status/service-problems';
+import type { CloudInfo, MemberInvitation } from '#server/control/answers';
 import { catalogAt } from '#server/roles/endpoints';
-import { downServices, outageText } from '#server/services/outages';
 
 export interface WelcomeOptions {
   /** Whether a person reads it: what goes to a file or a journal is read by others too. */

@@ -6,7 +6,7 @@ import { type AdminCredentials, type Identity, writeAdminCredentials } from '#cl
 import { type Logger, messageOf, systemDisk } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { writeClientFiles } from './client-files.ts';
-import type { CloudInfo } from './cloud-types.ts';
+import type { CloudInfo } from './control/answers.ts';
 
 export interface AdminAccessParts {
   readonly folder: DataFolder;

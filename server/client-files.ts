@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { stringify } from 'yaml';
 import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
-import type { CloudInfo } from './cloud-types.ts';
+import type { CloudInfo } from './control/answers.ts';
 
 /** The one region of a cloud, as its catalog calls it. */
 const region = 'RegionOne';

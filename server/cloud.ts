@@ -12,6 +12,7 @@ import {
 } from '#common';
 import { loadMap, ownDevices, saveNextMap } from '#membership/cluster-map';
 import { deviceName } from '#membership/device-ids';
+import type { Only } from '#membership/endpoints';
 import {
   type ClusterFile,
   dataFormatVersion,
@@ -31,8 +32,9 @@ import { Membership, noSuchDevice } from '#membership/membership';
 import { connectNodes, openControllerCertificate } from '#membership/nodes/node-connections';
 import type { Place } from '#membership/ports';
 import { findMemberId } from '#membership/record/member-id';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import { prepareChecksums } from './checksums/prepare-checksums.ts';
-import type { CloudInfo, CloudStatus, Only } from './cloud-types.ts';
+import type { CloudInfo } from './control/answers.ts';
 import { OwnDevices } from './disks/own-devices.ts';
 import { readFirstStart } from './first-start.ts';
 import { Planes } from './planes/planes.ts';

@@ -1,8 +1,9 @@
 /** Runs a cloud's data plane in this process, under its supervisor, until a signal ends it. The caller has claimed the folder. */
 import { dieWithParent, systemClock, systemRandom } from '#common';
 import { type DataFolder, releaseRunning } from '#membership/folder/data-folder';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import { openCloud } from './cloud.ts';
-import type { CloudInfo, CloudStatus } from './cloud-types.ts';
+import type { CloudInfo } from './control/answers.ts';
 import { watchIdleMemory } from './idle-memory.ts';
 import { writePidFile } from './planes/pid-files.ts';
 import type { Supervisor } from './planes/supervisor.ts';

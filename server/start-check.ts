@@ -14,13 +14,13 @@ import {
   systemDisk,
   systemNet,
 } from '#common';
+import type { Only } from '#membership/endpoints';
 import { type ClusterFile, findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { keepFiles } from '#membership/folder/kept-files';
 import { checkPlaces, linkedDevices } from '#membership/folder/link-device';
 import { type Place, portBaseDefault, portOf, type Service } from '#membership/ports';
 import { findMemberId } from '#membership/record/member-id';
-import type { Only } from './cloud-types.ts';
 import { waitForKilledPlanes } from './planes/pid-files.ts';
 
 /** What the person typed; what they did not is remembered by the data folder, or the default. */

@@ -1,5 +1,5 @@
 /** What volumes could fill: every byte is kept as often as the ring has replicas. */
-import type { CloudStatus } from './cloud-types.ts';
+import type { CloudStatus } from '#membership/status/cloud-status';
 
 export function usableSpace({ devices, replicas }: Pick<CloudStatus, 'devices' | 'replicas'>) {
   const sum = (field: 'usedBytes' | 'freeBytes') =>

@@ -1,6 +1,6 @@
 /** `pileus network …`: how networks are connected, and whether OVN is in sync. */
 import { Command } from 'commander';
-import type { NetworkStatus } from '#server/cloud-types';
+import type { NetworkStatus } from '#server/control/answers';
 import { call } from '#server/control/client';
 import {
   type DataOptions,

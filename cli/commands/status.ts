@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import { renderBytes } from '#common/amounts';
 import { self } from '#common/system/command-name';
-import type { CloudStatus, CopiesLine, ProcessLine } from '#server/cloud-types';
+import type { CloudStatus, CopiesLine, ProcessLine } from '#membership/status/cloud-status';
 import { call } from '#server/control/client';
 import { renderMachines } from '../doctor/machines.ts';
 import { renderMissing } from '../welcome.ts';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { Failure } from '#common/failure';
 import { ensurePackages, packagesFor } from '#common/system/packages';
 import { dataFolder } from '#membership/folder/data-folder';
-import type { CloudInfo } from '#server/cloud-types';
+import type { CloudInfo } from '#server/control/answers';
 import { call } from '#server/control/client';
 import { demoFailure, Shell } from './shell.ts';
 

@@ -5,7 +5,7 @@ import { firewallProblems } from '#cloud/network';
 import { isFailure, systemCodeOf } from '#common';
 import { installAdvice } from '#common/system/distribution';
 import { kvmProblem } from '#compute-hooks';
-import type { CloudStatus } from '#server/cloud-types';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import { networkBar } from '#server/roles/hosts/network-host';
 import type { Finding } from './findings.ts';
 

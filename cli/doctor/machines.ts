@@ -1,6 +1,6 @@
 /** Machines, regions and single points of failure, as `status` and `doctor` print them. */
-import type { MachineStatus } from '#server/machines/machine-status';
-import type { LossForecast, MachineLine, RedundancyLine } from '#server/machines/machine-types';
+import type { MachineStatus } from '#membership/status/machine-status';
+import type { LossForecast, MachineLine, RedundancyLine } from '#membership/status/machine-types';
 import { renderTable } from '../commands/table.ts';
 
 /** An older release, which may still be running, reports none of it. */

@@ -1,10 +1,10 @@
 /** The cluster's shared address: the calls behind `pileus address …`, and its lines in `status`. */
 import { isIP } from 'node:net';
 import { Failure, isFailure, systemClock } from '#common';
+import type { ControlStatus } from '#membership/status/status-parts';
 import type { AddressReport } from '../control/answers.ts';
 import type { CallArguments } from '../control/call-table.ts';
 import type { MemberContext, MemberRole } from '../members/member-interfaces.ts';
-import type { ControlStatus } from '../roles/plane-interfaces.ts';
 import { findOwner } from './address-in-use.ts';
 import { VirtualIp, virtualIpKey } from './virtual-ip.ts';
 import { badAddress } from './vrrp-plan.ts';

@@ -2,6 +2,7 @@
 import type { Attachment, AttachmentCredentials, SnapshotInfo } from '#block-gateway';
 import type { auditView, eventView, operationView } from '#cloud/control';
 import type { DoubtfulDocument } from '#common';
+import type { Only, PublishedEndpoints } from '#membership/endpoints';
 import type { ShardState } from '#objects';
 
 /** What `doctor` learns about one kind of stored document. */
@@ -197,4 +198,63 @@ export interface RoundReport {
   readonly unreferencedBlobs: number;
   readonly scrubbedBytes: number;
   readonly corruptRecords: number;
+}
+
+export interface CloudInfo {
+  readonly only: Only;
+  readonly endpoints: PublishedEndpoints;
+  /** The password is empty when another is in force, set by the API: nobody here knows it. So are S3 keys that were deleted. */
+  readonly admin: { username: string; password: string; project: string; domain: string };
+  readonly s3: { access_key: string; secret_key: string };
+  readonly data: string;
+  readonly pid: number;
+  /** The CA that clients must trust, where the APIs speak TLS. */
+  readonly ca?: string;
+}
+
+export interface NetworkStatus {
+  readonly state: 'ready' | 'starting' | 'off' | 'missing';
+  readonly reason?: string;
+  /** What to do about it. */
+  readonly advice?: string;
+  readonly drift?: {
+    readonly in_sync: boolean;
+    readonly repaired: number;
+    readonly last_repaired_at: string | null;
+    /** Aliases of the two above. */
+    readonly mended: number;
+    readonly last_mended_at: string | null;
+    readonly restarts: number;
+    readonly last_error: string | null;
+    /** Resources that OVN rejected. */
+    readonly set_aside: readonly {
+      readonly type: string;
+      readonly id: string;
+      readonly reason: string;
+    }[];
+  };
+  /** Hosts whose network is not as it should be. */
+  readonly hosts?: readonly { readonly host: string; readonly reason: string }[];
+  /** Absent if there are none. */
+  readonly functions?: readonly {
+    readonly kind: string;
+    readonly owner_id: string;
+    readonly phase: string;
+    readonly reason: string | null;
+    readonly hosts: readonly string[];
+    readonly restarts: number;
+  }[];
+}
+
+/** What `pileus host add` writes: a settings file, and what is stored in its folder of secrets. */
+export interface HostAdded {
+  readonly config: Readonly<Record<string, unknown>>;
+  readonly secrets: Readonly<Record<string, string>>;
+}
+
+export interface HostLine {
+  readonly name: string;
+  readonly tunnel: string;
+  readonly joined: boolean;
+  readonly since: string | null;
 }

@@ -6,6 +6,8 @@ import type { HistoryReport } from '#cloud/dashboard/history/history-report';
 import type { ActionLine, DifferenceLine, RecoveryReport } from '#cloud/recovery/report';
 import type { RingProgress } from '#membership/ring/ring-change';
 import { RingChangeRequest, type RingPlan } from '#membership/ring/ring-plan';
+import type { CloudStatus, LossReport } from '#membership/status/cloud-status';
+import type { LossForecast, MaintenanceLine } from '#membership/status/machine-types';
 import type { ImportStatus, RegionPolicy, ShardState } from '#objects';
 import type { BucketCopies, ConflictPage } from '#replicator/regions/bucket-lines';
 import { regionCallTable } from '#replicator/regions/call-table';
@@ -22,20 +24,12 @@ import {
   takes,
   text,
 } from '#wire/operator/call-table';
-import type {
-  CloudInfo,
-  CloudStatus,
-  HostAdded,
-  HostLine,
-  LossReport,
-  NetworkStatus,
-} from '../cloud-types.ts';
 import type { FailoverStatus, RecoverReport } from '../failover/failover-mode.ts';
-import type { LossForecast, MaintenanceLine } from '../machines/machine-types.ts';
 import type { UpgradeReport } from '../maintenance/planned-work.ts';
 import type { LargestBuckets } from '../overview/largest-buckets.ts';
 import type { ReplicationBacklog } from '../overview/replication-backlog.ts';
 import type * as answers from './answers.ts';
+import type { CloudInfo, HostAdded, HostLine, NetworkStatus } from './answers.ts';
 
 export type CallName = keyof typeof callTable;
 export type CallArguments<Name extends CallName> = ArgumentsOf<typeof callTable, Name>;

@@ -13,15 +13,13 @@
 import type { Code } from '#cluster';
 import { type Clock, Failure, KeyedLocks, type Logger, systemClock, unlessLate } from '#common';
 import { deviceName } from '#membership/device-ids';
-import type { DataFolder } from '#membership/folder/data-folder';
-import { type Membership, nodeName, noSuchDevice } from '#membership/membership';
-import type { Replicator } from '#replicator';
-import type { Progress } from '#wire/operator/protocol';
-import type { DeviceLine } from '../cloud-types.ts';
-import type { CallArguments, CallResult, Handlers } from '../control/call-table.ts';
-import { deviceLines } from '../machines/device-status.ts';
-import { checkRelink, examineFolder, type FolderFacts, relink } from './device-folder.ts';
-import { forgetMount } from './expected-mounts.ts';
+import {
+  checkRelink,
+  examineFolder,
+  type FolderFacts,
+  relink,
+} from '#membership/disks/device-folder';
+import { forgetMount } from '#membership/disks/expected-mounts';
 import {
   checkAcceptable,
   checkMayReplace,
@@ -29,7 +27,14 @@ import {
   getDevice,
   planLoss,
   type RingState,
-} from './lost-devices.ts';
+} from '#membership/disks/lost-devices';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { type Membership, nodeName, noSuchDevice } from '#membership/membership';
+import type { DeviceLine } from '#membership/status/cloud-status';
+import { deviceLines } from '#membership/status/device-status';
+import type { Replicator } from '#replicator';
+import type { Progress } from '#wire/operator/protocol';
+import type { CallArguments, CallResult, Handlers } from '../control/call-table.ts';
 import type { OwnDevices } from './own-devices.ts';
 
 type ControllerCall = 'disk-check' | 'disk-changed';

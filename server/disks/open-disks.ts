@@ -1,17 +1,17 @@
 /** Wires the calls of `pileus disk`, and the metrics of disks and background jobs, into the data plane. */
 import { systemClock, type Undo } from '#common';
+import { meterDisks, meterJobs } from '#membership/disks/disk-metrics';
 import type { Links } from '#membership/nodes/links';
 import type { NodeJob } from '#membership/nodes/peer-work';
+import { deviceLines, withRebuilds } from '#membership/status/device-status';
+import { codesInUse } from '#membership/status/watch-status';
 import type { CodingPolicy } from '#objects';
 import type { Replicator } from '#replicator';
 import type { Handlers } from '../control/call-table.ts';
-import { deviceLines, withRebuilds } from '../machines/device-status.ts';
 import type { RoleContext } from '../roles/context.ts';
 import type { ControlPlane } from '../roles/plane-interfaces.ts';
-import { codesInUse } from '../status.ts';
 import { processJobs } from '../workers/worker-threads.ts';
 import { type DiskCallsParts, diskCalls } from './disk-calls.ts';
-import { meterDisks, meterJobs } from './disk-metrics.ts';
 
 export interface DisksParts extends Pick<DiskCallsParts, 'folder' | 'membership' | 'ownDevices'> {
   readonly replicator: Replicator;

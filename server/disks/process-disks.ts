@@ -7,6 +7,10 @@ import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 import { type Disk, Failure, ifThere, systemClock, systemDisk, type ThreadCalls } from '#common';
 import { loadMap, viewOf } from '#membership/cluster-map';
 import { deviceName } from '#membership/device-ids';
+import { ifReadable } from '#membership/disks/block-devices';
+import { DiskInventory } from '#membership/disks/disk-inventory';
+import { findMount } from '#membership/disks/mount-table';
+import { RingQuorums } from '#membership/disks/ring-quorums';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { RingView } from '#ring';
 import {
@@ -22,10 +26,6 @@ import {
   watchedStore,
 } from '#storage-node';
 import type { RoleContext } from '../roles/context.ts';
-import { ifReadable } from './block-devices.ts';
-import { DiskInventory } from './disk-inventory.ts';
-import { findMount } from './mount-table.ts';
-import { RingQuorums } from './ring-quorums.ts';
 
 /** What a store uses to reach its disk. */
 export interface DiskAccess {

@@ -1,6 +1,6 @@
 /** Failover in `pileus status` and in the metrics. */
 import { Gauge, type Metrics } from '#common';
-import type { Consequence, MachineReport } from '../machines/machine-types.ts';
+import type { Consequence, MachineReport } from '#membership/status/machine-types';
 import type { FailoverStatus } from './failover-mode.ts';
 
 interface MemberState {

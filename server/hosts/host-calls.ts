@@ -7,7 +7,7 @@ import type { Members } from '#compute-hooks';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { ensureClusterCa, fingerprintOf } from '#membership/tls/certificates';
 import { issueCertificate } from '#wire';
-import type { HostAdded, HostLine } from '../cloud-types.ts';
+import type { HostAdded, HostLine } from '../control/answers.ts';
 import type { Handlers } from '../control/call-table.ts';
 import type { GatewayCalls } from '../planes/storage-calls.ts';
 import {

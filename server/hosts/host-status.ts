@@ -1,8 +1,8 @@
 /** The compute hosts' part of `status`: servers that wait on a fenced host, and what the loss of each host would do to its servers. */
 import { type Logger, reportFailure, reportSuccess, systemClock } from '#common';
 import type { Compute, HostForecast, Members } from '#compute-hooks';
-import type { Consequence, MachineReport } from '../machines/machine-types.ts';
-import type { ControlStatus } from '../roles/plane-interfaces.ts';
+import type { Consequence, MachineReport } from '#membership/status/machine-types';
+import type { ControlStatus } from '#membership/status/status-parts';
 import type { MemberHosts } from './members/member-hosts.ts';
 import type { HostSessions } from './sessions.ts';
 

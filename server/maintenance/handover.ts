@@ -1,7 +1,7 @@
 /** What must happen before a planned stop of a machine. Runs on the controller. */
 import { isFailure, messageOf } from '#common';
+import { reasonsToStay } from '#membership/status/machine-problems';
 import { findFailover } from '../failover/open-failover.ts';
-import { reasonsToStay } from '../machines/machine-problems.ts';
 import type { MemberContext } from '../members/member-interfaces.ts';
 
 /** Why the cloud cannot do without the machine. A planned stop closes its volumes cleanly, and its servers are the caller's concern. */

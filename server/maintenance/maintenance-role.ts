@@ -1,9 +1,8 @@
 /** The member role behind `pileus maintenance`, `upgrade` and `restart`, and the automatic drain. */
 import { once } from 'node:events';
 import { Gate, Gauge, repeat, systemClock } from '#common';
-
+import { joinStatus } from '#membership/status/status-parts';
 import type { MemberRole } from '../members/member-interfaces.ts';
-import { joinStatus } from '../roles/plane-interfaces.ts';
 import { AutomaticDrain } from './drain/automatic-drain.ts';
 import { Maintenance } from './maintenance.ts';
 import { findOutOfService } from './planned-work.ts';

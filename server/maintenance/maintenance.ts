@@ -1,10 +1,10 @@
 /** Maintenance of one machine. Each pass follows from the cluster record alone, so the next controller continues it. */
 import { Failure, systemClock } from '#common';
+import { getMachine } from '#membership/status/machine-problems';
+import type { MaintenanceLine } from '#membership/status/machine-types';
+import type { ControlStatus } from '#membership/status/status-parts';
 import type { CallArguments, CallResult } from '../control/call-table.ts';
-import { getMachine } from '../machines/machine-problems.ts';
-import type { MaintenanceLine } from '../machines/machine-types.ts';
 import type { MemberContext } from '../members/member-interfaces.ts';
-import type { ControlStatus } from '../roles/plane-interfaces.ts';
 import { asPending, handOver, whyNeeded } from './handover.ts';
 import {
   findMaintenance,

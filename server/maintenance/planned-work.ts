@@ -1,6 +1,6 @@
 /** Maintenance and rolling upgrades as the cluster record stores them (docs/formats/cluster-record.md). */
 import { Failure } from '#common/failure';
-import type { MachineKind } from '../machines/machine-types.ts';
+import type { MachineKind } from '#membership/status/machine-types';
 import type { SharedState } from '../members/member-interfaces.ts';
 
 export interface MaintenanceEntry {

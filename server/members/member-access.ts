@@ -2,9 +2,10 @@
 import * as fs from 'node:fs';
 import type { AdminCredentials } from '#cloud/identity';
 import { isFailure } from '#common';
+import type { Endpoints, Only } from '#membership/endpoints';
 import { clientCa } from '#membership/tls/public-tls';
 import { writeClientFiles } from '../client-files.ts';
-import type { CloudInfo, Endpoints, Only } from '../cloud-types.ts';
+import type { CloudInfo } from '../control/answers.ts';
 import { endpointsAt, publishedEndpoints } from '../roles/endpoints.ts';
 import type { ControlPlane } from '../roles/plane-interfaces.ts';
 import type { ControllerClient } from './controller/controller-client.ts';

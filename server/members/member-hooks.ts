@@ -7,10 +7,10 @@ import type { Cluster } from '#cluster';
 import type { DeviceIds } from '#membership/device-ids';
 import type { Links } from '#membership/nodes/links';
 import type { RingChange } from '#membership/ring/ring-change';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import type { ListenersTls } from '#membership/tls/public-tls';
 import type { ObjectService } from '#objects';
 import type { Replicator } from '#replicator';
-import type { CloudStatus } from '../cloud-types.ts';
 import type { Gateway } from '../roles/gateway.ts';
 
 export interface DataPlaneInternals {

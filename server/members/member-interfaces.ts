@@ -5,15 +5,17 @@ import type { Cluster } from '#cluster';
 import type { Undo } from '#common';
 import type { HostLeases } from '#compute-hooks';
 import type { ClusterMap } from '#membership/cluster-map';
+import type { Only } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';
 import type { Place } from '#membership/ports';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import type { ControlStatus } from '#membership/status/status-parts';
 import type { ObjectService } from '#objects';
 import type { CertificateAndKey, TlsIdentity } from '#wire';
-import type { CloudStatus, Only } from '../cloud-types.ts';
 import type { RoleContext } from '../roles/context.ts';
 import type { Gateway } from '../roles/gateway.ts';
-import type { ControlCalls, ControlPlane, ControlStatus } from '../roles/plane-interfaces.ts';
+import type { ControlCalls, ControlPlane } from '../roles/plane-interfaces.ts';
 import type { RingControl } from './controller/ring-control.ts';
 
 export interface Member {

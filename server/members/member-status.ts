@@ -1,10 +1,12 @@
 /** `status` on a member. The controller composes it, since repair and ring changes run there; without one, each member composes its own. */
 import { isFailure, messageOf, systemClock, unlessLate } from '#common';
+import type { PublishedEndpoints } from '#membership/endpoints';
 import type { NodeWork } from '#membership/nodes/peer-work';
 import { activeMembers } from '#membership/record/cluster-record';
-import type { CloudStatus, PublishedEndpoints } from '../cloud-types.ts';
-import { remoteWaitMs } from '../machines/device-status.ts';
-import { type ControlPlane, type ControlStatus, joinStatus } from '../roles/plane-interfaces.ts';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import { remoteWaitMs } from '#membership/status/device-status';
+import { type ControlStatus, joinStatus } from '#membership/status/status-parts';
+import type { ControlPlane } from '../roles/plane-interfaces.ts';
 import { processFailingWork, processJobs } from '../workers/worker-threads.ts';
 import type { ControllerClient } from './controller/controller-client.ts';
 import { type MemberCore, removedText } from './member-core.ts';

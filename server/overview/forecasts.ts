@@ -6,15 +6,15 @@ import type { MemberEntry } from '#membership/record/cluster-record';
 import { formRing } from '#membership/record/form-ring';
 import { planRing, type RingPlan } from '#membership/ring/ring-plan';
 import { findUnhealthy } from '#membership/ring/unhealthy-devices';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import { deviceLines } from '#membership/status/device-status';
+import { forecastOf, storageStateOf } from '#membership/status/machine-status';
+import type { LossForecast } from '#membership/status/machine-types';
+import { storageConsequences } from '#membership/status/storage-loss';
+import { codesInUse } from '#membership/status/watch-status';
 import { expectedBytesPerSecond } from '#replicator';
-import type { CloudStatus } from '../cloud-types.ts';
 import type { CallArguments } from '../control/call-table.ts';
-import { deviceLines } from '../machines/device-status.ts';
-import { forecastOf, storageStateOf } from '../machines/machine-status.ts';
-import type { LossForecast } from '../machines/machine-types.ts';
-import { storageConsequences } from '../machines/storage-loss.ts';
 import type { RoleContext } from '../roles/context.ts';
-import { codesInUse } from '../status.ts';
 import type { OverviewParts } from './open-overview.ts';
 
 export async function forecastLoss(

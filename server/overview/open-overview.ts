@@ -7,13 +7,13 @@ import { reportOf } from '#cloud/dashboard/history/history-report';
 import { Counter, type Metrics, startWorker, systemClock, systemDisk, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';
+import { capacityOf } from '#membership/status/capacity';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import { deviceLines } from '#membership/status/device-status';
 import type { CodingPolicy, ObjectService } from '#objects';
 import type { TrafficCounts } from '#proxy/traffic';
 import type { Replicator } from '#replicator';
-import type { CloudStatus } from '../cloud-types.ts';
 import type { Handlers } from '../control/call-table.ts';
-import { capacityOf } from '../machines/capacity.ts';
-import { deviceLines } from '../machines/device-status.ts';
 import type { RoleContext } from '../roles/context.ts';
 import { replicationBacklog } from './replication-backlog.ts';
 

@@ -3,7 +3,7 @@
 import type { HistoryPeer } from '#cloud/dashboard/history/history-recorder';
 import { isFailure, systemClock, unlessLate } from '#common';
 import { addressOf } from '#membership/ports';
-import { watchFileSystems } from '../machines/shared-file-systems.ts';
+import { watchFileSystems } from '#membership/status/shared-file-systems';
 import type { MemberRole } from '../members/member-interfaces.ts';
 
 const service = 'metrics-history';

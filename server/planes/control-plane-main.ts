@@ -15,9 +15,9 @@ import {
 } from '#common';
 import { dataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
+import { nodeJobs } from '#membership/status/jobs';
 import { Link } from '#wire/rpc/link';
 import { watchIdleMemory } from '../idle-memory.ts';
-import { nodeJobs } from '../machines/jobs.ts';
 import type { RoleContext } from '../roles/context.ts';
 import { openControlPlane } from '../roles/control-plane.ts';
 import { hostSocketOf } from '../roles/hosts/guest-sockets.ts';

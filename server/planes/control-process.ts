@@ -1,6 +1,7 @@
 /** Keeps the control plane running between `start` and `stop`, and knows what it can be asked at each moment. */
 import { Failure, isFailure, messageOf } from '#common';
-import type { CloudInfo, ProcessLine } from '../cloud-types.ts';
+import type { ProcessLine } from '#membership/status/cloud-status';
+import type { CloudInfo } from '../control/answers.ts';
 import type { DataPlane } from '../roles/plane-interfaces.ts';
 import type { HttpTarget } from './api-listener.ts';
 import type { ChildParts } from './control-child.ts';

@@ -1,6 +1,6 @@
 /** What the two processes give each other at the start of the control plane, and the sockets that they share. */
 import type { KeyAndCertificate } from '#common';
-import type { CloudInfo } from '../cloud-types.ts';
+import type { CloudInfo } from '../control/answers.ts';
 import type { RoleContext } from '../roles/context.ts';
 import type { ControlPlaneParts } from '../roles/control-plane.ts';
 import type { ControlPlane, DataPlane } from '../roles/plane-interfaces.ts';

@@ -24,10 +24,10 @@ import {
   systemNet,
   Undo,
 } from '#common';
+import type { Only } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import { addressOf, isWildcard } from '#membership/ports';
-import type { Only } from '../cloud-types.ts';
 import type { MemberParts, RunningMember } from '../members/running-member.ts';
 import type { ApiNode } from '../roles/api-node.ts';
 import { firstProcessName, type RoleContext } from '../roles/context.ts';

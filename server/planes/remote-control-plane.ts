@@ -1,7 +1,8 @@
 /** `ControlPlane` over the control plane's process. Each call says how long it may wait for one that is restarting. */
 
 import { isFailure, systemClock, unlessLate } from '#common';
-import { type ControlPlane, type ControlStatus, joinStatus } from '../roles/plane-interfaces.ts';
+import { type ControlStatus, joinStatus } from '#membership/status/status-parts';
+import type { ControlPlane } from '../roles/plane-interfaces.ts';
 import { controlWaitMs } from './api-listener.ts';
 import type { ControlProcess } from './control-process.ts';
 import { passHost } from './host-connections.ts';

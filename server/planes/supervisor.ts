@@ -1,7 +1,7 @@
 /** The command that runs a cloud under `supervisor.sh`, and what the data plane knows of its supervisor. */
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import type { Only } from '../cloud-types.ts';
+import type { Only } from '#membership/endpoints';
 
 export interface Supervisor {
   /** It stands for the whole cloud: in `run/pid`, in `up --json` and in `status`. */

@@ -13,10 +13,10 @@ import {
   type TrustedProxies,
   unlessLate,
 } from '#common';
-import type { CloudStatus } from '../cloud-types.ts';
-import { workProblem } from '../failing-work.ts';
-import { locationOf } from '../machines/device-problems.ts';
-import { downServices, outageText, publicOutageText } from '../services/outages.ts';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import { locationOf } from '#membership/status/device-problems';
+import { workProblem } from '#membership/status/failing-work';
+import { downServices, outageText, publicOutageText } from '#membership/status/service-problems';
 
 export interface AdminListener {
   close(): Promise<void>;

@@ -7,7 +7,8 @@
  *  4. The API and the dashboard listen, and last the control socket: a command that connects finds everything ready.
  */
 import { Failure, type Undo } from '#common';
-import type { CloudInfo, CloudStatus } from '../cloud-types.ts';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import type { CloudInfo } from '../control/answers.ts';
 import type { RoleContext } from './context.ts';
 import { type ControlPlaneParts, openControlPlane } from './control-plane.ts';
 import { type DataPlaneParts, openDataPlane } from './data-plane.ts';

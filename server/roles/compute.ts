@@ -13,7 +13,7 @@ import {
   type ServiceCalls,
 } from '#compute-hooks';
 import { type DataFolder, guestsFolder } from '#membership/folder/data-folder';
-import type { CloudStatus } from '../cloud-types.ts';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import type { GatewayCalls } from '../planes/storage-calls.ts';
 import { usableSpace } from '../usable-space.ts';
 import type { RoleContext } from './context.ts';

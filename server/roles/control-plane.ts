@@ -1,12 +1,13 @@
 /** The control plane: the database, identity, the OpenStack services, their API port and the dashboard. */
 import { systemClock, type Undo } from '#common';
+import type { Only } from '#membership/endpoints';
 import { findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Place } from '#membership/ports';
 import { addressOf } from '#membership/ports';
 import { clientCa } from '#membership/tls/public-tls';
 import { AdminAccess } from '../admin-access.ts';
-import type { CloudInfo, Only } from '../cloud-types.ts';
+import type { CloudInfo } from '../control/answers.ts';
 import { dispatch } from '../control/dispatch.ts';
 import { readFirstStart } from '../first-start.ts';
 import type { ControllerMember } from '../members/member-interfaces.ts';

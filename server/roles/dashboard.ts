@@ -9,7 +9,7 @@ import { SessionCookies, sessionSealer } from '#cloud/dashboard/session';
 import { followSignOns } from '#cloud/dashboard/sign-ons';
 import { SingleSignOn } from '#cloud/dashboard/single-sign-on';
 import { type Address, clientOf, originOf, type ServerTls, systemClock } from '#common';
-import type { Only } from '../cloud-types.ts';
+import type { Only } from '#membership/endpoints';
 import type { RoleContext } from './context.ts';
 import type { Controller } from './controller.ts';
 

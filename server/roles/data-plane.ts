@@ -8,6 +8,7 @@ import { trustedProxiesOf } from '#cloud/api/settings';
 import type { Cluster } from '#cluster';
 import { isFailure, systemClock, type Undo } from '#common';
 import { DeviceIds } from '#membership/device-ids';
+import type { Only } from '#membership/endpoints';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/folder/data-folder';
 import { restoredFiles } from '#membership/folder/kept-files';
 import type { Membership } from '#membership/membership';
@@ -17,6 +18,9 @@ import type { Place } from '#membership/ports';
 import { addressOf } from '#membership/ports';
 import { changeIn } from '#membership/ring/change-file';
 import { RingChange } from '#membership/ring/ring-change';
+import { watchFileSystems } from '#membership/status/shared-file-systems';
+import { joinStatus } from '#membership/status/status-parts';
+import { watchStatus } from '#membership/status/watch-status';
 import { ensureClusterCa, keepRenewed, nbdCertificates } from '#membership/tls/certificates';
 import { renewalOf } from '#membership/tls/node-certificate';
 import { openPublicTls, type PublicTls } from '#membership/tls/public-tls';
@@ -24,7 +28,6 @@ import { type ObjectService, parseCodingPolicies } from '#objects';
 import { doubtfulS3Documents, TrafficCounts } from '#proxy';
 import { expectedBytesPerSecond } from '#replicator';
 import type { DeviceService, TlsIdentity } from '#wire';
-import type { Only } from '../cloud-types.ts';
 import { dispatch } from '../control/dispatch.ts';
 import { serveControl } from '../control/server.ts';
 import { openDisks } from '../disks/open-disks.ts';
@@ -32,7 +35,6 @@ import type { OwnDevices } from '../disks/own-devices.ts';
 import { HostsListener } from '../hosts/listener.ts';
 import { importCalls } from '../import/import-calls.ts';
 import { addressWarnings } from '../listeners/address-warnings.ts';
-import { watchFileSystems } from '../machines/shared-file-systems.ts';
 import type { DataPlaneInternals, MemberSlot } from '../members/member-hooks.ts';
 import { openOverview } from '../overview/open-overview.ts';
 import { gatewayCalls, objectCalls, rowCalls } from '../planes/storage-calls.ts';
@@ -40,7 +42,6 @@ import { type Supervisor, tellSupervisorReady } from '../planes/supervisor.ts';
 import { StoredKeys, type StoredKeysParts } from '../recovery/stored-keys.ts';
 import { policyCalls } from '../regions/buckets/policy-calls.ts';
 import { lazyRegions } from '../regions/lazy-regions.ts';
-import { watchStatus } from '../status.ts';
 import { meterWork } from '../work-metrics.ts';
 import { type ApiParts, createObjects, openCluster } from '../workers/object-api.ts';
 import { ObjectWorkers } from '../workers/object-workers.ts';
@@ -56,12 +57,7 @@ import { roundCalls } from './calls/round-calls.ts';
 import type { RoleContext } from './context.ts';
 import { endpointsAt, publishedEndpoints } from './endpoints.ts';
 import { openGateway } from './gateway.ts';
-import {
-  type ControlCalls,
-  type ControlPlane,
-  type DataPlane,
-  joinStatus,
-} from './plane-interfaces.ts';
+import type { ControlCalls, ControlPlane, DataPlane } from './plane-interfaces.ts';
 import { openReplicator } from './replicator.ts';
 import { blobHolds } from './volumes/blob-holds.ts';
 import { clusterTraits } from './volumes/cluster-traits.ts';

@@ -19,6 +19,7 @@ import {
 } from '#common';
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
 import { deviceName } from '#membership/device-ids';
+import { checkMounted, recordMount } from '#membership/disks/expected-mounts';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { copyMap, disksInUse } from '#membership/map-copies';
 import { writeDevicesInUse } from '#membership/ring/devices-in-use';
@@ -33,7 +34,6 @@ import {
   type WorkerStores,
 } from '#storage-node';
 import type { DeviceService } from '#wire';
-import { checkMounted, recordMount } from '../disks/expected-mounts.ts';
 import type { Settings } from '../settings.ts';
 import type { StartChoice } from '../start-check.ts';
 import { createStores, isReplicated, openStore } from '../workers/create-stores.ts';

@@ -2,9 +2,9 @@
 
 import type { ApiSettings } from '#cloud/api/settings';
 import type { CatalogEntry } from '#cloud/identity';
+import type { BeyondStorage, Endpoints, Only, PublishedEndpoints } from '#membership/endpoints';
 import type { Place } from '#membership/ports';
 import { portOf, type Service } from '#membership/ports';
-import type { BeyondStorage, Endpoints, Only, PublishedEndpoints } from '../cloud-types.ts';
 import type { ControllerMember } from '../members/member-interfaces.ts';
 import type { Settings } from '../settings.ts';
 

@@ -1,5 +1,5 @@
 /** The URLs under which this cloud's own objects are known: what Swift and S3 clients use, and `swift://`, `s3://` for short. */
-import type { Endpoints } from '../cloud-types.ts';
+import type { Endpoints } from '#membership/endpoints';
 
 export interface UrlObject {
   /** Absent where the name of the bucket alone says whose it is. */

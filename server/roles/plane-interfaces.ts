@@ -9,20 +9,15 @@ import type { RawHandler } from '#cloud/api';
 import type { IdentitySource } from '#cloud/identity/follower';
 import type { Rows } from '#cluster';
 import type { DoubtfulDocument } from '#common';
-import type { NodeJob, NodeWork } from '#membership/nodes/peer-work';
+import type { Endpoints } from '#membership/endpoints';
+import type { NodeWork } from '#membership/nodes/peer-work';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import type { ControlStatus } from '#membership/status/status-parts';
 import type { ListenersTls } from '#membership/tls/public-tls';
 import type { TrafficByContainer } from '#proxy';
 import type { ControlHandler } from '#wire/operator/protocol';
-import type {
-  CloudStatus,
-  Endpoints,
-  MissingRequirement,
-  ProcessLine,
-  ServiceLine,
-} from '../cloud-types.ts';
 import type { Handlers } from '../control/call-table.ts';
 import type { HostConnection, KnownHost } from '../hosts/protocols.ts';
-import type { MachineReport } from '../machines/machine-types.ts';
 import type { GatewayCalls, ObjectStore } from '../planes/storage-calls.ts';
 
 export type ControlCalls = Partial<Handlers>;
@@ -74,41 +69,4 @@ export interface ControlPlane extends IdentitySource {
   /** An object of this account was stored or deleted. */
   stored(account: string): void;
   status(): Promise<ControlStatus>;
-}
-
-/** The control plane's part of `status`. */
-export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datapaths'> {
-  /** These make the cloud unhealthy. */
-  readonly faults: readonly string[];
-  /** These make it degraded. */
-  readonly outages: readonly string[];
-  /** These are listed as problems, and do not affect health. */
-  readonly problems: readonly string[];
-  readonly repaired: readonly string[];
-  readonly notes: readonly string[];
-  readonly missingRequirements: readonly MissingRequirement[];
-  readonly services: readonly ServiceLine[];
-  readonly processes: readonly ProcessLine[];
-  /** Facts about machines, and what losing each would cause. */
-  readonly machines: readonly MachineReport[];
-  /** Of the other members, and of a separate control plane, whose `node` is empty. */
-  readonly jobs: readonly NodeJob[];
-}
-
-/** Joins the parts that several services report. */
-export function joinStatus(parts: readonly Partial<ControlStatus>[]): ControlStatus {
-  return {
-    faults: parts.flatMap((part) => part.faults ?? []),
-    outages: parts.flatMap((part) => part.outages ?? []),
-    problems: parts.flatMap((part) => part.problems ?? []),
-    repaired: parts.flatMap((part) => part.repaired ?? []),
-    notes: parts.flatMap((part) => part.notes ?? []),
-    accelerators: Object.assign({}, ...parts.map((part) => part.accelerators)),
-    datapaths: Object.assign({}, ...parts.map((part) => part.datapaths)),
-    missingRequirements: parts.flatMap((part) => part.missingRequirements ?? []),
-    services: parts.flatMap((part) => part.services ?? []),
-    machines: parts.flatMap((part) => part.machines ?? []),
-    jobs: parts.flatMap((part) => part.jobs ?? []),
-    processes: parts.flatMap((part) => part.processes ?? []),
-  };
 }

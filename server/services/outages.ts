@@ -3,7 +3,8 @@
 import { printable } from '#common/documents/printable';
 import { Failure, isFailure, messageOf } from '#common/failure';
 import { self } from '#common/system/command-name';
-import type { ServiceLine } from '../cloud-types.ts';
+import type { ServiceLine } from '#membership/status/cloud-status';
+import { outageText } from '#membership/status/service-problems';
 
 export type Outage = ServiceLine & { readonly cause: string; readonly remedy: string };
 
@@ -36,23 +37,6 @@ export const disabledOutage = (name: string): Outage => ({
   cause: 'this cloud was started with --only storage',
   remedy: `run ${self} down and ${self} up --only all`,
 });
-
-function summaryOf({ name, state, waitsFor }: ServiceLine): string {
-  if (state === 'disabled') return `service ${name} is not enabled`;
-  if (state === 'waiting') return `service ${name} waits for ${waitsFor}, which failed to start`;
-  return `service ${name} failed to start`;
-}
-
-export const outageText = (line: ServiceLine): string =>
-  `${summaryOf(line)}: ${line.cause}. Remedy: ${line.remedy}`;
-
-/** For anonymous clients: a cause can name files of the data folder. */
-export const publicOutageText = (line: ServiceLine): string =>
-  line.state === 'disabled' ? outageText(line) : `${summaryOf(line)}; see \`pileus status\``;
-
-/** Those that should be running and are not. */
-export const downServices = (lines: readonly ServiceLine[]): ServiceLine[] =>
-  lines.filter(({ state }) => state === 'failed' || state === 'waiting');
 
 /** An operation that meets `service-not-running` waits without using up its retries. */
 export function outageFailure(outage: Outage): Failure {

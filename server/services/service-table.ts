@@ -1,5 +1,5 @@
 /** What is known about each service of the control plane without loading it. */
-import type { Only } from '../cloud-types.ts';
+import type { Only } from '#membership/endpoints';
 import type { OpenService, ServiceName } from './service.ts';
 
 export interface ServiceEntry<Name extends ServiceName = ServiceName> {

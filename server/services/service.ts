@@ -9,6 +9,7 @@ import type { Secrets } from '#cloud/secret';
 import type { BlockStorage } from '#cloud/volume';
 import type { DoubtfulSource, Undo } from '#common';
 import type { Compute, Members, ServerDisks } from '#compute-hooks';
+import type { ControlStatus } from '#membership/status/status-parts';
 import type { MemberHosts } from '../hosts/members/member-hosts.ts';
 import type { HostSessions } from '../hosts/sessions.ts';
 import type { StoredKeys } from '../recovery/stored-keys.ts';
@@ -18,7 +19,7 @@ import type { Controller } from '../roles/controller.ts';
 import type { Billing } from '../roles/metering/billing.ts';
 import type { OutsideWatch } from '../roles/metering/outside.ts';
 import type { ObjectTraffic } from '../roles/metering/traffic.ts';
-import type { ControlCalls, ControlStatus, DataPlane } from '../roles/plane-interfaces.ts';
+import type { ControlCalls, DataPlane } from '../roles/plane-interfaces.ts';
 
 /** What each service offers to those that are opened after it. */
 export interface Provided {

@@ -8,17 +8,17 @@
 import assert from 'node:assert/strict';
 import type { UnavailableService } from '#cloud/api';
 import { Failure, isFailure, messageOf, Undo } from '#common';
+import type { ServiceLine } from '#membership/status/cloud-status';
+import { outageText, publicOutageText } from '#membership/status/service-problems';
+import { type ControlStatus, joinStatus } from '#membership/status/status-parts';
 import type { ControlHandler } from '#wire/operator/protocol';
-import type { ServiceLine } from '../cloud-types.ts';
 import { dispatch } from '../control/dispatch.ts';
-import { type ControlCalls, type ControlStatus, joinStatus } from '../roles/plane-interfaces.ts';
+import type { ControlCalls } from '../roles/plane-interfaces.ts';
 import {
   disabledOutage,
   failedOutage,
   type Outage,
   outageFailure,
-  outageText,
-  publicOutageText,
   waitingOutage,
 } from './outages.ts';
 import type {

@@ -2,6 +2,7 @@
 import { assert, type Metrics, systemClock, type ThreadCalls } from '#common';
 import { type ClusterMap, loadMap } from '#membership/cluster-map';
 import { deviceName } from '#membership/device-ids';
+import type { KnownCluster } from '#membership/disks/ring-quorums';
 import type { DataFolder } from '#membership/folder/data-folder';
 import {
   type DeviceStore,
@@ -11,7 +12,6 @@ import {
   WorkerStores,
 } from '#storage-node';
 import { ProcessDisks } from '../disks/process-disks.ts';
-import type { KnownCluster } from '../disks/ring-quorums.ts';
 import type { RoleContext } from '../roles/context.ts';
 import { indexSiteOf } from './indexes/index-site.ts';
 import { descriptorLimit, OpenFileShares, openBlobFilesMin } from './open-files.ts';

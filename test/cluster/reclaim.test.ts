@@ -11,7 +11,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import type { CloudStatus } from '#server/cloud-types';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import { runOk, TestCloud } from '../support/cloud.ts';
 import { cloudStatus } from '../support/light-clouds.ts';
 import { ObjectLoad } from './object-load.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import type { CloudStatus } from '#server/cloud-types';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import { TestCloud, testWorkers } from '../support/cloud.ts';
 import { cloudStatus, simulated } from '../support/light-clouds.ts';
 

@@ -8,7 +8,7 @@ import type { ActionLine, RecoveryReport } from '#cloud/recovery/report';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
-import type { CloudStatus } from '#server/cloud-types';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import type { CallName } from '#server/control/call-table';
 import { call } from '#server/control/client';
 import { pileus, type TestCloud } from '../support/cloud.ts';

@@ -5,9 +5,9 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { SourceObject, UserObjects } from '#cloud/image';
 import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
+import type { Endpoints } from '#membership/endpoints';
 import { createObjectService, type ObjectService } from '#objects';
 import { accountOf, proxySettings, swiftSettings } from '#proxy';
-import type { Endpoints } from '#server/cloud-types';
 import { objectCalls } from '#server/planes/storage-calls';
 import { adaptIdentity } from '#server/roles/authenticator';
 import { userObjects } from '#server/roles/images/image-objects';

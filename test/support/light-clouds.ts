@@ -1,6 +1,6 @@
 /** Clouds that need neither root nor a system package, and start no more than a test uses. */
 import { dataFolder } from '#membership/folder/data-folder';
-import type { CloudStatus } from '#server/cloud-types';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import { call } from '#server/control/client';
 import { TestCloud } from './cloud.ts';
 

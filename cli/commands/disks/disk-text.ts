@@ -1,5 +1,5 @@
 /** Disks, and the consequences of losing some, as text. */
-import type { DeviceLine, LossReport } from '#server/cloud-types';
+import type { DeviceLine, LossReport } from '#membership/status/cloud-status';
 import type { SmartStatus } from '#wire';
 import { renderTable } from '../table.ts';
 

@@ -5,7 +5,7 @@ import { Command } from 'commander';
 import { Failure } from '#common/failure';
 import { self } from '#common/system/command-name';
 import type { DataFolder } from '#membership/folder/data-folder';
-import type { DeviceLine } from '#server/cloud-types';
+import type { DeviceLine } from '#membership/status/cloud-status';
 import { call } from '#server/control/client';
 import { progressLine } from '../../progress.ts';
 import {

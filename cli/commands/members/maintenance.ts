@@ -3,8 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { self } from '#common/system/command-name';
+import type { MaintenanceLine } from '#membership/status/machine-types';
 import { call } from '#server/control/client';
-import type { MaintenanceLine } from '#server/machines/machine-types';
 import { progressLine } from '../../progress.ts';
 import {
   type DataOptions,

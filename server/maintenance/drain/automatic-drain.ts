@@ -9,13 +9,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { ifReachable, systemClock } from '#common';
 import type { ClusterNode } from '#membership/cluster-map';
 import { deviceName } from '#membership/device-ids';
+import type { DeviceLine } from '#membership/status/cloud-status';
+import type { DrainLine } from '#membership/status/machine-types';
+import type { ControlStatus } from '#membership/status/status-parts';
 import type { Ring } from '#ring';
-import type { DeviceLine } from '../../cloud-types.ts';
 import { hasQuorum } from '../../failover/quorum.ts';
-
-import type { DrainLine } from '../../machines/machine-types.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
-import type { ControlStatus } from '../../roles/plane-interfaces.ts';
 import { findOutOfService } from '../planned-work.ts';
 import {
   type DeviceSpace,

@@ -1,6 +1,8 @@
 /** Whether the other machines can take a dead machine's replicas and fragments. Pure. */
 import type { Code } from '#cluster';
 import { renderBytes } from '#common/amounts';
+import type { DeviceLine } from '#membership/status/cloud-status';
+import { exposureOf } from '#membership/status/ring-exposure';
 import {
   buildClusterRing,
   machineOf,
@@ -8,8 +10,6 @@ import {
   type RingDevice,
   redundantDomainsMin,
 } from '#ring';
-import type { DeviceLine } from '../../cloud-types.ts';
-import { exposureOf } from '../../machines/ring-exposure.ts';
 
 /** By ring ID. */
 export type Weights = Readonly<Record<number, number>>;

@@ -1,5 +1,5 @@
 /** Decides which machine is drained, which gets its weights back, and what `status` says of each. Pure. */
-import type { DrainLine } from '../../machines/machine-types.ts';
+import type { DrainLine } from '#membership/status/machine-types';
 import type { Weights } from './drain-obstacles.ts';
 
 export interface DrainDevice {

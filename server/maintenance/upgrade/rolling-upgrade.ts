@@ -1,7 +1,7 @@
 /** Runs the steps of a rolling upgrade on the controller, and stores each in the cluster record for the next one. */
 import { Failure, systemClock } from '#common';
+import type { ControlStatus } from '#membership/status/status-parts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
-import type { ControlStatus } from '../../roles/plane-interfaces.ts';
 import { asPending, handOver, whyNeeded } from '../handover.ts';
 import {
   findUpgrade,

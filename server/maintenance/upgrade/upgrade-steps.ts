@@ -7,7 +7,7 @@
  *  4. restart: after steps 1 and 2 are confirmed again, it starts the installed program.
  *  5. verify: it has caught up, and the cloud has no new problem.
  */
-import type { CloudStatus } from '../../cloud-types.ts';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import type { UpgradeEntry, UpgradeRequest } from '../planned-work.ts';
 import type { UpgradeAgent } from './upgrade-agent.ts';
 

@@ -1,8 +1,8 @@
 /** Why a dead member's devices may not be given up. Pure. */
 
 import type { Code } from '#cluster';
+import { exposureOf } from '#membership/status/ring-exposure';
 import type { Ring } from '#ring';
-import { exposureOf } from '../../machines/ring-exposure.ts';
 import { losesMajority } from './loses-majority.ts';
 
 export interface Removal {

@@ -1,11 +1,11 @@
 /** What a role on the controller needs to change the ring. */
 import type { Code } from '#cluster';
 import type { RingProgress } from '#membership/ring/ring-change';
+import type { DeviceLine } from '#membership/status/cloud-status';
+import { deviceLines } from '#membership/status/device-status';
+import { codesInUse } from '#membership/status/watch-status';
 import { parseCodingPolicies } from '#objects';
 import type { Ring } from '#ring';
-import type { DeviceLine } from '../../cloud-types.ts';
-import { deviceLines } from '../../machines/device-status.ts';
-import { codesInUse } from '../../status.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { DataPlaneInternals } from '../member-hooks.ts';
 import type { Reconciler } from './reconciler.ts';

@@ -1,7 +1,7 @@
 /** What a new member still lacks, for `pileus join` to wait on. */
 
+import type { CloudStatus } from '#membership/status/cloud-status';
 import type { Progress } from '#wire/operator/protocol';
-import type { CloudStatus } from '../../cloud-types.ts';
 import type { ControllerClient } from '../controller/controller-client.ts';
 import type { MemberCore } from '../member-core.ts';
 

@@ -4,8 +4,8 @@ import type { VolumeInfo } from '#block-gateway';
 import type { AdminCredentials, Identity } from '#cloud/identity';
 import type { LocalImages } from '#cloud/image';
 import { Failure } from '#common';
+import type { Endpoints } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
-import type { Endpoints } from '../../cloud-types.ts';
 import type { VolumeLine } from '../../control/answers.ts';
 import type { GatewayCalls, ObjectStore } from '../../planes/storage-calls.ts';
 

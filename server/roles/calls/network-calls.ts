@@ -2,7 +2,7 @@
 import type { Networks } from '#cloud/network';
 import { Counter, Gauge, type Metrics } from '#common';
 import { comingPackages } from '#common/system/packages';
-import type { NetworkStatus } from '../../cloud-types.ts';
+import type { NetworkStatus } from '../../control/answers.ts';
 import type { Handlers } from '../../control/call-table.ts';
 import type { Settings } from '../../settings.ts';
 import { networkBar } from '../hosts/network-host.ts';

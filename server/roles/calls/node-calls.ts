@@ -12,13 +12,13 @@ import type { Membership } from '#membership/membership';
 import { JoinTokens } from '#membership/nodes/join-tokens';
 import type { Links } from '#membership/nodes/links';
 import type { RingChange } from '#membership/ring/ring-change';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import { checkMayStop } from '#membership/status/machine-problems';
 import { ensureClusterCa, fingerprintOf } from '#membership/tls/certificates';
 import { version, worksWith } from '#membership/version';
 import { Asking, issueCertificate } from '#wire';
-import type { CloudStatus } from '../../cloud-types.ts';
 import type { NodeLine } from '../../control/answers.ts';
 import type { Handlers } from '../../control/call-table.ts';
-import { checkMayStop } from '../../machines/machine-problems.ts';
 import { newDevice, withDevices } from './ring-calls.ts';
 
 export interface NodeCallsParts {

@@ -7,7 +7,8 @@ import type { State } from '#cloud/state';
 import { installAdvice } from '#common/system/distribution';
 import { mayInstall } from '#common/system/packages';
 import { hostSummaries } from '#compute-hooks';
-import type { MissingRequirement } from '../../cloud-types.ts';
+import type { MissingRequirement } from '#membership/status/cloud-status';
+import type { ControlStatus } from '#membership/status/status-parts';
 import type { Settings } from '../../settings.ts';
 import {
   canBuildGuest,
@@ -17,7 +18,6 @@ import {
   guestResource,
   isGuestBuilt,
 } from '../images/guest-image.ts';
-import type { ControlStatus } from '../plane-interfaces.ts';
 import { isQemuMissing } from './hypervisor.ts';
 import { hasNetworkPrograms, networkBar } from './network-host.ts';
 

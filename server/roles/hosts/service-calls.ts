@@ -1,7 +1,7 @@
 /** How compute asks the image, volume and network services by their APIs, with the token of the caller. */
 import type { AskNeighbour } from '#cloud/api';
 import type { ServiceCalls } from '#compute-hooks';
-import type { Endpoints } from '../../cloud-types.ts';
+import type { Endpoints } from '#membership/endpoints';
 
 export function serviceCalls(
   endpoints: Pick<Endpoints, 'image' | 'volume' | 'network'>,

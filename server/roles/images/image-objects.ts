@@ -3,6 +3,7 @@
 import type { Identity } from '#cloud/identity';
 import type { SourceObject, SourceReader, StoredContent, UserObjects } from '#cloud/image';
 import { Failure, isFailure } from '#common';
+import type { Endpoints } from '#membership/endpoints';
 import type { Container, ObjectRef, StoredObject } from '#objects';
 import {
   type AssembleOptions,
@@ -14,7 +15,6 @@ import {
   wholeSegments,
 } from '#objects/reading';
 import { accountOf, type Identity as Caller } from '#proxy/authenticator';
-import type { Endpoints } from '../../cloud-types.ts';
 import type { ObjectStore } from '../../planes/storage-calls.ts';
 import { adaptIdentity } from '../authenticator.ts';
 import { objectUrlReader, type UrlObject } from '../object-urls.ts';

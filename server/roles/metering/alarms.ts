@@ -6,7 +6,7 @@ import type { Readings as Measures } from '#cloud/metering';
 import { metadataAddress } from '#cloud/orchestration';
 import { Failure, isFailure, messageOf, systemClock, type Undo } from '#common';
 import { isTransientStatus } from '#common/http/retry-after';
-import type { Endpoints } from '../../cloud-types.ts';
+import type { Endpoints } from '#membership/endpoints';
 import type { RoleContext } from '../context.ts';
 import type { Controller } from '../controller.ts';
 

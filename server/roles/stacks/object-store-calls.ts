@@ -5,7 +5,7 @@ import { text as textOf } from 'node:stream/consumers';
 import type { RawHandler } from '#cloud/api';
 import type { CallService } from '#cloud/orchestration';
 import { Failure } from '#common';
-import type { Endpoints } from '../../cloud-types.ts';
+import type { Endpoints } from '#membership/endpoints';
 
 const prefix = '/object-store';
 

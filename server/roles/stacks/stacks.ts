@@ -10,7 +10,7 @@ import {
   type Orchestration,
 } from '#cloud/orchestration';
 import { startWorker, systemClock, threadPool, type Undo } from '#common';
-import type { Endpoints } from '../../cloud-types.ts';
+import type { Endpoints } from '#membership/endpoints';
 import type { ObjectStore } from '../../planes/storage-calls.ts';
 import type { RoleContext } from '../context.ts';
 import type { Controller } from '../controller.ts';

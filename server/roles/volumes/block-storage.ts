@@ -13,9 +13,10 @@ import {
   type VolumeKeys,
 } from '#cloud/volume';
 import { isFailure, systemClock } from '#common';
+import type { Endpoints } from '#membership/endpoints';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import type { Container } from '#objects';
 import { accountOf } from '#proxy/authenticator';
-import type { CloudStatus, Endpoints } from '../../cloud-types.ts';
 import type { GatewayCalls, ObjectStore } from '../../planes/storage-calls.ts';
 import { usableSpace } from '../../usable-space.ts';
 import type { RoleContext } from '../context.ts';

@@ -6,7 +6,7 @@ import {
   type VolumesOfGateway,
 } from '#block-gateway';
 import { Failure } from '#common';
-import type { Consequence } from '../../machines/machine-types.ts';
+import type { Consequence } from '#membership/status/machine-types';
 import type { Member, MemberRole, Peers } from '../../members/member-interfaces.ts';
 import { gatewayName } from '../gateway.ts';
 import { refuseRemovalWithLocalVolumes } from './member-removal.ts';

@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { until } from '#common/testing/until';
 import { findRunning } from '#membership/folder/data-folder';
-import type { CloudStatus } from '#server/cloud-types';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import { call } from '#server/control/client';
 import { type Disk, makeDisk, unmountDisk } from '../../../cli/test-cluster/disks.ts';
 import {

@@ -7,7 +7,7 @@ import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf, type Random } from '#common';
 import { until } from '#common/testing/until';
-import type { CloudStatus } from '#server/cloud-types';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import { faults, losing } from './faults.ts';
 import type { Figures } from './figures.ts';
 import type { KeptObjects } from './kept-objects.ts';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { until } from '#common/testing/until';
-import type { CloudStatus } from '#server/cloud-types';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import type { Finding } from '../../../cli/doctor/findings.ts';
 import { root, scratchFolder } from '../../support/cloud.ts';
 import { builtPackage } from '../built-package.ts';

@@ -8,8 +8,8 @@ import aws4 from 'aws4';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
+import type { DrainLine } from '#membership/status/machine-types';
 import { version } from '#membership/version';
-import type { DrainLine } from '#server/machines/machine-types';
 import { TestMachines } from '../../support/machines/test-machines.ts';
 import { startClientProbes } from '../failover/client-probes.ts';
 import {

@@ -10,7 +10,7 @@ import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { findPair, isDue } from '#membership/tls/certificates';
-import type { CloudInfo } from '#server/cloud-types';
+import type { CloudInfo } from '#server/control/answers';
 import { call } from '#server/control/client';
 import { renewCertificate } from '#wire';
 import { launcher } from '../../support/cloud.ts';

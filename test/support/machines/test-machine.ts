@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { dataFolder } from '#membership/folder/data-folder';
-import type { CloudStatus } from '#server/cloud-types';
+import type { CloudStatus } from '#membership/status/cloud-status';
 import { call } from '#server/control/client';
 import {
   type Disk,

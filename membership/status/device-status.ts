@@ -1,11 +1,11 @@
 /** The devices' lines of `status`. No device can delay them beyond a deadline. */
 import { isFailure, messageOf, printable, systemClock, unlessLate } from '#common';
-import { type Membership, nodeName } from '#membership/membership';
-import type { NodeJob } from '#membership/nodes/peer-work';
 import type { Replicator } from '#replicator';
 import type { RingDevice } from '#ring';
 import type { DeviceService, DeviceStatus, DiskStatus } from '#wire';
-import type { DeviceCondition, DeviceLine } from '../cloud-types.ts';
+import { type Membership, nodeName } from '../membership.ts';
+import type { NodeJob } from '../nodes/peer-work.ts';
+import type { DeviceCondition, DeviceLine } from './cloud-status.ts';
 
 export interface DeviceParts {
   readonly membership: Pick<Membership, 'view' | 'devices' | 'nodeOf'>;

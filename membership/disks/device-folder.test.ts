@@ -2,7 +2,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { dataFolder } from '#membership/folder/data-folder';
+import { dataFolder } from '../folder/data-folder.ts';
 import { examineFolder, relink } from './device-folder.ts';
 
 test('a device folder becomes a link, and its old files are kept', async () => {

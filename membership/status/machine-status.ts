@@ -1,7 +1,7 @@
 /** Composes the machines, regions and redundancy of `status` from the devices' states and the roles' reports. Pure. */
 import type { Code } from '#cluster';
-import type { Membership } from '#membership/membership';
-import type { DeviceLine } from '../cloud-types.ts';
+import type { Membership } from '../membership.ts';
+import type { DeviceLine } from './cloud-status.ts';
 import type {
   Consequence,
   LossForecast,

@@ -1,12 +1,12 @@
 /** Which replaced devices cannot finish their refill, and what accepting their loss means. Pure. */
 import type { Code } from '#cluster';
 import { Failure } from '#common';
-import { noSuchDevice } from '#membership/membership';
-import { weightedDevices } from '#membership/ring/code-width';
 import type { RingView } from '#ring';
-import type { DeviceLine, LossReport } from '../cloud-types.ts';
-import { acceptLossCommand } from '../machines/device-problems.ts';
-import { exposureOf } from '../machines/ring-exposure.ts';
+import { noSuchDevice } from '../membership.ts';
+import { weightedDevices } from '../ring/code-width.ts';
+import type { DeviceLine, LossReport } from '../status/cloud-status.ts';
+import { acceptLossCommand } from '../status/device-problems.ts';
+import { exposureOf } from '../status/ring-exposure.ts';
 
 export interface RingState {
   readonly view: RingView;

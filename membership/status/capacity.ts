@@ -1,6 +1,6 @@
 /** Raw and usable capacity, from the devices that respond. Pure. */
 import type { Ring } from '#ring';
-import type { DeviceLine } from '../cloud-types.ts';
+import type { DeviceLine } from './cloud-status.ts';
 import type { CapacityLine } from './machine-types.ts';
 
 export type DeviceUsage = Pick<

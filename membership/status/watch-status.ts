@@ -2,37 +2,31 @@
 
 import type { Cluster, Code } from '#cluster';
 import { checksumImplementations, isFailure, messageOf, systemClock, unlessLate } from '#common';
-import type { Membership } from '#membership/membership';
-import type { Links } from '#membership/nodes/links';
-import type { NodeJob, NodeWork } from '#membership/nodes/peer-work';
-import { weightedDevices, widthProblems } from '#membership/ring/code-width';
-import type { RingProgress } from '#membership/ring/ring-change';
-import { version } from '#membership/version';
 import type { CodingPolicy, ContainerShards } from '#objects';
 import type { Replicator } from '#replicator';
-import type {
-  CloudStatus,
-  CopiesLine,
-  DeviceLine,
-  ProcessLine,
-  PublishedEndpoints,
-} from './cloud-types.ts';
-import { findLostDevices } from './disks/lost-devices.ts';
-import { workProblem } from './failing-work.ts';
-import { capacityOf } from './machines/capacity.ts';
-import { type DeviceProblem, deviceProblems } from './machines/device-problems.ts';
+import { findLostDevices } from '../disks/lost-devices.ts';
+import type { PublishedEndpoints } from '../endpoints.ts';
+import type { Membership } from '../membership.ts';
+import type { Links } from '../nodes/links.ts';
+import type { NodeJob, NodeWork } from '../nodes/peer-work.ts';
+import { weightedDevices, widthProblems } from '../ring/code-width.ts';
+import type { RingProgress } from '../ring/ring-change.ts';
+import { version } from '../version.ts';
+import { capacityOf } from './capacity.ts';
+import type { CloudStatus, CopiesLine, DeviceLine, ProcessLine } from './cloud-status.ts';
+import { type DeviceProblem, deviceProblems } from './device-problems.ts';
 import {
   deviceLines,
   localWaitMs,
   remoteWaitMs,
   repairsOf,
   withRebuilds,
-} from './machines/device-status.ts';
-import { machineProblems, placementProblems } from './machines/machine-problems.ts';
-import { type MachineStatus, machineStatus } from './machines/machine-status.ts';
-import type { Supervisor } from './planes/supervisor.ts';
-import type { ControlStatus } from './roles/plane-interfaces.ts';
-import { downServices, outageText } from './services/outages.ts';
+} from './device-status.ts';
+import { workProblem } from './failing-work.ts';
+import { machineProblems, placementProblems } from './machine-problems.ts';
+import { type MachineStatus, machineStatus } from './machine-status.ts';
+import { downServices, outageText } from './service-problems.ts';
+import type { ControlStatus } from './status-parts.ts';
 
 export interface StatusParts {
   readonly membership: Pick<Membership, 'map' | 'view' | 'devices' | 'nodeOf' | 'member'>;
@@ -48,7 +42,7 @@ export interface StatusParts {
   failingWork(): Promise<readonly NodeWork[]>;
   /** Without those of other members, which report theirs through `control`. */
   jobs(): Promise<readonly NodeJob[]>;
-  readonly supervisor: Supervisor | undefined;
+  readonly supervisor: { readonly pid: number; readonly restarts: number } | undefined;
   /** Files of the data folder that were corrupt and have been restored. */
   restored(): readonly string[];
   notes(): readonly string[];
@@ -160,7 +154,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
   };
 }
 
-function ownLine(control: ControlStatus, supervisor: Supervisor | undefined): ProcessLine {
+function ownLine(control: ControlStatus, supervisor: StatusParts['supervisor']): ProcessLine {
   const name = control.processes.length > 0 ? 'data plane' : 'data and control plane';
   return { name, state: 'running', pid: process.pid, restarts: supervisor?.restarts ?? 0 };
 }

@@ -1,7 +1,7 @@
 /** The problems that `status` lists about single devices, each with its remedy. Pure. */
 import { printable } from '#common';
 import type { Drive } from '#wire';
-import type { DeviceLine } from '../cloud-types.ts';
+import type { DeviceLine } from './cloud-status.ts';
 import type { MachineLine } from './machine-types.ts';
 
 export interface DeviceProblem {

@@ -1,61 +1,12 @@
 /** What a running cloud tells about itself; printed by `up --json`, `status --json` and the rest, so names are kept stable. */
 
-import type { NodeJob, NodeWork } from '#membership/nodes/peer-work';
-import type { RingProgress } from '#membership/ring/ring-change';
 import type { ShardState } from '#objects';
 import type { RegionLine } from '#replicator/regions/region-lines';
 import type { DeviceState, DiskHealth, DiskStatus } from '#wire';
-import type {
-  CapacityLine,
-  MachineLine,
-  RedundancyLine,
-  RingRegionLine,
-} from './machines/machine-types.ts';
-
-/** Where each service listens; printed names are part of the command line's contract. */
-export interface Endpoints {
-  /** For people, in a browser. */
-  readonly dashboard: string;
-  readonly s3: string;
-  readonly swift_auth_v1: string;
-  readonly swift: string;
-  readonly identity: string;
-  readonly image: string;
-  /** One address for everything: /identity, /image, /volume, /network, /compute, /object-store, /s3 and so on. */
-  readonly api: string;
-  readonly volume: string;
-  readonly network: string;
-  readonly compute: string;
-  readonly key_manager: string;
-  readonly placement: string;
-  readonly orchestration: string;
-  readonly baremetal: string;
-  readonly metric: string;
-  readonly rating: string;
-  readonly alarming: string;
-  readonly load_balancer: string;
-  readonly nbd: string;
-  readonly metrics: string;
-  readonly health: string;
-}
-
-/** Which services a data folder runs. */
-export type Only = 'all' | 'storage';
-
-/** The endpoints that `--only storage` leaves out. */
-export type BeyondStorage =
-  | 'image'
-  | 'network'
-  | 'compute'
-  | 'placement'
-  | 'orchestration'
-  | 'baremetal'
-  | 'metric'
-  | 'rating'
-  | 'load_balancer'
-  | 'alarming';
-
-export type PublishedEndpoints = Omit<Endpoints, BeyondStorage> & Partial<Endpoints>;
+import type { PublishedEndpoints } from '../endpoints.ts';
+import type { NodeJob, NodeWork } from '../nodes/peer-work.ts';
+import type { RingProgress } from '../ring/ring-change.ts';
+import type { CapacityLine, MachineLine, RedundancyLine, RingRegionLine } from './machine-types.ts';
 
 export interface ServiceLine {
   readonly name: string;
@@ -75,18 +26,6 @@ export interface ProcessLine {
   readonly restarts: number;
   /** How the control plane last ended. */
   readonly lastEnd?: string | undefined;
-}
-
-export interface CloudInfo {
-  readonly only: Only;
-  readonly endpoints: PublishedEndpoints;
-  /** The password is empty when another is in force, set by the API: nobody here knows it. So are S3 keys that were deleted. */
-  readonly admin: { username: string; password: string; project: string; domain: string };
-  readonly s3: { access_key: string; secret_key: string };
-  readonly data: string;
-  readonly pid: number;
-  /** The CA that clients must trust, where the APIs speak TLS. */
-  readonly ca?: string;
 }
 
 /** The most important fact about a device. */
@@ -253,51 +192,4 @@ export interface CloudStatus {
   /** Each that failed or waits is among `problems` too. */
   readonly services: readonly ServiceLine[];
   readonly endpoints: PublishedEndpoints;
-}
-
-export interface NetworkStatus {
-  readonly state: 'ready' | 'starting' | 'off' | 'missing';
-  readonly reason?: string;
-  /** What to do about it. */
-  readonly advice?: string;
-  readonly drift?: {
-    readonly in_sync: boolean;
-    readonly repaired: number;
-    readonly last_repaired_at: string | null;
-    /** Aliases of the two above. */
-    readonly mended: number;
-    readonly last_mended_at: string | null;
-    readonly restarts: number;
-    readonly last_error: string | null;
-    /** Resources that OVN rejected. */
-    readonly set_aside: readonly {
-      readonly type: string;
-      readonly id: string;
-      readonly reason: string;
-    }[];
-  };
-  /** Hosts whose network is not as it should be. */
-  readonly hosts?: readonly { readonly host: string; readonly reason: string }[];
-  /** Absent if there are none. */
-  readonly functions?: readonly {
-    readonly kind: string;
-    readonly owner_id: string;
-    readonly phase: string;
-    readonly reason: string | null;
-    readonly hosts: readonly string[];
-    readonly restarts: number;
-  }[];
-}
-
-/** What `pileus host add` writes: a settings file, and what is stored in its folder of secrets. */
-export interface HostAdded {
-  readonly config: Readonly<Record<string, unknown>>;
-  readonly secrets: Readonly<Record<string, string>>;
-}
-
-export interface HostLine {
-  readonly name: string;
-  readonly tunnel: string;
-  readonly joined: boolean;
-  readonly since: string | null;
 }

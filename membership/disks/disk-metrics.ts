@@ -1,8 +1,8 @@
 /** Metrics of the disks and background jobs that this process answers for. */
 import { type Clock, Counter, Gauge, type Metrics } from '#common';
-import type { NodeJob } from '#membership/nodes/peer-work';
 import type { DiskStatus, SmartStatus } from '#wire';
-import type { DeviceLine } from '../cloud-types.ts';
+import type { NodeJob } from '../nodes/peer-work.ts';
+import type { DeviceLine } from '../status/cloud-status.ts';
 
 type Labels = Readonly<Record<string, string>>;
 /** No value leaves the series out. */

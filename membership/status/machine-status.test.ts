@@ -5,10 +5,10 @@ import { until } from '#common/testing/until';
 import { parseCodingPolicies } from '#objects';
 import { buildClusterRing, buildRing, parseRingSpec } from '#ring';
 import { World } from '../../replicator/testing/world.ts';
-import { joinStatus } from '../roles/plane-interfaces.ts';
-import { type StatusParts, watchStatus } from '../status.ts';
 import { checkMayStop } from './machine-problems.ts';
 import type { MachineReport } from './machine-types.ts';
+import { joinStatus } from './status-parts.ts';
+import { type StatusParts, watchStatus } from './watch-status.ts';
 
 interface Shape {
   readonly regions?: readonly number[];

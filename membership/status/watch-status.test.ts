@@ -1,16 +1,16 @@
 /** What `status`, `/health` and the metrics say of a cloud that is damaged. */
 import { afterEach, expect, test } from 'vitest';
 import { assert, createMetrics, Failure, systemClock } from '#common';
-import type { NodeWork } from '#membership/nodes/peer-work';
 import { buildRing, parseRingSpec } from '#ring';
+import { adminRoutes } from '#server/roles/admin-listener';
+import { usableSpace } from '#server/usable-space';
+import { meterWork } from '#server/work-metrics';
 import type { DeviceStatus, DiskStatus } from '#wire';
-import { World } from '../replicator/testing/world.ts';
-import { meterDisks } from './disks/disk-metrics.ts';
-import { adminRoutes } from './roles/admin-listener.ts';
-import { joinStatus } from './roles/plane-interfaces.ts';
-import { type StatusParts, watchStatus } from './status.ts';
-import { usableSpace } from './usable-space.ts';
-import { meterWork } from './work-metrics.ts';
+import { World } from '../../replicator/testing/world.ts';
+import { meterDisks } from '../disks/disk-metrics.ts';
+import type { NodeWork } from '../nodes/peer-work.ts';
+import { joinStatus } from './status-parts.ts';
+import { type StatusParts, watchStatus } from './watch-status.ts';
 
 const work: NodeWork = {
   name: 'lifecycle',

@@ -1,7 +1,7 @@
 /** The background jobs of a process, as `status` lists them. */
 import { type JobStatus, mergeJobs, printable } from '#common';
-import { deviceName } from '#membership/device-ids';
-import { jobsReportedMax, type NodeJob } from '#membership/nodes/peer-work';
+import { deviceName } from '../device-ids.ts';
+import { jobsReportedMax, type NodeJob } from '../nodes/peer-work.ts';
 
 const subjectLengthMax = 200;
 

@@ -1,7 +1,7 @@
 /** Examines and repoints `devices/dN` while the cloud runs. A disk may hang, so every call on it has a deadline. */
 import * as fs from 'node:fs/promises';
 import { Failure, messageOf, systemClock, systemCodeOf, unlessLate } from '#common';
-import { type DataFolder, syncFolder } from '#membership/folder/data-folder';
+import { type DataFolder, syncFolder } from '../folder/data-folder.ts';
 
 const answerMsMax = 5000;
 

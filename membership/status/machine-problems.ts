@@ -1,6 +1,6 @@
 /** The problems that `status` lists about whole machines, and whether one may be stopped. */
 import { Failure } from '#common';
-import type { CloudStatus } from '../cloud-types.ts';
+import type { CloudStatus } from './cloud-status.ts';
 import { acceptLossCommand } from './device-problems.ts';
 import type { MachineStatus } from './machine-status.ts';
 import type { MachineLine } from './machine-types.ts';

@@ -1,10 +1,10 @@
 /** Finds this machine's devices that share a file system. */
 import * as fs from 'node:fs';
 import { systemClock, unlessLate } from '#common';
-import { deviceName } from '#membership/device-ids';
-import type { DataFolder } from '#membership/folder/data-folder';
-import type { Membership } from '#membership/membership';
 import type { DeviceService } from '#wire';
+import { deviceName } from '../device-ids.ts';
+import type { DataFolder } from '../folder/data-folder.ts';
+import type { Membership } from '../membership.ts';
 
 const statMsMax = 300;
 

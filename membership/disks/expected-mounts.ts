@@ -4,7 +4,7 @@
  */
 import * as fs from 'node:fs/promises';
 import { Failure, replaceWhole, systemDisk } from '#common';
-import type { DataFolder } from '#membership/folder/data-folder';
+import type { DataFolder } from '../folder/data-folder.ts';
 import { ifReadable } from './block-devices.ts';
 import { contains, findMount } from './mount-table.ts';
 

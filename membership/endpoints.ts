@@ -1,0 +1,46 @@
+/** The addresses of a cloud's services, as `up --json` and `status --json` print them. */
+
+/** Where each service listens; printed names are part of the command line's contract. */
+export interface Endpoints {
+  /** For people, in a browser. */
+  readonly dashboard: string;
+  readonly s3: string;
+  readonly swift_auth_v1: string;
+  readonly swift: string;
+  readonly identity: string;
+  readonly image: string;
+  /** One address for everything: /identity, /image, /volume, /network, /compute, /object-store, /s3 and so on. */
+  readonly api: string;
+  readonly volume: string;
+  readonly network: string;
+  readonly compute: string;
+  readonly key_manager: string;
+  readonly placement: string;
+  readonly orchestration: string;
+  readonly baremetal: string;
+  readonly metric: string;
+  readonly rating: string;
+  readonly alarming: string;
+  readonly load_balancer: string;
+  readonly nbd: string;
+  readonly metrics: string;
+  readonly health: string;
+}
+
+/** Which services a data folder runs. */
+export type Only = 'all' | 'storage';
+
+/** The endpoints that `--only storage` leaves out. */
+export type BeyondStorage =
+  | 'image'
+  | 'network'
+  | 'compute'
+  | 'placement'
+  | 'orchestration'
+  | 'baremetal'
+  | 'metric'
+  | 'rating'
+  | 'load_balancer'
+  | 'alarming';
+
+export type PublishedEndpoints = Omit<Endpoints, BeyondStorage> & Partial<Endpoints>;

@@ -1,0 +1,42 @@
+/** The parts of `status` that services and roles contribute. */
+
+import type { NodeJob } from '../nodes/peer-work.ts';
+import type { CloudStatus, MissingRequirement, ProcessLine, ServiceLine } from './cloud-status.ts';
+import type { MachineReport } from './machine-types.ts';
+
+/** The control plane's part of `status`. */
+export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datapaths'> {
+  /** These make the cloud unhealthy. */
+  readonly faults: readonly string[];
+  /** These make it degraded. */
+  readonly outages: readonly string[];
+  /** These are listed as problems, and do not affect health. */
+  readonly problems: readonly string[];
+  readonly repaired: readonly string[];
+  readonly notes: readonly string[];
+  readonly missingRequirements: readonly MissingRequirement[];
+  readonly services: readonly ServiceLine[];
+  readonly processes: readonly ProcessLine[];
+  /** Facts about machines, and what losing each would cause. */
+  readonly machines: readonly MachineReport[];
+  /** Of the other members, and of a separate control plane, whose `node` is empty. */
+  readonly jobs: readonly NodeJob[];
+}
+
+/** Joins the parts that several services report. */
+export function joinStatus(parts: readonly Partial<ControlStatus>[]): ControlStatus {
+  return {
+    faults: parts.flatMap((part) => part.faults ?? []),
+    outages: parts.flatMap((part) => part.outages ?? []),
+    problems: parts.flatMap((part) => part.problems ?? []),
+    repaired: parts.flatMap((part) => part.repaired ?? []),
+    notes: parts.flatMap((part) => part.notes ?? []),
+    accelerators: Object.assign({}, ...parts.map((part) => part.accelerators)),
+    datapaths: Object.assign({}, ...parts.map((part) => part.datapaths)),
+    missingRequirements: parts.flatMap((part) => part.missingRequirements ?? []),
+    services: parts.flatMap((part) => part.services ?? []),
+    machines: parts.flatMap((part) => part.machines ?? []),
+    jobs: parts.flatMap((part) => part.jobs ?? []),
+    processes: parts.flatMap((part) => part.processes ?? []),
+  };
+}
