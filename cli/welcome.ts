@@ -2,9 +2,10 @@
 
 import { self } from '#common/system/command-name';
 import { distribution } from '#common/system/distribution';
+import type { MemberInvitation } from '#membership/call-table';
 import type { CloudStatus, MissingRequirement } from '#membership/status/cloud-status';
 import { downServices, outageText } from '#membership/status/service-problems';
-import type { CloudInfo, MemberInvitation } from '#server/control/answers';
+import type { CloudInfo } from '#server/control/answers';
 import { catalogAt } from '#server/roles/endpoints';
 
 export interface WelcomeOptions {

@@ -12,6 +12,7 @@ import {
 } from '#common';
 import { loadMap, ownDevices, saveNextMap } from '#membership/cluster-map';
 import { deviceName } from '#membership/device-ids';
+import { OwnDevices } from '#membership/disks/own-devices';
 import type { Only } from '#membership/endpoints';
 import {
   type ClusterFile,
@@ -35,7 +36,6 @@ import { findMemberId } from '#membership/record/member-id';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { prepareChecksums } from './checksums/prepare-checksums.ts';
 import type { CloudInfo } from './control/answers.ts';
-import { OwnDevices } from './disks/own-devices.ts';
 import { readFirstStart } from './first-start.ts';
 import { Planes } from './planes/planes.ts';
 import type { Supervisor } from './planes/supervisor.ts';
@@ -83,7 +83,7 @@ export async function openCloud(
     remember(folder, cluster, found ?? place, only);
     const isMember = findMemberId(folder) !== undefined;
     const self = isMember
-      ? (await import('./members/member-core.ts')).prepareMember(folder, log)
+      ? (await import('#membership/members/member-core')).prepareMember(folder, log, readSettings)
       : undefined;
     const main: RoleContext = {
       clusterId: cluster.clusterId,

@@ -3,8 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { isFailure } from '#common/failure';
 import { self } from '#common/system/command-name';
+import type { NodeLine } from '#membership/call-table';
 import type { DataFolder } from '#membership/folder/data-folder';
-import type { NodeLine } from '#server/control/answers';
 import { call } from '#server/control/client';
 import { progressLine } from '../progress.ts';
 import {

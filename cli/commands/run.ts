@@ -25,7 +25,7 @@ export function runCommand(): Command {
     .action(async (named: Role[], options: { config: string }) => {
       const wanted = new Set(named);
       if (wanted.size === 1 && wanted.has('compute')) {
-        const { readHostConfig } = await import('#server/hosts/host-config');
+        const { readHostConfig } = await import('#server/roles/hosts/host-config');
         const { runComputeHost } = await import('#server/roles/hosts/compute-host');
         return runComputeHost(readHostConfig(options.config), print);
       }

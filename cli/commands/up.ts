@@ -13,6 +13,7 @@ import { Command, Option } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { ifThere } from '#common/if-there';
 import { self } from '#common/system/command-name';
+import type { MemberInvitation } from '#membership/call-table';
 import type { Only } from '#membership/endpoints';
 import {
   claimRunning,
@@ -25,7 +26,7 @@ import { unlockFolder } from '#membership/folder/folder-lock';
 import { portBaseDefault, portBaseMax } from '#membership/ports';
 import { findMemberId } from '#membership/record/member-id';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import type { CloudInfo, MemberInvitation } from '#server/control/answers';
+import type { CloudInfo } from '#server/control/answers';
 import { call } from '#server/control/client';
 import { readFirstStart } from '#server/first-start';
 import { becomeSupervisor, supervised, takeSupervisor } from '#server/planes/supervisor';

@@ -166,3 +166,13 @@ function relay(answer: IncomingMessage, response: ServerResponse): void {
   answer.on('error', () => response.destroy());
   answer.pipe(response);
 }
+
+export type HttpTarget = Pick<Forwarder, 'request' | 'upgrade'>;
+
+/** The way to the control plane. */
+export interface HttpRoute {
+  /** If it is known to listen. */
+  find(): HttpTarget | undefined;
+  /** Waits for it; fails when that takes too long. */
+  get(hasLeft: () => boolean, request?: IncomingMessage): Promise<HttpTarget>;
+}

@@ -1,10 +1,10 @@
 /** The replicator of a storage node. It scrubs and heals the node's devices and runs the controller's tasks; it never coordinates. */
 import { Failure, systemClock, Undo } from '#common';
 import { createReplicator, type RepairService, type Replicator } from '#replicator';
-import { openCursors } from '#server/repair/cursor-files';
 import type { CallHandler, DeviceService } from '#wire';
 import type { ClusterMap } from '../cluster-map.ts';
 import type { MembershipContext } from '../context.ts';
+import { openCursors } from '../folder/cursor-files.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { Membership, type MembershipParts } from '../membership.ts';
 import { repairCalls } from './repair-calls.ts';

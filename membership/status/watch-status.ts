@@ -197,7 +197,9 @@ export function codesInUse({
   replicator,
   policies,
   membership,
-}: Pick<StatusParts, 'replicator' | 'policies' | 'membership'>): Code[] {
+}: Pick<StatusParts, 'policies' | 'membership'> & {
+  readonly replicator: Pick<Replicator, 'status'>;
+}): Code[] {
   const devices = weightedDevices(membership.view);
   const usable = policies.filter(
     ({ code, mayShareDevices }) => mayShareDevices || code.k + code.m <= devices,

@@ -4,7 +4,7 @@ import { networkInterfaces } from 'node:os';
 import { Failure, messageOf, systemClock } from '#common';
 import { findProgram, installAdvice } from '#common/system/distribution';
 import { installPackages, mayInstall, packagesFor } from '#common/system/packages';
-import type { MemberContext } from '../members/member-interfaces.ts';
+import type { MemberContext } from '#membership/members/member-interfaces';
 import { Keepalived } from './keepalived.ts';
 import { badAddress, planVrrp, type VrrpPlan } from './vrrp-plan.ts';
 

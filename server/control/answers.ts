@@ -51,14 +51,6 @@ export interface ImageLine {
   readonly reason?: string;
 }
 
-/** What both commands print: the versions of a key, the newest last. */
-export interface AddressReport {
-  /** What the catalog names. */
-  readonly address: string | null;
-  readonly virtualIp: string | null;
-  readonly heldBy: readonly string[];
-}
-
 export interface KeyVersion {
   readonly name: string;
   readonly version: number;
@@ -132,29 +124,6 @@ export interface StackReplay {
     readonly amount: number;
     readonly was: number | null;
   } | null;
-}
-
-export interface NodeLine {
-  readonly name: string;
-  readonly host: string;
-  readonly port: number;
-  readonly devices: readonly string[];
-  readonly joined: boolean;
-  readonly since: string | null;
-  readonly version: string | null;
-  readonly epoch: number | null;
-  readonly refused: string | null;
-  /** Absent for a storage node. */
-  readonly member?: 'controller' | 'active' | 'joining' | 'leaving';
-  readonly maintenance?: 'entering' | 'active';
-}
-
-export interface MemberInvitation {
-  readonly token: string;
-  /** Where the machines connect. */
-  readonly host: string;
-  readonly machines: number;
-  readonly expires: string;
 }
 
 interface StepLine {

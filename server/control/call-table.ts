@@ -4,10 +4,10 @@ import { Type } from 'typebox';
 import type { BackupRecord } from '#block-gateway/backups';
 import type { HistoryReport } from '#cloud/dashboard/history/history-report';
 import type { ActionLine, DifferenceLine, RecoveryReport } from '#cloud/recovery/report';
-import type { RingProgress } from '#membership/ring/ring-change';
-import { RingChangeRequest, type RingPlan } from '#membership/ring/ring-plan';
-import type { CloudStatus, LossReport } from '#membership/status/cloud-status';
-import type { LossForecast, MaintenanceLine } from '#membership/status/machine-types';
+import { machine, membershipCallTable } from '#membership/call-table';
+import type { RingPlan } from '#membership/ring/ring-plan';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import type { LossForecast } from '#membership/status/machine-types';
 import type { ImportStatus, RegionPolicy, ShardState } from '#objects';
 import type { BucketCopies, ConflictPage } from '#replicator/regions/bucket-lines';
 import { regionCallTable } from '#replicator/regions/call-table';
@@ -24,8 +24,7 @@ import {
   takes,
   text,
 } from '#wire/operator/call-table';
-import type { FailoverStatus, RecoverReport } from '../failover/failover-mode.ts';
-import type { UpgradeReport } from '../maintenance/planned-work.ts';
+import { failoverCallTable } from '../failover/call-table.ts';
 import type { LargestBuckets } from '../overview/largest-buckets.ts';
 import type { ReplicationBacklog } from '../overview/replication-backlog.ts';
 import type * as answers from './answers.ts';
@@ -39,9 +38,6 @@ export type Handlers<Prefix extends string = ''> = HandlersOf<typeof callTable, 
 const password = text(4_096);
 const filter = optional(name);
 const limit = optional(integer(1, 1_000));
-const machine = { name: Type.String({ pattern: '^[a-z0-9-]{1,63}$' }) };
-const zone = integer(0, 65_535);
-const ringRegion = optional(integer(0, 65_535));
 const container = { account: text(256), container: text(256) };
 const importOptions = { bytesPerSecond: optional(integer(0, 2 ** 50)), follows: flag };
 const shards = optional(integer(1, 256));
@@ -68,6 +64,9 @@ const role = Type.Enum(['admin', 'manager', 'member', 'reader']);
 const invocation = { service: name, method: name, args: Type.Array(Type.Unknown()) };
 
 export const callTable = {
+  ...membershipCallTable,
+  ...failoverCallTable,
+  ...regionCallTable,
   info: takes({}).returns<CloudInfo>(),
   status: takes({}).returns<CloudStatus>(),
   'doubtful-documents': takes({}).returns<readonly answers.DoubtfulDocuments[]>(),
@@ -100,56 +99,9 @@ export const callTable = {
   'import-show': takes(container).returns<ImportStatus>(),
   'import-change': takes({ ...container, ...importOptions }).returns<ImportStatus>(),
   'import-cancel': takes(container).returns<ImportStatus>(),
-  'address-set': takes({
-    address: name,
-    name: optional(name),
-    external: flag,
-  }).returns<answers.AddressReport>(),
-  'address-show': takes({}).returns<answers.AddressReport>(),
-  'address-unset': takes({}).returns<void>(),
   'key-show': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
   'key-rotate': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
 
-  'ring-plan': takes(RingChangeRequest.properties).returns<RingPlan>(),
-  'ring-apply': takes(RingChangeRequest.properties).returns<RingPlan>(),
-  'ring-status': takes({}).returns<RingProgress>(),
-  'ring-pause': takes({}).returns<RingProgress>(),
-  'ring-resume': takes({}).returns<RingProgress>(),
-  'ring-undo': takes({}).returns<RingProgress>(),
-  // `mounted` requires the path to be a mount point.
-  'ring-add-device': takes({
-    path: optional(path),
-    zone: optional(zone),
-    region: ringRegion,
-    mounted: flag,
-  }).returns<{
-    device: string;
-  }>(),
-  'disk-stop': takes({ device: name, force: flag }).returns<{ device: string }>(),
-  'disk-start': takes({ device: name }).returns<{ device: string }>(),
-  'disk-replace': takes({
-    device: name,
-    path: optional(path),
-    force: flag,
-    allowShared: flag,
-  }).returns<{ device: string; folder: string; oldFolder: string | null }>(),
-  'disk-accept-loss': takes({ devices: ids, confirmed: flag }).returns<LossReport>(),
-  // From the member that has the disk to the controller.
-  'disk-check': takes({
-    device: name,
-    action: Type.Enum(['stop', 'replace']),
-    force: flag,
-  }).returns<object>(),
-  'disk-changed': takes({}).returns<object>(),
-  'node-add': takes({ ...machine, zone, region: ringRegion }).returns<{ token: string }>(),
-  'node-list': takes({}).returns<answers.NodeLine[]>(),
-  'node-remove': takes(machine).returns<{ draining?: boolean; replicas?: number }>(),
-  'member-invite': takes({
-    machines: optional(integer(1, 32)),
-    host: optional(name),
-  }).returns<answers.MemberInvitation>(),
-  'join-progress': takes({}).returns<{ name: string; pending: Progress | null }>(),
-  'node-may-stop': takes(machine).returns<object>(),
   'host-add': takes(machine).returns<HostAdded>(),
   'host-list': takes({}).returns<HostLine[]>(),
   'host-remove': takes(machine).returns<object>(),
@@ -166,7 +118,6 @@ export const callTable = {
     id: name,
     as: optional(text(1_024)),
   }).returns<{ object: string }>(),
-  ...regionCallTable,
   // Between the two planes of a joined region: see regions/plane-calls.ts.
   'to-control-plane': takes(invocation).returns<unknown>(),
   'to-regions': takes(invocation).returns<unknown>(),
@@ -206,32 +157,6 @@ export const callTable = {
     failed: flag,
     limit,
   }).returns<answers.AuditLine[]>(),
-
-  'maintenance-start': takes({
-    ...machine,
-    reason: optional(name),
-    leaveServers: flag,
-  }).returns<MaintenanceLine>(),
-  'maintenance-show': takes(machine).returns<MaintenanceLine>(),
-  'maintenance-end': takes(machine).returns<void>(),
-  // From the controller's data plane to its compute service.
-  'maintain-host': takes({
-    ...machine,
-    action: Type.Enum(['plan', 'disable', 'migrate', 'enable']),
-  }).returns<string[]>(),
-  'upgrade-start': takes({
-    package: optional(path),
-    revision: optional(name),
-    allowDowntime: flag,
-    timeoutS: integer(1, 86_400),
-  }).returns<void>(),
-  'upgrade-status': takes({}).returns<UpgradeReport | null>(),
-  'upgrade-abort': takes({}).returns<void>(),
-
-  'failover-status': takes({}).returns<FailoverStatus>(),
-  'failover-switchover': takes({ to: optional(name) }).returns<FailoverStatus>(),
-  'failover-recover': takes({ acceptLoss: flag }).returns<RecoverReport>(),
-  'failover-export': takes({ path }).returns<{ exported: boolean }>(),
 
   'recovery-list': takes({}).returns<RecoveryReport>(),
   'recovery-repair': takes({}).returns<readonly ActionLine[]>(),

@@ -1,5 +1,6 @@
 /** Wires the calls of `pileus disk`, and the metrics of disks and background jobs, into the data plane. */
 import { systemClock, type Undo } from '#common';
+import { type DiskCallsParts, diskCalls } from '#membership/disks/disk-calls';
 import { meterDisks, meterJobs } from '#membership/disks/disk-metrics';
 import type { Links } from '#membership/nodes/links';
 import type { NodeJob } from '#membership/nodes/peer-work';
@@ -11,7 +12,6 @@ import type { Handlers } from '../control/call-table.ts';
 import type { RoleContext } from '../roles/context.ts';
 import type { ControlPlane } from '../roles/plane-interfaces.ts';
 import { processJobs } from '../workers/worker-threads.ts';
-import { type DiskCallsParts, diskCalls } from './disk-calls.ts';
 
 export interface DisksParts extends Pick<DiskCallsParts, 'folder' | 'membership' | 'ownDevices'> {
   readonly replicator: Replicator;

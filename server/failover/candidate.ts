@@ -6,7 +6,7 @@
  *  3. It resigns when it loses, or when its last confirmation expires. That is before another member can win.
  */
 import { type Clock, type Logger, messageOf, type Timer } from '#common';
-import type { Leadership } from '../members/member-interfaces.ts';
+import type { Leadership } from '#membership/members/member-interfaces';
 
 export interface Election {
   campaign(): Promise<'won' | 'lost' | 'unknown'>;

@@ -5,8 +5,8 @@ import type { Rows } from '#cluster';
 import { Failure, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { markerPathIn } from '#membership/folder/restore-marker';
-import type { ControllerMember } from '../members/member-interfaces.ts';
-import type { RoleContext } from '../roles/context.ts';
+import type { ControllerMember } from '#membership/members/member-interfaces';
+import type { FailoverContext } from './failover-member.ts';
 import { openSqliteLog } from './ring-log/sqlite-log.ts';
 import { sqlitePathIn } from './sqlite-file.ts';
 
@@ -19,7 +19,7 @@ interface AccessParts {
 
 export async function databaseAccess(
   { folder, salt, member, tables }: AccessParts,
-  { settings, random, log }: RoleContext,
+  { settings, random, log }: FailoverContext,
   opened: Undo,
 ): Promise<Partial<StateOptions>> {
   const url = member.databaseUrl;

@@ -4,10 +4,10 @@ import * as fs from 'node:fs';
 import { pipeline } from 'node:stream/promises';
 import { Failure, Gate, ifReachable, randomHex, systemClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
-import type { MemberContext } from '../members/member-interfaces.ts';
+import { hasQuorum } from '#membership/members/voters';
+import type { FailoverMember } from './failover-member.ts';
 import type { FailoverMode, FailoverStatus, RecoverReport } from './failover-mode.ts';
 import { forceRing } from './forced-ring.ts';
-import { hasQuorum } from './quorum.ts';
 import { removeSqlite } from './sqlite-file.ts';
 import { waitFor } from './wait-for.ts';
 
@@ -26,7 +26,7 @@ const takeoverMsMax = 120_000;
 const refusal = (code: string, message: string) => new Failure('conflict', code, message);
 
 export class Failover {
-  private readonly member: MemberContext;
+  private readonly member: FailoverMember;
   private readonly mode: () => FailoverMode;
   private readonly pending: () => readonly string[];
   private readonly turn = new Gate({
@@ -36,7 +36,7 @@ export class Failover {
   });
 
   constructor(
-    member: MemberContext,
+    member: FailoverMember,
     parts: { mode(): FailoverMode; pending(): readonly string[] },
   ) {
     this.member = member;

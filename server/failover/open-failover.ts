@@ -1,7 +1,8 @@
 /** The member role that chooses the controller. `DESIGN.md` compares its three modes. */
 import { Failure, systemClock, Undo } from '#common';
-import type { MemberContext } from '../members/member-interfaces.ts';
+import type { failoverCallTable } from './call-table.ts';
 import { Failover } from './failover.ts';
+import type { FailoverMember } from './failover-member.ts';
 import type { FailoverMode } from './failover-mode.ts';
 import { forecast, meterFailover } from './failover-report.ts';
 import { checkPrograms } from './managed/join-check.ts';
@@ -20,20 +21,17 @@ const cannotMigrate = 'cannot migrate the database to PostgreSQL';
 /** `pileus join` fails when a problem lasts this long. */
 const joinProblemMsMax = 30_000;
 
-const opens = new WeakMap<MemberContext, Failover>();
-
-/** For the roles that open later. */
-export const findFailover = (member: MemberContext): Failover | undefined => opens.get(member);
-
-export async function openFailover(member: MemberContext, opened: Undo): Promise<void> {
+export async function openFailover(member: FailoverMember, opened: Undo): Promise<void> {
   const { peers, leadership, context } = member;
   const modes = await (context.settings.state.url === '' ? ownDatabase : operatorDatabase)(
     member,
     opened,
   );
   const failover = new Failover(member, modes);
-  opens.set(member, failover);
-  leadership.manage(() => modes.mode().takeOver === undefined);
+  leadership.manage({
+    isAutomatic: () => modes.mode().takeOver === undefined,
+    switchover: () => failover.switchover(),
+  });
   meterFailover(
     context.metrics,
     () => leadership.highestTerm(),
@@ -51,7 +49,7 @@ export async function openFailover(member: MemberContext, opened: Undo): Promise
     return { outages: [...problems(), ...status.pending], machines: forecast(status, members) };
   });
   member.addJoinStep(joinStep(failover, problems));
-  member.addCalls({
+  member.addCalls<typeof failoverCallTable>({
     'failover-status': () => failover.status(),
     'failover-switchover': ({ to }) => failover.switchover(to),
     'failover-recover': ({ acceptLoss }) => failover.recover(acceptLoss === true),
@@ -80,7 +78,7 @@ function joinStep(failover: Failover, problems: () => string[]): () => Promise<s
   };
 }
 
-async function operatorDatabase(member: MemberContext, opened: Undo): Promise<Modes> {
+async function operatorDatabase(member: FailoverMember, opened: Undo): Promise<Modes> {
   const { LeaseFailover } = await import('./external/lease-failover.ts');
   const mode = new LeaseFailover(member, opened);
   member.addToControlPlane(() => ({ databaseUrl: member.context.settings.state.url }));
@@ -99,7 +97,7 @@ async function operatorDatabase(member: MemberContext, opened: Undo): Promise<Mo
 }
 
 /** SQLite until a plan exists, and the managed PostgreSQL from then on, whatever the settings say. */
-async function ownDatabase(member: MemberContext, opened: Undo): Promise<Modes> {
+async function ownDatabase(member: FailoverMember, opened: Undo): Promise<Modes> {
   const { peers, context } = member;
   const plans = new PlanStore(member);
   const manual = new ManualFailover(member, () => plans.current() === undefined, opened);

@@ -9,24 +9,14 @@ import { apiBounds, isBelow } from '#cloud/api/bounds';
 import {
   type Address,
   createHttpServer,
-  type Forwarder,
   resolveClient,
   type ServerTls,
   systemClock,
   systemNet,
   type TrustedProxies,
 } from '#common';
+import type { HttpRoute, HttpTarget } from '#common/http/forwarding';
 import type { DataPlane } from '../roles/plane-interfaces.ts';
-
-export type HttpTarget = Pick<Forwarder, 'request' | 'upgrade'>;
-
-/** The way to the control plane. */
-export interface HttpRoute {
-  /** If it is known to listen. */
-  find(): HttpTarget | undefined;
-  /** Waits for it; fails when that takes too long. */
-  get(hasLeft: () => boolean, request?: IncomingMessage): Promise<HttpTarget>;
-}
 
 export interface ApiListenerParts {
   readonly address: Address;

@@ -1,9 +1,9 @@
 /** One life of a control plane that shares the data plane's process. */
 import { createMetrics, systemClock, Undo } from '#common';
+import type { HttpTarget } from '#common/http/forwarding';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import type { RoleContext } from '../roles/context.ts';
-import type { HttpTarget } from './api-listener.ts';
 import type { ControlInput, ControlLife } from './control-process.ts';
 import type { ServedControlPlane } from './handover.ts';
 import { receiveHosts } from './host-connections.ts';

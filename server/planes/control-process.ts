@@ -1,14 +1,12 @@
 /** Keeps the control plane running between `start` and `stop`, and knows what it can be asked at each moment. */
 import { Failure, isFailure, messageOf } from '#common';
+import type { HttpTarget } from '#common/http/forwarding';
+import type { ControlPlaneProcess, Stage } from '#membership/members/member-parts';
 import type { ProcessLine } from '#membership/status/cloud-status';
 import type { CloudInfo } from '../control/answers.ts';
 import type { DataPlane } from '../roles/plane-interfaces.ts';
-import type { HttpTarget } from './api-listener.ts';
 import type { ChildParts } from './control-child.ts';
 import type { Handover, ServedControlPlane } from './handover.ts';
-
-/** `opened`: its services take calls. `listening`: its API takes requests too. */
-export type Stage = 'opened' | 'listening';
 
 export type ControlInput = Omit<Handover, 'data'> & { readonly data: DataPlane };
 
@@ -37,7 +35,7 @@ const pauseMsMax = 15_000;
 /** For requests that were let in just before a planned stop, and are still on their way. */
 const arrivalMs = 500;
 
-export class ControlProcess {
+export class ControlProcess implements ControlPlaneProcess {
   /** Settles when the API listens for the first time. */
   readonly started: Promise<CloudInfo>;
   /** Since it last listened. */

@@ -2,8 +2,8 @@
 import { connect, createServer } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { joinStreams, listenPrivately } from '#common';
+import type { HostConnection } from '#membership/hosts/protocols';
 import { readLine } from '#wire/rpc/read-line';
-import type { HostConnection } from '../hosts/protocols.ts';
 import type { ControlPlane } from '../roles/plane-interfaces.ts';
 
 export function passHost(path: string, connection: HostConnection, socket: Duplex): void {

@@ -24,23 +24,18 @@ import {
   systemNet,
   Undo,
 } from '#common';
+import type { HttpRoute, HttpTarget } from '#common/http/forwarding';
 import type { Only } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import { addressOf, isWildcard } from '#membership/ports';
-import type { MemberParts, RunningMember } from '../members/running-member.ts';
+import type { MemberParts, RunningMember } from '../member/running-member.ts';
 import type { ApiNode } from '../roles/api-node.ts';
 import { firstProcessName, type RoleContext } from '../roles/context.ts';
 import { openDataPlane } from '../roles/data-plane.ts';
 import type { DataPlane } from '../roles/plane-interfaces.ts';
-import {
-  closeServer,
-  controlWaitMs,
-  type HttpRoute,
-  type HttpTarget,
-  listenForApi,
-  serveObjects,
-} from './api-listener.ts';
+import { readSettings } from '../settings.ts';
+import { closeServer, controlWaitMs, listenForApi, serveObjects } from './api-listener.ts';
 import { ControlChild } from './control-child.ts';
 import { ControlInProcess } from './control-in-process.ts';
 import { ControlProcess } from './control-process.ts';
@@ -180,7 +175,7 @@ export class Planes {
   }
 
   private async openMember(parts: MemberParts): Promise<RunningMember> {
-    const { openMember } = await import('../members/running-member.ts');
+    const { openMember } = await import('../member/running-member.ts');
     const member = await openMember(parts, this.below);
     this.member = member;
     this.api = member.controller.route('api', this.api);
@@ -193,7 +188,7 @@ export class Planes {
       'dashboard',
       this.localRoute(() => forwarder),
     );
-    const { withoutController } = await import('../members/dashboard-without-controller.ts');
+    const { withoutController } = await import('../member/dashboard-without-controller.ts');
     const route = withoutController(toController, member, parts);
     await this.listenAt('dashboard', parts, () => route).catch((error: unknown) => {
       const outages = [`the dashboard does not listen on ${parts.place.host}: ${messageOf(error)}`];
@@ -204,7 +199,7 @@ export class Planes {
   }
 
   private async admit(socket: TLSSocket, parts: MemberParts): Promise<void> {
-    const { serveJoin } = await import('../members/joining/serve-join.ts');
+    const { serveJoin } = await import('#membership/members/joining/serve-join');
     await serveJoin(socket, {
       folder: parts.folder,
       log: this.context.log,
@@ -225,14 +220,17 @@ export class Planes {
     const place = isWildcard(parts.place.host) ? { ...parts.place, host: ownHost } : parts.place;
     await ensureFree(systemNet, addressOf(place, 'storage'));
     const { checkFirstMember, writeFirstMember } = await import(
-      '../members/joining/first-member.ts'
+      '#membership/members/joining/first-member'
     );
-    checkFirstMember(this.context);
+    checkFirstMember(this.context.settings.compute.hosts);
     await objects.endSoleCoordination();
     try {
       await change.stop();
       const member = await membership.whileUnchanged(async () => {
-        await writeFirstMember({ folder, place, map: membership.map }, this.context);
+        await writeFirstMember(
+          { folder, place, map: membership.map, checkSettings: readSettings },
+          this.context,
+        );
         return this.openMember(parts);
       });
       await this.process.stop('orderly');

@@ -10,8 +10,8 @@ import {
 import { systemClock, systemDisk, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { identityFiles } from '#membership/folder/identity-files';
+import type { IdentityLease } from '#membership/members/member-slot';
 import type { Authenticator, Identity } from '#proxy';
-import type { IdentityLease } from '../members/member-hooks.ts';
 import type { RoleContext } from './context.ts';
 
 /** Administrators of the whole cloud: the `admin` role on the system or on the project `admin`, or on this region's former one if a join renamed it. */

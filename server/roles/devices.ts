@@ -20,20 +20,19 @@ import {
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
 import { deviceName } from '#membership/device-ids';
 import { checkMounted, recordMount } from '#membership/disks/expected-mounts';
+import type { OwnDevice } from '#membership/disks/own-devices';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { copyMap, disksInUse } from '#membership/map-copies';
 import { writeDevicesInUse } from '#membership/ring/devices-in-use';
 import { buildRing, decodeRingFile, parseRingSpec, type RingSpec } from '#ring';
 import {
   awaitDevices,
-  type DeviceStore,
   type DeviceStores,
   OpeningDevice,
   openSlices,
   type WholeDevice,
   type WorkerStores,
 } from '#storage-node';
-import type { DeviceService } from '#wire';
 import type { Settings } from '../settings.ts';
 import type { StartChoice } from '../start-check.ts';
 import { createStores, isReplicated, openStore } from '../workers/create-stores.ts';
@@ -84,9 +83,6 @@ export interface DeviceContext {
   readonly metrics: Metrics;
   readonly workers?: { readonly stores: WorkerStores } | undefined;
 }
-
-/** A device of this process, which is closed with it. */
-export type OwnDevice = DeviceService & Pick<DeviceStore, 'close'>;
 
 /**
  * Opens the devices with these ids below `devices/`. One that takes long goes on opening in the background, and one whose disk does not work is tried

@@ -3,9 +3,9 @@
 import type { ApiSettings } from '#cloud/api/settings';
 import type { CatalogEntry } from '#cloud/identity';
 import type { BeyondStorage, Endpoints, Only, PublishedEndpoints } from '#membership/endpoints';
+import type { ControllerMember } from '#membership/members/member-interfaces';
 import type { Place } from '#membership/ports';
 import { portOf, type Service } from '#membership/ports';
-import type { ControllerMember } from '../members/member-interfaces.ts';
 import type { Settings } from '../settings.ts';
 
 const publicOrigin = (setting: string): string | undefined => URL.parse(setting)?.origin;

@@ -16,10 +16,16 @@ import { systemClock, systemNet, type Undo } from '#common';
 import { installPackages } from '#common/system/packages';
 import type { Members } from '#compute-hooks';
 import type { DataFolder } from '#membership/folder/data-folder';
+import { ipOf } from '#membership/hosts/members/member-addresses';
+import type { MemberHosts } from '#membership/hosts/members/member-hosts';
+import {
+  clusterTag,
+  hostNames,
+  playedTag,
+  tunnelAddress,
+  uplinkOf,
+} from '#membership/hosts/registry';
 import type { Place } from '#membership/ports';
-import { ipOf } from '../hosts/members/member-addresses.ts';
-import type { MemberHosts } from '../hosts/members/member-hosts.ts';
-import { clusterTag, hostNames, playedTag, tunnelAddress, uplinkOf } from '../hosts/registry.ts';
 import { meterNetworks } from './calls/network-calls.ts';
 import type { RoleContext } from './context.ts';
 import type { Controller } from './controller.ts';

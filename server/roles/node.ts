@@ -1,12 +1,13 @@
 /** A storage node: its devices, and the map that it was told of last, which outlives it. */
 
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
+import type { OwnDevice } from '#membership/disks/own-devices';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { keepFiles } from '#membership/folder/kept-files';
 import { copyMap, takeNewerMap } from '#membership/map-copies';
 import type { RingEpochs } from '#wire';
 import type { RoleContext } from './context.ts';
-import { type OwnDevice, openDevices } from './devices.ts';
+import { openDevices } from './devices.ts';
 import type { NodeConfig } from './node-config.ts';
 
 export interface OpenNode {

@@ -3,13 +3,13 @@
  * `planes/link/link.ts` says what a member may take and return.
  */
 
-import type { Duplex } from 'node:stream';
 import type { VolumeExportsOptions } from '#block-gateway';
 import type { RawHandler } from '#cloud/api';
 import type { IdentitySource } from '#cloud/identity/follower';
 import type { Rows } from '#cluster';
 import type { DoubtfulDocument } from '#common';
 import type { Endpoints } from '#membership/endpoints';
+import type { HostSessions } from '#membership/hosts/protocols';
 import type { NodeWork } from '#membership/nodes/peer-work';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { ControlStatus } from '#membership/status/status-parts';
@@ -17,7 +17,6 @@ import type { ListenersTls } from '#membership/tls/public-tls';
 import type { TrafficByContainer } from '#proxy';
 import type { ControlHandler } from '#wire/operator/protocol';
 import type { Handlers } from '../control/call-table.ts';
-import type { HostConnection, KnownHost } from '../hosts/protocols.ts';
 import type { GatewayCalls, ObjectStore } from '../planes/storage-calls.ts';
 
 export type ControlCalls = Partial<Handlers>;
@@ -50,12 +49,9 @@ export interface DataPlane {
 }
 
 /** What the data plane asks of the control plane. */
-export interface ControlPlane extends IdentitySource {
+export interface ControlPlane extends IdentitySource, HostSessions {
   /** Answers the calls of the control socket that the data plane does not know. */
   call(name: string, ...call: Parameters<ControlHandler>): Promise<unknown>;
-  /** The compute host that was last given the certificate with this fingerprint. */
-  findHost(fingerprint: string): Promise<KnownHost | undefined>;
-  takeHost(connection: HostConnection, socket: Duplex): void;
   /** As Prometheus text; empty when the planes share a process, and so a registry. */
   metrics(): Promise<string>;
   /** Of its compute hosts, and its own when it is a separate process. */

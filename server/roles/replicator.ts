@@ -6,11 +6,11 @@ import { controlReferrers } from '#cluster/control-records';
 import { systemClock, systemDisk, type Undo } from '#common';
 import { clientCalls } from '#common/work/client-calls';
 import { computeReferrers } from '#compute-hooks/referrers';
+import { openCursors } from '#membership/folder/cursor-files';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';
 import { lentBlobs, OrphanUploads, objectReferrers } from '#objects';
 import { createReplicator, type Replicator } from '#replicator';
-import { openCursors } from '../repair/cursor-files.ts';
 import type { RoleContext } from './context.ts';
 
 export interface ReplicatorPlace {

@@ -2,7 +2,7 @@
 import { beginUsage } from '#cloud/usage';
 import { systemClock } from '#common';
 import { serversNow } from '#compute-hooks';
-import { startRecovery } from '../hosts/members/recovery-work.ts';
+import { startRecovery } from '#membership/hosts/members/recovery-work';
 import { openCompute } from '../roles/compute.ts';
 import { prepareHost } from '../roles/hosts/host-packages.ts';
 import { hostStatus, missingRequirementsOf } from '../roles/hosts/server-requirements.ts';

@@ -1,7 +1,7 @@
 /** The known compute hosts and the disks of their guests. It is separate from compute, so that guests keep their disks while compute is not running. */
 import { membersOf, serverDisksOf } from '#compute-hooks';
-import { MemberHosts } from '../hosts/members/member-hosts.ts';
-import { hostNames, memberIdOf, takeOverList } from '../hosts/registry.ts';
+import { MemberHosts } from '#membership/hosts/members/member-hosts';
+import { hostNames, memberIdOf, takeOverList } from '#membership/hosts/registry';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'host-registry'> = async (parts) => {

@@ -1,10 +1,10 @@
 /** The sessions of compute hosts, and the `pileus host` commands. Their port is the data plane's. */
 import { systemClock } from '#common';
 import type { ComputeHost } from '#compute-hooks';
+import { watchHosts } from '#membership/hosts/host-status';
+import { HostSessions } from '#membership/hosts/sessions';
 import { addressOf } from '#membership/ports';
-import { hostCalls } from '../hosts/host-calls.ts';
-import { watchHosts } from '../hosts/host-status.ts';
-import { HostSessions } from '../hosts/sessions.ts';
+import { hostCalls } from '../roles/calls/host-calls.ts';
 import { usableSpace } from '../usable-space.ts';
 import type { OpenService } from './service.ts';
 

@@ -1,6 +1,6 @@
 /** The main thread has the member's lease. A worker may rely on it for as long as it was sure to last when the worker asked. */
 import type { Clock } from '#common';
-import type { IdentityLease } from '../members/member-hooks.ts';
+import type { IdentityLease } from '#membership/members/member-slot';
 import type { MainCalls } from './worker-calls.ts';
 
 export function borrowLease(main: Pick<MainCalls, 'confirmLease'>, clock: Clock): IdentityLease {

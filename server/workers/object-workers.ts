@@ -6,12 +6,12 @@
  */
 import { ensureFree, startWorker, systemClock, systemNet, Undo } from '#common';
 import { encodeMap } from '#membership/cluster-map';
+import type { IdentityLease } from '#membership/members/member-slot';
 import type { Follower, Membership } from '#membership/membership';
 import { addressOf } from '#membership/ports';
 import type { ObjectService } from '#objects';
 import type { TrafficCounts } from '#proxy';
 import type { TlsIdentity } from '#wire';
-import type { IdentityLease } from '../members/member-hooks.ts';
 import type { RoleContext } from '../roles/context.ts';
 import type { ControlPlane, DataPlane } from '../roles/plane-interfaces.ts';
 import { listenForObjects, type ObjectListenerParts } from './object-api.ts';

@@ -25,7 +25,7 @@ const entries = [
   'cloud/orchestration/jobs/thread.ts',
   'cloud/state/sqlite/worker.ts',
   'common/work/task-thread.ts',
-  'server/failover/managed/copier-main.ts',
+  'server/member/copier-main.ts',
   'server/planes/control-plane-main.ts',
   'server/workers/indexes/index-main.ts',
   'server/workers/worker-main.ts',

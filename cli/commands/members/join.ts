@@ -117,7 +117,7 @@ async function joinAsMember(token: string, options: JoinOptions): Promise<void> 
   if (options.port !== undefined)
     throw new Failure('invalid', 'bad-arguments', 'A member uses several ports. Use --port-base');
   const folder = folderOf(options);
-  const { writeMemberFolder } = await import('#server/members/joining/join-cluster');
+  const { writeMemberFolder } = await import('#server/member/join-cluster');
   const { checkStart } = await import('#server/start-check');
   const line = progressLine();
   const ticks = setInterval(() => line.show(step('Joining: asking the cluster,')), 500);

@@ -4,8 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { self } from '#common/system/command-name';
+import type { UpgradeReport } from '#membership/maintenance/planned-work';
 import { call } from '#server/control/client';
-import type { UpgradeReport } from '#server/maintenance/planned-work';
 import { type ProgressLine, progressLine } from '../../progress.ts';
 import {
   type DataOptions,

@@ -1,25 +1,25 @@
 /** Failover with the operator's PostgreSQL (`state.url`): the controller is the member that holds a lease in it. */
 import { ifReachable, repeat, systemClock, type Undo } from '#common';
-import type { MemberContext } from '../../members/member-interfaces.ts';
+import { hasQuorum, reachableSuccessors } from '#membership/members/voters';
 import { Candidate, type Election, leaseMs } from '../candidate.ts';
+import type { FailoverMember } from '../failover-member.ts';
 import {
   type FailoverMode,
   type ForcedLead,
   lostTermsMax,
   type ModeStatus,
 } from '../failover-mode.ts';
-import { hasQuorum, reachableSuccessors } from '../quorum.ts';
 import { SqlSession } from '../sql-session.ts';
 import { waitFor } from '../wait-for.ts';
 import { ControllerLease } from './controller-lease.ts';
 
 export class LeaseFailover implements FailoverMode {
-  private readonly member: MemberContext;
+  private readonly member: FailoverMember;
   private readonly lease: ControllerLease;
   private readonly candidate: Candidate;
   private hasLease = false;
 
-  constructor(member: MemberContext, opened: Undo) {
+  constructor(member: FailoverMember, opened: Undo) {
     const { peers, leadership } = member;
     const { log, settings } = member.context;
     const session = new SqlSession(settings.state.url, 5_000);

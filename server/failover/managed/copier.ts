@@ -14,11 +14,12 @@ const lifeMsMax = 3_600_000;
 
 /** `work` sends one request at a time. */
 export async function withCopier(
+  program: URL,
   work: (ask: (request: CopierRequest) => Promise<object>) => Promise<void>,
   signal?: AbortSignal,
 ): Promise<void> {
   const execArgv = process.execArgv.filter((flag) => !flag.startsWith('--inspect'));
-  const child = fork(new URL('./copier-main.ts', import.meta.url), [String(process.pid)], {
+  const child = fork(program, [String(process.pid)], {
     execArgv,
     signal,
     timeout: lifeMsMax,

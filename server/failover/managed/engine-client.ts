@@ -6,7 +6,7 @@ import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { type Static, type TSchema, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, messageOf } from '#common';
-import type { Member } from '../../members/member-interfaces.ts';
+import type { Member } from '#membership/members/member-interfaces';
 import { type EtcdMember, urlOf } from './plan.ts';
 
 const { Optional: optional } = Type;

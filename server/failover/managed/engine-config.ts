@@ -1,5 +1,5 @@
 /** The configuration of etcd, Patroni and PostgreSQL. docs/decisions/0059-controller-failover.md explains the values. */
-import type { Member } from '../../members/member-interfaces.ts';
+import type { Member } from '#membership/members/member-interfaces';
 import { leaseMs } from '../candidate.ts';
 import type { EngineFolder } from './engine-folder.ts';
 import { endpointOf, type Plan, urlOf } from './plan.ts';

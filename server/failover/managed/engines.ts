@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { assert, ifReachable, ifThere, systemClock } from '#common';
 import { startTimeOf } from '#membership/folder/data-folder';
 import { issueCertificate } from '#wire';
-import type { MemberContext } from '../../members/member-interfaces.ts';
+import type { FailoverMember } from '../failover-member.ts';
 import { waitFor } from '../wait-for.ts';
 import { ChildDaemon } from './child-daemon.ts';
 import { EngineClient } from './engine-client.ts';
@@ -33,14 +33,14 @@ interface Prepared {
 
 export class Engines {
   readonly files: EngineFolder;
-  private readonly member: MemberContext;
+  private readonly member: FailoverMember;
   private readonly etcd: ChildDaemon;
   private readonly patroni: ChildDaemon;
   private prepared: Prepared | undefined;
   private readonly missedProbes = { etcd: 0, patroni: 0 };
   private probedMs = systemClock.monotonicMs();
 
-  constructor(member: MemberContext) {
+  constructor(member: FailoverMember) {
     this.member = member;
     const { folder, peers, context } = member;
     const common = { folder, clock: systemClock, log: context.log };

@@ -9,8 +9,8 @@ import {
   systemClock,
   type Undo,
 } from '#common';
-import type { MemberContext } from '../../members/member-interfaces.ts';
 import { Candidate, type Election } from '../candidate.ts';
+import type { FailoverMember } from '../failover-member.ts';
 import {
   type FailoverMode,
   type ForcedLead,
@@ -36,7 +36,7 @@ const retryMsMax = 600_000;
 const orphanedAfterMs = 12_000;
 
 export class ManagedFailover implements FailoverMode {
-  readonly member: MemberContext;
+  readonly member: FailoverMember;
   readonly plans: PlanStore;
   readonly engines: Engines;
   private readonly candidate: Candidate;
@@ -54,7 +54,7 @@ export class ManagedFailover implements FailoverMode {
   private twoSinceMs: number | undefined;
   private controllerSeenMs = systemClock.monotonicMs();
 
-  constructor(member: MemberContext, plans: PlanStore, opened: Undo) {
+  constructor(member: FailoverMember, plans: PlanStore, opened: Undo) {
     const { peers, leadership } = member;
     const { log } = member.context;
     const engines = new Engines(member);
@@ -147,7 +147,7 @@ export class ManagedFailover implements FailoverMode {
   }
 
   exportTo(path: string): Promise<void> {
-    return withCopier(async (ask) => {
+    return withCopier(this.member.copierProgram, async (ask) => {
       await ask({ migrate: { path } });
       await ask({ copy: { source: { url: this.databaseUrl }, target: { path } } });
     });

@@ -8,7 +8,7 @@
 import * as fs from 'node:fs';
 import { Failure, ifReachable, randomHex, systemClock } from '#common';
 import { createAuthority } from '#wire';
-import type { MemberContext } from '../../members/member-interfaces.ts';
+import type { FailoverMember } from '../failover-member.ts';
 import { SqlSession } from '../sql-session.ts';
 import { sqlitePathIn } from '../sqlite-file.ts';
 import { waitFor } from '../wait-for.ts';
@@ -19,7 +19,7 @@ import { type Plan, urlOf } from './plan.ts';
 import type { PlanStore } from './plan-store.ts';
 
 export interface GenerationParts {
-  readonly member: MemberContext;
+  readonly member: FailoverMember;
   readonly engines: Engines;
   readonly plans: PlanStore;
 }
@@ -40,35 +40,39 @@ export async function createFromSqlite(parts: GenerationParts, signal: AbortSign
   const term = leadership.highestTerm();
   const plan = await newPlan(member, (await ensurePrograms(undefined, signal)).postgres.major);
   const source = { path: sqlitePathIn(member.folder) };
-  await withCopier(async (ask) => {
-    await startAlone(parts, plan, signal);
-    await createDatabase(engines);
-    await ask({ migrate: { url: engines.files.url(logins.service) } });
-    const copy = async () => {
-      const startedMs = systemClock.monotonicMs();
-      context.log.info('copying the database to PostgreSQL');
-      if (!isLive) await ask({ migrate: source });
-      const report = await ask({
-        copy: { source, target: { url: engines.files.url(logins.copier) } },
-      });
-      context.log.info(
-        { ...report, tookMs: Math.round(systemClock.monotonicMs() - startedMs) },
-        'copied the database to PostgreSQL',
-      );
-    };
-    if (!isLive) return copy().then(() => plans.switchTo(plan));
-    await leadership.whileStopped(async () => {
-      await copy();
-      if (!leadership.isLeading() || leadership.highestTerm() !== term)
-        throw new Failure(
-          'busy',
-          'controller-deposed',
-          'The controller changed during the migration to PostgreSQL. The new one repeats it',
+  await withCopier(
+    member.copierProgram,
+    async (ask) => {
+      await startAlone(parts, plan, signal);
+      await createDatabase(engines);
+      await ask({ migrate: { url: engines.files.url(logins.service) } });
+      const copy = async () => {
+        const startedMs = systemClock.monotonicMs();
+        context.log.info('copying the database to PostgreSQL');
+        if (!isLive) await ask({ migrate: source });
+        const report = await ask({
+          copy: { source, target: { url: engines.files.url(logins.copier) } },
+        });
+        context.log.info(
+          { ...report, tookMs: Math.round(systemClock.monotonicMs() - startedMs) },
+          'copied the database to PostgreSQL',
         );
-      plans.switchTo({ ...plan, migratedInTerm: term });
-      await plans.publish();
-    });
-  }, signal);
+      };
+      if (!isLive) return copy().then(() => plans.switchTo(plan));
+      await leadership.whileStopped(async () => {
+        await copy();
+        if (!leadership.isLeading() || leadership.highestTerm() !== term)
+          throw new Failure(
+            'busy',
+            'controller-deposed',
+            'The controller changed during the migration to PostgreSQL. The new one repeats it',
+          );
+        plans.switchTo({ ...plan, migratedInTerm: term });
+        await plans.publish();
+      });
+    },
+    signal,
+  );
 }
 
 /** Promotes this member's replica under a new etcd and a new CA, which shuts the lost members out. */
@@ -82,7 +86,7 @@ export async function createFromReplica(parts: GenerationParts, old: Plan): Prom
   await startAlone(parts, plan);
 }
 
-async function newPlan({ context, peers }: MemberContext, major: number): Promise<Plan> {
+async function newPlan({ context, peers }: FailoverMember, major: number): Promise<Plan> {
   const { random } = context;
   const generation = randomHex(random, 8);
   return {

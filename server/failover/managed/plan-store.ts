@@ -3,19 +3,19 @@ import * as fs from 'node:fs';
 import { ifThere } from '#common';
 import { syncFolder, writePrivate } from '#membership/folder/data-folder';
 import { markerPathIn } from '#membership/folder/restore-marker';
-import type { MemberContext } from '../../members/member-interfaces.ts';
+import type { FailoverMember } from '../failover-member.ts';
 import { retireSqlite, sqlitePathIn } from '../sqlite-file.ts';
 import { type Plan, parsePlan } from './plan.ts';
 
 export const planKey = 'database';
 
 export class PlanStore {
-  private readonly member: MemberContext;
+  private readonly member: FailoverMember;
   private readonly path: string;
   private parsed: Plan | undefined;
   private unpublished: Plan | undefined;
 
-  constructor(member: MemberContext) {
+  constructor(member: FailoverMember) {
     this.member = member;
     this.path = member.folder.path('state', 'database-plan.json');
     const text = ifThere(() => fs.readFileSync(this.path, 'utf8'));

@@ -1,7 +1,8 @@
 /** On the controller: adapts the replicas, etcd's members and the commit quorum to the cluster's members, one step at a time. */
 import { isDeepStrictEqual } from 'node:util';
 import { Failure, ifReachable, isFailure, systemClock } from '#common';
-import type { Member, MemberContext } from '../../members/member-interfaces.ts';
+import type { Member } from '#membership/members/member-interfaces';
+import type { FailoverMember } from '../failover-member.ts';
 import type { ModeStatus, ReplicaLine } from '../failover-mode.ts';
 
 import type {
@@ -30,13 +31,13 @@ const stuckAfterMs = 90_000;
 const settledEveryMs = 15_000;
 
 export class Reconciler {
-  private readonly member: MemberContext;
+  private readonly member: FailoverMember;
   private readonly reachedMs = new Map<string, number>();
   private readonly stuckSinceMs = new Map<string, number>();
   private seen: { cluster: ClusterState; sync: SyncConfig; atMs: number } | undefined;
   private problem: string | undefined;
 
-  constructor(member: MemberContext) {
+  constructor(member: FailoverMember) {
     this.member = member;
   }
 

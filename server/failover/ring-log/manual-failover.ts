@@ -3,14 +3,14 @@ import * as fs from 'node:fs';
 import type { Undo } from '#common';
 import { ifReachable, repeat, systemClock } from '#common';
 import { markerPathIn } from '#membership/folder/restore-marker';
-import type { MemberContext } from '../../members/member-interfaces.ts';
+import { hasQuorum, reachableSuccessors } from '#membership/members/voters';
+import type { FailoverMember } from '../failover-member.ts';
 import {
   type FailoverMode,
   type ForcedLead,
   lostTermsMax,
   type ModeStatus,
 } from '../failover-mode.ts';
-import { hasQuorum, reachableSuccessors } from '../quorum.ts';
 
 import { snapshotSqlite, sqlitePathIn } from '../sqlite-file.ts';
 import { LogRows } from './log-rows.ts';
@@ -19,12 +19,12 @@ import { dropLog, salvageLog, takeLogTerm } from './ring-log.ts';
 const service = 'sqlite-takeover';
 
 export class ManualFailover implements FailoverMode {
-  private readonly member: MemberContext;
+  private readonly member: FailoverMember;
   private readonly rows: LogRows;
   private fencedChecks = 0;
   private isDropped = false;
 
-  constructor(member: MemberContext, isInUse: () => boolean, opened: Undo) {
+  constructor(member: FailoverMember, isInUse: () => boolean, opened: Undo) {
     const { cluster, salt, context, peers, leadership, folder } = member;
     this.member = member;
     this.rows = new LogRows({ tables: cluster.tables, secret: salt, random: context.random });

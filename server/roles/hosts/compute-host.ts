@@ -24,6 +24,10 @@ import {
 import { installPackages } from '#common/system/packages';
 import { hypervisorCalls } from '#compute-hooks';
 import { claimWhenFree, dataFolder, releaseRunning } from '#membership/folder/data-folder';
+import { KnownMembers } from '#membership/hosts/known-members';
+import { metadataRelay } from '#membership/hosts/metadata-relay';
+import { alpn } from '#membership/hosts/protocols';
+import { hostTag, uplinkOf } from '#membership/hosts/registry';
 import { tlsTo } from '#membership/nodes/node-link';
 import { Outage } from '#membership/nodes/outage';
 import { workCalls } from '#membership/nodes/peer-work';
@@ -31,13 +35,9 @@ import { openNodeCertificate, readNodeCertificate } from '#membership/tls/node-c
 import { type CallHandler, serveCalls, type TlsIdentity } from '#wire';
 import { serveControl } from '../../control/server.ts';
 import { firstSignal } from '../../first-signal.ts';
-import type { HostConfig } from '../../hosts/host-config.ts';
-import { KnownMembers } from '../../hosts/known-members.ts';
-import { metadataRelay } from '../../hosts/metadata-relay.ts';
-import { alpn } from '../../hosts/protocols.ts';
-import { hostTag, uplinkOf } from '../../hosts/registry.ts';
 import { tellReady } from '../../start-steps.ts';
 import { guestSockets, letGuestsIn } from './guest-sockets.ts';
+import type { HostConfig } from './host-config.ts';
 import { openHypervisor } from './hypervisor.ts';
 import { prepareNetworkHost } from './network-host.ts';
 import { stopGuests } from './stop-guests.ts';

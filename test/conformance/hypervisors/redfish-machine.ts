@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { installPythonPackages } from '#common/testing/program-cache';
 import { until } from '#common/testing/until';
-import { hostNames } from '#server/hosts/registry';
+import { hostNames } from '#membership/hosts/registry';
 import { ensureRamdisk } from '#server/roles/images/deploy-ramdisk';
 import { freePortBase, runOk, type TestCloud } from '../../support/cloud.ts';
 import { environmentOf } from '../../support/openstack-client.ts';

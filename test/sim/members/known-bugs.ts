@@ -2,7 +2,10 @@
 import type { Bug } from '../known-bugs.ts';
 
 const record = { only: 'members', file: 'membership/record/replicated-record.ts' } as const;
-const identity = { only: 'members', file: 'server/members/identity/identity-replica.ts' } as const;
+const identity = {
+  only: 'members',
+  file: 'membership/members/identity/identity-replica.ts',
+} as const;
 
 export const memberBugs: readonly Bug[] = [
   {

@@ -1,11 +1,11 @@
 /** One life of a member's process: the real record and identity replica, over a modelled disk and network. */
 import { Failure, silentLogger } from '#common';
-import { isNewer, type RecordState, ReplicatedRecord } from '#membership/record/replicated-record';
 import {
   type CopyVersion,
   IdentityReplica,
   isNewerCopy,
-} from '#server/members/identity/identity-replica';
+} from '#membership/members/identity/identity-replica';
+import { isNewer, type RecordState, ReplicatedRecord } from '#membership/record/replicated-record';
 import type { Scene } from '../failover/scene.ts';
 
 /** A map is reduced to its epoch, a unique ID, and the ID of the map before it. */

@@ -1,0 +1,116 @@
+/** The operator calls that concern the ring, disks, machines, maintenance and upgrades. */
+import { Type } from 'typebox';
+import {
+  type ArgumentsOf,
+  flag,
+  type HandlersOf,
+  ids,
+  integer,
+  name,
+  optional,
+  path,
+  type ResultOf,
+  takes,
+} from '#wire/operator/call-table';
+import type { Progress } from '#wire/operator/protocol';
+import type { UpgradeReport } from './maintenance/planned-work.ts';
+import type { RingProgress } from './ring/ring-change.ts';
+import { RingChangeRequest, type RingPlan } from './ring/ring-plan.ts';
+import type { LossReport } from './status/cloud-status.ts';
+import type { MaintenanceLine } from './status/machine-types.ts';
+
+type Table = typeof membershipCallTable;
+export type MembershipHandlers<Prefix extends string = ''> = HandlersOf<Table, Prefix>;
+export type MembershipArguments<Name extends keyof Table> = ArgumentsOf<Table, Name>;
+export type MembershipResult<Name extends keyof Table> = ResultOf<Table, Name>;
+
+export const machine = { name: Type.String({ pattern: '^[a-z0-9-]{1,63}$' }) };
+const zone = integer(0, 65_535);
+const ringRegion = optional(integer(0, 65_535));
+
+export const membershipCallTable = {
+  'ring-plan': takes(RingChangeRequest.properties).returns<RingPlan>(),
+  'ring-apply': takes(RingChangeRequest.properties).returns<RingPlan>(),
+  'ring-status': takes({}).returns<RingProgress>(),
+  'ring-pause': takes({}).returns<RingProgress>(),
+  'ring-resume': takes({}).returns<RingProgress>(),
+  'ring-undo': takes({}).returns<RingProgress>(),
+  // `mounted` requires the path to be a mount point.
+  'ring-add-device': takes({
+    path: optional(path),
+    zone: optional(zone),
+    region: ringRegion,
+    mounted: flag,
+  }).returns<{
+    device: string;
+  }>(),
+  'disk-stop': takes({ device: name, force: flag }).returns<{ device: string }>(),
+  'disk-start': takes({ device: name }).returns<{ device: string }>(),
+  'disk-replace': takes({
+    device: name,
+    path: optional(path),
+    force: flag,
+    allowShared: flag,
+  }).returns<{ device: string; folder: string; oldFolder: string | null }>(),
+  'disk-accept-loss': takes({ devices: ids, confirmed: flag }).returns<LossReport>(),
+  // From the member that has the disk to the controller.
+  'disk-check': takes({
+    device: name,
+    action: Type.Enum(['stop', 'replace']),
+    force: flag,
+  }).returns<object>(),
+  'disk-changed': takes({}).returns<object>(),
+  'node-add': takes({ ...machine, zone, region: ringRegion }).returns<{ token: string }>(),
+  'node-list': takes({}).returns<NodeLine[]>(),
+  'node-remove': takes(machine).returns<{ draining?: boolean; replicas?: number }>(),
+  'member-invite': takes({
+    machines: optional(integer(1, 32)),
+    host: optional(name),
+  }).returns<MemberInvitation>(),
+  'join-progress': takes({}).returns<{ name: string; pending: Progress | null }>(),
+  'node-may-stop': takes(machine).returns<object>(),
+
+  'maintenance-start': takes({
+    ...machine,
+    reason: optional(name),
+    leaveServers: flag,
+  }).returns<MaintenanceLine>(),
+  'maintenance-show': takes(machine).returns<MaintenanceLine>(),
+  'maintenance-end': takes(machine).returns<void>(),
+  // From the controller's data plane to its compute service.
+  'maintain-host': takes({
+    ...machine,
+    action: Type.Enum(['plan', 'disable', 'migrate', 'enable']),
+  }).returns<string[]>(),
+  'upgrade-start': takes({
+    package: optional(path),
+    revision: optional(name),
+    allowDowntime: flag,
+    timeoutS: integer(1, 86_400),
+  }).returns<void>(),
+  'upgrade-status': takes({}).returns<UpgradeReport | null>(),
+  'upgrade-abort': takes({}).returns<void>(),
+};
+
+export interface NodeLine {
+  readonly name: string;
+  readonly host: string;
+  readonly port: number;
+  readonly devices: readonly string[];
+  readonly joined: boolean;
+  readonly since: string | null;
+  readonly version: string | null;
+  readonly epoch: number | null;
+  readonly refused: string | null;
+  /** Absent for a storage node. */
+  readonly member?: 'controller' | 'active' | 'joining' | 'leaving';
+  readonly maintenance?: 'entering' | 'active';
+}
+
+export interface MemberInvitation {
+  readonly token: string;
+  /** Where the machines connect. */
+  readonly host: string;
+  readonly machines: number;
+  readonly expires: string;
+}

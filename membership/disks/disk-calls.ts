@@ -1,0 +1,249 @@
+/**
+ * The calls behind `pileus disk`. A disk is replaced on its own machine, while the cloud runs:
+ *
+ *  1. The controller confirms that the other replicas hold everything.
+ *  2. The device closes.
+ *  3. The map's epoch rises, which ends every repair pass. One that began while the old disk was
+ *     being refilled would otherwise declare the new one complete.
+ *  4. `devices/dN` is pointed at the empty folder, and the device opens there, marked as refilling.
+ *  5. The epoch rises again, which gives clients the new device and starts the refill.
+ *
+ * After a crash, the next start opens whatever `devices/dN` holds.
+ */
+import type { Code } from '#cluster';
+import { type Clock, Failure, KeyedLocks, type Logger, systemClock, unlessLate } from '#common';
+import type { Replicator } from '#replicator';
+import type { Progress } from '#wire/operator/protocol';
+import type { MembershipArguments, MembershipHandlers, MembershipResult } from '../call-table.ts';
+import { deviceName } from '../device-ids.ts';
+import type { DataFolder } from '../folder/data-folder.ts';
+import { type Membership, nodeName, noSuchDevice } from '../membership.ts';
+import type { DeviceLine } from '../status/cloud-status.ts';
+import { deviceLines } from '../status/device-status.ts';
+import { checkRelink, examineFolder, type FolderFacts, relink } from './device-folder.ts';
+import { forgetMount } from './expected-mounts.ts';
+import {
+  checkAcceptable,
+  checkMayReplace,
+  checkMayStopDevice,
+  getDevice,
+  planLoss,
+  type RingState,
+} from './lost-devices.ts';
+import type { OwnDevices } from './own-devices.ts';
+
+type ControllerCall = 'disk-check' | 'disk-changed';
+
+export interface DiskCallsParts {
+  readonly folder: DataFolder;
+  readonly membership: Membership;
+  readonly replicator: Pick<Replicator, 'status' | 'acceptLoss'>;
+  readonly isRepairEnabled: boolean;
+  /** Absent in an API node. */
+  readonly ownDevices?: OwnDevices;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly closing: AbortSignal;
+  codes(): readonly Code[];
+  askController<Name extends ControllerCall>(
+    name: Name,
+    args: MembershipArguments<Name>,
+  ): Promise<unknown>;
+}
+
+interface Own {
+  readonly id: number;
+  readonly name: string;
+  readonly devices: OwnDevices;
+}
+
+const closeMsMax = 15_000;
+const mapMsMax = 60_000;
+const pollMs = 1000;
+
+export function diskCalls(parts: DiskCallsParts): MembershipHandlers<'disk-'> {
+  const turns = new KeyedLocks();
+  // One at a time, since each is checked against the state that the last one left.
+  const withDevice = <T>(name: string, work: (own: Own) => Promise<T>) =>
+    turns.within('', () => work(getOwn(parts, name)));
+  return {
+    'disk-stop': ({ device, force = false }) =>
+      withDevice(device, async (own) => {
+        await parts.askController('disk-check', { device, action: 'stop', force });
+        await close(parts, own);
+        return { device };
+      }),
+    'disk-start': ({ device }) => withDevice(device, (own) => start(parts, own)),
+    'disk-replace': (wish) => withDevice(wish.device, (own) => replace(parts, own, wish)),
+    'disk-accept-loss': (wish, report) => acceptLoss(parts, wish, report),
+    'disk-check': async ({ device, action, force }) => {
+      parts.membership.mustLead();
+      if (force === true) return {};
+      const state = await ringState(parts);
+      if (action === 'stop') checkMayStopDevice(state, device);
+      else checkMayReplace(state, device, parts.codes());
+      return {};
+    },
+    'disk-changed': async () => {
+      await raiseEpoch(parts);
+      return {};
+    },
+  };
+}
+
+function getOwn({ membership, ownDevices }: DiskCallsParts, name: string): Own {
+  const id = membership.view.devices.find((one) => one?.device === name)?.id;
+  if (id === undefined) throw noSuchDevice(name);
+  if (ownDevices !== undefined && membership.local.has(id))
+    return { id, name, devices: ownDevices };
+  const node = nodeName(membership, id);
+  const remedy = membership.map.members?.some((member) => member.name === node)
+    ? 'Run the command there'
+    : `That is a storage node: stop it, mount the disk on its devices/${name}, and start it`;
+  throw new Failure('conflict', 'device-elsewhere', `Device ${name} is on ${node}. ${remedy}`);
+}
+
+async function close(
+  { log, askController }: DiskCallsParts,
+  { id, name, devices }: Own,
+): Promise<void> {
+  log.warn({ device: name }, 'stopping the device for the operator');
+  const closed = devices.close(id).then(() => true);
+  await askController('disk-changed', {});
+  if (await unlessLate(systemClock, closeMsMax, closed)) return;
+  // A call that returns late could create or delete files on the next disk.
+  const message = `${name} is out of service, but calls to its disk still hang. Unplug the disk so that they fail, then repeat this command`;
+  throw new Failure('busy', 'disk-hung', message);
+}
+
+async function start(parts: DiskCallsParts, own: Own): Promise<MembershipResult<'disk-start'>> {
+  const { id, name, devices } = own;
+  const line = (await deviceLines(parts, (one) => one === id)).get(id);
+  const isRunning = line?.state === 'ok' || line?.state === 'full' || line?.opening === true;
+  if (isRunning) return { device: name };
+  const { holds, path } = await examineFolder(parts.folder.path('devices', name));
+  // Opening it would give up the old disk.
+  if (holds !== 'device') {
+    const message = `${path} does not hold device ${name}. Mount its disk there, or use an empty disk with \`pileus disk replace ${name}\``;
+    throw new Failure('missing', 'no-such-device', message);
+  }
+  await close(parts, own);
+  await devices.open(id);
+  await parts.askController('disk-changed', {});
+  return { device: name };
+}
+
+async function replace(
+  parts: DiskCallsParts,
+  own: Own,
+  wish: MembershipArguments<'disk-replace'>,
+): Promise<MembershipResult<'disk-replace'>> {
+  const { folder, membership, clock, log } = parts;
+  const { name } = own;
+  const link = folder.path('devices', name);
+  const target = await examineFolder(wish.path ?? link);
+  checkEmpty(target, name);
+  const isMoved = wish.path !== undefined && wish.path !== link;
+  if (isMoved) await checkRelink(folder, name, target.path);
+  const lines = await deviceLines(parts, (id) => membership.local.has(id));
+  if (wish.allowShared !== true) await checkUnshared(folder, target, { name, lines });
+  await parts.askController('disk-check', {
+    device: name,
+    action: 'replace',
+    force: wish.force === true,
+  });
+  await close(parts, own);
+  const nowUs = clock.nowUs();
+  const old = isMoved ? await relink(folder, name, { target: target.path, nowUs }) : undefined;
+  await forgetMount(folder, name);
+  await own.devices.open(own.id);
+  log.warn({ device: name, path: target.path }, 'the disk of the device was replaced');
+  await parts.askController('disk-changed', {});
+  const oldFolder = old === undefined || old === target.path ? null : old;
+  return { device: name, folder: target.path, oldFolder };
+}
+
+function checkEmpty({ holds, path }: FolderFacts, name: string): void {
+  if (holds === 'nothing') return;
+  const remedy =
+    holds === 'device'
+      ? `Name the mount point of an empty disk, or run \`pileus disk stop ${name}\` and mount an empty disk in place of the old one`
+      : 'A new disk must be empty';
+  throw new Failure(
+    'conflict',
+    'folder-not-empty',
+    `${path} holds ${holds === 'device' ? 'a device' : holds}. ${remedy}`,
+  );
+}
+
+/** A mount that was forgotten would let the refill fill the system disk. */
+async function checkUnshared(
+  folder: DataFolder,
+  { path, mountPoint }: FolderFacts,
+  { name, lines }: { readonly name: string; readonly lines: ReadonlyMap<number, DeviceLine> },
+): Promise<void> {
+  const mounts = new Map<string, string>();
+  for (const { name: device, disk, lastDisk } of lines.values()) {
+    const at = (disk ?? lastDisk)?.mountPoint;
+    if (at !== undefined) mounts.set(device, at);
+  }
+  mounts.set('the data folder', (await examineFolder(folder.root)).mountPoint);
+  const usersOf = (at: string) => [...mounts].flatMap(([user, one]) => (one === at ? user : []));
+  const sharers = usersOf(mountPoint).filter((user) => user !== name);
+  const former = mounts.get(name);
+  const wasShared = former === undefined ? sharers.length > 1 : former === mountPoint;
+  if (sharers.length === 0 || wasShared) return;
+  const message = `${path} is on the same file system as ${sharers.join(', ')}. Mount the new disk there first, or add --allow-shared`;
+  throw new Failure('invalid', 'not-mounted', message);
+}
+
+async function raiseEpoch({ membership, closing }: DiskCallsParts): Promise<void> {
+  const late = AbortSignal.timeout(mapMsMax);
+  try {
+    await membership.change((map) => map, AbortSignal.any([closing, late]));
+  } catch (cause) {
+    if (!late.aborted) throw cause;
+    const message = `The cluster map does not reach ${membership.waitsFor.join(', ')}. Bring them back, then check the device with \`pileus status\``;
+    throw new Failure('unreachable', 'node-unreachable', message, { cause });
+  }
+}
+
+/** The devices count towards quorums again only after the surviving data has been copied to them. */
+async function acceptLoss(
+  parts: DiskCallsParts,
+  { devices: names, confirmed }: MembershipArguments<'disk-accept-loss'>,
+  report: (progress: Progress) => void,
+): Promise<MembershipResult<'disk-accept-loss'>> {
+  const { replicator, clock, log, closing } = parts;
+  let state = await ringState(parts);
+  const plan = planLoss(state, names, parts.codes());
+  if (confirmed !== true) return { ...plan, accepted: false };
+  if (!parts.isRepairEnabled) {
+    const message =
+      'Repair is off, so the surviving data cannot be copied. Set replicator.enabled and restart the cloud';
+    throw new Failure('conflict', 'repair-disabled', message);
+  }
+  log.warn(plan, 'the operator accepted the loss of devices');
+  const ids = plan.devices.map((name) => getDevice(state, name)[0]);
+  try {
+    for (;;) {
+      parts.membership.mustLead();
+      checkAcceptable(state, plan.devices);
+      const waiting = ids.filter((id) => state.devices.get(id)?.refilled !== undefined);
+      if (waiting.length === 0) return { ...plan, accepted: true };
+      replicator.acceptLoss(ids);
+      const { done, partitions: total } = replicator.status();
+      const what = `Copying the surviving data to ${waiting.map(deviceName).join(', ')}:`;
+      report({ what, done, total, unit: 'steps' });
+      await clock.sleep(pollMs, closing);
+      state = await ringState(parts);
+    }
+  } finally {
+    replicator.acceptLoss([]);
+  }
+}
+
+async function ringState(parts: DiskCallsParts): Promise<RingState> {
+  const { view } = parts.membership;
+  return { view, devices: await deviceLines(parts) };
+}

@@ -1,0 +1,50 @@
+/** Closes and reopens single devices of this process while the others serve. */
+import { absentDevice } from '#cluster';
+import { Failure, type Logger, messageOf } from '#common';
+import type { DeviceStore } from '#storage-node';
+import type { DeviceService } from '#wire';
+import type { Membership } from '../membership.ts';
+
+export interface OwnDevicesParts {
+  /** By ring ID. The process closes these when it ends. */
+  readonly devices: Map<number, OwnDevice>;
+  readonly membership: Pick<Membership, 'addLocal'>;
+  readonly log: Logger;
+  /** Adds the device to `devices`. */
+  open(id: number): Promise<OwnDevice>;
+}
+
+/** Clients of this process notice either change with the next cluster map. */
+export class OwnDevices {
+  private readonly parts: OwnDevicesParts;
+  private readonly closing = new Map<number, Promise<void>>();
+
+  constructor(parts: OwnDevicesParts) {
+    this.parts = parts;
+  }
+
+  /** Resolves when the device no longer uses its folder, which a hung disk can delay for ever. */
+  close(id: number): Promise<void> {
+    const { devices, membership, log } = this.parts;
+    const device = devices.get(id);
+    if (device === undefined) return this.closing.get(id) ?? Promise.resolve();
+    devices.delete(id);
+    const stopped = new Failure('unreachable', 'device-stopped', 'The device was stopped');
+    membership.addLocal(id, absentDevice(stopped));
+    // A broken disk cannot take a last checkpoint. Its files are closed nevertheless.
+    const closed = device.close().catch((error: unknown) => {
+      log.warn({ id }, `the device did not close cleanly: ${messageOf(error)}`);
+    });
+    this.closing.set(id, closed);
+    return closed;
+  }
+
+  /** An empty folder is taken for a new disk. */
+  async open(id: number): Promise<void> {
+    this.parts.membership.addLocal(id, await this.parts.open(id));
+    this.closing.delete(id);
+  }
+}
+
+/** A device of this process, which is closed with it. */
+export type OwnDevice = DeviceService & Pick<DeviceStore, 'close'>;

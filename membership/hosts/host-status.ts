@@ -1,0 +1,122 @@
+/** The compute hosts' part of `status`: servers that wait on a fenced host, and what the loss of each host would do to its servers. */
+import { type Logger, reportFailure, reportSuccess, systemClock } from '#common';
+import type { Compute, HostForecast, Members } from '#compute-hooks';
+import type { Consequence, MachineReport } from '../status/machine-types.ts';
+import type { ControlStatus } from '../status/status-parts.ts';
+import type { MemberHosts } from './members/member-hosts.ts';
+import type { HostSessions } from './sessions.ts';
+
+export interface HostStatusParts {
+  readonly members: Members;
+  readonly memberHosts: MemberHosts | undefined;
+  readonly compute: Compute;
+  readonly sessions: HostSessions;
+  readonly log: Logger;
+}
+
+const listedMax = 10;
+const forecastWaitMs = 400;
+/** A forecast reads every server's volumes, so it rests this many times as long as it took. */
+const restRatio = 50;
+
+export function watchHosts(parts: HostStatusParts): () => Promise<Partial<ControlStatus>> {
+  const forecasts = cachedForecasts(parts);
+  return async () => {
+    const hosts = await parts.members.list();
+    if (hosts.length === 0) return {};
+    const memberHosts = (await parts.memberHosts?.list()) ?? [];
+    const known = await forecasts();
+    const machines: MachineReport[] = [];
+    const notes: string[] = [];
+    for (const { name } of hosts) {
+      const forecast = known.find(({ host }) => host === name);
+      const own = memberHosts.find((host) => host.name === name);
+      const up = parts.sessions.sinceUs(name) !== undefined;
+      if (own === undefined)
+        machines.push({ name, up, kind: 'compute', ifLost: forecast ? manual(forecast) : [] });
+      else if (own.member !== undefined && forecast !== undefined) {
+        machines.push({ name: own.member.name, ifLost: automatic(forecast) });
+        if (forecast.unplaced > 0) notes.push(`if ${own.member.name} failed, ${lack(forecast)}`);
+      }
+    }
+    const reachable = (await parts.memberHosts?.controller.hosts?.reachable()) ?? [];
+    const disconnected = memberHosts
+      .filter(({ id, name }) => reachable.includes(id) && !parts.sessions.sinceUs(name))
+      .map(
+        ({ name }) =>
+          `compute host ${name} is not connected to the controller. If this lasts, see its log`,
+      );
+    return { machines, notes, outages: [...disconnected, ...waitingLines(parts.compute)] };
+  };
+}
+
+function cachedForecasts({ compute, log }: HostStatusParts) {
+  const work = { name: 'evacuation forecast' };
+  let known: readonly HostForecast[] = [];
+  let dueMs = 0;
+  const refresh = async (startMs: number): Promise<void> => {
+    dueMs = Number.POSITIVE_INFINITY;
+    try {
+      known = await compute.forecast();
+      reportSuccess(log, work);
+    } catch (error) {
+      reportFailure(log, work, error);
+    }
+    dueMs = startMs + Math.min(60_000, (systemClock.monotonicMs() - startMs) * restRatio);
+  };
+  return async (): Promise<readonly HostForecast[]> => {
+    const nowMs = systemClock.monotonicMs();
+    if (nowMs >= dueMs) await Promise.race([refresh(nowMs), systemClock.sleep(forecastWaitMs)]);
+    return known;
+  };
+}
+
+const servers = (count: number): string => `${count} server${count === 1 ? '' : 's'}`;
+
+const lack = ({ unplaced, unplacedMib }: HostForecast): string =>
+  `the other hosts would lack memory for ${servers(unplaced)} (${unplacedMib} MiB)`;
+
+const outage = (text: string, remedy: string): Consequence => ({
+  subject: 'servers',
+  severity: 'outage',
+  text,
+  remedy,
+});
+
+function automatic(forecast: HostForecast): Consequence[] {
+  const { restarted, waiting, unplaced } = forecast;
+  const found: Consequence[] = [];
+  if (restarted > 0) {
+    const text = `${servers(restarted)} would restart on other machines`;
+    found.push({ subject: 'servers', severity: 'degraded', text });
+  }
+  if (unplaced > 0) found.push(outage(lack(forecast), 'add memory or a host, or shelve servers'));
+  if (waiting > 0)
+    found.push(
+      outage(
+        `${servers(waiting)} with HA_Enabled=False or a local volume would wait for an operator`,
+        'unset HA_Enabled, and give their volumes the durability replicated',
+      ),
+    );
+  return found;
+}
+
+function manual({ restarted, waiting, unplaced }: HostForecast): Consequence[] {
+  const count = restarted + waiting + unplaced;
+  const text = `${servers(count)} would wait for openstack server evacuate`;
+  return count === 0
+    ? []
+    : [outage(text, 'run servers that must restart by themselves on members')];
+}
+
+function waitingLines(compute: Compute): string[] {
+  const waiting = compute.evacuations.waiting();
+  const lines = waiting
+    .slice(0, listedMax)
+    .map(
+      ({ id, host, reason }) =>
+        `server ${id} stays on the failed host ${host} (${reason}). Start that machine, or run openstack server evacuate ${id}`,
+    );
+  const more = waiting.length - lines.length;
+  return more > 0 ? [...lines, `${more} more servers stay on failed hosts`] : lines;
+}

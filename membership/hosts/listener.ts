@@ -1,0 +1,155 @@
+/**
+ * The port of storage nodes and compute hosts, with mutual TLS. It belongs to the data plane, so nodes and the disks of guests on other hosts
+ * stay connected while the control plane is down. A host is who its certificate says, and gets what belongs to it: one that was taken over
+ * reaches nothing of servers that are elsewhere.
+ */
+import { X509Certificate } from 'node:crypto';
+import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import {
+  createServer,
+  type PeerCertificate,
+  type SecureContextOptions,
+  type Server,
+  type TLSSocket,
+} from 'node:tls';
+import { type Address, type Logger, messageOf, systemNet } from '#common';
+import { lastingFingerprint, type TlsIdentity } from '#wire';
+import type { MemberSlot } from '../members/member-slot.ts';
+import type { HostSessions } from './protocols.ts';
+import { alpn, memberServerName } from './protocols.ts';
+
+export interface ListenerParts {
+  readonly address: Address;
+  readonly log: Logger;
+  /** Renewed in place. */
+  readonly tls: TlsIdentity;
+  /** The answer to a node or host whose certificate is due. */
+  renew(certificate: string): Promise<string>;
+  readonly gateway: { serveHost(host: string, stream: Duplex): void };
+  control(): HostSessions;
+  readonly members?: MemberSlot | undefined;
+  /** Nodes of the cluster, and machines that want to be. */
+  readonly nodes: {
+    welcome(socket: TLSSocket): Promise<void>;
+    admit(socket: TLSSocket): Promise<void>;
+    isNode(certificate: PeerCertificate): boolean;
+  };
+}
+
+const handshakeMs = 10_000;
+const connectionsMax = 4_096;
+
+export class HostsListener {
+  private readonly parts: ListenerParts;
+  /** Every connection, and whose it is as soon as that is known. */
+  private readonly sockets = new Map<Socket, string>();
+  private listening: Promise<Server> | undefined;
+
+  constructor(parts: ListenerParts) {
+    this.parts = parts;
+  }
+
+  /** May be repeated; after a failure it tries again. */
+  async listen(): Promise<void> {
+    this.listening ??= this.open().catch((error: unknown) => {
+      this.listening = undefined;
+      throw error;
+    });
+    await this.listening;
+  }
+
+  /** Cuts the connections of a host that may no longer be here. */
+  dismiss(name: string): void {
+    for (const [socket, whose] of this.sockets) if (whose === name) socket.destroy();
+  }
+
+  async close(): Promise<void> {
+    (await this.listening)?.close();
+    for (const socket of this.sockets.keys()) socket.destroy();
+  }
+
+  private async open(): Promise<Server> {
+    const { tls } = this.parts;
+    const material = (): SecureContextOptions => ({
+      key: tls.key,
+      // With the CA's, so that who joins can look at it before it believes it.
+      cert: `${tls.certificate}\n${tls.authority}`,
+      ca: tls.authority,
+      minVersion: 'TLSv1.3',
+    });
+    let shown = material().cert;
+    const server = createServer(
+      {
+        ...material(),
+        requestCert: true,
+        // Only a machine with a token has no certificate: `lead` sends all others away.
+        rejectUnauthorized: false,
+        handshakeTimeout: handshakeMs,
+        SNICallback: (name, done) =>
+          done(
+            null,
+            name === memberServerName ? this.parts.members?.hooks()?.secureContext() : undefined,
+          ),
+        ALPNProtocols: Object.values(alpn),
+      },
+      (socket) => this.take(socket),
+    );
+    server.prependListener('connection', () => {
+      if (shown !== material().cert) server.setSecureContext(material());
+      shown = material().cert;
+    });
+    server.maxConnections = connectionsMax;
+    server.on('tlsClientError', (error) =>
+      this.parts.log.debug({ err: error }, 'a TLS handshake on the cluster listener failed'),
+    );
+    await systemNet.listen(server, this.parts.address);
+    return server;
+  }
+
+  private take(socket: TLSSocket): void {
+    this.sockets.set(socket, '');
+    socket.once('close', () => this.sockets.delete(socket));
+    socket.on('error', () => socket.destroy());
+    this.lead(socket).catch((error: unknown) => {
+      const host = this.sockets.get(socket);
+      this.parts.log.warn(
+        { host },
+        `a connection to the cluster listener failed: ${messageOf(error)}`,
+      );
+      socket.destroy();
+    });
+  }
+
+  /** Each to where it wants, as who it is. */
+  private async lead(socket: TLSSocket): Promise<void> {
+    const { nodes, gateway, control } = this.parts;
+    if (socket.alpnProtocol === alpn.join) return await nodes.admit(socket);
+    const { members } = this.parts;
+    if (socket.alpnProtocol === alpn.memberJoin && members !== undefined)
+      return await members.admit(socket);
+    const member = socket.alpnProtocol === alpn.member ? members?.hooks() : undefined;
+    if (member !== undefined) return member.take(socket);
+    if (!socket.authorized) {
+      socket.destroy();
+      return;
+    }
+    if (socket.alpnProtocol === alpn.node) return await nodes.welcome(socket);
+    const certificate = socket.getPeerCertificate();
+    const { raw } = certificate;
+    const isRenewal = socket.alpnProtocol === alpn.renew;
+    const renew = async () =>
+      void socket.resume().end(await this.parts.renew(new X509Certificate(raw).toString()));
+    if (isRenewal && nodes.isNode(certificate)) return await renew();
+    const host = raw === undefined ? undefined : await control().findHost(lastingFingerprint(raw));
+    if (host === undefined || socket.destroyed) {
+      socket.destroy();
+      return;
+    }
+    if (isRenewal) return await renew();
+    this.sockets.set(socket, host.name);
+    const protocol = String(socket.alpnProtocol);
+    if (protocol !== alpn.nbd) return control().takeHost({ host, protocol }, socket);
+    gateway.serveHost(host.name, socket);
+  }
+}

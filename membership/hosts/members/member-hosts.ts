@@ -1,0 +1,87 @@
+/** The compute hosts that are members. They are in the registry of hosts, with the member's ID in place of a certificate. */
+import { hostname } from 'node:os';
+import { Failure, systemClock } from '#common';
+import type { Members as Registry } from '#compute-hooks';
+import type { MembershipContext } from '../../context.ts';
+import type { ControllerMember, Member } from '../../members/member-interfaces.ts';
+import { portOf } from '../../ports.ts';
+import type { Greeting } from '../greeting.ts';
+import {
+  clusterTag,
+  freeTunnel,
+  hostTag,
+  memberIdOf,
+  memberMark,
+  tunnelAddress,
+} from '../registry.ts';
+
+export interface MemberHost {
+  readonly id: string;
+  readonly name: string;
+  readonly tag: string;
+  readonly tunnel: string;
+  /** Undefined after its removal from the cluster. */
+  readonly member: Member | undefined;
+}
+
+export class MemberHosts {
+  readonly controller: ControllerMember;
+  private readonly registry: Registry;
+  private readonly context: MembershipContext;
+
+  constructor(controller: ControllerMember, registry: Registry, context: MembershipContext) {
+    this.controller = controller;
+    this.registry = registry;
+    this.context = context;
+  }
+
+  private get firstTunnel(): string {
+    return tunnelAddress(this.context.settings.network.tunnelRange, 1);
+  }
+
+  async list(): Promise<MemberHost[]> {
+    const { clusterId } = this.context;
+    const hosts = await this.registry.list();
+    const members = await this.controller.members();
+    return hosts.flatMap(({ name, tunnel, fingerprint }) => {
+      const id = memberIdOf(fingerprint);
+      if (id === undefined) return [];
+      const tag = tunnel === this.firstTunnel ? clusterTag(clusterId) : hostTag(clusterId, name);
+      return { id, name, tag, tunnel, member: members.find((member) => member.id === id) };
+    });
+  }
+
+  /** Registers the member's host unless it is known. */
+  async ensure(id: string): Promise<MemberHost> {
+    const known = (await this.list()).find((host) => host.id === id);
+    if (known !== undefined) return known;
+    const members = await this.controller.members();
+    const member = members.find((one) => one.id === id);
+    if (member === undefined)
+      throw new Failure('missing', 'no-such-host', 'The machine is not a member. Join it first');
+    const fingerprint = memberMark(id);
+    await this.registry.put(systemClock.nowUs(), (hosts) => {
+      const own = hosts.find((host) => host.fingerprint === fingerprint);
+      if (own !== undefined) return own;
+      // The first machine keeps the name, devices and address that its servers and ports already use.
+      if (hosts.every((host) => memberIdOf(host.fingerprint) === undefined))
+        return { fingerprint, name: hostname(), tunnel: this.firstTunnel };
+      const namesake = hosts.find(({ name }) => name === member.name);
+      const former = memberIdOf(namesake?.fingerprint ?? '');
+      if (namesake && former && members.every((one) => one.id !== former))
+        return { ...namesake, fingerprint };
+      const name = namesake ? `${member.name}-${id.slice(0, 4)}` : member.name;
+      const tunnel = freeTunnel(this.context.settings.network.tunnelRange, hosts);
+      return { fingerprint, name, tunnel };
+    });
+    return await this.ensure(id);
+  }
+
+  async greeting(): Promise<Greeting> {
+    const members = await this.controller.members();
+    return {
+      term: this.controller.term,
+      members: members.map(({ host, portBase }) => ({ host, port: portOf(portBase, 'hosts') })),
+    };
+  }
+}

@@ -1,0 +1,93 @@
+/** The compute hosts that may join: their certificates, their addresses among themselves, their devices. */
+import { createHash } from 'node:crypto';
+import * as fs from 'node:fs';
+import { hostname } from 'node:os';
+import { Type } from 'typebox';
+import { Value } from 'typebox/value';
+import { Failure, systemClock } from '#common';
+import type { Member, Members } from '#compute-hooks';
+import type { DataFolder } from '../folder/data-folder.ts';
+
+const List = Type.Object({
+  version: Type.Literal(1),
+  hosts: Type.Array(
+    Type.Object({ name: Type.String(), tunnel: Type.String(), fingerprint: Type.String() }),
+  ),
+});
+
+/** Takes over the list that earlier versions kept in a file beside the database. */
+export async function takeOverList(folder: DataFolder, members: Members): Promise<void> {
+  const path = folder.path('hosts.json');
+  if (!fs.existsSync(path)) return;
+  const document: unknown = JSON.parse(fs.readFileSync(path, 'utf8'));
+  if (!Value.Check(List, document))
+    throw new Failure(
+      'corrupt',
+      'hosts-damaged',
+      'The list of compute hosts is damaged. Restore the file from a backup, or remove it and add the hosts again',
+      {
+        facts: { path },
+      },
+    );
+  for (const host of document.hosts) await members.put(systemClock.nowUs(), () => host);
+  fs.rmSync(path);
+}
+
+/** The machine, and what else it plays. */
+export const hostNames = (count: number): string[] =>
+  Array.from({ length: count }, (_, at) => hostname() + (at === 0 ? '' : `-${at + 1}`));
+
+/** The address at this place of the range, with its prefix length. */
+export function tunnelAddress(range: string, place: number): string {
+  const [first = '', bits = '24'] = range.split('/');
+  const number = first.split('.').reduce((sum, part) => sum * 256 + Number(part), 0) + place;
+  const parts = [24, 16, 8, 0].map((shift) => Math.floor(number / 2 ** shift) % 256);
+  if (place >= 2 ** (32 - Number(bits)) - 1)
+    throw new Failure(
+      'busy',
+      'tunnel-range-full',
+      'No tunnel address is free for the compute host. Remove an unused host, or enlarge network.tunnelRange',
+      {
+        facts: { range },
+      },
+    );
+  return `${parts.join('.')}/${bits}`;
+}
+
+/** The next one that no host has. */
+export function freeTunnel(range: string, hosts: readonly Member[]): string {
+  const taken = new Set(hosts.map(({ tunnel }) => tunnel));
+  for (let place = 2; ; place++) {
+    const address = tunnelAddress(range, place);
+    if (!taken.has(address)) return address;
+  }
+}
+
+/** This machine's wire to the other hosts. `nic`: as the setting `network.tunnelNic` names it. */
+export function uplinkOf(tunnel: string, tag: string, nic: string) {
+  const [address = '', bits] = tunnel.split('/');
+  return {
+    device: 'uplink',
+    address,
+    prefixLength: Number(bits),
+    bridge: `pb-${tag}`,
+    ...(nic === '' ? {} : { nic }),
+  };
+}
+
+/** Tells a host's devices from those of others, on one machine as well. */
+export function hostTag(clusterId: string, name: string): string {
+  return createHash('sha256').update(`${clusterId}/${name}`).digest('hex').slice(0, 6);
+}
+
+/** The same of the two hosts that the controller's own machine may play. An id could end in any digit, so the second one's ends in none. */
+export const playedTag = (clusterTag: string, at: number): string =>
+  at === 0 ? clusterTag : `${clusterTag.slice(0, 5)}x`;
+
+/** In the names of the cloud's bridges, and of the first machine's devices. */
+export const clusterTag = (clusterId: string): string => clusterId.replaceAll('-', '').slice(0, 6);
+
+/** Stands in the registry where other hosts have a fingerprint. No certificate matches it. */
+export const memberMark = (memberId: string): string => `member ${memberId}`;
+export const memberIdOf = (fingerprint: string): string | undefined =>
+  /^member (.+)/.exec(fingerprint)?.[1];

@@ -1,0 +1,201 @@
+/** The control plane's end of compute hosts' connections: their hypervisors and networks, OVN, and their guests' metadata requests. */
+import { createServer as createHttpServer, type Server as HttpServer } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { Type } from 'typebox';
+import { Value } from 'typebox/value';
+import type { Networks } from '#cloud/network';
+import { Failure, joinStreams, messageOf, systemClock } from '#common';
+import type { Compute, ComputeHost } from '#compute-hooks';
+import { Asking } from '#wire';
+import type { MembershipContext } from '../context.ts';
+import { PeerWork } from '../nodes/peer-work.ts';
+import type { MemberHost, MemberHosts } from './members/member-hosts.ts';
+import { alpn, type HostConnection, type KnownHost, metadataPath } from './protocols.ts';
+import { hostTag } from './registry.ts';
+
+export interface SessionParts {
+  readonly context: MembershipContext;
+  /** These two fail while their service is not running. */
+  networks(): Networks;
+  compute(): Compute;
+  /** Undefined outside a cluster. */
+  readonly members: MemberHosts | undefined;
+  readonly space: ComputeHost['space'];
+}
+
+const Hello = Type.Object({ nbdSocketPath: Type.String({ minLength: 1, maxLength: 107 }) });
+
+const membersWaitMs = 3_000;
+
+interface Session {
+  readonly asking: Asking;
+  readonly isMember: boolean;
+  readonly sinceUs: number;
+  leave(): void;
+}
+
+export class HostSessions {
+  /** The failing background work of the hosts. */
+  readonly work: PeerWork;
+  private readonly parts: SessionParts;
+  private readonly joined = new Map<string, Session>();
+  private readonly hostOf = new WeakMap<Duplex, string>();
+  private readonly metadata: HttpServer;
+
+  constructor(parts: SessionParts) {
+    this.parts = parts;
+    this.work = new PeerWork(systemClock, parts.context.log);
+    this.metadata = createHttpServer((request, response) => {
+      const [, network = '', address = ''] = [
+        '',
+        request.headers['pileus-network'],
+        request.headers['pileus-address'],
+      ].map(String);
+      const host = this.hostOf.get(request.socket) ?? '';
+      request.url = (request.url ?? '').slice(metadataPath.length);
+      const answer = async () =>
+        parts.networks().metadata.answer({ networkId: network, address, host }, request, response);
+      answer().catch((error: unknown) => {
+        parts.context.log.warn({ err: error }, `metadata: ${messageOf(error)}`);
+        if (!response.headersSent) response.writeHead(500);
+        response.end();
+      });
+    });
+  }
+
+  take(connection: HostConnection, socket: Duplex): void {
+    this.lead(connection, socket).catch((error: unknown) => {
+      const host = connection.host.name;
+      this.parts.context.log.warn(
+        { host },
+        `the connection of a compute host failed: ${messageOf(error)}`,
+      );
+      socket.destroy();
+    });
+  }
+
+  private async lead(connection: HostConnection, socket: Duplex): Promise<void> {
+    const { networks, context, members } = this.parts;
+    const { protocol, memberId } = connection;
+    const own = memberId === undefined ? undefined : await members?.ensure(memberId);
+    const host = own ?? connection.host;
+    switch (protocol) {
+      case alpn.host:
+        return await this.welcome(host, socket, own);
+      case alpn.ovn: {
+        const south = await networks().hosts.southAs(hostTag(context.clusterId, host.name));
+        return joinStreams(socket, south);
+      }
+      case alpn.http:
+        this.hostOf.set(socket, host.name);
+        this.metadata.emit('connection', socket);
+        return;
+      default:
+        socket.destroy();
+    }
+  }
+
+  private async welcome(
+    { name, tunnel }: KnownHost,
+    socket: Duplex,
+    own?: MemberHost,
+  ): Promise<void> {
+    const { context, space, members } = this.parts;
+    const [networks, compute] = [this.parts.networks(), this.parts.compute()];
+    // Not at the top: this service also runs with `--only storage`.
+    const { RemoteHypervisor, directMigration } = await import('#compute-hooks');
+    // One that comes again before it was noticed that it had gone takes its own place.
+    this.joined.get(name)?.leave();
+    const asking = new Asking(socket, { clock: systemClock });
+    const hello = await asking.call('hello', {
+      ...(await members?.greeting()),
+      ...(own && { identity: { name, tunnel, tag: own.tag } }),
+    });
+    if (!Value.Check(Hello, hello))
+      throw new Failure(
+        'invalid',
+        'bad-hello',
+        'A compute host sent a malformed response. Check that it runs a compatible version',
+      );
+    const leaveNetwork = networks.hosts.join({
+      hostname: name,
+      asking,
+      address: tunnel.split('/')[0],
+      gateway: own && (() => networks.hostAddress()),
+    });
+    void asking.ended.then(leaveNetwork);
+    const hypervisor = new RemoteHypervisor(asking, { clock: systemClock, log: context.log });
+    const network = networks.hosts.get(name);
+    const leaveCompute = await compute.join({
+      name,
+      hypervisor,
+      space,
+      direct: own?.member && directMigration(asking, own.member.name),
+      zone: own?.member?.availabilityZone,
+      ...(own && {
+        hasShutDown: async (id) => (await asking.call('has-shut-down', { id })) === true,
+      }),
+      nbdSocketPath: hello.nbdSocketPath,
+      ...(network === undefined ? {} : { network }),
+    });
+    const member = {
+      asking,
+      isMember: own !== undefined,
+      sinceUs: systemClock.nowUs(),
+      leave: () => {
+        if (this.joined.get(name) === member) this.joined.delete(name);
+        leaveCompute();
+        leaveNetwork();
+        asking.close();
+      },
+    };
+    this.joined.set(name, member);
+    // A member reports its background work as a node.
+    if (own === undefined) void this.work.follow(name, asking);
+    else void this.announceMembers();
+    context.log.info({ host: name }, 'a compute host has joined');
+    void asking.ended.then(() => {
+      context.log.warn({ host: name }, 'a compute host is unreachable');
+      member.leave();
+    });
+  }
+
+  /** Compute-only hosts must know a new member before the others fail. */
+  private async announceMembers(): Promise<void> {
+    const { members, context } = this.parts;
+    for (const [host, { asking, isMember }] of this.joined)
+      try {
+        if (!isMember) await asking.call('hello', await members?.greeting());
+      } catch (error) {
+        context.log.warn(
+          { host },
+          `could not send a host the list of members: ${messageOf(error)}`,
+        );
+      }
+  }
+
+  /** After a failover, operations and requests would otherwise fail for want of hosts. */
+  async awaitMembers(): Promise<void> {
+    const { members } = this.parts;
+    const reachable = (await members?.controller.hosts?.reachable()) ?? [];
+    const expected = ((await members?.list()) ?? []).filter(({ id }) => reachable.includes(id));
+    const untilMs = systemClock.monotonicMs() + membersWaitMs;
+    while (
+      expected.some(({ name }) => !this.joined.has(name)) &&
+      systemClock.monotonicMs() < untilMs
+    )
+      await systemClock.sleep(50);
+  }
+
+  dismiss(name: string): void {
+    this.joined.get(name)?.leave();
+  }
+
+  sinceUs(name: string): number | undefined {
+    return this.joined.get(name)?.sinceUs;
+  }
+
+  close(): void {
+    for (const { leave } of this.joined.values()) leave();
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * Drains a machine that stays down, and restores its weights when it returns.
+ *
+ * Invariant: a drained device stays in the ring with weight 0. Tombstones are purged only when every device of the ring responds and has no
+ * older version of the row, so the device cannot bring back deleted data.
+ */
+import * as fs from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
+import { ifReachable, systemClock } from '#common';
+import type { Ring } from '#ring';
+import type { ClusterNode } from '../../cluster-map.ts';
+import { deviceName } from '../../device-ids.ts';
+import type { MemberContext } from '../../members/member-interfaces.ts';
+import { hasQuorum } from '../../members/voters.ts';
+import type { DeviceLine } from '../../status/cloud-status.ts';
+import type { DrainLine } from '../../status/machine-types.ts';
+import type { ControlStatus } from '../../status/status-parts.ts';
+import { findOutOfService } from '../planned-work.ts';
+import {
+  type DeviceSpace,
+  findCodeObstacle,
+  findDispersionObstacle,
+  findSpaceObstacle,
+  reweigh,
+  type Weights,
+} from './drain-obstacles.ts';
+import { type DrainMachine, type DrainPlan, planDrain } from './plan-drain.ts';
+
+interface SpaceCalls {
+  fileSystemOf(device: number): Promise<string>;
+}
+
+type Devices = ReadonlyMap<number, DeviceLine>;
+
+const weightsKey = 'drained-weights';
+const service = 'drain';
+
+export class AutomaticDrain {
+  private readonly member: MemberContext;
+  /** As this controller has seen it, so a failover restarts the delay. */
+  private readonly seen = new Map<string, { isDown: boolean; sinceMs: number }>();
+  private lines: ReadonlyMap<string, DrainLine> = new Map();
+  private built: { readonly key: string; readonly target: Ring } | undefined;
+
+  constructor(member: MemberContext) {
+    this.member = member;
+    member.peers.offer<SpaceCalls>(service, {
+      fileSystemOf: async (id) =>
+        String((await fs.promises.stat(member.folder.path('devices', deviceName(id)))).dev),
+    });
+  }
+
+  status(): Partial<ControlStatus> {
+    return {
+      machines: [...this.lines].map(([name, drain]) => ({ name, drain })),
+      notes: [...this.lines.values()].map(({ text }) => text),
+    };
+  }
+
+  async pass(signal: AbortSignal): Promise<void> {
+    const { shared, leadership, peers, membership, ring, context } = this.member;
+    const before = (shared.get(weightsKey) ?? {}) as Weights;
+    const isQuiet =
+      Object.keys(before).length === 0 &&
+      [...membership.devices.values()].every(({ contact }) => contact?.isResponsive !== false);
+    if (isQuiet || !leadership.isLeading() || !hasQuorum(peers)) {
+      this.seen.clear();
+      this.lines = new Map();
+      return;
+    }
+    const { lines, saved, weights } = await this.plan(before);
+    this.lines = lines;
+    // Before the ring changes, so that a crash cannot lose the weights.
+    if (!isDeepStrictEqual(saved, before)) await shared.set(weightsKey, saved);
+    if (Object.keys(weights).length === 0) return;
+    const dead = Object.entries(weights).flatMap(([id, weight]) => (weight > 0 ? [] : Number(id)));
+    const what = dead.length > 0 ? 'draining a dead machine' : 'restoring a drained machine';
+    context.log.warn({ weights }, what);
+    await ring.retarget((rings) => reweigh(rings, weights), dead, signal);
+  }
+
+  private async plan(saved: Weights): Promise<DrainPlan> {
+    const { shared, membership, ring, context } = this.member;
+    const devices = await ring.devices();
+    const living = await this.spaceOf(devices);
+    const [goal, { state }] = [ring.goal(), ring.progress()];
+    const isHeld = state === 'paused' || state === 'undoing';
+    return planDrain({
+      saved,
+      machines: membership.map.nodes.map((node) => this.observe(node, devices, goal)),
+      outOfService: findOutOfService(shared),
+      ring: isHeld ? 'held' : state === 'running' ? 'changing' : 'idle',
+      afterMs: context.settings.cloud.drainAfterMs,
+      nowMs: systemClock.nowUs() / 1000,
+      findObstacle: (weights) => {
+        const crowded = findDispersionObstacle(goal, weights);
+        if (crowded !== undefined) return crowded;
+        const target = this.targetOf(goal, weights);
+        const pair = { ring: membership.map.ring, target, codes: ring.codes() };
+        return findCodeObstacle(pair) ?? findSpaceObstacle(pair, living);
+      },
+    });
+  }
+
+  private targetOf(goal: Ring, weights: Weights): Ring {
+    const { ring, epoch } = this.member.membership.map;
+    const key = JSON.stringify([epoch, goal.devices, weights]);
+    if (this.built?.key !== key) this.built = { key, target: reweigh({ ring, goal }, weights) };
+    return this.built.target;
+  }
+
+  private observe({ name, devices: ids }: ClusterNode, lines: Devices, goal: Ring): DrainMachine {
+    const { shared, peers } = this.member;
+    const known = ids.flatMap((id) => lines.get(id) ?? []);
+    const isDown = known.length > 0 && known.every(({ offline }) => offline === true);
+    const nowMs = systemClock.monotonicMs();
+    const last = name === findOutOfService(shared) ? undefined : this.seen.get(name);
+    const sinceMs = last?.isDown === isDown ? last.sinceMs : nowMs;
+    this.seen.set(name, { isDown, sinceMs });
+    const devices = ids.flatMap((id) => {
+      const [device, line] = [goal.devices[id], lines.get(id)];
+      // A new member's device has no line before its first wave.
+      const isUsable = line === undefined || (line.state === 'ok' && line.refilled === undefined);
+      return device ? { id, name: device.device, weight: device.weight, isUsable } : [];
+    });
+    const isMember = peers.list().some((one) => one.name === name);
+    return { name, isMember, isDown, devices, forMs: nowMs - sinceMs };
+  }
+
+  /** Each device of a storage node counts as a file system of its own. */
+  private async spaceOf(devices: Devices): Promise<Map<number, DeviceSpace>> {
+    const { peers } = this.member;
+    const spaces = [...devices]
+      .filter(([, { state }]) => state !== 'failed')
+      .map(async ([id, line]) => {
+        const found = await ifReachable(peers.of<SpaceCalls>(line.node, service).fileSystemOf(id));
+        return [id, { ...line, fileSystem: found ?? line.name }] as const;
+      });
+    return new Map(await Promise.all(spaces));
+  }
+}

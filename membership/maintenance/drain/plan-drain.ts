@@ -1,0 +1,134 @@
+/** Decides which machine is drained, which gets its weights back, and what `status` says of each. Pure. */
+import type { DrainLine } from '../../status/machine-types.ts';
+import type { Weights } from './drain-obstacles.ts';
+
+export interface DrainDevice {
+  readonly id: number;
+  readonly name: string;
+  /** Once the running ring change, if any, is complete. */
+  readonly weight: number;
+  readonly isUsable: boolean;
+}
+
+export interface DrainMachine {
+  readonly name: string;
+  readonly isMember: boolean;
+  readonly isDown: boolean;
+  /** How long it has been down, or up. */
+  readonly forMs: number;
+  readonly devices: readonly DrainDevice[];
+}
+
+export interface DrainFacts {
+  readonly machines: readonly DrainMachine[];
+  /** The former weights of drained devices. */
+  readonly saved: Weights;
+  readonly outOfService: string | undefined;
+  /** `held`: the operator has paused a change, or is undoing one. */
+  readonly ring: 'idle' | 'changing' | 'held';
+  /** 0 disables drains. */
+  readonly afterMs: number;
+  readonly nowMs: number;
+  /** Why a ring with these weights would lack space or dispersion. */
+  findObstacle(weights: Weights): string | undefined;
+}
+
+export interface DrainPlan {
+  readonly lines: ReadonlyMap<string, DrainLine>;
+  readonly saved: Weights;
+  /** To apply now. */
+  readonly weights: Weights;
+}
+
+/** A machine that keeps rebooting must not start a ring change each time. */
+const stableMs = 60_000;
+
+const inUse = ({ devices }: DrainMachine) => devices.filter(({ weight }) => weight > 0);
+const weightsOf = (devices: readonly DrainDevice[], of: (device: DrainDevice) => number): Weights =>
+  Object.fromEntries(devices.map((device) => [device.id, of(device)]));
+
+export function planDrain(facts: DrainFacts): DrainPlan {
+  const { machines, ring, afterMs, outOfService } = facts;
+  const savedOf = ({ id }: DrainDevice) => facts.saved[id] ?? 0;
+  const drainedOf = ({ devices }: DrainMachine) =>
+    devices.filter((one) => savedOf(one) > 0 && (one.weight === 0 || ring !== 'idle'));
+  const inService = machines.filter(({ name }) => name !== outOfService);
+  const returned = inService
+    .filter(({ isDown, forMs }) => !isDown && forMs >= Math.min(stableMs, afterMs))
+    .flatMap(drainedOf)
+    .filter(({ weight, isUsable }) => weight === 0 && isUsable);
+  const restored = weightsOf(returned, savedOf);
+  const lines = new Map<string, DrainLine>();
+  let saved = weightsOf(machines.flatMap(drainedOf), savedOf);
+  let weights = findHindrance(facts) === undefined ? restored : {};
+  for (const machine of inService) {
+    if (machine.isDown && inUse(machine).length > 0) {
+      const drained = { ...restored, ...weightsOf(inUse(machine), () => 0) };
+      const line = forecast(facts, machine, drained);
+      lines.set(machine.name, line);
+      if (line.state === 'blocked' || machine.forMs < afterMs) continue;
+      saved = { ...saved, ...weightsOf(inUse(machine), ({ weight }) => weight) };
+      weights = drained;
+    } else if (drainedOf(machine).length > 0) lines.set(machine.name, progressOf(facts, machine));
+  }
+  return { lines, saved, weights };
+}
+
+/** A ring change needs every device that keeps its weight. */
+function findHindrance(facts: DrainFacts, except?: DrainMachine): string | undefined {
+  if (facts.ring === 'held')
+    return 'a ring change is paused or being undone. See `pileus ring status`';
+  const others = facts.machines.filter((one) => one !== except && inUse(one).length > 0);
+  if (others.some(({ name }) => name === facts.outOfService))
+    return `${facts.outOfService} is in maintenance or being upgraded. Finish that first`;
+  const down = others.filter(({ isDown }) => isDown).map(({ name }) => name);
+  if (down.length > 0)
+    return `other machines are down (${down.join(', ')}). Check their power and the network`;
+  const unusable = others.flatMap(inUse).find(({ isUsable }) => !isUsable);
+  return unusable && `device ${unusable.name} is not healthy. Repair or remove it`;
+}
+
+function forecast(facts: DrainFacts, machine: DrainMachine, weights: Weights): DrainLine {
+  const { name, forMs } = machine;
+  const blocked = (why: string): DrainLine => ({
+    state: 'blocked',
+    at: null,
+    text: `Machine ${name} will not be drained: ${why}`,
+  });
+  if (facts.afterMs === 0)
+    return blocked(`cloud.drainAfterMs is 0. If it is lost for good, run ${removal(machine)}`);
+  const hindrance = findHindrance(facts, machine);
+  if (hindrance !== undefined) return blocked(hindrance);
+  const obstacle = facts.findObstacle(weights);
+  if (obstacle !== undefined)
+    return blocked(`${obstacle}. Start it, or add a machine with \`pileus invite\``);
+  const at = new Date(
+    Math.round((facts.nowMs + facts.afterMs - forMs) / 1000) * 1000,
+  ).toISOString();
+  const text = `Machine ${name} will be drained at ${at} unless it returns. To prevent that, run \`pileus maintenance start ${name}\``;
+  return { state: 'scheduled', at, text };
+}
+
+function progressOf(facts: DrainFacts, machine: DrainMachine): DrainLine {
+  const line = (state: DrainLine['state'], text: string): DrainLine => ({
+    state,
+    at: null,
+    text: `Machine ${machine.name} ${text}`,
+  });
+  if (!machine.isDown) {
+    const hindrance = findHindrance(facts);
+    const wait = hindrance === undefined ? '' : `, but ${hindrance}`;
+    return line('restoring', `has returned, and its healthy devices get their weights back${wait}`);
+  }
+  if (facts.ring !== 'idle')
+    return line('draining', 'is being drained. `pileus ring status` shows the progress');
+  return line(
+    'drained',
+    `was drained, and gets its weights back when it returns. Garbage collection waits for it: if it is lost for good, run ${removal(machine)}`,
+  );
+}
+
+const removal = ({ name, isMember, devices }: DrainMachine): string =>
+  isMember
+    ? `\`pileus node remove ${name}\``
+    : `\`pileus ring apply ${devices.map((one) => `--remove ${one.name}`).join(' ')}\``;

@@ -1,0 +1,81 @@
+/** The member role behind `pileus maintenance`, `upgrade` and `restart`, and the automatic drain. */
+import { once } from 'node:events';
+import { Gate, Gauge, repeat, systemClock } from '#common';
+import type { MemberRole } from '../members/member-interfaces.ts';
+import { joinStatus } from '../status/status-parts.ts';
+import { AutomaticDrain } from './drain/automatic-drain.ts';
+import { Maintenance } from './maintenance.ts';
+import { findOutOfService } from './planned-work.ts';
+import { RollingUpgrade } from './upgrade/rolling-upgrade.ts';
+import { stageUpgrade } from './upgrade/stage-upgrade.ts';
+import { offerAgent } from './upgrade/upgrade-agent.ts';
+
+const service = 'rolling-upgrade';
+
+export const maintenanceRole: MemberRole = async (member, opened) => {
+  const { peers, leadership, context } = member;
+  const maintenance = new Maintenance(member);
+  const upgrade = new RollingUpgrade(member);
+  const drain = new AutomaticDrain(member);
+  const turn = new Gate({ name: 'maintenance', inFlightMax: 1, waitingMax: 16 });
+  const controller = () => leadership.current()?.name ?? peers.self.name;
+  type Calls = Pick<RollingUpgrade, 'begin'>;
+
+  offerAgent(member);
+  peers.offer<Calls>(service, { begin: (request) => turn.within(() => upgrade.begin(request)) });
+  member.addCalls({
+    'upgrade-start': async (...call) => {
+      const request = await stageUpgrade(member, ...call);
+      await peers.of<Calls>(controller(), service).begin(request);
+    },
+  });
+  member.addControllerCalls({
+    'maintenance-start': (wanted) => turn.within(() => maintenance.start(wanted)),
+    'maintenance-show': async ({ name }) => maintenance.show(name),
+    'maintenance-end': ({ name }) => turn.within(() => maintenance.end(name)),
+    'upgrade-status': async () => upgrade.report(),
+    'upgrade-abort': () => turn.within(() => upgrade.abort()),
+  });
+  member.addStatus(async () =>
+    controller() === peers.self.name || !peers.isReachable(controller())
+      ? joinStatus([maintenance.status(), upgrade.status(), drain.status()])
+      : {},
+  );
+
+  const { log } = context;
+  const pass = async () => {
+    if (leadership.isLeading()) await maintenance.pass();
+    if (leadership.isLeading()) await upgrade.pass();
+  };
+  const run = (signal: AbortSignal) => unlessStopped(turn.within(pass), signal);
+  repeat({ clock: systemClock, name: 'maintenance', everyMs: 1_000, log, run }, opened);
+  repeat(
+    {
+      clock: systemClock,
+      name: 'automatic drain',
+      everyMs: 2_000,
+      log,
+      run: (stop) => drain.pass(stop),
+    },
+    opened,
+  );
+  new Gauge({
+    name: 'pileus_machine_maintenance',
+    help: '1 for a machine in maintenance, or one that a rolling upgrade is restarting.',
+    labelNames: ['machine'],
+    registers: [context.metrics],
+    collect() {
+      const machine = findOutOfService(member.shared);
+      this.reset();
+      if (machine !== undefined) this.set({ machine }, 1);
+    },
+  });
+};
+
+/** A switchover waits up to two minutes for the successor, which must not delay this member's stop. */
+async function unlessStopped(work: Promise<void>, stop: AbortSignal): Promise<void> {
+  const ended = new AbortController();
+  await Promise.race([work, once(stop, 'abort', { signal: ended.signal })]).finally(() =>
+    ended.abort(),
+  );
+}

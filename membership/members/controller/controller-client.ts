@@ -1,0 +1,121 @@
+/** How a member reaches the controller, wherever it runs. Each request first asks whether it is there, so one that has to wait has not been sent yet. */
+import { connect } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { Failure, Forwarder, isFailure, joinStreams } from '#common';
+import type { HttpRoute } from '#common/http/forwarding';
+import { socketsOf } from '../../folder/sockets.ts';
+import { type MemberCore, removedText } from '../member-core.ts';
+import type { ControlPlaneProcess, Stage } from '../member-parts.ts';
+
+/** `leading` needs only the controller's data plane. */
+export type Readiness = Stage | 'leading';
+type Relayed = 'api' | 'dashboard' | 'hosts';
+
+interface ProbeCalls {
+  isReady(readiness: Readiness): Promise<boolean>;
+}
+
+export const controllerWaitMs = 45_000;
+/** Clients must not take all connections of the cluster port. */
+const relaysMax = 3_000;
+
+export class ControllerClient {
+  private readonly core: MemberCore;
+  private readonly probes = new Map<string, Promise<boolean>>();
+  private readonly relays = new Set<Duplex>();
+
+  constructor(core: MemberCore, process: ControlPlaneProcess, isWorking: () => boolean) {
+    this.core = core;
+    const { mesh, record, folder } = core;
+    mesh.offer<ProbeCalls>('controller', {
+      isReady: async (readiness) =>
+        record.isLeading &&
+        (readiness === 'leading' ? isWorking() : process.find(readiness) !== undefined),
+    });
+    for (const name of ['api', 'dashboard', 'hosts'] as const)
+      mesh.accept(`controller-${name}`, (socket) => {
+        if (name !== 'hosts' && this.relays.size >= relaysMax) return void socket.destroy();
+        this.relays.add(socket);
+        socket.once('close', () => this.relays.delete(socket));
+        joinStreams(socket, connect({ path: socketsOf(folder)[name], allowHalfOpen: true }));
+      });
+  }
+
+  /** The controller's name. Fails `busy` if there is none within `waitMs`. */
+  async find(readiness: Readiness, waitMs: number, hasLeft = () => false): Promise<string> {
+    let found: string | undefined;
+    await this.core.waitUntil(async () => {
+      if (this.core.entry === undefined)
+        throw new Failure('conflict', 'member-removed', removedText);
+      const { controller } = this.core.record.state.committed;
+      if (await this.probe(controller, readiness)) found = controller;
+      return found !== undefined || hasLeft();
+    }, waitMs);
+    if (found !== undefined) return found;
+    throw new Failure('busy', 'services-starting', `The ${this.problem()}`);
+  }
+
+  async of<Calls extends object>(
+    service: string,
+    readiness: Readiness = 'leading',
+    waitMs = controllerWaitMs,
+  ): Promise<Calls> {
+    return this.core.mesh.of<Calls>(await this.find(readiness, waitMs), service);
+  }
+
+  isUp(): Promise<boolean> {
+    return this.probe(this.core.record.state.committed.controller, 'listening');
+  }
+
+  problem(): string {
+    const { core } = this;
+    const { controller } = core.record.state.committed;
+    if (!core.hasQuorum())
+      return `member ${core.mesh.self.name} cannot reach a quorum of members. Start the others, or check the network`;
+    if (core.controller !== undefined)
+      return `control plane on ${controller} is starting. Retry in a few seconds`;
+    const state = core.mesh.isReachable(controller) ? 'is not leading' : 'is unreachable';
+    return `controller ${controller} ${state}. If no member takes over within a minute, start it, or run \`pileus recover\` on another member`;
+  }
+
+  connect(controller: string, name: Relayed): Promise<Duplex> {
+    return this.core.mesh.connect(controller, `controller-${name}`);
+  }
+
+  route(name: 'api' | 'dashboard', local: HttpRoute): HttpRoute {
+    const { record, mesh } = this.core;
+    const forwarders = new Map<string, Forwarder>();
+    return {
+      find: () => (record.isLeading ? local.find() : undefined),
+      get: async (hasLeft) => {
+        const controller = await this.find('listening', controllerWaitMs, hasLeft);
+        if (controller === mesh.self.name) return local.get(hasLeft);
+        const forwarder =
+          forwarders.get(controller) ?? new Forwarder(() => this.connect(controller, name));
+        forwarders.set(controller, forwarder);
+        return forwarder;
+      },
+    };
+  }
+
+  cutRelays(): void {
+    for (const socket of this.relays) socket.destroy();
+  }
+
+  /** Concurrent requests share one probe. */
+  private probe(controller: string, readiness: Readiness): Promise<boolean> {
+    const key = `${controller} ${readiness}`;
+    const probe =
+      this.probes.get(key) ??
+      this.core.mesh
+        .of<ProbeCalls>(controller, 'controller')
+        .isReady(readiness)
+        .catch((error: unknown) => {
+          if (isFailure(error, 'unreachable')) return false;
+          throw error;
+        })
+        .finally(() => this.probes.delete(key));
+    this.probes.set(key, probe);
+    return probe;
+  }
+}

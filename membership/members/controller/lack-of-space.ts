@@ -1,0 +1,35 @@
+/** Whether the remaining members can hold a departing one's data. A wave that fills a device cannot end, and would also keep a replacement from being filled. */
+import { isFailure, systemClock, unlessLate } from '#common';
+import type { Ring } from '#ring';
+import { deviceName } from '../../device-ids.ts';
+import { type DeviceSpace, findSpaceObstacle } from '../../maintenance/drain/drain-obstacles.ts';
+import { type Membership, nodeName } from '../../membership.ts';
+
+const answerMsMax = 3_000;
+
+/** Each device counts as a file system of its own. */
+export async function findLackOfSpace(
+  membership: Membership,
+  target: Ring,
+): Promise<string | undefined> {
+  const living = new Map<number, DeviceSpace>();
+  const asked = [...membership.devices].map(async ([id, device]) => {
+    try {
+      const status = await unlessLate(systemClock, answerMsMax, device.status());
+      if (status === undefined) return;
+      const [name, { usedBytes, freeBytes }] = [deviceName(id), status];
+      living.set(id, {
+        name,
+        node: nodeName(membership, id),
+        fileSystem: name,
+        usedBytes,
+        freeBytes,
+      });
+    } catch (error) {
+      // The estimate rests on the devices that answer.
+      if (!isFailure(error)) throw error;
+    }
+  });
+  await Promise.all(asked);
+  return findSpaceObstacle({ ring: membership.map.ring, target, codes: [] }, living);
+}

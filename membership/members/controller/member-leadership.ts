@@ -1,0 +1,220 @@
+/** `Leadership`: starts and stops the control plane and the controller's work as this member gains and loses its term. */
+import { Failure, Gate, systemClock, Undo } from '#common';
+import { decodeMap, encodeMap } from '../../cluster-map.ts';
+import { type ClusterRecord, withoutMembers } from '../../record/cluster-record.ts';
+import { notTheController, type Position, requireQuorum } from '../../record/replicated-record.ts';
+import type { MemberCore } from '../member-core.ts';
+import type { Controller, Election, Leadership, LeadOptions } from '../member-interfaces.ts';
+import type { ControlPlaneProcess } from '../member-parts.ts';
+
+export interface LeadershipParts {
+  readonly core: MemberCore;
+  readonly process: ControlPlaneProcess;
+  /** Starts the work that only the controller does. */
+  startWork(opened: Undo): void;
+  /** Ends the connections that other members have to the control plane. */
+  cutRelays(): void;
+}
+
+/** A lost majority may have issued maps that no survivor has, and storage nodes may hold those. */
+const lostEpochsMax = 10_000;
+/** How long forwarded requests may delay a stop. */
+const relaysMsMax = 5_000;
+
+export class MemberLeadership implements Leadership {
+  private readonly parts: LeadershipParts;
+  private readonly turns = new Gate({ name: 'leadership', inFlightMax: 1, waitingMax: 100 });
+  private readonly ready = Promise.withResolvers<void>();
+  /** Set while this member acts as the controller. */
+  private work: Undo | undefined;
+  private election: Election | undefined;
+  private hasResigned = false;
+
+  constructor(parts: LeadershipParts) {
+    this.parts = parts;
+    const { changes, record, context } = parts.core;
+    // Nothing starts before the roles have opened.
+    void this.turns.within(() => this.ready.promise);
+    changes.add(() => {
+      if (this.work === undefined || record.isLeading) return;
+      context.log.warn(record.state.promised, 'this member is no longer the controller');
+      const stopped = this.stop('kill');
+      this.turns
+        .within(() => stopped)
+        .catch((err: unknown) => context.log.error({ err }, 'the controller did not stop cleanly'));
+    });
+  }
+
+  get isWorking(): boolean {
+    return this.work !== undefined;
+  }
+
+  current(): Controller {
+    const { controller: name, term } = this.parts.core.record.state.committed;
+    return { name, term };
+  }
+
+  isLeading(): boolean {
+    return this.parts.core.record.isLeading;
+  }
+
+  highestTerm(): number {
+    return this.parts.core.record.state.promised.term;
+  }
+
+  follow(listener: () => void): () => void {
+    const describe = () => JSON.stringify([this.current(), this.isLeading()]);
+    let known = describe();
+    return this.parts.core.changes.add(() => {
+      if (known === describe()) return;
+      known = describe();
+      listener();
+    });
+  }
+
+  lead(
+    term: number,
+    { lost = [], prepare, rewriteMap }: Parameters<Leadership['lead']>[1] = {},
+  ): Promise<void> {
+    const { core } = this.parts;
+    const { record, mesh } = core;
+    return this.turns.within(async () => {
+      if (core.closing.signal.aborted || core.entry === undefined) throw notTheController();
+      if (this.work !== undefined && this.current().term === term && lost.length === 0) return;
+      if (term < this.highestTerm()) {
+        const message = `Term ${term} is stale: the cluster is at term ${this.highestTerm()}. Retry with a higher one`;
+        throw new Failure('conflict', 'stale-term', message);
+      }
+      // A promise made in isolation would depose the working controller on this member's return.
+      if (lost.length === 0) requireQuorum(record.state.accepted, (name) => mesh.isReachable(name));
+      await this.stop('orderly');
+      this.hasResigned = false;
+      await core.scanFiles();
+      const force = (known: ClusterRecord) =>
+        withLost(known, { self: mesh.self.name, lost, rewriteMap });
+      const position = await record.lead(term, lost.length === 0 ? undefined : force);
+      await this.start(position, prepare);
+    });
+  }
+
+  async resign(how?: 'orderly'): Promise<void> {
+    const { record } = this.parts.core;
+    this.hasResigned = true;
+    if (how === 'orderly') await this.turns.within(() => this.stopProcess(how));
+    record.resign();
+    // Again, behind a `lead` that is under way.
+    await this.turns.within(async () => {
+      const stopped = this.stop('kill');
+      record.resign();
+      await stopped;
+    });
+  }
+
+  whileStopped(work: () => Promise<void>): Promise<void> {
+    return this.turns.within(async () => {
+      await this.stopProcess('orderly');
+      try {
+        await work();
+      } finally {
+        if (this.work !== undefined) this.parts.process.start();
+      }
+    });
+  }
+
+  manage(election: Election): void {
+    this.election = election;
+  }
+
+  async switchover(): Promise<void> {
+    await this.election?.switchover();
+  }
+
+  controlPlane(): ReturnType<Leadership['controlPlane']> {
+    const { process } = this.parts;
+    const { failedStarts } = process;
+    return { isListening: process.find('listening') !== undefined, failedStarts };
+  }
+
+  /** The roles have opened. */
+  open(): void {
+    this.ready.resolve();
+  }
+
+  /** Continues this member's own term after a restart, unless a role elects the controller. */
+  async resume(): Promise<void> {
+    const { core } = this.parts;
+    const { promised, committed } = core.record.state;
+    const isOwn = [promised, committed].every((one) => one.controller === core.mesh.self.name);
+    const isIdle = this.work === undefined && this.turns.inUse === 0 && !this.hasResigned;
+    const isElected = this.election?.isAutomatic() === true;
+    if (isOwn && isIdle && core.entry !== undefined && !isElected && core.hasQuorum())
+      await this.lead(promised.term);
+  }
+
+  async close(): Promise<void> {
+    this.hasResigned = true;
+    await this.stop('orderly');
+    this.parts.core.record.resign();
+  }
+
+  private async start(
+    position: Position,
+    prepare: (() => Promise<void>) | undefined,
+  ): Promise<void> {
+    const { core, process } = this.parts;
+    const { record, identity, mesh } = core;
+    const work = new Undo();
+    try {
+      const completed = identity.replica.lead(position);
+      for (const peer of mesh.others.values()) void peer.ask();
+      await completed;
+      await prepare?.();
+      this.parts.startWork(work);
+      if (!record.isLeading || core.closing.signal.aborted) throw notTheController();
+    } catch (error) {
+      // Its database may be incomplete, so it does not resume by itself.
+      this.hasResigned ||= prepare !== undefined;
+      record.resign();
+      identity.replica.follow();
+      await work.run();
+      throw error;
+    }
+    this.work = work;
+    process.start();
+    core.context.log.info({ term: this.current().term }, 'this member is the controller');
+  }
+
+  private async stop(how: 'orderly' | 'kill'): Promise<void> {
+    const { work } = this;
+    this.work = undefined;
+    await this.stopProcess(how);
+    this.parts.core.identity.replica.follow();
+    await work?.run();
+  }
+
+  private async stopProcess(how: 'orderly' | 'kill'): Promise<void> {
+    const limit = systemClock.after(how === 'kill' ? 0 : relaysMsMax, this.parts.cutRelays);
+    await this.parts.process.stop(how);
+    limit.cancel();
+  }
+}
+
+function withLost(
+  record: ClusterRecord,
+  {
+    self,
+    lost,
+    rewriteMap,
+  }: { self: string; lost: readonly string[]; rewriteMap: LeadOptions['rewriteMap'] },
+): ClusterRecord {
+  const map =
+    rewriteMap === undefined
+      ? record.map
+      : encodeMap(rewriteMap(decodeMap(record.map, 'ring/record')));
+  const rest = withoutMembers(record, lost);
+  // Of two survivors, the controller gets the vote.
+  const members = rest.members.toSorted(
+    (a, b) => Number(b.name === self) - Number(a.name === self),
+  );
+  return { ...rest, members, map: { ...map, epoch: map.epoch + lostEpochsMax } };
+}

@@ -1,0 +1,222 @@
+/**
+ * The controller's loop that makes the map and the ring follow the list of members. Each step follows from the record alone, so the next controller continues it.
+ *
+ *  1. A joining member that answers becomes active.
+ *  2. The map gets the members' nodes and the term.
+ *  3. A ring change fills new members and drains departing ones. A change that is running gets a new target.
+ *  4. Members and devices that have left the ring are forgotten.
+ */
+
+import { Gate } from '#common';
+import { planMoves, type Ring, waveSizeOf } from '#ring';
+import type { ClusterMap, ClusterNode } from '../../cluster-map.ts';
+import { addressOf } from '../../ports.ts';
+import {
+  activeMembers,
+  type ClusterRecord,
+  type MemberEntry,
+  withMember,
+  withoutMembers,
+} from '../../record/cluster-record.ts';
+import { formRing } from '../../record/form-ring.ts';
+import { widthProblems } from '../../ring/code-width.ts';
+import type { MemberCore } from '../member-core.ts';
+import type { Member } from '../member-interfaces.ts';
+import type { RingParts } from '../member-parts.ts';
+import { memberOf } from '../mesh/mesh.ts';
+import { findLackOfSpace } from './lack-of-space.ts';
+
+/** A wave costs two maps whatever it moves, so small partitions move in larger waves. */
+const waveBytes = 256 * 1024 * 1024;
+/** The size of a change is estimated from so many partitions. */
+const sampledMax = 64;
+const spaceCheckMs = 60_000;
+
+const idsOf = (members: readonly MemberEntry[]) =>
+  members.flatMap(({ devices }) => devices.map(({ id }) => id));
+const hasAny = (ring: Ring | undefined, ids: readonly number[]) =>
+  ids.some((id) => ring?.devices[id] !== undefined);
+
+export class Reconciler {
+  /** Held by every change of the members or their devices. */
+  readonly turns = new Gate({ name: 'member changes', inFlightMax: 1, waitingMax: 100 });
+  /** The members have too few devices or too little space for the ring that they should have. */
+  isBlocked = false;
+  readonly removalChecks: ((member: Member) => Promise<void>)[] = [];
+  private fullUntilMs = 0;
+  private readonly core: MemberCore;
+  private readonly data: RingParts;
+
+  constructor(core: MemberCore, data: RingParts) {
+    this.core = core;
+    this.data = data;
+  }
+
+  step(signal: AbortSignal): Promise<'idle'> {
+    return this.turns.within<'idle'>(async () => {
+      if (!this.core.hasQuorum()) return 'idle';
+      await this.activate();
+      await this.updateMap(signal);
+      await this.updateRing(signal);
+      await this.forget(signal);
+      return 'idle';
+    });
+  }
+
+  async checkRemoval(member: MemberEntry): Promise<void> {
+    for (const check of this.removalChecks) await check(memberOf(member));
+  }
+
+  async updateMap(signal: AbortSignal): Promise<void> {
+    const { membership } = this.core;
+    const textOf = ({ term, controller, members, nodes }: ClusterMap) =>
+      JSON.stringify([term, controller, members, nodes]);
+    if (textOf(this.mapOf(membership.map)) !== textOf(membership.map))
+      await membership.change((map) => this.mapOf(map), signal);
+  }
+
+  /** The ring for this record; undefined if its members have too few devices. */
+  plan({ members, removed }: ClusterRecord): Ring | undefined {
+    const { ring, next } = this.core.membership.map;
+    const stored = this.data.replicator.status().fragments.codes;
+    const policies = this.data.objects.codingPolicies;
+    return formRing({
+      isTooNarrow: (devices) => widthProblems({ stored, policies }, devices).length > 0,
+      ring: next ?? ring,
+      goal: this.data.change.target() ?? ring,
+      members: members.filter(({ state }) => state === 'active'),
+      leaving: new Set(idsOf([...removed, ...members.filter(({ state }) => state === 'leaving')])),
+      portOf: (member) => addressOf(member, 'storage').port,
+    });
+  }
+
+  /** Begins a ring change, or gives the running one a new target. A wave that waits for the `dead` devices is abandoned. */
+  retarget(
+    plan: (rings: { ring: Ring; goal: Ring }) => Ring,
+    dead: readonly number[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { membership } = this.core;
+    const { change } = this.data;
+    return this.turns.within(async () => {
+      await change.redirect(async () => {
+        if (dead.some((id) => (membership.map.next?.devices[id]?.weight ?? 0) > 0))
+          await change.abandonWave(signal);
+        const { ring, next } = membership.map;
+        return this.measured(plan({ ring: next ?? ring, goal: change.target() ?? ring }), signal);
+      });
+      await this.core.commit();
+    });
+  }
+
+  private async activate(): Promise<void> {
+    const { core } = this;
+    for (const member of core.record.value.members) {
+      // It will vote on identity, so it must have a copy.
+      const hasCopy = (core.mesh.others.get(member.name)?.last?.identity.term ?? 0) > 0;
+      if (member.state !== 'joining' || !hasCopy) continue;
+      this.isBlocked = false;
+      // To the end of the list, so that the order of active members never changes.
+      await core.commit((record) => {
+        const others = record.members.filter(({ id }) => id !== member.id);
+        return { ...record, members: [...others, { ...member, state: 'active' }] };
+      });
+    }
+  }
+
+  private mapOf(map: ClusterMap): ClusterMap {
+    const { term, controller, value } = this.core.record.state.committed;
+    const active = activeMembers(value);
+    const draining = value.removed.filter((one) => this.isInRing(one));
+    const ids = new Set(idsOf([...active, ...value.removed]));
+    const isStorageNode = ({ name, devices }: ClusterNode) =>
+      !devices.some((id) => ids.has(id)) && !map.members?.some((one) => one.name === name);
+    const nodeOf = (member: MemberEntry, name: string): ClusterNode => ({
+      name,
+      ...addressOf(member, 'storage'),
+      devices: idsOf([member]),
+    });
+    const nodes = [
+      ...active.map((member) => nodeOf(member, member.name)),
+      // Under another name, since its replacement may take the old one.
+      ...draining.map((one) =>
+        nodeOf(one, `${one.name.slice(0, 50)}-removed-${one.id.slice(0, 4)}`),
+      ),
+      ...map.nodes.filter(isStorageNode),
+    ];
+    const members = active.map((member) => ({ name: member.name, ...addressOf(member, 'hosts') }));
+    return { ...map, term, controller, members, nodes };
+  }
+
+  private async updateRing(signal: AbortSignal): Promise<void> {
+    const { core, data } = this;
+    const { members, removed } = core.record.value;
+    const running = data.change.target();
+    // It is being undone.
+    if (running === undefined && data.change.isRunning) return;
+    const { ring } = core.membership.map;
+    const goal = running ?? ring;
+    const leaving = idsOf([...removed, ...members.filter(({ state }) => state === 'leaving')]);
+    const unplaced = members.filter(({ state, isPlaced }) => state === 'active' && !isPlaced);
+    const isNeeded = hasAny(goal, leaving) || (unplaced.length > 0 && core.mesh.list().length > 1);
+    const nowMs = core.membership.clock.monotonicMs();
+    if (isNeeded && unplaced.length === 0 && nowMs < this.fullUntilMs) return;
+    const target = isNeeded ? this.plan(core.record.value) : undefined;
+    const lack =
+      target && unplaced.length === 0 ? await findLackOfSpace(core.membership, target) : undefined;
+    this.fullUntilMs = lack === undefined ? 0 : nowMs + spaceCheckMs;
+    this.isBlocked = isNeeded && (target === undefined || lack !== undefined);
+    if (!isNeeded || this.isBlocked) return;
+    await data.change.redirect(async () => {
+      // A wave cannot end while one of its owners is dead.
+      const { next } = core.membership.map;
+      if (idsOf(removed).some((id) => (next?.devices[id]?.weight ?? 0) > 0))
+        await data.change.abandonWave(signal);
+      return this.measured(this.plan(core.record.value) ?? goal, signal);
+    });
+    await core.commit((record) =>
+      unplaced.reduce((all, { id }) => withMember(all, id, { isPlaced: true }), record),
+    );
+  }
+
+  private async measured(target: Ring, signal: AbortSignal) {
+    const { membership, context } = this.core;
+    const moving = [...planMoves(membership.map.ring, target).partitions];
+    const stride = Math.ceil(moving.length / sampledMax);
+    const sample = new Set(moving.filter((_, at) => at % stride === 0));
+    const sizes = await this.data.replicator.measure([...sample], signal);
+    const sampleBytes = [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
+    const plannedBytes = Math.round((sampleBytes / Math.max(1, sizes.size)) * moving.length);
+    const fitting = Math.floor((waveBytes * moving.length) / Math.max(1, plannedBytes));
+    const partitionsMax = Math.max(
+      waveSizeOf(target, { partitionsMax: context.settings.cloud.waveMovesMax }),
+      Math.min(fitting, target.partitionCount),
+    );
+    return { target, plannedBytes, partitionsMax };
+  }
+
+  private async forget(signal: AbortSignal): Promise<void> {
+    const { core } = this;
+    if (this.data.change.isRunning) return;
+    const { ring } = core.membership.map;
+    for (const member of activeMembers(core.record.value)) {
+      const devices = member.devices.filter(({ id }) => ring.devices[id] !== undefined);
+      if (member.state === 'leaving') {
+        if (devices.length > 0 || member.id === core.mesh.self.id) continue;
+        // It may have got a server or a local volume during the drain.
+        await this.checkRemoval(member);
+        await core.commit((record) => withoutMembers(record, [member.name]));
+      } else if (member.isPlaced && devices.length < member.devices.length)
+        await core.commit((record) => withMember(record, member.id, { devices }));
+    }
+    const removed = core.record.value.removed.filter((one) => this.isInRing(one));
+    if (removed.length === core.record.value.removed.length) return;
+    await this.updateMap(signal);
+    await core.commit((record) => ({ ...record, removed }));
+  }
+
+  private isInRing(member: MemberEntry): boolean {
+    const { ring, next } = this.core.membership.map;
+    return [ring, next, this.data.change.target()].some((one) => hasAny(one, idsOf([member])));
+  }
+}

@@ -1,0 +1,36 @@
+/** What a role on the controller needs to change the ring. */
+import type { Code } from '#cluster';
+import { parseCodingPolicies } from '#objects';
+import type { Ring } from '#ring';
+import type { RingProgress } from '../../ring/ring-change.ts';
+import type { DeviceLine } from '../../status/cloud-status.ts';
+import { deviceLines } from '../../status/device-status.ts';
+import { codesInUse } from '../../status/watch-status.ts';
+import type { MemberCore } from '../member-core.ts';
+import type { RingParts } from '../member-parts.ts';
+import type { Reconciler } from './reconciler.ts';
+
+export interface RingControl extends Pick<Reconciler, 'retarget'> {
+  /** The target of the running change, or else the ring. */
+  goal(): Ring;
+  progress(): RingProgress;
+  /** By ring ID. */
+  devices(): Promise<ReadonlyMap<number, DeviceLine>>;
+  /** Of stored blobs and usable storage policies. */
+  codes(): readonly Code[];
+}
+
+export function ringControl(
+  { membership, context }: MemberCore,
+  { change, replicator }: RingParts,
+  reconciler: Reconciler,
+): RingControl {
+  const policies = parseCodingPolicies(context.settings.proxy.erasurePolicies);
+  return {
+    goal: () => change.target() ?? membership.map.ring,
+    progress: () => change.progress(),
+    devices: () => deviceLines({ membership, replicator }),
+    codes: () => codesInUse({ membership, replicator, policies }),
+    retarget: (...call) => reconciler.retarget(...call),
+  };
+}

@@ -1,0 +1,89 @@
+/** The controller's side of `pileus join`. The machine enters the record as `joining`; it votes and gets data only after it has started. */
+import { Failure, systemClock } from '#common';
+import { encodeRecord, type MemberEntry, processNameFor } from '../../record/cluster-record.ts';
+import { Invitations } from '../../record/invitations.ts';
+import { version, worksWith } from '../../version.ts';
+import type { MemberCore } from '../member-core.ts';
+import type { Applicant } from '../member-interfaces.ts';
+import type { RingParts } from '../member-parts.ts';
+import { type Application, applicantAddress, unusedName } from './application.ts';
+
+export interface AdmissionParts {
+  readonly core: MemberCore;
+  readonly data: Pick<RingParts, 'deviceIds'>;
+  readonly joinChecks: readonly ((applicant: Applicant) => Promise<void>)[];
+}
+
+/** Every member connects to every other. Larger clusters add storage nodes and compute hosts. */
+const membersMax = 32;
+
+const refuse = (why: string) => new Failure('denied', 'not-admitted', why);
+
+/** Returns the record for the new member. */
+export async function admit(parts: AdmissionParts, application: Application): Promise<string> {
+  const { core, data } = parts;
+  const { id, secret, host, portBase, region, zone, deviceBytes, facts } = application;
+  const address = applicantAddress(application);
+  const invitations = new Invitations(core.folder, systemClock);
+  invitations.check(secret, address);
+  if (!worksWith(version, application.version))
+    throw refuse(
+      `Version ${application.version} is not compatible with the controller's ${version}. Install the same version`,
+    );
+  const isSameMachine = (one: MemberEntry) => one.id === id || applicantAddress(one) === address;
+  // An earlier attempt of this machine holds nothing yet, and is replaced.
+  const others = core.record.value.members.filter(
+    (one) => one.state !== 'joining' || !isSameMachine(one),
+  );
+  const rival = others.find(isSameMachine);
+  if (rival !== undefined)
+    throw refuse(
+      `Member ${rival.name} already has the address ${address}. If this machine replaces it, run \`pileus node remove ${rival.name}\` on another member first`,
+    );
+  if (others.length >= membersMax)
+    throw refuse(
+      `A cluster has at most ${membersMax} members. Add this machine with \`pileus node add\``,
+    );
+  const name = nameFor(application, [
+    ...others.flatMap((one) => [one.name, one.processName]),
+    ...core.membership.map.nodes.map((node) => node.name),
+  ]);
+  const member = {
+    name,
+    id,
+    processName: processNameFor(core.record.value, { name, id }),
+    host,
+    portBase,
+    region,
+    zone: zoneFor(core, others, zone),
+    ...(zone !== undefined && { availabilityZone: zone }),
+  };
+  for (const check of parts.joinChecks)
+    await check({ ...member, facts, version: application.version });
+  invitations.use(secret, address);
+  const devices = data.deviceIds
+    .give(core.membership.map, deviceBytes.length)
+    .map((device, at) => ({ id: device, sizeBytes: deviceBytes[at] ?? 0 }));
+  const entry: MemberEntry = { ...member, devices, state: 'joining', isPlaced: false };
+  await core.commit((record) => ({ ...record, members: [...others, entry] }));
+  core.context.log.info({ member: name, host }, 'admitted a member');
+  const { promised, committed } = core.record.state;
+  return encodeRecord({ promised, committed, accepted: committed });
+}
+
+function nameFor({ name, isNameChosen }: Application, taken: readonly string[]): string {
+  const unused = unusedName(name, (one) => taken.includes(one) || one === 'controller');
+  if (unused === name || !isNameChosen) return unused;
+  throw refuse(`The name ${name} is taken. Choose another with --name`);
+}
+
+/** A number is a zone of the ring. A new name, or none, gets an unused number. */
+function zoneFor(core: MemberCore, others: readonly MemberEntry[], zone?: string): number {
+  if (/^\d{1,4}$/.test(zone ?? '')) return Number(zone);
+  const same = others.find((one) => zone !== undefined && one.availabilityZone === zone);
+  const owned = new Set(others.flatMap(({ devices }) => devices.map(({ id }) => id)));
+  const ofNodes = core.membership.view.devices.flatMap((one) =>
+    one && !owned.has(one.id) ? one : [],
+  );
+  return same?.zone ?? Math.max(...[...others, ...ofNodes].map((one) => one.zone)) + 1;
+}

@@ -1,0 +1,41 @@
+/** What a joining machine and the cluster say to each other. */
+import { type Static, Type } from 'typebox';
+import { portBaseMax } from '../../ports.ts';
+
+export const Application = Type.Object({
+  secret: Type.String({ maxLength: 100 }),
+  /** Chosen by the machine and kept on its disk, so that a repeated join is recognized. */
+  id: Type.String({ pattern: '^[0-9a-f]{16}$' }),
+  version: Type.String({ maxLength: 63 }),
+  name: Type.String({ pattern: '^[a-z0-9-]{1,63}$' }),
+  /** Otherwise the name is the host name, and gets a number if it is taken. */
+  isNameChosen: Type.Boolean(),
+  host: Type.String({ pattern: '^[\\w.:-]{1,255}$' }),
+  portBase: Type.Integer({ minimum: 1024, maximum: portBaseMax }),
+  zone: Type.Optional(Type.String({ pattern: '^[\\w.-]{1,63}$' })),
+  region: Type.Integer({ minimum: 0, maximum: 65_535 }),
+  deviceBytes: Type.Array(Type.Integer({ minimum: 1 }), { minItems: 1, maxItems: 64 }),
+  facts: Type.Record(Type.String(), Type.String({ maxLength: 255 }), { maxProperties: 100 }),
+});
+export type Application = Static<typeof Application>;
+
+export const Welcome = Type.Object({
+  only: Type.Enum(['all', 'storage']),
+  /** The content of `ring/record`. */
+  record: Type.String(),
+});
+export type Welcome = Static<typeof Welcome>;
+
+export const applicantAddress = ({ host, portBase }: Pick<Application, 'host' | 'portBase'>) =>
+  `${host}:${portBase}`;
+
+export function nameFromHost(hostName: string): string {
+  const [label = ''] = hostName.toLowerCase().split('.');
+  return label.replaceAll(/[^a-z0-9-]/g, '-').slice(0, 50) || 'member';
+}
+
+export function unusedName(name: string, isTaken: (name: string) => boolean): string {
+  let unused = name;
+  for (let number = 2; isTaken(unused); number++) unused = `${name}-${number}`;
+  return unused;
+}

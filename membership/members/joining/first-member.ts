@@ -1,0 +1,58 @@
+/** Turns the data folder of a single machine into that of a cluster's only member. `member-id` is written last, so a crash before it changes nothing. */
+import { hostname } from 'node:os';
+import { Failure, randomHex } from '#common';
+import { type ClusterMap, encodeMap, ownDevices } from '../../cluster-map.ts';
+import type { MembershipContext } from '../../context.ts';
+import type { DataFolder } from '../../folder/data-folder.ts';
+import type { Place } from '../../ports.ts';
+import { type MemberEntry, saveRecord } from '../../record/cluster-record.ts';
+import { saveMemberId } from '../../record/member-id.ts';
+import { saveCopyVersion } from '../identity/open-identity.ts';
+import type { CheckSettings } from '../member-parts.ts';
+import { measureDevices } from '../member-storage.ts';
+import { SharedFiles, withEdits } from '../shared-files.ts';
+import { nameFromHost, unusedName } from './application.ts';
+
+/** A member has one compute host, so the servers of a second would be left behind. */
+export function checkFirstMember(computeHosts: number): void {
+  if (computeHosts === 1) return;
+  const message =
+    'A machine that simulates several compute hosts cannot form a cluster. Move the servers to its first host, set compute.hosts to 1 and restart';
+  throw new Failure('conflict', 'hosts-played', message);
+}
+
+export async function writeFirstMember(
+  {
+    folder,
+    place,
+    map,
+    checkSettings,
+  }: { folder: DataFolder; place: Place; map: ClusterMap; checkSettings: CheckSettings },
+  { random, log, name: processName }: MembershipContext,
+): Promise<void> {
+  const isTaken = (wanted: string) => map.nodes.some((node) => node.name === wanted);
+  const name = unusedName(nameFromHost(hostname()), isTaken);
+  const own = ownDevices(map);
+  const { zone = 1, region = 1 } = map.ring.devices[own[0] ?? -1] ?? {};
+  const self: MemberEntry = {
+    name,
+    id: randomHex(random, 8),
+    processName,
+    ...place,
+    zone,
+    region,
+    state: 'active',
+    devices: measureDevices(folder, own),
+    isPlaced: false,
+  };
+  const empty = { members: [self], removed: [], map: encodeMap(map), files: {}, values: {} };
+  const value = withEdits(
+    empty,
+    new SharedFiles(folder, log, checkSettings).scan({}, { isController: true }),
+  );
+  const promised = { term: 1, controller: name };
+  const entry = { ...promised, serial: 1, voters: [name], formerVoters: [name], value };
+  await saveRecord(folder, { promised, accepted: entry, committed: entry });
+  await saveCopyVersion(folder, { term: 1, serial: 1, count: 0 });
+  saveMemberId(folder, self.id);
+}

@@ -1,0 +1,49 @@
+/** What a new member still lacks, for `pileus join` to wait on. */
+
+import type { Progress } from '#wire/operator/protocol';
+import type { CloudStatus } from '../../status/cloud-status.ts';
+import type { ControllerClient } from '../controller/controller-client.ts';
+import type { MemberCore } from '../member-core.ts';
+
+export interface ProgressParts {
+  readonly core: MemberCore;
+  readonly controller: ControllerClient;
+  readonly joinSteps: readonly (() => Promise<string | undefined>)[];
+  hasRoles(): boolean;
+  /** Both are asked on the controller. */
+  ring(): CloudStatus['ring'];
+  isRingBlocked(): boolean;
+}
+
+interface ProgressCalls {
+  ring(): Promise<CloudStatus['ring'] & { readonly isBlocked: boolean }>;
+}
+
+const step = (what: string): Progress => ({ what, done: 0, total: 0, unit: 'steps' });
+
+/** Returns how to ask; the answer is null when the member is complete. */
+export function followJoin(parts: ProgressParts): () => Promise<Progress | null> {
+  const { core, controller } = parts;
+  core.mesh.offer<ProgressCalls>('join-progress', {
+    ring: async () => ({ ...parts.ring(), isBlocked: parts.isRingBlocked() }),
+  });
+  return async () => {
+    const { host } = core.mesh.self;
+    if (core.entry?.state === 'joining') return step(`waiting for the controller to reach ${host}`);
+    if (!core.isServing()) return step('connecting to the other members');
+    if (!parts.hasRoles()) return step('starting the roles');
+    for (const pending of parts.joinSteps) {
+      const what = await pending();
+      if (what !== undefined) return step(what);
+    }
+    if (!(await controller.isUp())) return step('waiting for the control plane');
+    const isPlaced = core.entry?.isPlaced === true;
+    const ring = await (await controller.of<ProgressCalls>('join-progress')).ring();
+    if (!isPlaced) return ring.isBlocked ? null : step('planning the ring');
+    if (ring.state !== 'running') return null;
+    const waits = ring.waits_for.length === 0 ? '' : `, waiting for ${ring.waits_for.join(', ')}`;
+    const what = `copying data, wave ${Math.min(ring.wave + 1, ring.waves)} of ${ring.waves}${waits}`;
+    const done = ring.moved_bytes;
+    return { what, done, total: Math.max(done, ring.planned_bytes), unit: 'bytes' };
+  };
+}

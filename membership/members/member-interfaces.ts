@@ -1,0 +1,188 @@
+/** What the roles of a cluster member are given. `member-roles.ts` lists the roles, and `DESIGN.md` explains the parts. */
+import type { Duplex } from 'node:stream';
+import type { Cluster } from '#cluster';
+import type { Undo } from '#common';
+import type { HostLeases } from '#compute-hooks';
+import type { CertificateAndKey, TlsIdentity } from '#wire';
+import type { CallTable, HandlersOf } from '#wire/operator/call-table';
+import type { ControlHandler } from '#wire/operator/protocol';
+import type { membershipCallTable } from '../call-table.ts';
+import type { ClusterMap } from '../cluster-map.ts';
+import type { MembershipContext } from '../context.ts';
+import type { Only } from '../endpoints.ts';
+import type { DataFolder } from '../folder/data-folder.ts';
+import type { HostSessions } from '../hosts/protocols.ts';
+import type { Membership } from '../membership.ts';
+import type { Place } from '../ports.ts';
+import type { CloudStatus } from '../status/cloud-status.ts';
+import type { ControlStatus } from '../status/status-parts.ts';
+import type { RingControl } from './controller/ring-control.ts';
+import type { Program } from './member-parts.ts';
+
+export interface Member {
+  readonly name: string;
+  /** Random. A machine that replaces a removed member of the same name has another. */
+  readonly id: string;
+  /** Its `MembershipContext.name`, which names its gateway in volume heads: `pileus` on the first machine, otherwise `name`, with a suffix if a removed member had it. */
+  readonly processName: string;
+  readonly host: string;
+  readonly portBase: number;
+  readonly zone: number;
+  readonly region: number;
+  /** As typed in `join --zone`. */
+  readonly availabilityZone?: string;
+}
+
+/** Calls and streams between members, over mutual TLS on the cluster port. A member can also address itself. */
+export interface Peers {
+  readonly self: Member;
+  /** In order of joining, including this one. A joining machine is listed once it has started. */
+  list(): readonly Member[];
+  /** Called when the list or a member's reachability changes. Returns how to unsubscribe. */
+  follow(listener: () => void): () => void;
+  /** By heartbeats. Calls and streams to a silent member fail after about 3 s. */
+  isReachable(name: string): boolean;
+  /** `calls` is a plain object of async functions; `planes/link/link.ts` lists what they may take and return. */
+  offer<Calls extends object>(service: string, calls: Calls): void;
+  /** May be kept across reconnections. Calls fail `unreachable`, also while the member does not offer the service yet. */
+  of<Calls extends object>(member: string, service: string): Calls;
+  accept(protocol: string, take: (socket: Duplex, from: Member) => void): void;
+  connect(member: string, protocol: string): Promise<Duplex>;
+}
+
+export interface Controller {
+  readonly name: string;
+  readonly term: number;
+}
+
+export interface LeadOptions {
+  /** Members that are lost for good. They are removed without a majority, so changes that only they stored are lost. */
+  readonly lost?: readonly string[];
+  /** With `lost`: changes the newest map in the same step. */
+  rewriteMap?(map: ClusterMap): ClusterMap;
+}
+
+/** How the controller is chosen. `failover/` implements it. */
+export interface Election {
+  /** While true, only the election calls `lead`. */
+  isAutomatic(): boolean;
+  switchover(): Promise<unknown>;
+}
+
+export interface Leadership {
+  /** The controller of the newest term that took effect. It may be dead, or have resigned. */
+  current(): Controller | undefined;
+  /** Whether this member leads now. */
+  isLeading(): boolean;
+  /** The highest term that this member has heard of. */
+  highestTerm(): number;
+  follow(listener: () => void): () => void;
+  /**
+   * Makes this member the controller: takes the newest cluster record from a majority, stores it under `term`, runs `prepare`, and starts the control
+   * plane without waiting for it. A member may repeat its own term. Fails `stale-term` or `no-member-quorum`. A controller that hears of a higher term resigns.
+   */
+  lead(term: number, options?: LeadOptions & { prepare?(): Promise<void> }): Promise<void>;
+  /** Stops leading. The control plane is killed, or with `orderly` finishes its requests first. */
+  resign(how?: 'orderly'): Promise<void>;
+  /** Stops the control plane, runs `work`, and starts it again. API requests wait meanwhile. */
+  whileStopped(work: () => Promise<void>): Promise<void>;
+  /** Without an automatic election, the member that `current` names resumes its term after a restart. */
+  manage(election: Election): void;
+  /** Makes another member the controller. Does nothing without an election. */
+  switchover(): Promise<void>;
+  /** Whether this member's control plane answers, and how often in a row it has failed to start. */
+  controlPlane(): { readonly isListening: boolean; readonly failedStarts: number };
+}
+
+/** Small JSON values and files that all members store. A change needs the controller, and is on a majority when it resolves. */
+export interface SharedState {
+  get(key: string): unknown;
+  /** `undefined` deletes the value. `as-controller` fails unless this member leads, and also works in `prepare`. */
+  set(key: string, value: unknown, how?: 'as-controller'): Promise<void>;
+  follow(listener: () => void): () => void;
+  /** Distributes this member's new and changed files now. `shared-paths.ts` lists them. */
+  shareFiles(): Promise<void>;
+}
+
+/** The address or name at which clients reach whichever member is alive. */
+export interface SharedAddress {
+  get(): string | undefined;
+  /** Resolves when the catalog, and the `openrc` and public certificates of every reachable member, have it. `SharedState.follow` reports changes. */
+  set(host: string | undefined): Promise<void>;
+  /** Makes S3, Swift, NBD, the APIs, the dashboard and the admin port accept on `host` too. The address must be bindable. */
+  listen(host: string): Promise<{ close(): void }>;
+}
+
+/** A machine that asks to join. */
+export interface Applicant extends Member {
+  readonly version: string;
+  /** From `join-facts.ts` on that machine. */
+  readonly facts: Readonly<Record<string, string>>;
+}
+
+/** What the control plane of a member gets as `ControlPlaneParts.member`. Roles add optional fields, and fill them with `addToControlPlane`. */
+export interface ControllerMember {
+  readonly self: Member;
+  readonly term: number;
+  members(): Promise<readonly Member[]>;
+  /** The leases of the members' compute hosts, and the IDs of the members that respond. */
+  readonly hosts?: { readonly leases: HostLeases; reachable(): Promise<readonly string[]> };
+  readonly sharedAddress: string | undefined;
+  /** Empty for SQLite. */
+  readonly databaseUrl?: string;
+}
+
+export interface MemberContext {
+  readonly folder: DataFolder;
+  readonly place: Place;
+  readonly only: Only;
+  readonly context: MembershipContext;
+  readonly salt: Buffer;
+  readonly peers: Peers;
+  readonly leadership: Leadership;
+  readonly shared: SharedState;
+  readonly address: SharedAddress;
+  readonly membership: Membership;
+  readonly ring: RingControl;
+  readonly cluster: Cluster;
+  readonly program: Program;
+  /** The controller's control plane, on whichever member it runs. */
+  readonly control: Pick<HostSessions, 'takeHost'> & {
+    call(name: string, ...call: Parameters<ControlHandler>): Promise<unknown>;
+  };
+  /** This member's current certificate, for its address, with the common name `ID.member`. Also in `secrets/member.pem` and `member.key`. */
+  readonly tls: TlsIdentity;
+  /** The cluster CA. It also signs the certificates of storage nodes and compute hosts, whose common names have no dot. */
+  readonly authority: CertificateAndKey;
+  /** Called after `tls` was renewed. */
+  onRenewal(listener: () => void): void;
+  /** Whether this member can serve objects and is not about to stop: what `/health/serving` on the admin port answers. */
+  isServing(): boolean;
+  /** True on one member, normally: the controller, or another after a minute without one. For idempotent work that one member should do. */
+  runsClusterWork(): boolean;
+  /** `status` joins the parts of all reachable members and drops repeated lines, so a line about one machine names it. */
+  addStatus(part: () => Promise<Partial<ControlStatus>>): void;
+  /** Operator calls that run on the member where the command is typed. */
+  addCalls<Table extends CallTable = typeof membershipCallTable>(
+    handlers: Partial<HandlersOf<NoInfer<Table>>>,
+  ): void;
+  /** Operator calls that run in the controller's data plane. */
+  addControllerCalls<Table extends CallTable = typeof membershipCallTable>(
+    handlers: Partial<HandlersOf<NoInfer<Table>>>,
+  ): void;
+  status(): Promise<CloudStatus>;
+  /** Asked at each start of this member's control plane. The result may cross to another process. */
+  addToControlPlane(part: () => Partial<ControllerMember>): void;
+  /** Runs on the controller before a machine is admitted; a failure refuses it. */
+  onJoin(check: (applicant: Applicant) => Promise<void>): void;
+  /** Runs on the controller before a member is removed, and again after its drain; a failure refuses that. */
+  onRemove(check: (member: Member) => Promise<void>): void;
+  /** `pileus join` waits, and shows the text, while one of these returns what this member still lacks. */
+  addJoinStep(pending: () => Promise<string | undefined>): void;
+}
+
+/**
+ * Opens in the data plane, before this member's control plane starts, and must not wait for other members or for `Leadership`. On the first machine
+ * that happens at the first join, with its control plane stopped, while it is the only member. It then resumes term 1.
+ */
+export type MemberRole<Context = MemberContext> = (member: Context, opened: Undo) => Promise<void>;

@@ -1,0 +1,39 @@
+/** What a member needs of the process that it runs in. `server/member/` supplies these. */
+import type { ObjectService } from '#objects';
+import type { Replicator } from '#replicator';
+import type { DeviceIds } from '../device-ids.ts';
+import type { DataFolder } from '../folder/data-folder.ts';
+import type { RingChange } from '../ring/ring-change.ts';
+
+/** `opened`: its services take calls. `listening`: its API takes requests too. */
+export type Stage = 'opened' | 'listening';
+
+/** This machine's control plane, which runs only while the member is the controller. */
+export interface ControlPlaneProcess {
+  /** Since it last listened. */
+  readonly failedStarts: number;
+  start(): void;
+  stop(how: 'orderly' | 'kill'): Promise<void>;
+  /** Undefined until it has reached `stage`, and while it does not respond. */
+  find(stage: Stage): object | undefined;
+}
+
+/** What the controller needs to make the ring follow the members. */
+export interface RingParts {
+  readonly change: RingChange;
+  readonly deviceIds: DeviceIds;
+  readonly replicator: Pick<Replicator, 'status' | 'measure'>;
+  readonly objects: Pick<ObjectService, 'codingPolicies'>;
+}
+
+/** Throws if the settings files in the folder are invalid. */
+export type CheckSettings = (folder: DataFolder) => unknown;
+
+/** The running program, which a rolling upgrade replaces. */
+export interface Program {
+  readonly checkSettings: CheckSettings;
+  /** The `pileus` script that started it, and an ID that lasts until the next relaunch. */
+  findLaunch(): { readonly launcher: string; readonly id: string } | undefined;
+  /** Stops in order, and starts the program that is installed now. */
+  relaunch(): void;
+}

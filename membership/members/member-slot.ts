@@ -1,0 +1,29 @@
+/** What the data plane asks of a member. A cloud of one machine loads none of the member's code. */
+import type { SecureContext, TLSSocket } from 'node:tls';
+import type { CloudStatus } from '../status/cloud-status.ts';
+
+/** The lease under which a member may answer from its copy of identity. */
+export interface IdentityLease {
+  /** `forMs`: and will be for so long without another heartbeat. */
+  isCurrent(forMs?: number): boolean;
+  confirm(): Promise<void>;
+}
+
+export interface MemberHooks {
+  readonly lease: IdentityLease;
+  status(): Promise<CloudStatus>;
+  isServing(): boolean;
+  runsClusterWork(): boolean;
+  sharedAddress(): string | undefined;
+  shareFiles(): Promise<void>;
+  secureContext(): SecureContext;
+  take(socket: TLSSocket): void;
+}
+
+/** Given to the data plane of `pileus up`. */
+export interface MemberSlot {
+  /** Undefined on a cloud of one machine, and until a member has opened. */
+  hooks(): MemberHooks | undefined;
+  /** A machine asks to join. */
+  admit(socket: TLSSocket): Promise<void>;
+}

@@ -1,0 +1,107 @@
+/**
+ * A member's devices, served to the others, and its part in a new map. A member is both an API node and a storage node, so it takes a map in two steps:
+ * it adopts it when the record has it, and refuses clients of older maps once the controller has seen all members adopt it.
+ */
+import * as fs from 'node:fs';
+import { systemClock, unlessLate } from '#common';
+import type { DeviceService, RingEpochs, TlsIdentity } from '#wire';
+import { decodeMap, encodeMap } from '../cluster-map.ts';
+import { deviceName } from '../device-ids.ts';
+import type { DataFolder } from '../folder/data-folder.ts';
+import type { Told } from '../membership.ts';
+import { addressOf } from '../ports.ts';
+import type { MemberDevice } from '../record/cluster-record.ts';
+import { notTheController } from '../record/replicated-record.ts';
+import type { MemberCore } from './member-core.ts';
+
+interface MapCalls {
+  /** Both return the epoch in force. */
+  adopt(): Promise<number>;
+  fence(epoch: number): Promise<number>;
+}
+
+/** Starts the devices' listener. The result ends the requests of clients with too old a map. */
+export type ServeDevices = (served: {
+  readonly devices: ReadonlyMap<number, DeviceService>;
+  readonly address: { readonly host: string; readonly port: number };
+  readonly tls: TlsIdentity;
+  readonly ringEpochs: RingEpochs;
+}) => Promise<() => Promise<unknown>>;
+
+/** Adopting a map waits for the requests that use the previous one. */
+const adoptMsMax = 60_000;
+
+export async function openMemberStorage(
+  core: MemberCore,
+  nodes: Told,
+  serve: ServeDevices,
+): Promise<void> {
+  const { membership, mesh, record } = core;
+  const { log } = core.context;
+  const epochs = { current: membership.map.epoch, least: membership.map.epoch };
+  const address = addressOf(mesh.self, 'storage');
+  const served = {
+    devices: membership.local,
+    address,
+    tls: core.certificate.tls,
+    ringEpochs: epochs,
+  };
+  const endStale = await serve(served);
+  const adopt = async () => {
+    const { map } = record.value;
+    if (map.epoch > membership.map.epoch) await membership.adopt(decodeMap(map, 'ring/record'));
+    epochs.current = membership.map.epoch;
+    await endStale();
+    return epochs.current;
+  };
+  const fence = async (epoch: number) => {
+    // Not beyond its own map: this member is a client of its devices too.
+    const least = Math.min(epoch, membership.map.epoch);
+    epochs.least = Math.max(epochs.least, least);
+    epochs.current = membership.map.epoch;
+    await endStale();
+    return epochs.least;
+  };
+  mesh.offer<MapCalls>('map', { adopt, fence });
+  core.changes.add(() => {
+    adopt().catch((err: unknown) => log.error({ err }, 'cannot adopt the cluster map'));
+  });
+  membership.shareWith(mesh.self.name, {
+    isLeading: () => record.isLeading,
+    commit: (map) =>
+      core.commit((known) => {
+        if (map.epoch <= known.map.epoch) throw notTheController();
+        return { ...known, map: encodeMap(map) };
+      }),
+  });
+  const members: Told = {
+    tell: async ({ epoch }) => {
+      await mesh.gather('map', (peer: MapCalls) =>
+        unlessLate(systemClock, adoptMsMax, peer.adopt()),
+      );
+      const [fenced] = await Promise.all([
+        mesh.gather('map', (peer: MapCalls) => peer.fence(epoch)),
+        fence(epoch),
+      ]);
+      const names = [...fenced].flatMap(([name, least]) => (least >= epoch ? name : []));
+      return new Set([mesh.self.name, ...names]);
+    },
+  };
+  membership.tells([members, nodes]);
+  await adopt();
+}
+
+/** Folders on one file system share its size. One that is missing has none. */
+export function sizesOf(paths: readonly string[]): number[] {
+  const systems = paths.map((path) => fs.statSync(path, { throwIfNoEntry: false })?.dev);
+  return paths.map((path, at) => {
+    if (systems[at] === undefined) return 0;
+    const { blocks, bsize } = fs.statfsSync(path);
+    return Math.floor((blocks * bsize) / systems.filter((one) => one === systems[at]).length);
+  });
+}
+
+export function measureDevices(folder: DataFolder, ids: readonly number[]): MemberDevice[] {
+  const sizes = sizesOf(ids.map((id) => folder.path('devices', deviceName(id))));
+  return ids.map((id, at) => ({ id, sizeBytes: sizes[at] ?? 0 }));
+}

@@ -1,0 +1,210 @@
+/** `Peers`: every member connects to every other one. Calls share that connection, and each stream has its own. */
+
+import { type Duplex, duplexPair } from 'node:stream';
+import type { SecureContext, TLSSocket } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
+import type { Clock, Logger } from '#common';
+import { callResult } from '#wire/rpc/call-result';
+import { Link } from '#wire/rpc/link';
+import { readLine } from '#wire/rpc/read-line';
+import { activeMembers, type MemberEntry } from '../../record/cluster-record.ts';
+import { Listeners } from '../listeners.ts';
+import type { Member, Peers } from '../member-interfaces.ts';
+import { dialMember, memberIdOf, memberUnreachable } from './member-tls.ts';
+import { type Heartbeat, Peer, type PeerRoot } from './peer.ts';
+
+export interface MeshParts {
+  readonly self: Member;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly timeoutMs: number;
+  secureContext(): SecureContext;
+  wasRemoved(id: string): boolean;
+  /** `asker` is undefined for a machine that is not in this member's record. */
+  answer(asker: string | undefined): Heartbeat;
+  heard(member: string, heartbeat: Heartbeat, sentMs: number): void;
+}
+
+const callsProtocol = 'calls';
+
+export class Mesh implements Peers {
+  readonly self: Member;
+  /** All others by name, including those that are still joining. */
+  readonly others = new Map<string, Peer>();
+  private readonly parts: MeshParts;
+  private readonly listeners: Listeners;
+  private readonly services = new Map<string, object>();
+  private readonly protocols = new Map<string, (socket: Duplex, from: Member) => void>();
+  private active: readonly Member[] = [];
+  private isClosed = false;
+
+  constructor(parts: MeshParts) {
+    this.parts = parts;
+    this.self = parts.self;
+    this.listeners = new Listeners(parts.log);
+  }
+
+  list(): readonly Member[] {
+    return this.active;
+  }
+
+  follow(listener: () => void): () => void {
+    return this.listeners.add(listener);
+  }
+
+  isReachable(name: string): boolean {
+    return name === this.self.name || this.others.get(name)?.last !== undefined;
+  }
+
+  offer<Calls extends object>(service: string, calls: Calls): void {
+    this.services.set(service, calls);
+  }
+
+  of<Calls extends object>(member: string, service: string): Calls {
+    const invoke = async (method: string, args: readonly unknown[]) =>
+      member === this.self.name
+        ? this.perform(service, method, args)
+        : this.peer(member).connected().call(service, method, args);
+    const onIgnored = (err: unknown) =>
+      this.parts.log.warn({ err, member, service }, 'a call to a member failed');
+    return new Proxy({} as Calls, {
+      get: (_, method) =>
+        typeof method === 'string' && method !== 'then'
+          ? (...args: unknown[]) => callResult(invoke(method, args), onIgnored)
+          : undefined,
+    });
+  }
+
+  /** Asks all other members at once; returns the answers of those that gave one. */
+  async gather<Calls extends object, Answer>(
+    service: string,
+    ask: (calls: Calls) => Promise<Answer>,
+  ): Promise<Map<string, Answer>> {
+    const answers = new Map<string, Answer>();
+    const askOne = async (member: string) => {
+      try {
+        answers.set(member, await ask(this.of<Calls>(member, service)));
+      } catch (err) {
+        if (this.isReachable(member))
+          this.parts.log.warn({ err, member, service }, 'a call to a member failed');
+      }
+    };
+    await Promise.all([...this.others.keys()].map(askOne));
+    return answers;
+  }
+
+  accept(protocol: string, take: (socket: Duplex, from: Member) => void): void {
+    this.protocols.set(protocol, take);
+  }
+
+  async connect(member: string, protocol: string): Promise<Duplex> {
+    if (member === this.self.name) return this.connectLocally(protocol);
+    const peer = this.peer(member);
+    peer.connected();
+    const socket = await this.dial(peer.member, protocol);
+    peer.track(socket);
+    return socket;
+  }
+
+  /** A connection that arrived at the cluster port. */
+  take(socket: TLSSocket): void {
+    const id = memberIdOf(socket);
+    if (id === undefined) return void socket.destroy();
+    const find = () => [...this.others.values()].find(({ member }) => member.id === id);
+    socket.setNoDelay(true).setKeepAlive(true, 10_000);
+    find()?.track(socket);
+    readLine(socket, (protocol) => {
+      const [peer, take] = [find(), this.protocols.get(protocol)];
+      if (protocol === callsProtocol) return this.serveCalls(socket, id, find);
+      if (peer === undefined || take === undefined) return void socket.destroy();
+      socket.allowHalfOpen = true;
+      socket.write('\n');
+      take(socket, peer.member);
+    });
+  }
+
+  update(members: readonly MemberEntry[]): void {
+    if (this.isClosed) return;
+    for (const [name, peer] of this.others) {
+      if (members.some((one) => isDeepStrictEqual(memberOf(one), peer.member))) continue;
+      peer.close();
+      this.others.delete(name);
+    }
+    for (const member of members)
+      if (member.name !== this.self.name && !this.others.has(member.name)) this.add(member);
+    const active = activeMembers({ members }).map(memberOf);
+    if (isDeepStrictEqual(active, this.active)) return;
+    this.active = active;
+    this.listeners.notify();
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const peer of this.others.values()) peer.close();
+  }
+
+  private add(member: MemberEntry): void {
+    const peer = new Peer({
+      ...this.parts,
+      member: memberOf(member),
+      dial: () => this.dial(member, callsProtocol),
+      heard: (heartbeat, sentMs) => this.parts.heard(member.name, heartbeat, sentMs),
+      changed: () => this.listeners.notify(),
+    });
+    this.others.set(member.name, peer);
+  }
+
+  private serveCalls(socket: TLSSocket, id: string, find: () => Peer | undefined): void {
+    const root: PeerRoot = {
+      heartbeat: async () => this.parts.answer(find()?.member.name),
+      call: async (service, method, args) => {
+        // A machine that joined while this member was down proves that with a newer record.
+        const isNews = `${service}.${method}` === 'record.learn' && !this.parts.wasRemoved(id);
+        if (find() === undefined && !isNews)
+          throw memberUnreachable(this.self.name, 'it does not know the caller as a member');
+        return this.perform(service, method, args);
+      },
+    };
+    socket.write('\n');
+    new Link(socket, {
+      peer: 'connection to the calling member',
+      root: async () => root,
+      onError: (err) => this.parts.log.warn({ err }, 'a callback to a member failed'),
+    });
+    void find()?.connect();
+  }
+
+  private perform(service: string, method: string, args: readonly unknown[]): unknown {
+    const calls = this.services.get(service);
+    const call: unknown = calls && Reflect.get(calls, method);
+    if (typeof call === 'function') return Reflect.apply(call, calls, args);
+    throw memberUnreachable(this.self.name, `it does not offer ${service}.${method} yet`);
+  }
+
+  private connectLocally(protocol: string): Duplex {
+    const take = this.protocols.get(protocol);
+    if (take === undefined)
+      throw memberUnreachable(this.self.name, `it does not accept ${protocol}`);
+    const [near, far] = duplexPair();
+    near.once('close', () => near.writableEnded || far.destroy());
+    far.once('close', () => far.writableEnded || near.destroy());
+    take(far, this.self);
+    return near;
+  }
+
+  private peer(name: string): Peer {
+    const peer = this.others.get(name);
+    if (peer === undefined) throw memberUnreachable(name, 'it is not a member of this cluster');
+    return peer;
+  }
+
+  private dial(member: Member, protocol: string): Promise<TLSSocket> {
+    const { timeoutMs } = this.parts;
+    return dialMember(member, protocol, { timeoutMs, secureContext: this.parts.secureContext() });
+  }
+}
+
+export function memberOf(entry: MemberEntry): Member {
+  const { state: _state, devices: _devices, isPlaced: _isPlaced, ...member } = entry;
+  return member;
+}

@@ -1,0 +1,152 @@
+/** The connection to one other member: it carries this member's calls and heartbeats, and reconnects until it is closed. */
+import type { Duplex } from 'node:stream';
+import { type Clock, type Logger, messageOf, type Timer } from '#common';
+import { Link } from '#wire/rpc/link';
+import type { Electorate, Position } from '../../record/replicated-record.ts';
+import type { CopyVersion } from '../identity/identity-replica.ts';
+import type { Member } from '../member-interfaces.ts';
+import { memberUnreachable } from './member-tls.ts';
+
+/** The answer to a heartbeat. */
+export interface Heartbeat {
+  /** Whether the asker is in the answering member's record. */
+  readonly isMember: boolean;
+  /** Its committed entry. */
+  readonly record: Position;
+  readonly accepted: Electorate;
+  readonly identity: CopyVersion;
+  readonly epoch: number;
+  readonly isLeading: boolean;
+  readonly version: string;
+  readonly abilities: readonly string[];
+}
+
+export interface PeerRoot {
+  heartbeat(): Promise<Heartbeat>;
+  call(service: string, method: string, args: readonly unknown[]): Promise<unknown>;
+}
+
+export interface PeerParts {
+  readonly member: Member;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly timeoutMs: number;
+  dial(): Promise<Duplex>;
+  heard(heartbeat: Heartbeat, sentMs: number): void;
+  changed(): void;
+}
+
+const heartbeatMs = 500;
+
+export class Peer {
+  readonly member: Member;
+  /** The latest answer, while it is reachable. */
+  last: Heartbeat | undefined;
+  /** When it became reachable or unreachable. */
+  sinceUs: number;
+  private readonly parts: PeerParts;
+  private readonly sockets = new Set<Duplex>();
+  private root: PeerRoot | undefined;
+  private timer: Timer;
+  /** Counted in ticks, so that a pause of this process does not look like the other's death. */
+  private silentMs = 0;
+  private why = 'it has not answered yet';
+  private isConnecting = false;
+  private isAsked = false;
+  private isClosed = false;
+
+  constructor(parts: PeerParts) {
+    this.parts = parts;
+    this.member = parts.member;
+    this.sinceUs = parts.clock.nowUs();
+    this.timer = parts.clock.after(0, () => this.tick());
+  }
+
+  connected(): PeerRoot {
+    if (this.root === undefined) throw memberUnreachable(this.member.name, this.why);
+    return this.root;
+  }
+
+  /** The socket is destroyed when the member falls silent. */
+  track(socket: Duplex): void {
+    if (this.root === undefined) this.silentMs = 0;
+    this.sockets.add(socket);
+    socket.once('close', () => this.sockets.delete(socket));
+    if (this.isClosed) socket.destroy();
+  }
+
+  /** Sends a heartbeat now. A failure shows as the end of the connection. */
+  async ask(): Promise<void> {
+    const { root } = this;
+    const sentMs = this.parts.clock.monotonicMs();
+    const answer = await root?.heartbeat().catch(() => undefined);
+    if (answer === undefined || root !== this.root) return;
+    this.note(answer.isMember ? answer : undefined);
+    this.parts.heard(answer, sentMs);
+  }
+
+  async connect(): Promise<void> {
+    if (this.root !== undefined || this.isConnecting || this.isClosed) return;
+    this.isConnecting = true;
+    try {
+      await this.link(await this.parts.dial());
+    } catch (error) {
+      this.parts.log.debug({ member: this.member.name }, messageOf(error));
+    } finally {
+      this.isConnecting = false;
+    }
+    await this.ask();
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.timer.cancel();
+    for (const socket of this.sockets) socket.destroy();
+  }
+
+  private async link(socket: Duplex): Promise<void> {
+    const { name } = this.member;
+    const link = new Link(socket, {
+      peer: `connection to member ${name}`,
+      root: async () => undefined,
+      onError: (err) => this.parts.log.warn({ err, member: name }, 'a call to a member failed'),
+    });
+    this.track(socket);
+    socket.on('data', () => {
+      this.silentMs = 0;
+    });
+    this.root = await link.root<PeerRoot>();
+    this.why = 'the connection was closed';
+    void link.ended.then(() => {
+      this.root = undefined;
+      this.note(undefined);
+    });
+  }
+
+  private tick(): void {
+    const { clock, timeoutMs } = this.parts;
+    this.timer = clock.after(heartbeatMs, () => this.tick());
+    this.silentMs += heartbeatMs;
+    if (this.silentMs > timeoutMs) {
+      this.why = 'it does not answer';
+      for (const socket of this.sockets) socket.destroy();
+    }
+    void this.connect();
+    if (this.isAsked) return;
+    this.isAsked = true;
+    void this.ask().finally(() => {
+      this.isAsked = false;
+    });
+  }
+
+  private note(answer: Heartbeat | undefined): void {
+    const hasChanged = (answer === undefined) !== (this.last === undefined);
+    this.last = answer;
+    if (!hasChanged || this.isClosed) return;
+    const { clock, log, member } = this.parts;
+    this.sinceUs = clock.nowUs();
+    if (answer === undefined) log.warn({ member: member.name }, `lost a member: ${this.why}`);
+    else log.info({ member: member.name }, 'a member is reachable');
+    this.parts.changed();
+  }
+}

@@ -1,0 +1,15 @@
+/** Which members could be the controller, as far as this one can see. */
+import type { Peers } from './member-interfaces.ts';
+
+export function hasQuorum(peers: Peers): boolean {
+  const all = peers.list();
+  const voters = all.length < 3 ? all.slice(0, 1) : all;
+  return 2 * voters.filter(({ name }) => peers.isReachable(name)).length > voters.length;
+}
+
+export function reachableSuccessors(peers: Peers): string[] {
+  const all = peers.list().map(({ name }) => name);
+  return (all.length < 3 ? all.slice(0, 1) : all).filter(
+    (name) => name !== peers.self.name && peers.isReachable(name),
+  );
+}

@@ -1,0 +1,173 @@
+/** The control calls behind `pileus node …`, and the machine that comes with a token. */
+
+import type { TLSSocket } from 'node:tls';
+import { Type } from 'typebox';
+import { Value } from 'typebox/value';
+import { Failure, type Random, systemClock } from '#common';
+import { Asking, issueCertificate } from '#wire';
+import type { MembershipHandlers, NodeLine } from '../call-table.ts';
+import type { ClusterNode } from '../cluster-map.ts';
+import type { DeviceIds } from '../device-ids.ts';
+import { deviceName } from '../device-ids.ts';
+import type { DataFolder } from '../folder/data-folder.ts';
+import type { Membership } from '../membership.ts';
+import { newDevice, withDevices } from '../ring/ring-calls.ts';
+import type { RingChange } from '../ring/ring-change.ts';
+import type { CloudStatus } from '../status/cloud-status.ts';
+import { checkMayStop } from '../status/machine-problems.ts';
+import { ensureClusterCa, fingerprintOf } from '../tls/certificates.ts';
+import { version, worksWith } from '../version.ts';
+import { JoinTokens } from './join-tokens.ts';
+import type { Links } from './links.ts';
+
+export interface NodeCallsParts {
+  readonly folder: DataFolder;
+  readonly clusterId: string;
+  readonly random: Random;
+  readonly membership: Membership;
+  readonly deviceIds: DeviceIds;
+  readonly links: Links;
+  readonly change: RingChange;
+  /** On a member: stores the tokens and device numbers on a majority. */
+  shareFiles(): Promise<void>;
+  status(): Promise<CloudStatus>;
+  /** Where nodes come in, as they reach it. */
+  readonly address: { readonly host: string; readonly port: number };
+}
+
+/** What a machine says that joins. */
+const Joining = Type.Object({
+  secret: Type.String({ maxLength: 100 }),
+  version: Type.String({ maxLength: 63 }),
+  host: Type.String({ minLength: 1, maxLength: 255 }),
+  port: Type.Integer({ minimum: 1, maximum: 65_535 }),
+  devices: Type.Integer({ minimum: 1, maximum: 64 }),
+});
+
+export function nodeCalls(parts: NodeCallsParts): MembershipHandlers<'node-'> {
+  const { folder, membership, links, random, clusterId, address } = parts;
+  const tokens = new JoinTokens(folder, { clock: systemClock, random });
+  const nodeCalled = (name: string): ClusterNode => {
+    const node = membership.map.nodes.find((one) => one.name === name);
+    if (node !== undefined) return node;
+    throw new Failure(
+      'missing',
+      'no-such-node',
+      `There is no node ${name}. List the nodes with pileus node list`,
+    );
+  };
+  return {
+    'node-add': async ({ name, zone, region = 1 }) => {
+      membership.mustLead();
+      if (membership.map.nodes.some((one) => one.name === name))
+        throw new Failure(
+          'conflict',
+          'node-exists',
+          `A node named ${name} already exists. Choose another name`,
+        );
+      const authority = fingerprintOf(
+        (await ensureClusterCa(folder, random, clusterId)).certificate,
+      );
+      return { token: tokens.make({ name, zone, region }, { ...address, authority }) };
+    },
+    'node-list': async () => membership.map.nodes.map((node) => lineOf(node, parts)),
+    'node-remove': async (args) => {
+      const node = nodeCalled(args.name);
+      const { devices } = membership.map.ring;
+      const held = node.devices.filter((id) => devices[id] !== undefined);
+      if (held.length > 0 || parts.change.isRunning)
+        throw new Failure(
+          'conflict',
+          'node-has-devices',
+          `Node ${node.name} cannot be removed during a ring change or while it has devices in the ring (${held.map(deviceName).join(', ')}). Use pileus ring apply --remove --wait first`,
+        );
+      await membership.change(
+        (map) => ({ ...map, nodes: map.nodes.filter(({ name }) => name !== node.name) }),
+        new AbortController().signal,
+      );
+      links.dismiss(node.name);
+      return {};
+    },
+    'node-may-stop': async (args) => {
+      checkMayStop(await parts.status(), args.name);
+      return {};
+    },
+  };
+}
+
+function lineOf({ name, host, port, devices }: ClusterNode, { links }: NodeCallsParts): NodeLine {
+  const link = links.find(name);
+  return {
+    name,
+    host,
+    port,
+    devices: devices.map(deviceName),
+    joined: link !== undefined,
+    since: link === undefined ? null : new Date(link.sinceUs / 1000).toISOString(),
+    version: link?.version ?? null,
+    epoch: link?.epoch ?? null,
+    refused: links.whyRefused(name) ?? null,
+  };
+}
+
+/** The machine's end serves `joining` and `welcome`; the token is used up before anything is given for it. */
+export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<void> {
+  const { folder, random, clusterId, membership, change } = parts;
+  const asking = new Asking(socket, { clock: systemClock });
+  const joining = await asking.call('joining', {});
+  if (!Value.Check(Joining, joining))
+    throw new Failure(
+      'invalid',
+      'bad-hello',
+      "A machine sent an invalid join request. Install the controller's version of Pileus on it",
+    );
+  const { host, port } = joining;
+  const refuse = async (why: string): Promise<never> => {
+    await asking.call('refused', { why });
+    throw new Failure('denied', 'not-admitted', why);
+  };
+  if (!worksWith(version, joining.version))
+    return refuse(
+      `Version ${joining.version} is not compatible with the controller's ${version}. Install the same version`,
+    );
+  if (membership.isFollower)
+    return refuse('The controller has moved. Create another token with pileus node add');
+  if (change.isRunning) return refuse('A ring change is in progress. Join after it has finished');
+  const tokens = new JoinTokens(folder, { clock: systemClock, random });
+  const invited = tokens.use(joining.secret);
+  if (invited === undefined)
+    return refuse(
+      'The join token has expired or was already used. Create another with pileus node add',
+    );
+  const { name, zone, region = 1 } = invited;
+  if (membership.map.nodes.some((one) => one.name === name))
+    return refuse(`Another machine has already joined as ${name}. Create a token for another name`);
+  const authority = await ensureClusterCa(folder, random, clusterId);
+  const issued = await issueCertificate({
+    authority,
+    random,
+    clock: systemClock,
+    name,
+    hosts: [host],
+  });
+  const devices = parts.deviceIds.give(membership.map, joining.devices);
+  await parts.shareFiles();
+  await asking.call('welcome', {
+    clusterId,
+    name,
+    devices,
+    authority: authority.certificate,
+    certificate: issued.certificate,
+    key: issued.key,
+  });
+  const fingerprint = fingerprintOf(issued.certificate);
+  const node: ClusterNode = { name, host, port, devices: [...devices], fingerprint };
+  const inRing = devices.map((id) =>
+    newDevice({ id, region, zone, ip: host, port, device: deviceName(id), weight: 0, meta: '' }),
+  );
+  await membership.change(
+    (map) => ({ ...map, nodes: [...map.nodes, node], ring: withDevices(map.ring, inRing) }),
+    new AbortController().signal,
+  );
+  asking.close();
+}

@@ -1,0 +1,138 @@
+import { Failure } from '#common';
+import type { CodingPolicy } from '#objects';
+import type { Replicator } from '#replicator';
+import { machineOf, Ring, type RingDevice } from '#ring';
+import type { DeviceService } from '#wire';
+import type { MembershipArguments, MembershipHandlers } from '../call-table.ts';
+import type { DeviceIds } from '../device-ids.ts';
+import { deviceName } from '../device-ids.ts';
+import type { DataFolder } from '../folder/data-folder.ts';
+import { checkPlace, linkDevice } from '../folder/link-device.ts';
+import { type Membership, nodeName } from '../membership.ts';
+import { checkShrink, policiesLost, weightedDevices } from './code-width.ts';
+import type { RingChange } from './ring-change.ts';
+import { planRing, type RingChangeRequest, targetOf } from './ring-plan.ts';
+import { findUnhealthy } from './unhealthy-devices.ts';
+
+export interface RingCallsParts {
+  readonly folder: DataFolder;
+  readonly membership: Membership;
+  readonly deviceIds: DeviceIds;
+  readonly change: RingChange;
+  readonly replicator: Replicator;
+  readonly policies: readonly CodingPolicy[];
+  readonly partitionsMax: number;
+  readonly bytesPerSecond: number;
+  /** Opens a device of this process; undefined where it keeps none. */
+  readonly openDevice: ((id: number) => Promise<DeviceService>) | undefined;
+}
+
+export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
+  const { change } = parts;
+  const told = () => change.progress();
+  return {
+    'ring-plan': async (args) => (await planned(parts, args)).plan,
+    'ring-apply': async (args) => {
+      const { plan, target } = await planned(parts, args);
+      change.begin(target, plan.bytes);
+      return plan;
+    },
+    'ring-status': async () => told(),
+    'ring-pause': async () => {
+      change.pause();
+      return told();
+    },
+    'ring-resume': async () => {
+      change.resume();
+      return told();
+    },
+    'ring-undo': async () => {
+      await checkWidth(parts, change.origin());
+      change.undo();
+      return told();
+    },
+    'ring-add-device': async (args) => addDevice(parts, args),
+  };
+}
+
+export const ringChangeRunning = (): Failure =>
+  new Failure(
+    'conflict',
+    'ring-change-running',
+    'A ring change is in progress. Wait until pileus ring status shows that it has finished',
+  );
+
+async function planned(parts: RingCallsParts, wish: RingChangeRequest) {
+  const { membership, change, replicator, partitionsMax } = parts;
+  if (change.isRunning) throw ringChangeRunning();
+  const { ring, members, nodes } = membership.map;
+  const first = nodes.find(({ name }) => name === members?.[0]?.name);
+  const target = targetOf(ring, wish, first && machineOf({ ip: first.host, port: first.port }));
+  const policiesUnusable = await checkWidth(parts, target);
+  const plan = await planRing({
+    policiesUnusable,
+    ring,
+    target,
+    replicator,
+    partitionsMax,
+    bytesPerSecond: wish.bytesPerSecond ?? parts.bytesPerSecond,
+    nodeOf: (device) => nodeName(membership, device),
+    unwell: await findUnhealthy(membership.devices),
+  });
+  return { plan, target };
+}
+
+/** Refuses a ring that is too small for stored blobs; returns the policies that it is too small for. */
+async function checkWidth(
+  { membership, replicator, policies }: RingCallsParts,
+  target: Ring,
+): Promise<string[]> {
+  const devices = { from: weightedDevices(membership.view), to: weightedDevices(target) };
+  await checkShrink(devices, policies, () => replicator.storedCodes());
+  return policiesLost(devices, policies);
+}
+
+/** A device with no weight yet: it holds nothing until a change gives it something. */
+async function addDevice(
+  { folder, membership, deviceIds, openDevice, change }: RingCallsParts,
+  { path, mounted = false, ...wish }: MembershipArguments<'ring-add-device'>,
+): Promise<{ readonly device: string }> {
+  if (openDevice === undefined)
+    throw new Failure(
+      'conflict',
+      'no-devices-here',
+      'This controller has no local devices. Add a storage node with pileus node add',
+    );
+  if (change.isRunning) throw ringChangeRunning();
+  const { clusterId, ring } = membership.map;
+  // A refused place uses up no id.
+  if (path !== undefined) checkPlace({ clusterId, path, mounted });
+  const [id = 0] = deviceIds.give(membership.map, 1);
+  const device = deviceName(id);
+  if (path !== undefined) linkDevice(folder, { clusterId, device, path, mounted });
+  membership.addLocal(id, await openDevice(id));
+  const like = ring.devices.find((one) => one !== undefined && membership.local.has(one.id));
+  const { ip = '127.0.0.1', port = 6200 } = like ?? {};
+  const unusedZone = Math.max(...ring.devices.map((one) => one?.zone ?? 0)) + 1;
+  const { zone = unusedZone, region = like?.region ?? 1 } = wish;
+  const added = { id, region, zone, ip, port, device, weight: 0, meta: '' };
+  await membership.change(
+    (map) => ({ ...map, ring: withDevices(map.ring, [newDevice(added)]) }),
+    new AbortController().signal,
+  );
+  return { device };
+}
+
+export function newDevice(
+  device: Omit<RingDevice, 'replicationIp' | 'replicationPort'>,
+): RingDevice {
+  return { ...device, replicationIp: device.ip, replicationPort: device.port };
+}
+
+/** The same ring, with devices that hold nothing yet. */
+export function withDevices(ring: Ring, added: readonly RingDevice[]): Ring {
+  const devices = [...ring.devices];
+  for (const device of added) devices[device.id] = device;
+  for (let id = 0; id < devices.length; id++) devices[id] ??= undefined;
+  return new Ring({ ...ring, devices, version: (ring.version ?? 0) + 1 });
+}

@@ -1,0 +1,122 @@
+/** Where an operator's call runs: on the member where it was typed, in the controller's data plane, or in its control plane. */
+import * as fs from 'node:fs';
+import { basename, join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { Failure, messageOf } from '#common';
+import {
+  type ControllerClient,
+  controllerWaitMs,
+} from '#membership/members/controller/controller-client';
+import type { MemberCore } from '#membership/members/member-core';
+import { dispatch } from '../control/dispatch.ts';
+import type { ControlCalls, ControlPlane } from '../roles/plane-interfaces.ts';
+
+type Call = Parameters<ControlPlane['call']>;
+
+interface RouterCalls {
+  call(...call: Call): Promise<unknown>;
+  /** The argument `file` names a file of the caller's machine, with this content. */
+  callWithFile(content: AsyncIterable<Buffer>, ...call: Call): Promise<unknown>;
+}
+
+export interface RouterParts {
+  readonly core: MemberCore;
+  readonly controller: ControllerClient;
+  readonly local: ControlPlane;
+  readonly dataCalls: ControlCalls;
+}
+
+/** The data plane's calls that concern the map. Its others work on any member. */
+const needsController = /^(ring|node|member)-|^disk-(accept-loss|check|changed)$/;
+const chunkBytes = 256 * 1024;
+
+export class CallRouter {
+  /** These run where they are typed. */
+  readonly here: ControlCalls = {};
+  /** These run in the controller's data plane. */
+  readonly atController: ControlCalls = {};
+  private readonly parts: RouterParts;
+
+  constructor(parts: RouterParts) {
+    this.parts = parts;
+    for (const [name, handler] of Object.entries(parts.dataCalls))
+      Reflect.set(needsController.test(name) ? this.atController : this.here, name, handler);
+    fs.rmSync(this.uploads, { recursive: true, force: true });
+    parts.core.mesh.offer<RouterCalls>('operator', {
+      call: (...call) => this.answer(...call),
+      callWithFile: (...call) => this.answerWithFile(...call),
+    });
+  }
+
+  add(where: 'here' | 'atController', handlers: ControlCalls): void {
+    Object.assign(this[where], handlers);
+  }
+
+  async call(...call: Call): Promise<unknown> {
+    const { core, controller } = this.parts;
+    const [name, { file, folder }] = call;
+    if (Object.hasOwn(this.here, name)) return dispatch(this.here, ...call);
+    const readiness = Object.hasOwn(this.atController, name) ? 'leading' : 'listening';
+    const leader = await controller.find(readiness, controllerWaitMs);
+    if (leader === core.mesh.self.name) return this.answer(...call);
+    if (folder !== undefined) {
+      const message = `A backup folder must be on the controller. Run the command on ${leader}, or use a container`;
+      throw new Failure('invalid', 'not-the-controller', message);
+    }
+    const remote = core.mesh.of<RouterCalls>(leader, 'operator');
+    const result = await (typeof file === 'string'
+      ? remote.callWithFile(contentOf(file), ...call)
+      : remote.call(...call));
+    return withOwnSocket(result, core.folder.path('run', 'nbd.sock'));
+  }
+
+  /** The calls that the control API can make. */
+  forControlPlane(): ControlCalls {
+    const names = Object.keys({ ...this.atController, ...this.here });
+    const routed = (name: string) => (args: Call[1], report: Call[2]) =>
+      this.call(name, args, report);
+    return Object.fromEntries(names.map((name) => [name, routed(name)]));
+  }
+
+  private get uploads(): string {
+    return this.parts.core.folder.path('run', 'uploads');
+  }
+
+  /** What the call wrote to a shared file, such as a token, a ring change or a password, is on a majority before it is answered. */
+  private async answer(...call: Call): Promise<unknown> {
+    const { core, local } = this.parts;
+    const isOwn = Object.hasOwn(this.atController, call[0]);
+    const result = await (isOwn ? dispatch(this.atController, ...call) : local.call(...call));
+    await core.commit();
+    return result;
+  }
+
+  private async answerWithFile(content: AsyncIterable<Buffer>, ...[name, args, report]: Call) {
+    fs.mkdirSync(this.uploads, { recursive: true, mode: 0o700 });
+    const scratch = fs.mkdtempSync(join(this.uploads, 'call-'));
+    try {
+      const file = join(scratch, basename(String(args.file)));
+      await pipeline(content, fs.createWriteStream(file));
+      return await this.answer(name, { ...args, file }, report);
+    } finally {
+      await fs.promises.rm(scratch, { recursive: true, force: true });
+    }
+  }
+}
+
+/** The controller describes volumes with its own NBD socket, which this machine cannot reach. */
+function withOwnSocket(result: unknown, socket: string): unknown {
+  if (Array.isArray(result)) return result.map((line) => withOwnSocket(line, socket));
+  if (typeof result !== 'object' || result === null || !('nbd_unix' in result)) return result;
+  const [volume] = String(result.nbd_unix).split('?');
+  return { ...result, nbd_unix: `${volume}?socket=${socket}` };
+}
+
+async function* contentOf(path: string): AsyncGenerator<Buffer> {
+  try {
+    yield* fs.createReadStream(path, { highWaterMark: chunkBytes });
+  } catch (cause) {
+    const message = `${path} cannot be read: ${messageOf(cause)}. Check its name and permissions`;
+    throw new Failure('missing', 'file-unreadable', message, { cause });
+  }
+}

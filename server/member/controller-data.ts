@@ -1,0 +1,36 @@
+/** The data plane as the control plane of a member sees it: identity goes to all members, and traffic comes from all. */
+
+import type { MemberCore } from '#membership/members/member-core';
+import { TrafficCounts } from '#proxy/traffic';
+import type { DataPlane } from '../roles/plane-interfaces.ts';
+import type { CallRouter } from './call-router.ts';
+import type { MemberAccess } from './member-access.ts';
+
+type DataCalls = Pick<DataPlane, 'takeTraffic'> & Pick<DataPlane['hosts'], 'dismiss'>;
+
+export function controllerData(
+  data: DataPlane,
+  { core, router, access }: { core: MemberCore; router: CallRouter; access: MemberAccess },
+): () => DataPlane {
+  const { mesh, identity } = core;
+  mesh.offer<DataCalls>('data', { takeTraffic: data.takeTraffic, dismiss: data.hosts.dismiss });
+  return () => ({
+    ...data,
+    endpoints: access.endpoints(),
+    calls: router.forControlPlane(),
+    replicateIdentity: () => identity.replica.publish(),
+    takeTraffic: async () => {
+      const counts = new TrafficCounts();
+      const others = await mesh.gather('data', (peer: DataCalls) => peer.takeTraffic());
+      for (const taken of [await data.takeTraffic(), ...others.values()]) counts.add(taken);
+      return counts.take();
+    },
+    hosts: {
+      ...data.hosts,
+      dismiss: async (name) => {
+        await data.hosts.dismiss(name);
+        await mesh.gather('data', (peer: DataCalls) => peer.dismiss(name));
+      },
+    },
+  });
+}

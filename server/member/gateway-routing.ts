@@ -1,0 +1,78 @@
+/** The member role that connects this machine's gateway with those of the other members. */
+
+import {
+  type GatewayPeers,
+  type HolderCalls,
+  loadRouting,
+  type VolumesOfGateway,
+} from '#block-gateway';
+import { Failure } from '#common';
+import type { Member, MemberRole, Peers } from '#membership/members/member-interfaces';
+import type { Consequence } from '#membership/status/machine-types';
+import { gatewayName } from '../roles/gateway.ts';
+import { refuseRemovalWithLocalVolumes } from './member-removal.ts';
+import type { RoleMember } from './role-member.ts';
+
+const service = 'volumes';
+const relayProtocol = 'nbd-relay-1';
+const namesShownMax = 3;
+
+export const gatewayRouting: MemberRole<RoleMember> = async (member, opened) => {
+  const { peers, gateway, context } = member;
+  const { volumes } = gateway;
+  const { acceptRelay, PeerRouter } = await loadRouting();
+  const router = PeerRouter.install(
+    volumes,
+    gatewayPeers(peers, context.clusterId),
+    context.metrics,
+  );
+  opened.add(async () => router.close());
+  gateway.noteRouting((name) => findMember(peers, context.clusterId, name));
+  peers.offer(service, volumes.routerParts.local);
+  peers.accept(relayProtocol, (stream, from) => acceptRelay(gateway, stream, from.name));
+  refuseRemovalWithLocalVolumes(member, volumes.routerParts);
+  member.addStatus(async () => ({
+    machines: [{ name: peers.self.name, ifLost: ifLost(volumes) }],
+  }));
+};
+
+function findMember(peers: Peers, clusterId: string, gateway: string): string | undefined {
+  return peers.list().find(({ processName }) => gatewayName(clusterId, processName) === gateway)
+    ?.name;
+}
+
+function gatewayPeers(peers: Peers, clusterId: string): GatewayPeers {
+  const nameOf = ({ processName }: Member) => gatewayName(clusterId, processName);
+  const memberOf = (gateway: string): string => {
+    const member = findMember(peers, clusterId, gateway);
+    if (member !== undefined) return member;
+    const message = "The volume's gateway is not a member of the cluster. Check `pileus status`";
+    throw new Failure('unreachable', 'gateway-unknown', message, { facts: { gateway } });
+  };
+  return {
+    others: () =>
+      peers
+        .list()
+        .filter(({ name }) => name !== peers.self.name)
+        .map(nameOf),
+    callsOf: (gateway) => peers.of<HolderCalls>(memberOf(gateway), service),
+    connect: (gateway) => peers.connect(memberOf(gateway), relayProtocol),
+  };
+}
+
+function ifLost({ routerParts }: VolumesOfGateway): Consequence[] {
+  const names = routerParts.held
+    .volumes()
+    .filter(({ head, failed }) => failed === undefined && head.durability === 'local')
+    .map(({ head }) => head.name);
+  if (names.length === 0) return [];
+  const more = names.length > namesShownMax ? ` and ${names.length - namesShownMax} more` : '';
+  return [
+    {
+      subject: 'volumes',
+      severity: 'data-loss',
+      text: `open volumes with durability local would lose their latest flushed writes: ${names.slice(0, namesShownMax).join(', ')}${more}`,
+      remedy: 'pileus volume set VOLUME --durability replicated',
+    },
+  ];
+}

@@ -1,0 +1,109 @@
+/** The compute host of a member. It runs in the data plane, so its guests and its switch do not depend on the control plane. */
+
+import assert from 'node:assert/strict';
+import type { NetworkHost } from '#cloud/network/member';
+import { Failure, messageOf, systemClock } from '#common';
+import { installServerPackages, mayInstall } from '#common/system/packages';
+import {
+  directMigrationCalls,
+  type Hypervisor,
+  hypervisorCalls,
+  type MemoryStreams,
+  shutdownCalls,
+} from '#compute-hooks/member';
+import { guestsFolder } from '#membership/folder/data-folder';
+import { ControllerSession } from '#membership/hosts/members/controller-session';
+import { openLease } from '#membership/hosts/members/member-lease';
+import type { MemberRole } from '#membership/members/member-interfaces';
+import { readLine } from '#wire/rpc/read-line';
+import type { callTable } from '../control/call-table.ts';
+import { isQemuMissing, openHypervisor } from '../roles/hosts/hypervisor.ts';
+import { stopGuests } from '../roles/hosts/stop-guests.ts';
+import { openNetworkOf } from './member-network.ts';
+import type { RoleMember } from './role-member.ts';
+
+/** How long after `stop-guests` the host waits for the stop of its process, before it serves again. */
+const stoppingMs = 60_000;
+
+export const openMemberHost: MemberRole<RoleMember> = async (member, opened) => {
+  const { folder, context, gateway } = member;
+  const hypervisor = await openHypervisor(guestsFolder(folder, 0), context);
+  opened.add(() => hypervisor.close());
+  let network: NetworkHost | undefined;
+  opened.add(async () => await network?.close());
+  // A member that fails at each start must not pass for one that was stopped.
+  const lease = openLease(member, { hypervisor, isStopPlanned: () => session.hasJoined }, opened);
+  const calls = {
+    ...hypervisorCalls(hypervisor),
+    ...directMigrationCalls(hypervisor, memoryStreams(member)),
+    ...shutdownCalls(hypervisor, systemClock),
+  };
+  let isInstalling = true;
+  let stoppingUntilMs = 0;
+  void installQemu(member).finally(() => {
+    isInstalling = false;
+  });
+  const session: ControllerSession = new ControllerSession(member, {
+    isAvailable: () =>
+      lease.isHeld && !isInstalling && systemClock.monotonicMs() >= stoppingUntilMs,
+    greeted: async ({ identity }) => {
+      assert(identity !== undefined, 'The controller names the host of a member');
+      await gateway.admit(identity.name);
+      network ??= openNetworkOf(member, identity, () => session.connect('compute-metadata'));
+      const answer = { nbdSocketPath: gateway.socketOf(identity.name) };
+      return { answer, calls: { ...calls, ...network.calls } };
+    },
+  });
+  opened.add(() => session.close());
+  member.addJoinStep(async () => {
+    if (isInstalling) return 'installing QEMU';
+    return session.hasJoined ? undefined : 'registering as a compute host';
+  });
+  member.addCalls<typeof callTable>({
+    'stop-guests': async ({ graceMs }) => {
+      // The controller does not hear of it, and so restarts these servers when the member is back.
+      stoppingUntilMs = systemClock.monotonicMs() + graceMs + stoppingMs;
+      session.drop();
+      // Paused guests cannot shut down; the command powers them off.
+      if (lease.isHeld) await stopGuests(hypervisor, graceMs);
+      return {};
+    },
+  });
+  refuseRemovalWithGuests(member, async () => (lease.isHeld ? await hypervisor.list() : []));
+};
+
+/** They would be evacuated as after a power loss, although they could be migrated. */
+function refuseRemovalWithGuests(member: RoleMember, list: Hypervisor['list']): void {
+  const { peers } = member;
+  const calls = {
+    running: async () => (await list()).filter(({ power }) => power !== 'off').length,
+  };
+  peers.offer('guests', calls);
+  member.onRemove(async ({ name }) => {
+    if (!peers.isReachable(name) || (await peers.of<typeof calls>(name, 'guests').running()) === 0)
+      return;
+    const message = `Member ${name} still runs servers. Migrate or stop them first; openstack server list --all-projects --long shows their hosts`;
+    throw new Failure('conflict', 'member-has-servers', message);
+  });
+}
+
+function memoryStreams({ peers }: RoleMember): MemoryStreams {
+  const protocol = 'guest-memory';
+  return {
+    accept: (take) =>
+      peers.accept(protocol, (stream) => readLine(stream, (id) => take(stream, id))),
+    connect: async (member, serverId) => {
+      const stream = await peers.connect(member, protocol);
+      stream.write(`${serverId}\n`);
+      return stream;
+    },
+  };
+}
+
+/** After a failure the host joins all the same, and reports that it cannot start servers. */
+async function installQemu({ context: { settings, log } }: RoleMember): Promise<void> {
+  if (!mayInstall() || !isQemuMissing(settings) || settings.compute.qemuProgram !== '') return;
+  await installServerPackages((error) => log.warn(messageOf(error))).catch((error: unknown) =>
+    log.error(messageOf(error)),
+  );
+}

@@ -1,0 +1,66 @@
+/** The network of a member's compute host. Its folders and devices are those of a single machine, so the first machine's guests stay connected. */
+
+import * as fs from 'node:fs';
+import { networkInterfaces } from 'node:os';
+import type { Duplex } from 'node:stream';
+import { type NetworkHost, openMemberNetwork, physicalNetworksOf } from '#cloud/network/member';
+import { ifThere, systemClock } from '#common';
+import { installPackages } from '#common/system/packages';
+import type { Greeting } from '#membership/hosts/greeting';
+import { ipOf } from '#membership/hosts/members/member-addresses';
+import { metadataRelay } from '#membership/hosts/metadata-relay';
+import { clusterTag, uplinkOf } from '#membership/hosts/registry';
+import type { Peers } from '#membership/members/member-interfaces';
+import { guestPortsOf, refuseTakenRange } from '../roles/hosts/external-range.ts';
+import { prepareNetworkHost } from '../roles/hosts/network-host.ts';
+import type { RoleMember } from './role-member.ts';
+
+export function openNetworkOf(
+  { folder, place, peers, context }: RoleMember,
+  { name, tag, tunnel }: NonNullable<Greeting['identity']>,
+  connectForMetadata: () => Promise<Duplex>,
+): NetworkHost {
+  const settings = context.settings.network;
+  const log = context.log.child({ room: 'network' });
+  const root = folder.path('run', 'net');
+  const cluster = clusterTag(context.clusterId);
+  const publicBridge = `pc-${cluster}`;
+  // Members that share a machine also share the gateway address.
+  const ownDevices = (): string[] =>
+    (ifThere(() => fs.readdirSync(`/sys/class/net/${publicBridge}/brif`)) ?? [])
+      .map((wire) => wire.replace('pq-', 'px-'))
+      .concat(`px-${tag}`, `px-${cluster}`);
+  return openMemberNetwork({
+    tag,
+    log,
+    clock: systemClock,
+    random: context.random,
+    folder: root,
+    hostname: name,
+    namespace: `pn-${tag}`,
+    ownNamespace: true,
+    userspace: settings.datapath === 'userspace',
+    uplink: uplinkOf(tunnel, cluster, settings.tunnelNic),
+    physical: physicalNetworksOf(settings.physicalNetworks),
+    guestPorts: guestPortsOf(settings.guestPorts, place.portBase),
+    member: {
+      publicBridge,
+      endpoints: async () => ({ ...(await addressesOf(peers)), port: settings.tunnelPort }),
+    },
+    prepare: () => prepareNetworkHost(root),
+    install: installPackages,
+    checkRange: (gateway) => refuseTakenRange(gateway, ownDevices()),
+    answer: metadataRelay(connectForMetadata, log),
+  });
+}
+
+async function addressesOf(peers: Peers): Promise<{ local: string; remote: string[] }> {
+  const local = await ipOf(peers.self.host);
+  const own = Object.values(networkInterfaces()).flatMap((all = []) =>
+    all.map((one) => one.address),
+  );
+  const isRemote = (ip: string): boolean =>
+    ip !== local && !own.includes(ip) && !ip.startsWith('127.');
+  const all = await Promise.all(peers.list().map(({ host }) => ipOf(host)));
+  return { local, remote: [...new Set(all.filter(isRemote))] };
+}

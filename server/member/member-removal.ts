@@ -1,0 +1,33 @@
+/** A removed member cannot upload its write log, which holds the latest flushed writes of its volumes with durability `local`. */
+import type { VolumesOfGateway } from '#block-gateway';
+import { Failure } from '#common';
+import type { MemberContext } from '#membership/members/member-interfaces';
+
+interface RemovalCalls {
+  /** Returns the ID of the first one that must stay open. */
+  closeLocalVolumes(): Promise<string | undefined>;
+}
+
+const service = 'local-volumes';
+
+export function refuseRemovalWithLocalVolumes(
+  member: MemberContext,
+  { held, local }: VolumesOfGateway['routerParts'],
+): void {
+  const { peers } = member;
+  peers.offer<RemovalCalls>(service, {
+    closeLocalVolumes: async () => {
+      for (const { head, failed } of held.volumes())
+        if (failed === undefined && head.durability === 'local' && !(await local.handOver(head)))
+          return head.contentOf ?? head.id;
+      return undefined;
+    },
+  });
+  member.onRemove(async ({ name }) => {
+    if (!peers.isReachable(name)) return;
+    const volume = await peers.of<RemovalCalls>(name, service).closeLocalVolumes();
+    if (volume === undefined) return;
+    const message = `Member ${name} has the only copy of recent writes to volume ${volume}. Detach the volume, or run \`pileus volume set ${volume} --durability replicated\``;
+    throw new Failure('conflict', 'node-needed', message);
+  });
+}

@@ -1,0 +1,164 @@
+/** `status` on a member. The controller composes it, since repair and ring changes run there; without one, each member composes its own. */
+import { isFailure, messageOf, systemClock, unlessLate } from '#common';
+import type { PublishedEndpoints } from '#membership/endpoints';
+import type { ControllerClient } from '#membership/members/controller/controller-client';
+import { type MemberCore, removedText } from '#membership/members/member-core';
+import type { NodeWork } from '#membership/nodes/peer-work';
+import { activeMembers } from '#membership/record/cluster-record';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import { remoteWaitMs } from '#membership/status/device-status';
+import { type ControlStatus, joinStatus } from '#membership/status/status-parts';
+import type { RoleContext } from '../roles/context.ts';
+import type { ControlPlane } from '../roles/plane-interfaces.ts';
+import { processFailingWork, processJobs } from '../workers/worker-threads.ts';
+
+export interface StatusParts {
+  readonly context: RoleContext;
+  readonly core: MemberCore;
+  readonly controller: ControllerClient;
+  readonly local: ControlPlane;
+  /** As this member's data plane composes it. */
+  compose(): Promise<CloudStatus>;
+  endpoints(): PublishedEndpoints;
+  isRingBlocked(): boolean;
+  readonly supervisor: { readonly pid: number; readonly restarts: number };
+}
+
+interface StatusCalls {
+  whole(): Promise<CloudStatus>;
+  part(): Promise<ControlStatus>;
+  failingWork(): Promise<readonly NodeWork[]>;
+}
+
+/** After this long without the controller's answer, this member checks whether the controller is down. */
+const hedgeMs = 250;
+const wholeMsMax = 15_000;
+const tooFewDevices =
+  'The members have too few devices or too little space for three replicas or a stored erasure code, so no data moves yet. Join another machine, or add a disk to the first with `pileus ring add-device`';
+
+export class MemberStatus {
+  readonly roles: (() => Promise<Partial<ControlStatus>>)[] = [];
+  private readonly parts: StatusParts;
+
+  constructor(parts: StatusParts) {
+    this.parts = parts;
+    const { context } = parts;
+    const { mesh } = parts.core;
+    mesh.offer<StatusCalls>('status', {
+      whole: parts.compose,
+      part: async () => {
+        const [own, jobs] = await Promise.all([
+          this.ownPart(),
+          processJobs(context, mesh.self.name),
+        ]);
+        return { ...own, jobs };
+      },
+      failingWork: async () =>
+        (await processFailingWork(context)).map((one) => ({ ...one, node: mesh.self.name })),
+    });
+  }
+
+  async whole(): Promise<CloudStatus> {
+    const { core, compose, supervisor, endpoints } = this.parts;
+    const asked = this.ofController();
+    let status = await unlessLate(systemClock, hedgeMs, asked);
+    if (status === undefined) {
+      const own = await compose();
+      const isDown = own.machines.some(({ controller, state }) => controller && state === 'down');
+      if (core.record.isLeading) return { ...own, endpoints: endpoints() };
+      status = isDown ? own : ((await asked) ?? own);
+    }
+    const { pid, restarts } = supervisor;
+    return {
+      ...status,
+      pid,
+      endpoints: endpoints(),
+      uptimeSeconds: Math.round(process.uptime()),
+      processes: [{ name: 'data plane', state: 'running', pid: process.pid, restarts }],
+    };
+  }
+
+  /** In place of the control plane's part. */
+  async control(): Promise<ControlStatus> {
+    const { core, local, controller } = this.parts;
+    const [plane, own, others] = await Promise.all([
+      core.record.isLeading ? local.status() : { outages: [`the ${controller.problem()}`] },
+      this.ownPart(),
+      this.gather((peer) => peer.part()),
+    ]);
+    const all = joinStatus([plane, this.membersPart(), own, ...others]);
+    return {
+      ...all,
+      faults: [...new Set(all.faults)],
+      outages: [...new Set(all.outages)],
+      problems: [...new Set(all.problems)],
+      notes: [...new Set(all.notes)],
+    };
+  }
+
+  async failingWork(): Promise<readonly NodeWork[]> {
+    const [own, others] = await Promise.all([
+      this.parts.local.failingWork(),
+      this.gather((peer) => peer.failingWork()),
+    ]);
+    return [...own, ...others.flat()];
+  }
+
+  private async ofController(): Promise<CloudStatus | undefined> {
+    const { controller, record, mesh } = this.parts.core;
+    if (controller === undefined || record.isLeading) return undefined;
+    try {
+      return await unlessLate(
+        systemClock,
+        wholeMsMax,
+        mesh.of<StatusCalls>(controller, 'status').whole(),
+      );
+    } catch (error) {
+      if (isFailure(error, 'unreachable')) return undefined;
+      throw error;
+    }
+  }
+
+  private async gather<T>(ask: (peer: StatusCalls) => Promise<T>): Promise<T[]> {
+    const { mesh } = this.parts.core;
+    const answers = await mesh.gather('status', (peer: StatusCalls) =>
+      unlessLate(systemClock, remoteWaitMs, ask(peer)),
+    );
+    return [...answers.values()].filter((answer) => answer !== undefined);
+  }
+
+  private async ownPart(): Promise<ControlStatus> {
+    const { mesh, files } = this.parts.core;
+    const { name } = mesh.self;
+    const failed = (error: unknown) => ({
+      outages: [`member ${name} cannot report all of its status: ${messageOf(error)}`],
+    });
+    const roles = await Promise.all(this.roles.map((part) => part().catch(failed)));
+    return joinStatus([...roles, { problems: files.refusals.map((why) => `on ${name}, ${why}`) }]);
+  }
+
+  private membersPart(): Partial<ControlStatus> {
+    const { core, isRingBlocked } = this.parts;
+    const { value, controller } = core.record.state.committed;
+    const active = activeMembers(value);
+    const notes = value.members.flatMap(({ name, state }) => {
+      if (state === 'leaving')
+        return `Member ${name} leaves the cluster when its devices are drained`;
+      if (state === 'active' || core.mesh.isReachable(name)) return [];
+      return `Member ${name} has not finished joining. Repeat \`pileus join\` on it, or run \`pileus node remove ${name}\``;
+    });
+    if (active.length === 2)
+      notes.push(
+        `${active[1]?.name} is a spare: the cluster continues without it, but not without ${active[0]?.name}. Add a third machine with \`pileus invite\``,
+      );
+    if (isRingBlocked()) notes.push(tooFewDevices);
+    const machines = active.map(({ name, host }) => ({
+      name,
+      kind: 'member' as const,
+      address: host,
+      controller: name === controller,
+      up: core.mesh.isReachable(name),
+    }));
+    return { notes, machines, faults: core.entry === undefined ? [removedText] : [] };
+  }
+}

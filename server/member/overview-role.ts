@@ -1,0 +1,38 @@
+/** On a member: exchanges counters and histories with the others, and reports what only this machine knows. */
+
+import type { HistoryPeer } from '#cloud/dashboard/history/history-recorder';
+import { isFailure, systemClock, unlessLate } from '#common';
+import type { MemberRole } from '#membership/members/member-interfaces';
+import { addressOf } from '#membership/ports';
+import { watchFileSystems } from '#membership/status/shared-file-systems';
+import type { RoleMember } from './role-member.ts';
+
+const service = 'metrics-history';
+const answerMsMax = 2_000;
+
+export const overviewRole: MemberRole<RoleMember> = async (member) => {
+  const { peers, recorder, folder, membership, context } = member;
+  peers.offer<HistoryPeer>(service, recorder.asPeer());
+  recorder.askPeers = async (ask) => {
+    const others = peers
+      .list()
+      .filter(({ name }) => name !== peers.self.name && peers.isReachable(name));
+    const answers = await Promise.all(
+      others.map(({ name }) =>
+        unlessLate(systemClock, answerMsMax, ask(peers.of<HistoryPeer>(name, service))).catch(
+          (error: unknown) => {
+            if (isFailure(error, 'unreachable')) return undefined;
+            throw error;
+          },
+        ),
+      ),
+    );
+    return answers.filter((answer) => answer !== undefined);
+  };
+  const fileSystems = watchFileSystems(folder, membership);
+  const { host, port } = addressOf(peers.self, 'dashboard');
+  const dashboard = `${context.settings.api.tls ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${port}/`;
+  member.addStatus(async () => ({
+    machines: [{ name: peers.self.name, dashboard, sharedFileSystems: await fileSystems() }],
+  }));
+};
