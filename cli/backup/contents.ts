@@ -6,10 +6,10 @@ import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
 import { extract, type Pack, pack } from 'tar-stream';
 import { Failure } from '#common';
+import { snapshotSqlite } from '#failover/sqlite-file';
 import { type DataFolder, syncFolder } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/record/member-id';
 import { call } from '#server/control/client';
-import { snapshotSqlite } from '#server/failover/sqlite-file';
 import { deviceLinksFile, findDeviceLinks } from './device-links.ts';
 
 /** What is rebuilt, is on the disks, or belongs to this machine's running guests. */

@@ -40,7 +40,7 @@ export async function installNeeds(files: readonly TestFile[]): Promise<void> {
   const needs = needsOf(files);
   ensurePackages(packagesOf(needs), 'the selected tests');
   if (needs.includes('failover'))
-    await (await import('#server/failover/managed/install')).installMemberPrograms();
+    await (await import('#failover/managed/install')).installMemberPrograms();
   if (needs.includes('guest')) {
     const { canBuildGuest, ensureGuestImage } = await import('#server/roles/images/guest-image');
     if (canBuildGuest()) await ensureGuestImage(new AbortController().signal);

@@ -4,6 +4,7 @@ import { Type } from 'typebox';
 import type { BackupRecord } from '#block-gateway/backups';
 import type { HistoryReport } from '#cloud/dashboard/history/history-report';
 import type { ActionLine, DifferenceLine, RecoveryReport } from '#cloud/recovery/report';
+import { failoverCallTable } from '#failover/call-table';
 import { machine, membershipCallTable } from '#membership/call-table';
 import type { RingPlan } from '#membership/ring/ring-plan';
 import type { CloudStatus } from '#membership/status/cloud-status';
@@ -24,7 +25,6 @@ import {
   takes,
   text,
 } from '#wire/operator/call-table';
-import { failoverCallTable } from '../failover/call-table.ts';
 import type { LargestBuckets } from '../overview/largest-buckets.ts';
 import type { ReplicationBacklog } from '../overview/replication-backlog.ts';
 import type * as answers from './answers.ts';

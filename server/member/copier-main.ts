@@ -8,7 +8,7 @@ import {
   systemClock,
   systemDisk,
 } from '#common';
-import type { CopierReply, CopierRequest } from '../failover/managed/copier.ts';
+import type { CopierReply, CopierRequest } from '#failover/managed/copier';
 import { allMigrations } from '../services/migrations.ts';
 
 const { copyDatabase } = await loadCopier();

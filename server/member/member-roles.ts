@@ -7,8 +7,8 @@ export const memberRoles: readonly MemberRole<RoleMember>[] = [
   async (...role) => (await import('./gateway-routing.ts')).gatewayRouting(...role),
 
   async (...role) => (await import('./cache-role.ts')).cacheRole(...role),
-  async (...role) => (await import('../failover/open-failover.ts')).openFailover(...role),
-  async (...role) => (await import('../address/address-role.ts')).addressRole(...role),
+  async (...role) => (await import('#failover/open-failover')).openFailover(...role),
+  async (...role) => (await import('#failover/address/address-role')).addressRole(...role),
   async (...role) =>
     (await import('#membership/maintenance/maintenance-role')).maintenanceRole(...role),
   async (...role) => (await import('./overview-role.ts')).overviewRole(...role),

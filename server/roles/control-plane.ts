@@ -71,7 +71,7 @@ export async function openControlPlane(
   const database =
     member &&
     (await (
-      await import('../failover/database-access.ts')
+      await import('#failover/database-access')
     ).databaseAccess({ folder, salt, member, tables: data.tables }, context, opened));
   const controller = await openController(
     folder,

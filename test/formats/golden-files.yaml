@@ -100,11 +100,11 @@ control-record:
   test: server/recovery/golden/golden.test.ts
   1: server/recovery/golden/control-records-1.json
 database-log:
-  test: server/failover/golden/golden.test.ts
-  1: server/failover/golden/database-log-1.json
+  test: failover/golden/golden.test.ts
+  1: failover/golden/database-log-1.json
 database-plan:
-  test: server/failover/golden/golden.test.ts
-  1: server/failover/golden/database-plan-1.json
+  test: failover/golden/golden.test.ts
+  1: failover/golden/database-plan-1.json
 host-lease:
   test: compute-hooks/availability/golden/golden.test.ts
   1: compute-hooks/availability/golden/host-lease-1.bin

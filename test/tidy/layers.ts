@@ -27,8 +27,9 @@ const layerOf: Readonly<Record<string, number>> = {
   'cloud/recovery': 3,
   'cloud/dashboard': 3,
   membership: 4,
-  server: 5,
-  cli: 6,
+  failover: 5,
+  server: 6,
+  cli: 7,
 };
 
 /** Imports allowed within a layer: S3 and Swift use the object service, and load balancers use networks. */

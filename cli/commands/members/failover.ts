@@ -1,7 +1,7 @@
 /** `pileus failover …` and `pileus recover`: which member runs the control plane. */
 import { Command } from 'commander';
+import type { FailoverStatus, RecoverReport } from '#failover/failover-mode';
 import { call } from '#server/control/client';
-import type { FailoverStatus, RecoverReport } from '#server/failover/failover-mode';
 import {
   type DataOptions,
   dataOption,
@@ -46,7 +46,7 @@ export function failoverCommand(): Command {
     .action(async () => {
       // The Debian package installs nothing unasked; this command asks.
       delete process.env.PILEUS_INSTALLS;
-      const { installMemberPrograms } = await import('#server/failover/managed/install');
+      const { installMemberPrograms } = await import('#failover/managed/install');
       const { postgres } = await installMemberPrograms();
       print(`PostgreSQL ${postgres.major}, Patroni and etcd are installed.`);
     });

@@ -1,6 +1,6 @@
 /** Planted bugs of terms, leases and the SQLite log. */
-const candidate = 'server/failover/candidate.ts';
-const log = 'server/failover/ring-log/ring-log.ts';
+const candidate = 'failover/candidate.ts';
+const log = 'failover/ring-log/ring-log.ts';
 
 const edits = [
   [

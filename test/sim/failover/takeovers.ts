@@ -1,8 +1,8 @@
 /** The real `RingLog` over real rows. Members take over at any moment, and a deposed one continues until the log refuses it. */
 import { text } from 'node:stream/consumers';
 import { Failure } from '#common';
-import { LogRows } from '#server/failover/ring-log/log-rows';
-import { type LocalCopy, RingLog, takeLogTerm } from '#server/failover/ring-log/ring-log';
+import { LogRows } from '#failover/ring-log/log-rows';
+import { type LocalCopy, RingLog, takeLogTerm } from '#failover/ring-log/ring-log';
 import { salt } from '../../../cluster/testing/world.ts';
 import type { Scene } from './scene.ts';
 

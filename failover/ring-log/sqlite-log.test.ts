@@ -1,6 +1,6 @@
 import * as fs from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { rowOf } from '../../../cloud/state/testing/fruits.ts';
+import { rowOf } from '../../cloud/state/testing/fruits.ts';
 import { loggedDatabases, logPartition } from '../testing/logged-databases.ts';
 import { salvageLog, takeLogTerm } from './ring-log.ts';
 

@@ -4,7 +4,7 @@ import { Failure, isFailure, systemClock } from '#common';
 import type { MemberContext, MemberRole } from '#membership/members/member-interfaces';
 import type { ControlStatus } from '#membership/status/status-parts';
 import type { ArgumentsOf } from '#wire/operator/call-table';
-import type { AddressReport, failoverCallTable } from '../failover/call-table.ts';
+import type { AddressReport, failoverCallTable } from '../call-table.ts';
 import { findOwner } from './address-in-use.ts';
 import { VirtualIp, virtualIpKey } from './virtual-ip.ts';
 import { badAddress } from './vrrp-plan.ts';

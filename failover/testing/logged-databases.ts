@@ -14,7 +14,7 @@ import {
   Undo,
 } from '#common';
 import { createMemoryDevice } from '#storage-node';
-import { fruits, rowOf, type Tables } from '../../../cloud/state/testing/fruits.ts';
+import { fruits, rowOf, type Tables } from '../../cloud/state/testing/fruits.ts';
 import { LogRows } from '../ring-log/log-rows.ts';
 import { openSqliteLog } from '../ring-log/sqlite-log.ts';
 
