@@ -2,7 +2,7 @@
 
 import { readSmallFile } from '#common/documents/typed-file';
 import { Failure } from '#common/failure';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { type DataOptions, folderOf } from './commands/options.ts';
 
 export interface StackFileOptions extends DataOptions {

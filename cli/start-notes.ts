@@ -5,9 +5,9 @@ import { isFailure } from '#common/failure';
 import { self } from '#common/system/command-name';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import type { CloudInfo } from '#server/control/answers';
-import { call } from '#server/control/client';
-import type { FirstStart } from '#server/first-start';
+import type { FirstStart } from '#server/control-plane/first-start';
+import type { CloudInfo } from '#server/operator/answers';
+import { call } from '#server/operator/client';
 
 /** Empty unless several copies are kept and all of them on one file system. */
 export function copiesNote(folder: DataFolder, { devices, replicas }: CloudStatus): string[] {

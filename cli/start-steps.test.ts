@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { lastStep } from '#server/start-steps';
+import { lastStep } from '#server/start/start-steps';
 import { upCommand } from './commands/up.ts';
 
 test('the last step that a start has said is what it is doing', () => {

@@ -5,8 +5,8 @@ import { distribution } from '#common/system/distribution';
 import type { MemberInvitation } from '#membership/call-table';
 import type { CloudStatus, MissingRequirement } from '#membership/status/cloud-status';
 import { downServices, outageText } from '#membership/status/service-problems';
-import type { CloudInfo } from '#server/control/answers';
-import { catalogAt } from '#server/roles/endpoints';
+import { catalogAt } from '#server/interfaces/endpoints';
+import type { CloudInfo } from '#server/operator/answers';
 
 export interface WelcomeOptions {
   /** Whether a person reads it: what goes to a file or a journal is read by others too. */

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import aws4 from 'aws4';
 import { Failure, systemCodeOf } from '#common';
-import type { CloudInfo } from '#server/control/answers';
+import type { CloudInfo } from '#server/operator/answers';
 import { family, readProcesses } from '../processes.ts';
 
 export interface StartBenchOptions {

@@ -6,7 +6,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { dataFolder } from '#membership/folder/data-folder';
-import { ensureMap } from '#server/roles/devices';
+import { ensureMap } from '#server/data-plane/devices';
 import { settingsOf } from '#server/settings';
 import { packFolder, unpackInto } from './contents.ts';
 import { emptyDevices } from './device-links.ts';

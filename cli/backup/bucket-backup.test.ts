@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeEach, expect, test } from 'vitest';
-import { s3Backups } from '#server/roles/volumes/s3-backups';
+import { s3Backups } from '#server/foreign/s3-backups';
 import { BucketBackup } from './bucket-backup.ts';
 import { endpointFrom } from './places.ts';
 

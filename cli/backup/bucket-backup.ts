@@ -3,7 +3,7 @@
  * whole backup, or the manifest of parts that were uploaded under new names.
  */
 import { Failure, isFailure, randomHex, systemRandom } from '#common';
-import type { S3BackupStore } from '#server/roles/volumes/s3-backups';
+import type { S3BackupStore } from '#server/foreign/s3-backups';
 
 /** Every part but the last has at least this size. */
 const partBytes = 8 * 1024 * 1024;

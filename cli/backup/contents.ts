@@ -9,7 +9,7 @@ import { Failure } from '#common';
 import { snapshotSqlite } from '#failover/sqlite-file';
 import { type DataFolder, syncFolder } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/record/member-id';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { deviceLinksFile, findDeviceLinks } from './device-links.ts';
 
 /** What is rebuilt, is on the disks, or belongs to this machine's running guests. */

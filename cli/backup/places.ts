@@ -3,8 +3,8 @@ import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '#common';
-import { s3Backups } from '#server/roles/volumes/s3-backups';
-import type { S3Endpoint } from '#server/roles/volumes/s3-client';
+import { s3Backups } from '#server/foreign/s3-backups';
+import type { S3Endpoint } from '#server/foreign/s3-client';
 import { BucketBackup } from './bucket-backup.ts';
 
 export interface BackupPlace {

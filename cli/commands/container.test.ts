@@ -1,8 +1,8 @@
 /** What `pileus container …` asks of a running cloud. */
 import { expect, test } from 'vitest';
 import type { Container, ShardState } from '#objects';
-import { dispatch } from '#server/control/dispatch';
-import { containerCalls } from '#server/roles/calls/container-calls';
+import { containerCalls } from '#server/data-plane/calls/container-calls';
+import { dispatch } from '#server/operator/dispatch';
 import { renderShards } from './container.ts';
 
 function open(shards: number) {

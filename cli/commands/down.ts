@@ -11,8 +11,8 @@ import {
   guestsFolders,
   releaseRunning,
 } from '#membership/folder/data-folder';
-import { call } from '#server/control/client';
-import { findPlane, waitsForDisk } from '#server/planes/pid-files';
+import { call } from '#server/operator/client';
+import { findPlane, waitsForDisk } from '#server/process/pid-files';
 import { type DataOptions, dataOption, folderOf, integerArgument, print } from './options.ts';
 
 const waitMsMax = 60_000;

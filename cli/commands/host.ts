@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { self } from '#common/system/command-name';
 import { writePrivate } from '#membership/folder/data-folder';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import {
   type DataOptions,
   dataOption,

@@ -3,8 +3,8 @@ import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { renderBytes } from '#common/amounts';
-import type { ImageLine } from '#server/control/answers';
-import { call } from '#server/control/client';
+import type { ImageLine } from '#server/operator/answers';
+import { call } from '#server/operator/client';
 import { progressLine } from '../progress.ts';
 import {
   type DataOptions,

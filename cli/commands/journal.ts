@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
-import type { AuditLine, EventLine } from '#server/control/answers';
-import { call } from '#server/control/client';
+import type { AuditLine, EventLine } from '#server/operator/answers';
+import { call } from '#server/operator/client';
 import {
   type DataOptions,
   dataOption,

@@ -1,7 +1,7 @@
 /** `pileus key …`: the master keys of encrypted objects. */
 import { Command } from 'commander';
-import type { KeyVersion } from '#server/control/answers';
-import { call } from '#server/control/client';
+import type { KeyVersion } from '#server/operator/answers';
+import { call } from '#server/operator/client';
 import {
   type DataOptions,
   dataOption,

@@ -1,7 +1,7 @@
 /** `pileus network …`: how networks are connected, and whether OVN is in sync. */
 import { Command } from 'commander';
-import type { NetworkStatus } from '#server/control/answers';
-import { call } from '#server/control/client';
+import type { NetworkStatus } from '#server/operator/answers';
+import { call } from '#server/operator/client';
 import {
   type DataOptions,
   dataOption,

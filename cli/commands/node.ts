@@ -5,7 +5,7 @@ import { isFailure } from '#common/failure';
 import { self } from '#common/system/command-name';
 import type { NodeLine } from '#membership/call-table';
 import type { DataFolder } from '#membership/folder/data-folder';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { progressLine } from '../progress.ts';
 import {
   type DataOptions,

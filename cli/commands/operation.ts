@@ -1,8 +1,8 @@
 /** `pileus operation …`: long changes of a running cloud. */
 
 import { Command } from 'commander';
-import type { OperationDetail, OperationLine } from '#server/control/answers';
-import { call } from '#server/control/client';
+import type { OperationDetail, OperationLine } from '#server/operator/answers';
+import { call } from '#server/operator/client';
 import {
   type DataOptions,
   dataOption,

@@ -4,7 +4,7 @@ import { Argument, Command } from 'commander';
 import { Failure } from '#common/failure';
 import { systemRandom } from '#common/random';
 import { self } from '#common/system/command-name';
-import { ensureDataPlaneFlags } from '#server/planes/supervisor';
+import { ensureDataPlaneFlags } from '#server/process/supervisor';
 import { integerArgument, print } from './options.ts';
 
 /** Roles that share the control plane's database file and so run in one process for the time being. */
@@ -25,13 +25,13 @@ export function runCommand(): Command {
     .action(async (named: Role[], options: { config: string }) => {
       const wanted = new Set(named);
       if (wanted.size === 1 && wanted.has('compute')) {
-        const { readHostConfig } = await import('#server/roles/hosts/host-config');
-        const { runComputeHost } = await import('#server/roles/hosts/compute-host');
+        const { readHostConfig } = await import('#server/start/host-config');
+        const { runComputeHost } = await import('#server/start/compute-host');
         return runComputeHost(readHostConfig(options.config), print);
       }
       ensureDataPlaneFlags();
-      const { readNodeConfig } = await import('#server/roles/node-config');
-      const { runApiNode, runStorage } = await import('#server/roles/processes');
+      const { readNodeConfig } = await import('#server/start/node-config');
+      const { runApiNode, runStorage } = await import('#server/start/processes');
       const config = readNodeConfig(options.config);
       if (wanted.size === 1 && wanted.has('storage')) return runStorage(config, print);
       if (apiNodeRoles.every((role) => wanted.has(role)) && wanted.size === apiNodeRoles.length)

@@ -1,7 +1,7 @@
 /** `pileus stack …`: what a change of a stack would do, and what one waits for. */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import type { StackExplanation, StackPlanLine, StackReplay } from '#server/control/answers';
-import { call } from '#server/control/client';
+import type { StackExplanation, StackPlanLine, StackReplay } from '#server/operator/answers';
+import { call } from '#server/operator/client';
 import { type StackFileOptions, wantedBy } from '../stack-files.ts';
 import {
   type DataOptions,

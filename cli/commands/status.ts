@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { renderBytes } from '#common/amounts';
 import { self } from '#common/system/command-name';
 import type { CloudStatus, CopiesLine, ProcessLine } from '#membership/status/cloud-status';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { renderMachines } from '../doctor/machines.ts';
 import { renderMissing } from '../welcome.ts';
 import { renderShards } from './container.ts';

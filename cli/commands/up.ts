@@ -26,11 +26,11 @@ import { unlockFolder } from '#membership/folder/folder-lock';
 import { portBaseDefault, portBaseMax } from '#membership/ports';
 import { findMemberId } from '#membership/record/member-id';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import type { CloudInfo } from '#server/control/answers';
-import { call } from '#server/control/client';
-import { readFirstStart } from '#server/first-start';
-import { becomeSupervisor, supervised, takeSupervisor } from '#server/planes/supervisor';
-import { lastStep, tellReady } from '#server/start-steps';
+import { readFirstStart } from '#server/control-plane/first-start';
+import type { CloudInfo } from '#server/operator/answers';
+import { call } from '#server/operator/client';
+import { becomeSupervisor, supervised, takeSupervisor } from '#server/process/supervisor';
+import { lastStep, tellReady } from '#server/start/start-steps';
 import { runDetached } from '../detached.ts';
 import { failureOf } from '../exit-codes.ts';
 import { progressLine } from '../progress.ts';
@@ -114,7 +114,7 @@ export function upCommand(): Command {
         const show = showing(options, { ...readFirstStart(), replicas: options.replicas });
         const supervisor = takeSupervisor();
         // Loaded first, so that the lock is held only briefly before the PID file is written.
-        const { checkStart } = await import('#server/start-check');
+        const { checkStart } = await import('#server/start/start-check');
         const occupant = await lockUnlessOccupied(folder, supervisor?.pid);
         if (occupant === 'elsewhere') throw occupiedFailure(folder);
         if (occupant === undefined) {
@@ -123,7 +123,7 @@ export function upCommand(): Command {
             if (supervisor === undefined) becomeSupervisor(folder.root, only);
             claimRunning(folder, supervisor.pid);
             // Every module is loaded only in the process that runs them.
-            const { runCloud } = await import('#server/foreground');
+            const { runCloud } = await import('#server/start/foreground');
             return runCloud(
               folder,
               { ...choice, supervisor, isStorageOnly: only === 'storage' },

@@ -1,7 +1,7 @@
 /** `pileus user …`: projects, users and S3 keys of a running cloud. */
 import { Command } from 'commander';
-import type { CreatedUser } from '#server/control/answers';
-import { call } from '#server/control/client';
+import type { CreatedUser } from '#server/operator/answers';
+import { call } from '#server/operator/client';
 import { readPassword } from '../password-input.ts';
 import {
   type DataOptions,

@@ -1,7 +1,7 @@
 /** The tour of `pileus demo --only storage`: an object, a volume made from it, and both after a kill. It needs no root, and no client but curl. */
 import { join } from 'node:path';
 import { Failure } from '#common/failure';
-import type { CloudInfo } from '#server/control/answers';
+import type { CloudInfo } from '#server/operator/answers';
 import { Shell } from './shell.ts';
 import type { TourOptions } from './tour.ts';
 

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { Failure } from '#common/failure';
 import { ensurePackages, packagesFor } from '#common/system/packages';
 import { dataFolder } from '#membership/folder/data-folder';
-import type { CloudInfo } from '#server/control/answers';
-import { call } from '#server/control/client';
+import type { CloudInfo } from '#server/operator/answers';
+import { call } from '#server/operator/client';
 import { demoFailure, Shell } from './shell.ts';
 
 const launcher = join(import.meta.dirname, '../../pileus');

@@ -9,8 +9,8 @@ import { pack } from 'tar-stream';
 import { messageOf } from '#common';
 import { type DataFolder, findRunning } from '#membership/folder/data-folder';
 import { version } from '#membership/version';
-import type { CallName } from '#server/control/call-table';
-import { call } from '#server/control/client';
+import type { CallName } from '#server/operator/call-table';
+import { call } from '#server/operator/client';
 import type { Finding } from './findings.ts';
 import { redactorOf } from './redactor.ts';
 

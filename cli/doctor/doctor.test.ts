@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { dataFolder } from '#membership/folder/data-folder';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { documentFindings } from './documents.ts';
 import { findings } from './findings.ts';
 import { checksumNotes, hostNameFindings, speedWarnings } from './host.ts';

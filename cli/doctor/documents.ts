@@ -1,7 +1,7 @@
 /** Findings about stored documents that this version would refuse. */
 import { printable } from '#common/documents/printable';
 import { self } from '#common/system/command-name';
-import type { DoubtfulDocuments } from '#server/control/answers';
+import type { DoubtfulDocuments } from '#server/operator/answers';
 import type { Finding } from './findings.ts';
 
 const textMax = 1_000;

@@ -8,10 +8,10 @@ import { findRoleFolder, type RoleFolder } from '#membership/folder/role-folder'
 import { findMemberId } from '#membership/record/member-id';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { version } from '#membership/version';
-import type { DoubtfulDocuments } from '#server/control/answers';
-import { call } from '#server/control/client';
+import type { DoubtfulDocuments } from '#server/operator/answers';
+import { call } from '#server/operator/client';
 import { readSettings } from '#server/settings';
-import { checkStart } from '#server/start-check';
+import { checkStart } from '#server/start/start-check';
 import { documentFindings } from './documents.ts';
 import { checksumNotes, firewallFindings, hostNameFindings, speedWarnings } from './host.ts';
 import { singleFailures } from './machines.ts';

@@ -6,7 +6,7 @@ import { isFailure, systemCodeOf } from '#common';
 import { installAdvice } from '#common/system/distribution';
 import { kvmProblem } from '#compute-hooks';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import { networkBar } from '#server/roles/hosts/network-host';
+import { networkBar } from '#server/host/network-host';
 import type { Finding } from './findings.ts';
 
 export async function firewallFindings(role: 'gateway' | 'compute'): Promise<Finding[]> {

@@ -9,7 +9,7 @@ import { Failure, systemRandom } from '#common';
 import { deviceName } from '#membership/device-ids';
 import { dataFolder, findRunning, startTimeOf, writePrivate } from '#membership/folder/data-folder';
 import { prepareCluster } from '#membership/nodes/prepare';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { diskOf, makeDisk, mountDisk, shareMounts, unmountDisk, unshareMounts } from './disks.ts';
 import {
   addressAt,

@@ -2,7 +2,7 @@
  * What the database knows about having been restored: its generation, and whether a recovery is open.
  *
  * A restored database contains intentions that may have been carried out or withdrawn since. Opening a recovery therefore holds every
- * unfinished operation, and background work that deletes data asks `holdsDeletions` first. `server/recovery/` detects the restore.
+ * unfinished operation, and background work that deletes data asks `holdsDeletions` first. `server/control-plane/recovery/` detects the restore.
  */
 import type { Kysely } from 'kysely';
 import { type Clock, Failure } from '#common';

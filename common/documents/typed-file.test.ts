@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { dataFolder } from '#membership/folder/data-folder';
-import { readPolicies } from '#server/policy-file';
+import { readPolicies } from '#server/control-plane/policy-file';
 import { readSettings } from '#server/settings';
 import { readTypedFile } from './typed-file.ts';
 

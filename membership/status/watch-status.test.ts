@@ -2,9 +2,9 @@
 import { afterEach, expect, test } from 'vitest';
 import { assert, createMetrics, Failure, systemClock } from '#common';
 import { buildRing, parseRingSpec } from '#ring';
-import { adminRoutes } from '#server/roles/admin-listener';
-import { usableSpace } from '#server/usable-space';
-import { meterWork } from '#server/work-metrics';
+import { usableSpace } from '#server/control-plane/usable-space';
+import { adminRoutes } from '#server/data-plane/admin-listener';
+import { meterWork } from '#server/data-plane/work-metrics';
 import type { DeviceStatus, DiskStatus } from '#wire';
 import { World } from '../../replicator/testing/world.ts';
 import { meterDisks } from '../disks/disk-metrics.ts';

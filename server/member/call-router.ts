@@ -8,8 +8,8 @@ import {
   controllerWaitMs,
 } from '#membership/members/controller/controller-client';
 import type { MemberCore } from '#membership/members/member-core';
-import { dispatch } from '../control/dispatch.ts';
-import type { ControlCalls, ControlPlane } from '../roles/plane-interfaces.ts';
+import type { ControlCalls, ControlPlane } from '../interfaces/plane-interfaces.ts';
+import { dispatch } from '../operator/dispatch.ts';
 
 type Call = Parameters<ControlPlane['call']>;
 

@@ -2,7 +2,7 @@
 
 import type { MemberCore } from '#membership/members/member-core';
 import { TrafficCounts } from '#proxy/traffic';
-import type { DataPlane } from '../roles/plane-interfaces.ts';
+import type { DataPlane } from '../interfaces/plane-interfaces.ts';
 import type { CallRouter } from './call-router.ts';
 import type { MemberAccess } from './member-access.ts';
 

@@ -9,7 +9,7 @@ import {
   systemDisk,
 } from '#common';
 import type { CopierReply, CopierRequest } from '#failover/managed/copier';
-import { allMigrations } from '../services/migrations.ts';
+import { allMigrations } from '../control-plane/services/migrations.ts';
 
 const { copyDatabase } = await loadCopier();
 

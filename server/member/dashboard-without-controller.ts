@@ -11,7 +11,7 @@ import { refuse, send, sendPage, setSecurityHeaders } from '#cloud/dashboard/res
 import { findAnySession, sessionSealer } from '#cloud/dashboard/session';
 import { Failure, isFailure, systemClock } from '#common';
 import type { HttpRoute, HttpTarget } from '#common/http/forwarding';
-import { adaptIdentity } from '../roles/authenticator.ts';
+import { adaptIdentity } from '../workers/authenticator.ts';
 import type { MemberParts, RunningMember } from './running-member.ts';
 
 const cloudPath = '/api/control/v1/cloud';

@@ -9,7 +9,7 @@ import {
 import { Failure } from '#common';
 import type { Member, MemberRole, Peers } from '#membership/members/member-interfaces';
 import type { Consequence } from '#membership/status/machine-types';
-import { gatewayName } from '../roles/gateway.ts';
+import { gatewayName } from '../data-plane/volumes/gateway.ts';
 import { refuseRemovalWithLocalVolumes } from './member-removal.ts';
 import type { RoleMember } from './role-member.ts';
 

@@ -7,10 +7,10 @@ import type { ControllerClient } from '#membership/members/controller/controller
 import type { MemberCore } from '#membership/members/member-core';
 import type { SharedAddress } from '#membership/members/member-interfaces';
 import { clientCa } from '#membership/tls/public-tls';
-import { writeClientFiles } from '../client-files.ts';
-import type { CloudInfo } from '../control/answers.ts';
-import { endpointsAt, publishedEndpoints } from '../roles/endpoints.ts';
-import type { ControlPlane } from '../roles/plane-interfaces.ts';
+import { writeClientFiles } from '../interfaces/client-files.ts';
+import { endpointsAt, publishedEndpoints } from '../interfaces/endpoints.ts';
+import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
+import type { CloudInfo } from '../operator/answers.ts';
 
 export interface AccessParts {
   readonly core: MemberCore;

@@ -8,8 +8,8 @@ import {
   RememberedLogins,
 } from '#membership/members/identity/remembered-logins';
 import type { MemberCore } from '#membership/members/member-core';
-import { batched } from '../planes/remote-control-plane.ts';
-import type { ControlPlane } from '../roles/plane-interfaces.ts';
+import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
+import { batched } from '../interfaces/stored-accounts.ts';
 
 const service = 'control-plane';
 

@@ -16,9 +16,9 @@ import { ControllerSession } from '#membership/hosts/members/controller-session'
 import { openLease } from '#membership/hosts/members/member-lease';
 import type { MemberRole } from '#membership/members/member-interfaces';
 import { readLine } from '#wire/rpc/read-line';
-import type { callTable } from '../control/call-table.ts';
-import { isQemuMissing, openHypervisor } from '../roles/hosts/hypervisor.ts';
-import { stopGuests } from '../roles/hosts/stop-guests.ts';
+import { isQemuMissing, openHypervisor } from '../host/hypervisor.ts';
+import { stopGuests } from '../host/stop-guests.ts';
+import type { callTable } from '../operator/call-table.ts';
 import { openNetworkOf } from './member-network.ts';
 import type { RoleMember } from './role-member.ts';
 

@@ -11,8 +11,8 @@ import { ipOf } from '#membership/hosts/members/member-addresses';
 import { metadataRelay } from '#membership/hosts/metadata-relay';
 import { clusterTag, uplinkOf } from '#membership/hosts/registry';
 import type { Peers } from '#membership/members/member-interfaces';
-import { guestPortsOf, refuseTakenRange } from '../roles/hosts/external-range.ts';
-import { prepareNetworkHost } from '../roles/hosts/network-host.ts';
+import { guestPortsOf, refuseTakenRange } from '../host/external-range.ts';
+import { prepareNetworkHost } from '../host/network-host.ts';
 import type { RoleMember } from './role-member.ts';
 
 export function openNetworkOf(

@@ -8,8 +8,8 @@ import { activeMembers } from '#membership/record/cluster-record';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { remoteWaitMs } from '#membership/status/device-status';
 import { type ControlStatus, joinStatus } from '#membership/status/status-parts';
-import type { RoleContext } from '../roles/context.ts';
-import type { ControlPlane } from '../roles/plane-interfaces.ts';
+import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
+import type { RoleContext } from '../process/context.ts';
 import { processFailingWork, processJobs } from '../workers/worker-threads.ts';
 
 export interface StatusParts {

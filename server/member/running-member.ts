@@ -28,14 +28,13 @@ import { openMemberStorage, type ServeDevices } from '#membership/members/member
 import { ensureMemberCertificate } from '#membership/members/mesh/member-tls';
 import { openSharedState } from '#membership/members/shared-state';
 import type { DeviceService } from '#wire';
+import type { DataPlaneParts, OpenedDataPlane } from '../data-plane/data-plane.ts';
+import { publishedEndpoints } from '../interfaces/endpoints.ts';
+import type { ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
 import type { ControlInput, ControlProcess } from '../planes/control-process.ts';
-import type { Supervisor } from '../planes/supervisor.ts';
-import { findLaunch, relaunch } from '../planes/supervisor.ts';
-import type { ApiNodeParts } from '../roles/api-node.ts';
-import type { RoleContext } from '../roles/context.ts';
-import type { OpenedDataPlane } from '../roles/data-plane.ts';
-import { publishedEndpoints } from '../roles/endpoints.ts';
-import type { ControlPlane, DataPlane } from '../roles/plane-interfaces.ts';
+import type { RoleContext } from '../process/context.ts';
+import type { Supervisor } from '../process/supervisor.ts';
+import { findLaunch, relaunch } from '../process/supervisor.ts';
 import { readSettings } from '../settings.ts';
 import { serveFromWorkers } from '../workers/device-workers.ts';
 import { CallRouter } from './call-router.ts';
@@ -47,7 +46,8 @@ import { MemberStatus } from './member-status.ts';
 import type { RoleMember } from './role-member.ts';
 import { MemberAddress } from './shared-address.ts';
 
-export interface MemberParts extends ApiNodeParts {
+export interface MemberParts extends DataPlaneParts {
+  readonly pid: number;
   readonly context: RoleContext;
   readonly supervisor: Supervisor;
   readonly dataPlane: OpenedDataPlane;

@@ -7,7 +7,7 @@ import {
 import type { MemberCore } from '#membership/members/member-core';
 import type { Leadership, SharedAddress, SharedState } from '#membership/members/member-interfaces';
 import { addressOf, isWildcard, type Place, type Service } from '#membership/ports';
-import type { RoleContext } from '../roles/context.ts';
+import type { RoleContext } from '../process/context.ts';
 import type { ObjectWorkerCalls } from '../workers/worker-calls.ts';
 import { workerServices } from '../workers/worker-listeners.ts';
 

@@ -16,7 +16,7 @@ import {
   type TrustedProxies,
 } from '#common';
 import type { HttpRoute, HttpTarget } from '#common/http/forwarding';
-import type { DataPlane } from '../roles/plane-interfaces.ts';
+import type { DataPlane } from '../interfaces/plane-interfaces.ts';
 
 export interface ApiListenerParts {
   readonly address: Address;

@@ -7,7 +7,9 @@ import { fileURLToPath } from 'node:url';
 import type { Clock, Logger, Timer } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { Link } from '#wire/rpc/link';
-import type { DataPlane } from '../roles/plane-interfaces.ts';
+import type { DataPlane } from '../interfaces/plane-interfaces.ts';
+import { pidFileOf, writePidFile } from '../process/pid-files.ts';
+import { controlPlaneFlags, dataPlaneFlags } from '../process/supervisor.ts';
 import type { ControlInput, ControlLife } from './control-process.ts';
 import {
   type ControlRoot,
@@ -15,9 +17,7 @@ import {
   type ServedControlPlane,
   type ServedDataPlane,
 } from './handover.ts';
-import { pidFileOf, writePidFile } from './pid-files.ts';
 import { serveRows } from './remote-rows.ts';
-import { controlPlaneFlags, dataPlaneFlags } from './supervisor.ts';
 
 export interface ChildParts {
   readonly folder: DataFolder;

@@ -3,7 +3,7 @@ import { createMetrics, systemClock, Undo } from '#common';
 import type { HttpTarget } from '#common/http/forwarding';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
-import type { RoleContext } from '../roles/context.ts';
+import type { RoleContext } from '../process/context.ts';
 import type { ControlInput, ControlLife } from './control-process.ts';
 import type { ServedControlPlane } from './handover.ts';
 import { receiveHosts } from './host-connections.ts';
@@ -53,7 +53,7 @@ export class ControlInProcess implements ControlLife {
   private async openNow(input: ControlInput): Promise<ServedControlPlane> {
     const { folder, opened } = this;
     // A member that is not the controller keeps no service in memory.
-    const { openControlPlane } = await import('../roles/control-plane.ts');
+    const { openControlPlane } = await import('../control-plane/control-plane.ts');
     // A metric can be registered only once, so each life has its own registry.
     const context = { ...this.context, ...input.context, metrics: createMetrics() };
     const plane = await openControlPlane({ ...input.parts, folder }, input.data, context, opened);

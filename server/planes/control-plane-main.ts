@@ -17,11 +17,11 @@ import { dataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import { nodeJobs } from '#membership/status/jobs';
 import { Link } from '#wire/rpc/link';
-import { watchIdleMemory } from '../idle-memory.ts';
-import type { RoleContext } from '../roles/context.ts';
-import { openControlPlane } from '../roles/control-plane.ts';
-import { hostSocketOf } from '../roles/hosts/guest-sockets.ts';
-import type { DataPlane } from '../roles/plane-interfaces.ts';
+import { openControlPlane } from '../control-plane/control-plane.ts';
+import { hostSocketOf } from '../host/guest-sockets.ts';
+import type { DataPlane } from '../interfaces/plane-interfaces.ts';
+import type { RoleContext } from '../process/context.ts';
+import { watchIdleMemory } from '../process/idle-memory.ts';
 import { refuse } from './api-listener.ts';
 import {
   type ControlRoot,

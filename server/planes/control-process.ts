@@ -3,8 +3,8 @@ import { Failure, isFailure, messageOf } from '#common';
 import type { HttpTarget } from '#common/http/forwarding';
 import type { ControlPlaneProcess, Stage } from '#membership/members/member-parts';
 import type { ProcessLine } from '#membership/status/cloud-status';
-import type { CloudInfo } from '../control/answers.ts';
-import type { DataPlane } from '../roles/plane-interfaces.ts';
+import type { DataPlane } from '../interfaces/plane-interfaces.ts';
+import type { CloudInfo } from '../operator/answers.ts';
 import type { ChildParts } from './control-child.ts';
 import type { Handover, ServedControlPlane } from './handover.ts';
 

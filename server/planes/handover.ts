@@ -1,11 +1,11 @@
 /** What the two processes give each other at the start of the control plane, and the sockets that they share. */
 import type { KeyAndCertificate } from '#common';
-import type { CloudInfo } from '../control/answers.ts';
-import type { RoleContext } from '../roles/context.ts';
-import type { ControlPlaneParts } from '../roles/control-plane.ts';
-import type { ControlPlane, DataPlane } from '../roles/plane-interfaces.ts';
+import type { ControlPlaneParts } from '../control-plane/control-plane.ts';
+import type { ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
+import type { GatewayCalls } from '../interfaces/storage-calls.ts';
+import type { CloudInfo } from '../operator/answers.ts';
+import type { RoleContext } from '../process/context.ts';
 import type { ServedRows } from './remote-rows.ts';
-import type { GatewayCalls } from './storage-calls.ts';
 
 /** The control plane's file descriptor of the link. */
 export const linkDescriptor = 3;

@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream';
 import { joinStreams, listenPrivately } from '#common';
 import type { HostConnection } from '#membership/hosts/protocols';
 import { readLine } from '#wire/rpc/read-line';
-import type { ControlPlane } from '../roles/plane-interfaces.ts';
+import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
 
 export function passHost(path: string, connection: HostConnection, socket: Duplex): void {
   const inner = connect({ path, allowHalfOpen: true });

@@ -2,14 +2,14 @@
 
 import { isFailure, systemClock, unlessLate } from '#common';
 import { type ControlStatus, joinStatus } from '#membership/status/status-parts';
-import type { ControlPlane } from '../roles/plane-interfaces.ts';
+import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
+import { batched } from '../interfaces/stored-accounts.ts';
 import { controlWaitMs } from './api-listener.ts';
 import type { ControlProcess } from './control-process.ts';
 import { passHost } from './host-connections.ts';
 
 /** For `status`, `/health` and `/metrics`, which must answer when the control plane does not. */
 const reportMsMax = 5_000;
-const storedEveryMs = 100;
 
 export function remoteControlPlane(
   child: ControlProcess,
@@ -59,17 +59,4 @@ async function unlessAway<Control, T>(
     if (isFailure(error) && error.code === 'process-ended') return undefined;
     throw error;
   }
-}
-
-/** A message for each PUT would cost more than the PUT. */
-export function batched(send: (accounts: readonly string[]) => void): (account: string) => void {
-  const accounts = new Set<string>();
-  const flush = () => {
-    send([...accounts]);
-    accounts.clear();
-  };
-  return (account) => {
-    if (accounts.size === 0) systemClock.after(storedEveryMs, flush);
-    accounts.add(account);
-  };
 }

@@ -11,10 +11,10 @@ import {
   type StorePlace,
   WorkerStores,
 } from '#storage-node';
-import { ProcessDisks } from '../disks/process-disks.ts';
-import type { RoleContext } from '../roles/context.ts';
+import type { RoleContext } from '../process/context.ts';
 import { indexSiteOf } from './indexes/index-site.ts';
 import { descriptorLimit, OpenFileShares, openBlobFilesMin } from './open-files.ts';
+import { ProcessDisks } from './process-disks.ts';
 import { thisMachine } from './worker-count.ts';
 
 export type StoreContext = Pick<RoleContext, 'settings' | 'random' | 'log' | 'metrics'>;

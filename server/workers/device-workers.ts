@@ -2,7 +2,7 @@
 import { ensureFree, systemClock, systemNet, type ThreadCalls, Undo } from '#common';
 import { keepRenewed } from '#membership/tls/certificates';
 import { type DeviceService, type RingEpochs, serveDevices, type TlsIdentity } from '#wire';
-import type { RoleContext } from '../roles/context.ts';
+import type { RoleContext } from '../process/context.ts';
 import {
   callsOf,
   type DeviceWorkerCalls,

@@ -10,10 +10,9 @@ import { addressOf } from '#membership/ports';
 import { weightedDevices } from '#membership/ring/code-width';
 import { createObjectService, type ObjectService, type ObjectServiceOptions } from '#objects';
 import { createS3Server, createSwiftServer } from '#proxy';
-import type { RoleContext } from '../roles/context.ts';
-import type { DataPlane } from '../roles/plane-interfaces.ts';
-import { replicationTargets } from '../roles/volumes/replication-targets.ts';
-import type { SharedCounters } from './worker-calls.ts';
+import { replicationTargets } from '../foreign/replication-targets.ts';
+import type { DataPlane } from '../interfaces/plane-interfaces.ts';
+import type { RoleContext, SharedCounters } from '../process/context.ts';
 
 export interface ApiParts {
   readonly folder: DataFolder;
@@ -68,7 +67,7 @@ export function createObjects(
     feed: { open: cluster.openFeed },
     deletions: { disk: systemDisk, path: folder.path('replicator', 'deletions') },
     importHost: async () => {
-      const { importHost } = await import('../import/import-host.ts');
+      const { importHost } = await import('../foreign/import/import-host.ts');
       const path = folder.path('import-sources.yaml');
       return importHost({ path, objects, swift: settings.swift, clock: systemClock });
     },

@@ -7,9 +7,9 @@ import { connectNodes } from '#membership/nodes/node-connections';
 import { keepRenewed } from '#membership/tls/certificates';
 import { TrafficCounts } from '#proxy';
 import type { DeviceService } from '#wire';
-import { batched } from '../planes/remote-control-plane.ts';
-import { followIdentity } from '../roles/authenticator.ts';
-import type { RoleContext } from '../roles/context.ts';
+import { batched } from '../interfaces/stored-accounts.ts';
+import type { RoleContext, SharedCounters } from '../process/context.ts';
+import { followIdentity } from './authenticator.ts';
 import { borrowLease } from './borrowed-lease.ts';
 import { createObjects, listenForObjects, openCluster } from './object-api.ts';
 import { followRegions } from './region-workers.ts';
@@ -18,7 +18,6 @@ import {
   type MainCalls,
   type ObjectsStart,
   type ObjectWorkerCalls,
-  type SharedCounters,
 } from './worker-calls.ts';
 import { WorkerListeners } from './worker-listeners.ts';
 

@@ -1,7 +1,7 @@
 /** Asynchronous buckets in the other workers. Only the main thread is linked to other regions, so they call those through it. */
 import { KeyedLocks, type ThreadCalls } from '#common';
 import type { ObjectService, RegionLink } from '#objects';
-import type { RoleContext } from '../roles/context.ts';
+import type { RoleContext } from '../process/context.ts';
 import {
   callsOf,
   callsThrough,

@@ -6,16 +6,9 @@ import type { Place } from '#membership/ports';
 import type { RegionLink } from '#objects';
 import type { Traffic } from '#proxy/traffic';
 import type { RingEpochs, TlsIdentity } from '#wire';
-import type { ControlPlane } from '../roles/plane-interfaces.ts';
+import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
+import type { SharedCounters } from '../process/context.ts';
 import type { Settings } from '../settings.ts';
-
-/** Counters that all workers see. */
-export interface SharedCounters {
-  readonly blobHolds: Int32Array;
-  readonly iamChanges: Int32Array;
-  readonly s3Connections: Int32Array;
-  readonly swiftConnections: Int32Array;
-}
 
 export interface WorkerStart {
   readonly end: ThreadEnd;

@@ -12,7 +12,7 @@ import {
 } from '#common';
 import { SharedTransport } from '#common/threads/shared-transport';
 import { dataFolder } from '#membership/folder/data-folder';
-import { prepareCollector, watchIdleMemory } from '../idle-memory.ts';
+import { prepareCollector, watchIdleMemory } from '../process/idle-memory.ts';
 import { createStores } from './create-stores.ts';
 import { deviceWorkerCalls } from './device-workers.ts';
 import {

@@ -8,26 +8,12 @@ import { systemClock, unlessLate } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { NodeJob } from '#membership/nodes/peer-work';
 import { nodeJobs } from '#membership/status/jobs';
-import type { WorkerStores } from '#storage-node';
-import type { RoleContext } from '../roles/context.ts';
+import type { RoleContext, SharedCounters, WorkerThreads } from '../process/context.ts';
 import { createStores } from './create-stores.ts';
 import { watchDescriptors } from './open-files.ts';
-import {
-  callsOf,
-  type SharedCounters,
-  type WorkerCalls,
-  type WorkerStart,
-} from './worker-calls.ts';
+import { callsOf, type WorkerCalls, type WorkerStart } from './worker-calls.ts';
 import { thisMachine, workerCount } from './worker-count.ts';
 import { meterWorker } from './worker-metrics.ts';
-
-export interface WorkerThreads {
-  readonly threads: ThreadCalls;
-  readonly counters: SharedCounters;
-  readonly stores: WorkerStores;
-  /** Calls every worker but the main thread. */
-  each<Calls extends object, Result>(call: (worker: Calls) => Promise<Result>): Promise<Result[]>;
-}
 
 export interface WorkersOptions {
   readonly folder: DataFolder;

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { installPythonPackages } from '#common/testing/program-cache';
-import { readNodeConfig } from '#server/roles/node-config';
+import { readNodeConfig } from '#server/start/node-config';
 import { root, runOk } from '../support/cloud.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { SplitCloud } from '../support/split-cloud.ts';

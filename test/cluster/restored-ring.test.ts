@@ -7,7 +7,7 @@ import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import type { TestCloud } from '../support/cloud.ts';
 import { startSimulated } from '../support/light-clouds.ts';
 

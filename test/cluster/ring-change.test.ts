@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import type { TestCloud } from '../support/cloud.ts';
 import { cloudStatus, startStorage } from '../support/light-clouds.ts';
 import { MixedLoad } from './mixed-load.ts';

@@ -18,7 +18,7 @@ import {
 import { request } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
-import { type Controller, openController } from '#server/roles/controller';
+import { type Controller, openController } from '#server/control-plane/controller';
 import { settingsSections } from '#server/settings';
 import { childWorkflow, sampleWorkflow } from '../../cloud/operations/testing/sample.ts';
 import { TestDatabase } from '../../cloud/state/testing/engines.ts';

@@ -17,7 +17,7 @@ import { placementRoutes } from '../../compute-hooks/placement/routes.ts';
 import { placementMax, placementMin } from '../../compute-hooks/placement/versions.ts';
 import { computeApiRoutes } from '../../compute-hooks/service.ts';
 import * as nova from '../../compute-hooks/versions.ts';
-import { serviceTable } from '../../server/services/service-table.ts';
+import { serviceTable } from '../../server/control-plane/services/service-table.ts';
 import { reasons } from '../conformance/client-options/reasons.ts';
 import { alarmRows } from './alarms.ts';
 import { balancerRows } from './balancers.ts';

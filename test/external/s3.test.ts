@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '#common';
-import { s3Backups } from '#server/roles/volumes/s3-backups';
+import { s3Backups } from '#server/foreign/s3-backups';
 import { BucketBackup } from '../../cli/backup/bucket-backup.ts';
 import { findTestProgram } from '../../common/testing/programs.ts';
 import { freePortBase } from '../support/cloud.ts';

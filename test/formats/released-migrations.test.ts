@@ -6,7 +6,7 @@ import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import type { Migration } from '#cloud/state';
-import { allMigrations } from '#server/services/migrations';
+import { allMigrations } from '#server/control-plane/services/migrations';
 import { migrationDigest } from './migration-digest.ts';
 
 const released: Record<string, string[]> = parse(

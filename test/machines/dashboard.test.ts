@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { lookAt } from '../conformance/dashboard/looks.ts';
 import { Person } from '../conformance/dashboard/person.ts';
 import { put } from '../conformance/dashboard/showcase.ts';

@@ -4,7 +4,7 @@
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
 import { CloudApi } from './guests/cloud-api.ts';

@@ -1,6 +1,6 @@
 /** Three joined regions with the policies `pair` (paris and oslo) and `all`, and one user's S3 client for each. */
 import { dataFolder } from '#membership/folder/data-folder';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import type { TestMachines } from '../support/machines/test-machines.ts';
 import { type S3Answer, S3Client } from '../support/s3-client.ts';

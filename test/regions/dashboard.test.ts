@@ -3,7 +3,7 @@
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { dataFolder } from '#membership/folder/data-folder';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { lookAt } from '../conformance/dashboard/looks.ts';
 import { Person } from '../conformance/dashboard/person.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';

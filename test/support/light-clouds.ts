@@ -1,7 +1,7 @@
 /** Clouds that need neither root nor a system package, and start no more than a test uses. */
 import { dataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { TestCloud } from './cloud.ts';
 
 type Sections = Readonly<Record<string, object>>;

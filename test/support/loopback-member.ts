@@ -6,8 +6,8 @@ import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { type DataFolder, dataFolder, findRunning } from '#membership/folder/data-folder';
 import { portOf, type Service } from '#membership/ports';
-import type { CallName, CallResult } from '#server/control/call-table';
-import { call } from '#server/control/client';
+import type { CallName, CallResult } from '#server/operator/call-table';
+import { call } from '#server/operator/client';
 import { freePortBase, launcher, runOk } from './cloud.ts';
 import { type S3Answer, type S3Call, S3Client, type S3Keys } from './s3-client.ts';
 

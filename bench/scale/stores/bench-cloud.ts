@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure, systemCodeOf } from '#common';
 import { dataFolder, findRunning } from '#membership/folder/data-folder';
-import type { CloudInfo } from '#server/control/answers';
+import type { CloudInfo } from '#server/operator/answers';
 import { family, readProcesses } from '../../processes.ts';
 import type { S3Session } from '../../session.ts';
 

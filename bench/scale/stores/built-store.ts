@@ -14,7 +14,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual, promisify } from 'node:util';
 import { assert, Failure, ifThere } from '#common';
 import { dataFolder } from '#membership/folder/data-folder';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { hashName } from '../../bodies.ts';
 import type { S3Session } from '../../session.ts';
 import { BenchCloud, sessionOf } from './bench-cloud.ts';

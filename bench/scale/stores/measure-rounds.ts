@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Failure } from '#common';
 import { dataFolder } from '#membership/folder/data-folder';
 import { replicatorSettings } from '#replicator/settings';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { storageNodeSettings } from '#storage-node/settings';
 import type { Run } from './built-store.ts';
 import { orphansOf } from './dataset.ts';

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isFailure, systemCodeOf } from '#common';
 import { dataFolder } from '#membership/folder/data-folder';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { bodyOf } from '../../bodies.ts';
 import type { S3Session } from '../../session.ts';
 import { alternate, type MeasuredStore, type Measuring } from './figures.ts';

@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import type { ActionLine, DifferenceLine, HeldLine, RecoveryReport } from '#cloud/recovery/report';
 import { Failure } from '#common/failure';
 import { self } from '#common/system/command-name';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import {
   type DataOptions,
   dataOption,

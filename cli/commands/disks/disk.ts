@@ -6,7 +6,7 @@ import { Failure } from '#common/failure';
 import { self } from '#common/system/command-name';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { DeviceLine } from '#membership/status/cloud-status';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
 import {
   type DataOptions,

@@ -1,7 +1,7 @@
 /** `pileus address …`: the one address at which clients reach a cluster. */
 import { Command } from 'commander';
 import type { AddressReport } from '#failover/call-table';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import {
   type DataOptions,
   dataOption,

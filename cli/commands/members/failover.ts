@@ -1,7 +1,7 @@
 /** `pileus failover …` and `pileus recover`: which member runs the control plane. */
 import { Command } from 'commander';
 import type { FailoverStatus, RecoverReport } from '#failover/failover-mode';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import {
   type DataOptions,
   dataOption,

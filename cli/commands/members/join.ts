@@ -10,7 +10,7 @@ import {
   occupiedFailure,
 } from '#membership/folder/data-folder';
 import { portBaseMax } from '#membership/ports';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import type { Progress } from '#wire/operator/protocol';
 import { type ProgressLine, progressLine } from '../../progress.ts';
 import { renderInvitation } from '../../welcome.ts';
@@ -117,8 +117,8 @@ async function joinAsMember(token: string, options: JoinOptions): Promise<void> 
   if (options.port !== undefined)
     throw new Failure('invalid', 'bad-arguments', 'A member uses several ports. Use --port-base');
   const folder = folderOf(options);
-  const { writeMemberFolder } = await import('#server/member/join-cluster');
-  const { checkStart } = await import('#server/start-check');
+  const { writeMemberFolder } = await import('#server/start/join-cluster');
+  const { checkStart } = await import('#server/start/start-check');
   const line = progressLine();
   const ticks = setInterval(() => line.show(step('Joining: asking the cluster,')), 500);
   await writeMemberFolder(folder, token, { ...options, devices: options.device ?? [] }).finally(

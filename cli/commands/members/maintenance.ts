@@ -4,7 +4,7 @@ import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { self } from '#common/system/command-name';
 import type { MaintenanceLine } from '#membership/status/machine-types';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
 import {
   type DataOptions,

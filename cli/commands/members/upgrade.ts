@@ -5,7 +5,7 @@ import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { self } from '#common/system/command-name';
 import type { UpgradeReport } from '#membership/maintenance/planned-work';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { type ProgressLine, progressLine } from '../../progress.ts';
 import {
   type DataOptions,

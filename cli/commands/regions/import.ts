@@ -4,7 +4,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
 import { self } from '#common/system/command-name';
 import type { ImportStatus } from '#objects';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import {
   type DataOptions,
   dataOption,

@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { printable } from '#common/documents/printable';
 import { self } from '#common/system/command-name';
 import type { BucketCopies, ConflictPage } from '#replicator/regions/bucket-lines';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import {
   type DataOptions,
   dataOption,

@@ -2,7 +2,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { parseBytes, parseDuration } from '#common/amounts';
 import { self } from '#common/system/command-name';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
 import {
   type DataOptions,

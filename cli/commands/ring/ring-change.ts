@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError } from 'commander';
 import type { RingPlan } from '#membership/ring/ring-plan';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import {
   bytesArgument,
   type DataOptions,

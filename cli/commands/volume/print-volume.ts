@@ -1,7 +1,7 @@
 /** A volume for people, or as JSON. */
 
 import { renderBytes } from '#common/amounts';
-import type { VolumeLine } from '#server/control/answers';
+import type { VolumeLine } from '#server/operator/answers';
 import { print } from '../options.ts';
 
 export function printVolume(volume: VolumeLine, json: boolean | undefined): void {

@@ -4,8 +4,8 @@ import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { BackupRecord } from '#block-gateway/backups';
 import { renderBytes } from '#common/amounts';
-import type { AttachmentLine, SnapshotLine } from '#server/control/answers';
-import { call } from '#server/control/client';
+import type { AttachmentLine, SnapshotLine } from '#server/operator/answers';
+import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
 import {
   bytesArgument,

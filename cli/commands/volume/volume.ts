@@ -6,7 +6,7 @@ import { Command, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
 import { ensurePackages, packagesFor } from '#common/system/packages';
 import type { DataFolder } from '#membership/folder/data-folder';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
 import {
   type DataOptions,

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { until } from '#common/testing/until';
 import { findRunning } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { type Disk, makeDisk, unmountDisk } from '../../../cli/test-cluster/disks.ts';
 import {
   dataOf,

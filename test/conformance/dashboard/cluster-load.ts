@@ -1,7 +1,7 @@
 /** Real traffic on a cluster, for a little longer than the overview's graphs reach back. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { dataFolder } from '#membership/folder/data-folder';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { runOk } from '../../support/cloud.ts';
 import type { TestMachine } from '../../support/machines/test-machine.ts';
 import { S3Client } from '../../support/s3-client.ts';

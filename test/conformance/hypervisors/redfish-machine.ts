@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { installPythonPackages } from '#common/testing/program-cache';
 import { until } from '#common/testing/until';
 import { hostNames } from '#membership/hosts/registry';
-import { ensureRamdisk } from '#server/roles/images/deploy-ramdisk';
+import { ensureRamdisk } from '#server/control-plane/images/deploy-ramdisk';
 import { freePortBase, runOk, type TestCloud } from '../../support/cloud.ts';
 import { environmentOf } from '../../support/openstack-client.ts';
 import { scriptOf } from '../guides/guide-script.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { failoverOf, type Trial } from './trial.ts';
 
 export function testDisasters(trial: Trial): void {

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, beforeEach, expect } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import { Keystone } from '../../support/keystone.ts';
 import type { TestMachine } from '../../support/machines/test-machine.ts';
 import { type MachinesOptions, TestMachines } from '../../support/machines/test-machines.ts';

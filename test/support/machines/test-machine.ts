@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { dataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import { call } from '#server/control/client';
+import { call } from '#server/operator/client';
 import {
   type Disk,
   kernelNameOf,

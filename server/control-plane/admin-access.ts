@@ -1,0 +1,80 @@
+/**
+ * The administrator's credentials as `up`, `openrc` and `clouds.yaml` tell them. Others may replace them by any API:
+ * what is no longer in force is left out, and the files follow each change.
+ */
+import { type AdminCredentials, type Identity, writeAdminCredentials } from '#cloud/identity';
+import { type Logger, messageOf, systemDisk } from '#common';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { writeClientFiles } from '../interfaces/client-files.ts';
+import type { CloudInfo } from '../operator/answers.ts';
+
+export interface AdminAccessParts {
+  readonly folder: DataFolder;
+  readonly identity: Pick<Identity, 'hasPassword' | 'setPassword' | 's3Secret' | 'onRevoked'>;
+  readonly admin: AdminCredentials;
+  readonly cloud: Omit<CloudInfo, 'admin' | 's3'>;
+  readonly log: Logger;
+}
+
+export class AdminAccess {
+  private readonly parts: AdminAccessParts;
+  private admin: AdminCredentials;
+  /** One after the other, so that the last one to begin is what stays. */
+  private writing: Promise<void> = Promise.resolve();
+  private following: Promise<void> | undefined;
+
+  constructor(parts: AdminAccessParts) {
+    this.parts = parts;
+    this.admin = parts.admin;
+  }
+
+  async info(): Promise<CloudInfo> {
+    const { identity, cloud } = this.parts;
+    const { username, password, project, domain, accessKey, secretKey } = this.admin;
+    const isOurs = await identity.hasPassword(username, password);
+    const hasKey = (await identity.s3Secret(accessKey))?.secretKey === secretKey;
+    return {
+      ...cloud,
+      admin: { username, password: isOurs ? password : '', project, domain },
+      s3: hasKey
+        ? { access_key: accessKey, secret_key: secretKey }
+        : { access_key: '', secret_key: '' },
+    };
+  }
+
+  /** Writes the files for clients. */
+  write(): Promise<void> {
+    const written = this.writing.then(async () => {
+      writeClientFiles(this.parts.folder, await this.info());
+    });
+    this.writing = written.catch(() => undefined);
+    return written;
+  }
+
+  /** Writes them again after each change of users, until the returned function is called. */
+  follow(): () => Promise<void> {
+    const stop = this.parts.identity.onRevoked(() => {
+      // What waits for its turn will see this change too.
+      this.following ??= this.writing.then(async () => {
+        this.following = undefined;
+        await this.write().catch((error) => {
+          this.parts.log.warn(`openrc and clouds.yaml may be out of date: ${messageOf(error)}`);
+        });
+      });
+    });
+    return async () => {
+      stop();
+      await this.following;
+      await this.writing;
+    };
+  }
+
+  async setPassword(userName: string, password: string): Promise<void> {
+    await this.parts.identity.setPassword(userName, password);
+    if (userName !== this.admin.username) return;
+    this.admin = { ...this.admin, password };
+    const path = this.parts.folder.path('secrets', 'admin.json');
+    await writeAdminCredentials(systemDisk, path, this.admin);
+    await this.write();
+  }
+}

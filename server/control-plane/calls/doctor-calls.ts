@@ -1,0 +1,46 @@
+/** The control call with which `pileus doctor` collects doubtful documents from the services. */
+import { type Clock, type DoubtfulDocument, type DoubtfulSource, messageOf } from '#common';
+import type { DoubtfulDocuments } from '../../operator/answers.ts';
+import type { Handlers } from '../../operator/call-table.ts';
+
+/** Of each source. */
+export const doubtfulDocumentsMax = 100;
+export const scanMsMax = 60_000;
+
+/** `sources` are keyed by what they scan, in the plural: `price books`. */
+export function doctorCalls(
+  sources: Readonly<Record<string, DoubtfulSource>>,
+  clock: Clock,
+): Handlers<'doubtful-'> {
+  return {
+    'doubtful-documents': (): Promise<readonly DoubtfulDocuments[]> =>
+      Promise.all(Object.entries(sources).map(([kind, source]) => scan(kind, source, clock))),
+  };
+}
+
+/** A source that fails or hangs keeps what it has found, and does not hide the others. */
+async function scan(
+  kind: string,
+  source: DoubtfulSource,
+  clock: Clock,
+): Promise<DoubtfulDocuments> {
+  const stop = new AbortController();
+  const found: DoubtfulDocument[] = [];
+  const collect = async (): Promise<string | undefined> => {
+    for await (const document of source(stop.signal)) {
+      if (found.length === doubtfulDocumentsMax)
+        return `only the first ${doubtfulDocumentsMax} are listed`;
+      if (stop.signal.aborted) break;
+      found.push(document);
+    }
+    return undefined;
+  };
+  const late = Promise.withResolvers<string>();
+  const timer = clock.after(scanMsMax, () =>
+    late.resolve(`the scan took more than ${scanMsMax / 1_000} seconds`),
+  );
+  const incomplete = await Promise.race([collect().catch(messageOf), late.promise]);
+  timer.cancel();
+  stop.abort();
+  return { kind, documents: found, ...(incomplete === undefined ? {} : { incomplete }) };
+}

@@ -1,0 +1,36 @@
+/** Containers of a project by a part of their name, for whoever may list them by the object store's own rules. */
+
+import type { FindContainers } from '#cloud/control';
+import type { Identity } from '#cloud/identity';
+import { accountOf } from '#proxy/authenticator';
+import type { ObjectStore } from '../../interfaces/storage-calls.ts';
+import { adaptIdentity } from '../../workers/authenticator.ts';
+
+export interface FindContainersParts {
+  readonly objects: ObjectStore;
+  readonly identity: Identity;
+}
+
+/** So many names are looked through for a part of them; of more only beginnings are found. */
+const lookedAt = 1_000;
+
+export function containerFinder({ objects, identity: room }: FindContainersParts): FindContainers {
+  return async ({ token, projectId }, text, limit) => {
+    const authenticator = adaptIdentity(room);
+    const account = accountOf(projectId);
+    const identity = await authenticator.validateToken(token, {
+      method: 'GET',
+      path: `/v1/${account}`,
+    });
+    if (identity === undefined) return [];
+    if (!(await objects.mayRead(identity, account, undefined))) return [];
+    const wanted = text.toLowerCase();
+    const [beginning, first] = await Promise.all([
+      objects.accounts.listContainers(account, { prefix: text, limit }),
+      objects.accounts.listContainers(account, { limit: lookedAt }),
+    ]);
+    const names = [...beginning.entries, ...first.entries].flatMap(({ name }) => name ?? []);
+    const found = names.filter((name) => name.toLowerCase().includes(wanted));
+    return [...new Set(found)].slice(0, limit);
+  };
+}

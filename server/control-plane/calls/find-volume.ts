@@ -1,0 +1,73 @@
+/** Volumes of the command line: found by name or id, and shown. */
+
+import type { VolumeInfo } from '#block-gateway';
+import type { AdminCredentials, Identity } from '#cloud/identity';
+import type { LocalImages } from '#cloud/image';
+import { Failure } from '#common';
+import type { Endpoints } from '#membership/endpoints';
+import type { DataFolder } from '#membership/folder/data-folder';
+import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
+import type { VolumeLine } from '../../operator/answers.ts';
+
+/** On the command line a name is as good as an id. */
+export async function checkNameFree(parts: VolumeCallParts, name: string): Promise<void> {
+  if ((await parts.gateway.volumes.find(await projectOf(parts), name)) === undefined) return;
+  throw new Failure(
+    'conflict',
+    'volume-exists',
+    `A volume named ${name} already exists. Choose another name`,
+  );
+}
+
+export async function findVolume(parts: VolumeCallParts, idOrName: string): Promise<VolumeInfo> {
+  const found = await parts.gateway.volumes.find(await projectOf(parts), idOrName);
+  if (found !== undefined) return found;
+  throw new Failure(
+    'missing',
+    'no-such-volume',
+    `There is no volume ${idOrName}. List the volumes with pileus volume list`,
+  );
+}
+
+export async function lineOf(parts: VolumeCallParts, info: VolumeInfo): Promise<VolumeLine> {
+  const { volumes, socketPath } = parts.gateway;
+  const volume = info.id;
+  const { exportName } = await volumes.attach({ volume, id: operatorAttachment });
+  return {
+    id: volume,
+    name: info.name,
+    size: info.sizeBytes,
+    ...(info.shares === true ? { shares: true } : {}),
+    created: new Date(Math.floor(info.createdUs / 1000)).toISOString(),
+    durability: info.durability,
+    ...(info.holder === undefined ? {} : { holder: info.holder }),
+    ...((await volumes.connected([volume])).length > 0 && { in_use: true }),
+    nbd: `${parts.endpoints.nbd}/${exportName}`,
+    nbd_unix: `nbd+unix:///${volume}?socket=${socketPath}`,
+  };
+}
+
+/** Volumes made on the command line belong to the administrator's project. */
+export async function projectOf(parts: VolumeCallParts): Promise<string> {
+  const access = await parts.identity.s3Secret(parts.admin.accessKey);
+  if (access?.scope.kind === 'project') return access.scope.id;
+  // The first key finds a renamed project, but it may have been deleted.
+  const { project } = parts.admin;
+  const id = await parts.identity.projectId(project);
+  if (id !== undefined) return id;
+  const message = `The project ${project}, which owns these volumes, was renamed or deleted. Restore its name`;
+  throw new Failure('missing', 'no-admin-project', message);
+}
+
+export interface VolumeCallParts {
+  readonly gateway: GatewayCalls;
+  readonly images: Pick<LocalImages, 'volumeOf'>;
+  readonly objects: ObjectStore;
+  readonly identity: Identity;
+  readonly admin: AdminCredentials;
+  readonly folder: DataFolder;
+  readonly endpoints: Endpoints;
+}
+
+/** The attachment by which `show` and `create --export` say where a volume is. */
+export const operatorAttachment = 'operator';

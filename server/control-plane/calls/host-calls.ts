@@ -1,0 +1,129 @@
+/** The control calls behind `pileus host …`. */
+
+import * as os from 'node:os';
+import type { Networks } from '#cloud/network';
+import { Failure, type Random, systemClock } from '#common';
+import type { Members } from '#compute-hooks';
+import type { DataFolder } from '#membership/folder/data-folder';
+import {
+  clusterTag,
+  freeTunnel,
+  hostNames,
+  memberIdOf,
+  tunnelAddress,
+  uplinkOf,
+} from '#membership/hosts/registry';
+import { ensureClusterCa, fingerprintOf } from '#membership/tls/certificates';
+import { issueCertificate } from '#wire';
+import type { GatewayCalls } from '../../interfaces/storage-calls.ts';
+import type { HostAdded, HostLine } from '../../operator/answers.ts';
+import type { Handlers } from '../../operator/call-table.ts';
+
+export interface HostCallsParts {
+  readonly folder: DataFolder;
+  /** Fails while the service is not running, as does `networks`. */
+  members(): Members;
+  readonly clusterId: string;
+  readonly random: Random;
+  networks(): Networks;
+  /** Since when the host is connected. */
+  sinceUs(name: string): number | undefined;
+  /** Cuts its connections. */
+  dismiss(name: string): Promise<void>;
+  /** Where hosts come in, as they reach it. */
+  readonly address: { readonly host: string; readonly port: number };
+  readonly gateway: Pick<GatewayCalls, 'socketOf' | 'admit'>;
+  readonly tunnelRange: string;
+  readonly tunnelNic: string;
+  /** How many hosts this machine plays. */
+  readonly played: number;
+}
+
+export function hostCalls(parts: HostCallsParts): Handlers<'host-'> {
+  const { members } = parts;
+  return {
+    'host-add': async (args) => add(parts, args.name),
+    'host-list': async (): Promise<HostLine[]> =>
+      (await members().list()).map(({ name, tunnel }) => {
+        const since = parts.sinceUs(name);
+        return {
+          name,
+          tunnel,
+          joined: since !== undefined,
+          since: since === undefined ? null : new Date(since / 1_000).toISOString(),
+        };
+      }),
+    'host-remove': async ({ name }) => {
+      await refuseMember(members(), name);
+      if (!(await members().remove(name)))
+        throw new Failure(
+          'missing',
+          'no-such-host',
+          `Compute host ${name} was not found. List hosts with pileus host list`,
+        );
+      await parts.dismiss(name);
+      return {};
+    },
+  };
+}
+
+async function refuseMember(members: Members, name: string): Promise<void> {
+  const known = (await members.list()).find((host) => host.name === name);
+  if (known === undefined || memberIdOf(known.fingerprint) === undefined) return;
+  throw new Failure(
+    'conflict',
+    'host-exists',
+    `Compute host ${name} is a member of the cluster. Manage it with pileus join and pileus node remove`,
+  );
+}
+
+async function add(parts: HostCallsParts, name: string): Promise<HostAdded> {
+  const { folder, gateway, clusterId, random, played } = parts;
+  const [members, networks] = [parts.members(), parts.networks()];
+  const { tunnelRange, tunnelNic } = parts;
+  if (played > 1)
+    throw new Failure(
+      'conflict',
+      'hosts-played',
+      'Compute hosts cannot be added while this machine simulates several. Set compute.hosts to 1 and restart',
+    );
+  if (hostNames(1).includes(name))
+    throw new Failure(
+      'conflict',
+      'host-exists',
+      `The host name ${name} belongs to this machine (${os.hostname()}). Choose another name`,
+    );
+  await refuseMember(members, name);
+  const authority = await ensureClusterCa(folder, random, clusterId);
+  const issued = await issueCertificate({
+    authority,
+    random,
+    clock: systemClock,
+    name: `compute ${name}`,
+  });
+  const tag = clusterTag(clusterId);
+  await networks.hosts.expectOthers(uplinkOf(tunnelAddress(tunnelRange, 1), tag, tunnelNic));
+  const { tunnel } = await members.put(systemClock.nowUs(), (known) => ({
+    name,
+    tunnel: known.find((host) => host.name === name)?.tunnel ?? freeTunnel(tunnelRange, known),
+    fingerprint: fingerprintOf(issued.certificate),
+  }));
+  await gateway.admit(name);
+  await parts.dismiss(name);
+  return {
+    config: {
+      clusterId,
+      name,
+      controller: parts.address,
+      gateway: gateway.socketOf(name),
+      data: './data',
+      secrets: './secrets',
+      tunnel: { address: tunnel, bridge: `pb-${tag}` },
+    },
+    secrets: {
+      'authority.pem': authority.certificate,
+      'host.pem': issued.certificate,
+      'host.key': issued.key,
+    },
+  };
+}

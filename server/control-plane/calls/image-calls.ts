@@ -1,0 +1,90 @@
+/** The control calls behind `pileus image …`. */
+import * as fs from 'node:fs';
+import type { Identity } from '#cloud/identity';
+import type { LocalImage, LocalImages } from '#cloud/image';
+import type { Operations } from '#cloud/operations';
+import { Failure } from '#common';
+import type { Progress } from '#wire/operator/protocol';
+import type { ImageLine } from '../../operator/answers.ts';
+import type { Handlers } from '../../operator/call-table.ts';
+import { guestName } from '../images/guest-image.ts';
+
+export interface ImageCallParts {
+  readonly identity: Identity;
+  readonly operations: Operations;
+}
+
+export function imageCalls(images: LocalImages, parts: ImageCallParts): Handlers<'image-'> {
+  return {
+    'image-list': async () => {
+      const lines = (await images.list()).map(lineOf);
+      const guest = await unregistered(images, parts.operations);
+      return guest === undefined ? lines : [...lines, guest];
+    },
+    'image-create': async ({ name, file, url, format, ...wanted }, report) => {
+      const owner = (await parts.identity.projectId('admin')) ?? null;
+      const visibility = wanted.public === true ? ('public' as const) : ('shared' as const);
+      const image = { name, owner, visibility };
+      if (url !== undefined) {
+        if (format === undefined)
+          throw new Failure(
+            'invalid',
+            'format-missing',
+            'The format of an image URL cannot be detected. Specify it with --format',
+          );
+        return lineOf(await images.download(image, url, format));
+      }
+      if (file === undefined)
+        throw new Failure(
+          'invalid',
+          'source-missing',
+          'The image has no source. Specify a file or a URL',
+        );
+      const total = fs.statSync(file).size;
+      return lineOf(await images.create(image, counted(file, total, report), total));
+    },
+  };
+}
+
+async function* counted(
+  file: string,
+  total: number,
+  report: (progress: Progress) => void,
+): AsyncGenerator<Buffer> {
+  let done = 0;
+  for await (const chunk of fs.createReadStream(file, { highWaterMark: 1024 * 1024 })) {
+    done += chunk.length;
+    report({ what: 'Storing the image', done, total, unit: 'bytes' });
+    yield chunk;
+  }
+}
+
+/** The guest image while it is not there yet: what is being done, or what to do. */
+async function unregistered(
+  images: LocalImages,
+  operations: Operations,
+): Promise<ImageLine | undefined> {
+  const operation = await operations.findLatest({ type: 'guest-image', id: guestName });
+  if (operation === undefined || operation.state === 'succeeded') return undefined;
+  if ((await images.list()).some(({ name }) => name === guestName)) return undefined;
+  const reason = operation.error?.message;
+  return {
+    id: '',
+    name: guestName,
+    status: reason === undefined ? `being made (${operation.step})` : 'not there',
+    ...(reason === undefined ? {} : { reason }),
+  };
+}
+
+function lineOf(image: LocalImage): ImageLine {
+  const { id, name, status, size, diskFormat, visibility, reason } = image;
+  return {
+    id,
+    name,
+    status,
+    visibility,
+    ...(size === undefined ? {} : { size }),
+    ...(diskFormat === undefined ? {} : { format: diskFormat }),
+    ...(reason === undefined ? {} : { reason }),
+  };
+}

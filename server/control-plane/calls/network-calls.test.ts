@@ -1,0 +1,58 @@
+import { expect, test } from 'vitest';
+import { networkBar } from '../../host/network-host.ts';
+import { networkProblems, networkRepairs, networkStatus } from './network-calls.ts';
+
+const drift = {
+  repaired: 0,
+  restarts: 0,
+  inSync: true,
+  lastRepairedAtUs: undefined,
+  lastError: undefined,
+  setAside: [],
+};
+const having = (values: Partial<typeof drift> | object) => ({
+  status: () => ({ state: 'ready' as const, drift: { ...drift, ...values } }),
+});
+
+test('networks that nobody touched are not spoken of', () => {
+  expect(networkRepairs(having({}))).toEqual([]);
+  expect(networkRepairs({ status: () => ({ state: 'off' }) })).toEqual([]);
+  expect(networkProblems(having({}))).toEqual([]);
+});
+
+test('what was repaired is, with when', () => {
+  const changed = having({ repaired: 3, lastRepairedAtUs: 1_000_000, restarts: 2 });
+  expect(networkRepairs(changed)).toEqual([
+    'networks: 3 rows or rules changed by another program, last at 1970-01-01T00:00:01.000Z',
+    'networks: 2 daemons restarted',
+  ]);
+});
+
+test('what could not be done is a problem', () => {
+  const lines = networkProblems(having({ lastError: 'OVN is silent' }));
+  expect(lines).toEqual(['networks could not be updated: OVN is silent']);
+});
+
+test('hosts that nobody reaches are a problem', () => {
+  const hosts = [{ host: 'rack2', reason: 'nobody answers' }];
+  const status = () => ({ state: 'ready' as const, hosts });
+  expect(networkProblems({ status })).toEqual(['the network of host rack2: nobody answers']);
+  expect(networkStatus({ status }, undefined)).toEqual({ state: 'ready', hosts });
+});
+
+test('who may not start OVN is not told that the first port will', () => {
+  const off = { status: () => ({ state: 'off' as const }) };
+  const all = 'Name:\tnode\nCapEff:\t000001ffffffffff\n';
+  // What a container's root has by default.
+  const few = 'Name:\tnode\nCapEff:\t00000000a80425fb\n';
+  expect(networkStatus(off, networkBar(0, all, '/dev/null'))).toEqual({ state: 'off' });
+  const missing = (reason: string, advice: string) => ({
+    state: 'missing',
+    reason: expect.stringContaining(reason),
+    advice: expect.stringContaining(advice),
+  });
+  expect(networkStatus(off, networkBar(1000, all))).toEqual(missing('root', 'as root'));
+  expect(networkStatus(off, networkBar(0, few))).toEqual(missing('container', 'NET_ADMIN'));
+  const noDevice = networkStatus(off, networkBar(0, all, '/dev/null/tun'));
+  expect(noDevice).toEqual(missing('cannot be opened', '--device /dev/net/tun'));
+});

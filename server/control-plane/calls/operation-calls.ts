@@ -1,0 +1,73 @@
+import { auditView, eventView, operationView, timeOf } from '#cloud/control';
+import { Failure } from '#common';
+import type { Handlers } from '../../operator/call-table.ts';
+import type { Controller } from '../controller.ts';
+
+const usual = 100;
+
+export function operationCalls(
+  controller: Pick<Controller, 'operations' | 'events' | 'audit'>,
+): Handlers<'operation-' | 'event-' | 'audit-'> {
+  const { operations, events, audit } = controller;
+  return {
+    'operation-list': async ({ state, workflow, resource, limit = usual }) => {
+      const query = new URLSearchParams({ limit: String(limit) });
+      if (state !== undefined) query.set('state', state);
+      if (workflow !== undefined) query.set('workflow', workflow);
+      if (resource !== undefined) query.set('resource_id', resource);
+      const page = await operations.list(query, { projectId: undefined });
+      return page.rows.map(operationView);
+    },
+    'operation-show': async ({ id }) => {
+      const operation = await operations.find(id);
+      if (operation === undefined)
+        throw new Failure(
+          'missing',
+          'no-such-operation',
+          `There is no operation ${id}. List the operations with pileus operation list`,
+        );
+      const steps = await operations.steps(id);
+      return {
+        ...operationView(operation),
+        steps: steps.map((step) => ({
+          number: step.number + 1,
+          name: step.name,
+          state: step.state,
+          attempts: step.attempts,
+          started_at: timeOf(step.started_at_us),
+          ended_at: timeOf(step.ended_at_us ?? undefined),
+        })),
+      };
+    },
+    'operation-cancel': async (args) => operationView(await operations.cancel(args.id)),
+    'event-list': async ({ after, type, limit = usual }) => {
+      const found = await events.list({ after, type, limit });
+      const cursor = found.at(-1)?.cursor ?? after ?? (await events.end());
+      return { events: found.map(eventView), cursor };
+    },
+    'event-end': async () => ({ cursor: await events.end() }),
+    'audit-list': async (wanted) => {
+      const records = await audit.list({
+        userId: wanted.user,
+        projectId: wanted.project,
+        service: wanted.service,
+        action: wanted.action,
+        failed: wanted.failed,
+        sinceUs: timeOfText(wanted.since),
+        limit: wanted.limit ?? usual,
+      });
+      return records.map(auditView);
+    },
+  };
+}
+
+function timeOfText(text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  const ms = Date.parse(text);
+  if (Number.isFinite(ms)) return ms * 1000;
+  throw new Failure(
+    'invalid',
+    'bad-arguments',
+    `Invalid time ${text}. Use the form 2026-01-31T12:00:00Z`,
+  );
+}

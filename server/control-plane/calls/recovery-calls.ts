@@ -1,0 +1,33 @@
+import type { Recovery } from '#cloud/recovery/recovery';
+import { Failure } from '#common';
+import type { Handlers } from '../../operator/call-table.ts';
+import type { Controller } from '../controller.ts';
+
+export function recoveryCalls(
+  recovery: Recovery,
+  { identity }: Pick<Controller, 'identity'>,
+): Handlers<'recovery-'> {
+  const projectIdOf = async (idOrName: string): Promise<string> => {
+    const id = (await identity.hasProject(idOrName))
+      ? idOrName
+      : await identity.projectId(idOrName);
+    if (id !== undefined) return id;
+    throw new Failure(
+      'missing',
+      'no-such-project',
+      `There is no project ${idOrName}. List the projects with openstack project list`,
+    );
+  };
+  return {
+    'recovery-list': () => recovery.report(),
+    'recovery-repair': () => recovery.repair(),
+    'recovery-release': (args) => recovery.decide('release', args.ids ?? undefined),
+    'recovery-cancel': (args) => recovery.decide('cancel', args.ids ?? undefined),
+    'recovery-adopt': async ({ ids, project }) => {
+      const projectId = project === undefined ? undefined : await projectIdOf(project);
+      return await recovery.adopt(ids, { projectId, userId: 'operator' });
+    },
+    'recovery-delete': (args) => recovery.delete(args.ids ?? undefined),
+    'recovery-finish': (args) => recovery.finish(args),
+  };
+}

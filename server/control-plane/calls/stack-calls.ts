@@ -1,0 +1,40 @@
+import { harmView, type StackOperators } from '#cloud/orchestration';
+import type { StackExplanation } from '../../operator/answers.ts';
+import type { Handlers } from '../../operator/call-table.ts';
+
+export const stackCalls = (stacks: StackOperators): Handlers<'stack-'> => ({
+  'stack-plan': async ({ stack, ...wanted }) => {
+    return (await stacks.plan(stack, wanted)).map(
+      ({ name, type, effect, changes, reason, ...harm }) => ({
+        resource: name,
+        type,
+        effect,
+        reason: reason ?? null,
+        ...harmView(harm),
+        changes: changes.map(({ property, before, after, replaces }) => ({
+          property,
+          before,
+          replaces,
+          // What is not known yet has no value at all.
+          ...(after === undefined ? {} : { after }),
+        })),
+      }),
+    );
+  },
+  'stack-files': (args) => stacks.fileNames(args.stack),
+  'stack-replay': async ({ stack, group, days, ...wanted }) => {
+    return await stacks.replay(stack, group, days, wanted);
+  },
+  'stack-explain': async (args): Promise<StackExplanation> => {
+    const { resources, ...said } = await stacks.explain(args.stack);
+    return {
+      ...said,
+      resources: resources.map(({ waitsFor, forSeconds, reason, ...one }) => ({
+        ...one,
+        waits_for: waitsFor,
+        seconds: forSeconds ?? null,
+        reason: reason ?? null,
+      })),
+    };
+  },
+});

@@ -1,0 +1,46 @@
+import type { Identity } from '#cloud/identity';
+import { Failure } from '#common';
+import type { CreatedUser } from '../../operator/answers.ts';
+import type { Handlers } from '../../operator/call-table.ts';
+import type { AdminAccess } from '../admin-access.ts';
+
+export function userCalls(
+  identity: Identity,
+  access: Pick<AdminAccess, 'setPassword'>,
+): Handlers<'user-'> {
+  return {
+    'user-password': async ({ name, password }) => {
+      await access.setPassword(name, password);
+    },
+    'user-create': async (wanted) => {
+      const made = await identity.createUser({ ...wanted, s3: wanted.s3 ?? false });
+      const user: CreatedUser = {
+        id: made.userId,
+        name: made.userName,
+        project: made.projectName,
+        project_id: made.projectId,
+        role: made.role,
+        ...(made.s3 === undefined
+          ? {}
+          : { s3: { access_key: made.s3.accessKey, secret_key: made.s3.secretKey } }),
+      };
+      return user;
+    },
+    'user-account': async ({ project }) => {
+      const given = project.replace(/^AUTH_/, '');
+      const id = (await identity.hasProject(given)) ? given : await identity.projectId(project);
+      if (id !== undefined) return `AUTH_${id}`;
+      const message = `There is no project ${project}. Give its ID, or its name in the default domain`;
+      throw new Failure('missing', 'project-missing', message);
+    },
+    'user-list': async () => {
+      const users = await identity.listUsers();
+      return users.map((user) => ({
+        id: user.userId,
+        name: user.userName,
+        enabled: user.enabled,
+        projects: user.projects,
+      }));
+    },
+  };
+}

@@ -1,0 +1,159 @@
+/** The control calls behind `pileus volume …`. */
+import * as fs from 'node:fs';
+import { pipeline } from 'node:stream/promises';
+import type { StoredBytes } from '#block-gateway';
+import type { StoredContent } from '#cloud/image';
+import { Failure, randomHex, systemRandom } from '#common';
+import { accountOf } from '#proxy/authenticator';
+import type { Progress } from '#wire/operator/protocol';
+import type { VolumeLine } from '../../operator/answers.ts';
+import type { Handlers } from '../../operator/call-table.ts';
+import { findOwnObject, openObject } from '../images/image-objects.ts';
+import { serviceProject } from '../service-project.ts';
+import { markBytes, refuseCompressed, refuseNoDisk } from '../volumes/disk-files.ts';
+import { storedBytes } from '../volumes/volume-objects.ts';
+import {
+  checkNameFree,
+  findVolume,
+  lineOf,
+  projectOf,
+  type VolumeCallParts,
+} from './find-volume.ts';
+import { volumePointCalls } from './volume-point-calls.ts';
+
+const progressEveryMs = 500;
+const listPage = 1000;
+
+export function volumeCalls(parts: VolumeCallParts): Handlers<'volume-'> {
+  const { volumes } = parts.gateway;
+  return {
+    'volume-create': async (wanted, report) => {
+      const project = await projectOf(parts);
+      await checkNameFree(parts, wanted.name);
+      const { size, encrypt, retentionS, durability } = wanted;
+      if (encrypt !== undefined) await parts.gateway.keys.ensure(encrypt);
+      const more = {
+        ...(size === undefined ? {} : { sizeBytes: size }),
+        ...(encrypt === undefined
+          ? {}
+          : { encryption: { keyId: encrypt, cipher: 'aes-256-xts' as const } }),
+        ...(retentionS === undefined ? {} : { retentionS }),
+        ...(durability === undefined ? {} : { durability }),
+      };
+      return await withSource(parts, wanted, report, async (source) => {
+        const made = await volumes.create({ name: wanted.name, project, ...more, ...source });
+        return await lineOf(parts, made);
+      });
+    },
+    'volume-list': async () => {
+      const project = await projectOf(parts);
+      const lines: VolumeLine[] = [];
+      for (let marker: string | undefined; ; ) {
+        const page = await volumes.list(project, {
+          limit: listPage,
+          ...(marker === undefined ? {} : { marker }),
+        });
+        const connected = new Set(await volumes.connected(page.entries.map(({ id }) => id)));
+        for (const { id, name, sizeBytes: size } of page.entries)
+          lines.push({ id, name, size, ...(connected.has(id) && { in_use: true }) });
+        marker = page.entries.at(-1)?.id;
+        if (page.entries.length < listPage || marker === undefined) return lines;
+      }
+    },
+    'volume-show': async (args) => lineOf(parts, await findVolume(parts, args.volume)),
+    'volume-delete': async ({ volume, cascade = false }) => {
+      await volumes.delete((await findVolume(parts, volume)).id, { cascade });
+    },
+    ...volumePointCalls(parts),
+  };
+}
+
+type Source = {
+  readonly from?:
+    | { readonly file: string }
+    | { readonly volume: string }
+    | { readonly bytes: StoredBytes };
+};
+
+async function withSource<T>(
+  parts: VolumeCallParts,
+  wanted: { readonly file?: string; readonly object?: string; readonly image?: string },
+  report: (progress: Progress) => void,
+  use: (source: Source) => Promise<T>,
+): Promise<T> {
+  const working = setInterval(
+    () => report({ what: 'Writing the volume', done: 0, total: 0, unit: 'bytes' }),
+    progressEveryMs,
+  );
+  try {
+    if (wanted.object !== undefined) return await withObject(parts, wanted.object, report, use);
+    // A clone of the volume that the image has already: no byte is copied.
+    if (wanted.image !== undefined)
+      return await use({ from: { volume: (await parts.images.volumeOf(wanted.image)).volumeId } });
+    if (wanted.file === undefined) return await use({});
+    await refuseNoDisk(wanted.file);
+    return await use({ from: { file: wanted.file } });
+  } finally {
+    clearInterval(working);
+  }
+}
+
+/** The bytes of a disk are shared; a file of another format is unpacked. */
+async function withObject<T>(
+  parts: VolumeCallParts,
+  path: string,
+  report: (progress: Progress) => void,
+  use: (source: Source) => Promise<T>,
+): Promise<T> {
+  const slash = path.indexOf('/');
+  if (slash <= 0)
+    throw new Failure(
+      'invalid',
+      'bad-object',
+      `The source ${path} is not CONTAINER/OBJECT. Specify an object, an existing file or image:NAME`,
+    );
+  const account = accountOf(await projectOf(parts));
+  const place = { container: path.slice(0, slash), object: path.slice(slash + 1) };
+  const { objects, identity } = parts;
+  const source = await findOwnObject(objects, account, place);
+  const reader = await openObject(objects, source);
+  if (await isRaw(reader)) {
+    const imageAccount = accountOf(await serviceProject(identity));
+    return await use({ from: { bytes: storedBytes({ objects, imageAccount }, source) } });
+  }
+  return await withCopy(parts, reader, report, (file) => use({ from: { file } }));
+}
+
+/** QEMU's own format is the only other one that volumes are made of. */
+async function isRaw({ read, sizeBytes }: StoredContent): Promise<boolean> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of read(0, Math.min(markBytes, sizeBytes)))
+    chunks.push(Buffer.from(chunk));
+  const mark = Buffer.concat(chunks);
+  refuseCompressed(mark);
+  return mark.toString('latin1', 0, 4) !== 'QFI\xfb';
+}
+
+/** Image tools read files: the object is copied to one that is gone afterwards. */
+async function withCopy<T>(
+  parts: VolumeCallParts,
+  { read, sizeBytes: total }: StoredContent,
+  report: (progress: Progress) => void,
+  use: (file: string) => Promise<T>,
+): Promise<T> {
+  const file = parts.folder.path('run', `image-${randomHex(systemRandom, 8)}`);
+  try {
+    let done = 0;
+    const counted = async function* (): AsyncGenerator<Buffer> {
+      for await (const chunk of read(0, total)) {
+        done += chunk.length;
+        report({ what: 'Reading the object', done, total, unit: 'bytes' });
+        yield chunk;
+      }
+    };
+    await pipeline(counted, fs.createWriteStream(file, { mode: 0o600 }));
+    return await use(file);
+  } finally {
+    fs.rmSync(file, { force: true });
+  }
+}

@@ -1,0 +1,218 @@
+/** The control calls behind `pileus volume snapshot|clone|branch|revert|extend|set|attach|backup|restore …`. */
+
+import type { VolumeInfo } from '#block-gateway';
+import {
+  type BackupRecord,
+  type BackupStore,
+  decodeBackupRecord,
+  encodeBackupRecord,
+} from '#block-gateway/backups';
+import { Failure, isFailure, systemClock } from '#common';
+import { accountOf } from '#proxy/authenticator';
+import type { Progress } from '#wire/operator/protocol';
+import { containerBackups, folderBackups } from '../../foreign/backup-stores.ts';
+import type { ExportLine, VolumeLine } from '../../operator/answers.ts';
+import type { CallArguments, Handlers } from '../../operator/call-table.ts';
+import {
+  checkNameFree,
+  findVolume,
+  lineOf,
+  projectOf,
+  type VolumeCallParts,
+} from './find-volume.ts';
+
+export function volumePointCalls(
+  parts: VolumeCallParts,
+): Omit<Handlers<'volume-'>, `volume-${'create' | 'list' | 'show' | 'delete'}`> {
+  const { volumes } = parts.gateway;
+  const on =
+    <Args extends { volume: string }, Result>(
+      work: (info: VolumeInfo, args: Args, report: (progress: Progress) => void) => Promise<Result>,
+    ) =>
+    async (args: Args, report: (progress: Progress) => void): Promise<Result> =>
+      await work(await findVolume(parts, args.volume), args, report);
+  return {
+    'volume-snapshot': on(({ id }, wanted) =>
+      volumes.snapshot(id, wanted.name === undefined ? {} : { name: wanted.name }),
+    ),
+    'volume-snapshots': on(({ id }) => volumes.listSnapshots(id)),
+    'volume-snapshot-delete': on(async ({ id }, { snapshot }) =>
+      volumes.deleteSnapshot(id, await snapshotId(parts, id, snapshot)),
+    ),
+    'volume-clone': on(async ({ id, project }, wanted) => {
+      const { snapshot, size } = wanted;
+      await checkNameFree(parts, wanted.name);
+      const point =
+        snapshot === undefined
+          ? wanted.atMs === undefined
+            ? {}
+            : { atMs: wanted.atMs }
+          : { snapshot: await snapshotId(parts, id, snapshot) };
+      const made = await volumes.create({
+        name: wanted.name,
+        project,
+        from: { volume: id, ...point },
+        ...(size === undefined ? {} : { sizeBytes: size }),
+      });
+      return lineOf(parts, made);
+    }),
+    'volume-revert': on(async ({ id }, wanted) => {
+      const { snapshot } = wanted;
+      if (snapshot !== undefined)
+        return lineOf(
+          parts,
+          await volumes.revert(id, { snapshot: await snapshotId(parts, id, snapshot) }),
+        );
+      return lineOf(parts, await volumes.revert(id, { atMs: wanted.atMs ?? 0 }));
+    }),
+    'volume-extend': on(async ({ id }, { size, reconnect }) => {
+      const larger = await volumes.extend(id, size);
+      if (reconnect === true) await volumes.reconnect(id);
+      return await lineOf(parts, larger);
+    }),
+    'volume-set': on(async ({ id, qos }, wanted) => {
+      const { volume: _named, iops, bytesPerS, burstS, unlimited, ...change } = wanted;
+      const limits = {
+        ...(unlimited === true ? {} : qos),
+        ...defined({ iops, bytesPerS, burstS }),
+      };
+      return lineOf(parts, await volumes.change(id, { ...change, qos: limits }));
+    }),
+    'volume-attach': on(({ id }, wanted) =>
+      volumes.attach({
+        volume: id,
+        mode: wanted.readOnly === true ? 'ro' : 'rw',
+        ...(wanted.id === undefined ? {} : { id: wanted.id }),
+      }),
+    ),
+    'volume-export': on(({ id }, wanted) => exportVolume(parts, { ...wanted, volume: id })),
+    'volume-attachments': on(({ id }) => volumes.listAttachments(id)),
+    'volume-detach': on(({ id }, { attachment, force = false }) =>
+      volumes.detach(id, attachment, { force }),
+    ),
+    'volume-backup': on((info, wanted, report) => backUp(parts, info, wanted, report)),
+    'volume-restore': async (args, report) => await restore(parts, args, report),
+  };
+}
+
+async function exportVolume(
+  { gateway, endpoints }: VolumeCallParts,
+  { volume, iscsi, readOnly, id }: CallArguments<'volume-export'>,
+): Promise<ExportLine> {
+  const mode = readOnly === true ? 'ro' : 'rw';
+  const attachment = id ?? `${iscsi === true ? 'iscsi' : 'nbd'}${mode === 'ro' ? '-ro' : ''}`;
+  const attached = await gateway.volumes.attach({ volume, mode, id: attachment });
+  if (attached.mode !== mode)
+    throw new Failure(
+      'conflict',
+      'attachment-mode',
+      `The attachment ${attachment} exists with mode ${attached.mode}. Detach it, or choose another --id`,
+    );
+  if (iscsi !== true) return { attachment, uri: `${endpoints.nbd}/${attached.exportName}` };
+  const { port, iqn, lun, username, password } = await gateway.exportIscsi(volume, attachment);
+  const portal = `${new URL(endpoints.nbd).hostname}:${port}`;
+  const uri = `iscsi://${username}%${password}@${portal}/${iqn}/${lun}`;
+  return { attachment, portal, target: iqn, lun, username, password, uri };
+}
+
+function defined(limits: Readonly<Record<string, number | undefined>>): Record<string, number> {
+  return Object.fromEntries(
+    Object.entries(limits).flatMap(([key, value]) => (value === undefined ? [] : [[key, value]])),
+  );
+}
+
+async function snapshotId(parts: VolumeCallParts, id: string, idOrName: string): Promise<string> {
+  const all = await parts.gateway.volumes.listSnapshots(id);
+  const found = all.find((one) => one.id === idOrName) ?? all.find((one) => one.name === idOrName);
+  if (found !== undefined) return found.id;
+  throw new Failure(
+    'missing',
+    'snapshot-missing',
+    `There is no snapshot ${idOrName}. List the snapshots with pileus volume snapshots`,
+  );
+}
+
+async function storeOf(
+  parts: VolumeCallParts,
+  target: { readonly folder?: string; readonly container?: string },
+): Promise<BackupStore> {
+  if (target.folder !== undefined) return folderBackups(target.folder);
+  if (target.container === undefined)
+    throw new Failure(
+      'invalid',
+      'no-target',
+      'The backup has no target. Specify a folder or a container',
+    );
+  const account = accountOf(await projectOf(parts));
+  const { container } = await parts.objects.containers.create({ account, name: target.container });
+  return containerBackups(parts.objects, container);
+}
+
+const recordOf = (prefix: string) => `${prefix}/record`;
+
+/** Incremental where the target holds a backup of this volume already whose snapshot is still there. */
+async function backUp(
+  parts: VolumeCallParts,
+  info: VolumeInfo,
+  wanted: CallArguments<'volume-backup'>,
+  report: (progress: Progress) => void,
+): Promise<BackupRecord> {
+  const { volumes } = parts.gateway;
+  const store = await storeOf(parts, wanted);
+  const parent = wanted.full === true ? undefined : await latest(parts, store, info.id);
+  const id = new Date(systemClock.nowUs() / 1000).toISOString().replaceAll(/[:.]/g, '-');
+  const snapshot = `backup-${id}`;
+  await volumes.snapshot(info.id, { id: snapshot, name: `backup ${id}` });
+  const prefix = `${info.id}/${id}`;
+  const record = await volumes.backup({
+    id,
+    volume: info.id,
+    snapshot,
+    store,
+    prefix,
+    ...(parent === undefined ? {} : { parent }),
+    onProgress: ({ doneBytes }) =>
+      report({ what: 'Backing up changed blocks', done: doneBytes, total: 0, unit: 'bytes' }),
+  });
+  const text = [encodeBackupRecord(record)];
+  await store.put(recordOf(prefix), text);
+  await store.put(`${info.id}/latest`, text);
+  if (parent !== undefined) await volumes.deleteSnapshot(info.id, parent.snapshot);
+  return record;
+}
+
+async function latest(
+  parts: VolumeCallParts,
+  store: BackupStore,
+  id: string,
+): Promise<BackupRecord | undefined> {
+  try {
+    const record = decodeBackupRecord(await store.get(`${id}/latest`));
+    const snapshot = await parts.gateway.volumes.findSnapshot(id, record.snapshot);
+    return snapshot === undefined ? undefined : record;
+  } catch (error) {
+    if (isFailure(error, 'missing')) return undefined;
+    throw error;
+  }
+}
+
+/** `backup`: VOLUME-ID/BACKUP-ID, or VOLUME-ID for its latest. */
+async function restore(
+  parts: VolumeCallParts,
+  wanted: CallArguments<'volume-restore'>,
+  report: (progress: Progress) => void,
+): Promise<VolumeLine> {
+  await checkNameFree(parts, wanted.name);
+  const store = await storeOf(parts, wanted);
+  const place = wanted.backup.includes('/') ? recordOf(wanted.backup) : `${wanted.backup}/latest`;
+  const record = decodeBackupRecord(await store.get(place));
+  const made = await parts.gateway.volumes.restore({
+    record,
+    store,
+    name: wanted.name,
+    project: await projectOf(parts),
+    onProgress: ({ doneBytes, totalBytes }) =>
+      report({ what: 'Restoring', done: doneBytes, total: totalBytes, unit: 'bytes' }),
+  });
+  return lineOf(parts, made);
+}

@@ -1,0 +1,90 @@
+/** The compute service, and the hypervisor of this machine. */
+
+import { authenticatorFor } from '#cloud/identity';
+import type { Images } from '#cloud/image';
+import type { Networks } from '#cloud/network';
+import { systemClock, type Undo } from '#common';
+import {
+  type Compute,
+  type ComputeHost,
+  createCompute,
+  type Hypervisor,
+  type ServerVolumes,
+  type ServiceCalls,
+} from '#compute-hooks';
+import { type DataFolder, guestsFolder } from '#membership/folder/data-folder';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import { openHypervisor } from '../../host/hypervisor.ts';
+import type { GatewayCalls } from '../../interfaces/storage-calls.ts';
+import type { RoleContext } from '../../process/context.ts';
+import type { Controller } from '../controller.ts';
+import { usableSpace } from '../usable-space.ts';
+
+export interface ComputeParts
+  extends Pick<
+    Controller,
+    'state' | 'operations' | 'quotas' | 'identity' | 'takeSignal' | 'deploymentsFor'
+  > {
+  /** The hosts that run in this process. */
+  readonly localHosts: readonly string[];
+  readonly folder: DataFolder;
+  readonly gateway: GatewayCalls;
+  readonly images: Images;
+  readonly volumes: ServerVolumes;
+  readonly networks: Networks;
+  readonly services: ServiceCalls;
+  /** The one address, for links to consoles. */
+  readonly api: string;
+  readonly status: () => Promise<CloudStatus>;
+}
+
+export async function openCompute(
+  parts: ComputeParts,
+  context: RoleContext,
+  opened: Undo,
+): Promise<Compute & { readonly localHypervisors: readonly Hypervisor[] }> {
+  const { state, operations, quotas, identity, gateway } = parts;
+  const { settings, random } = context;
+  const { networks } = parts;
+  const hosts: ComputeHost[] = [];
+  for (const [at, name] of parts.localHosts.entries()) {
+    const hypervisor = await openHypervisor(guestsFolder(parts.folder, at), context);
+    opened.add(() => hypervisor.close());
+    // Both modules know a host by the same name.
+    const network = networks.hosts.get(name);
+    hosts.push({
+      name,
+      ...(network === undefined ? {} : { network }),
+      hypervisor,
+      nbdSocketPath: gateway.socketOf(name),
+      space: async () => usableSpace(await parts.status()),
+    });
+  }
+  const compute = await createCompute({
+    state,
+    operations,
+    quotas,
+    takeSignal: parts.takeSignal,
+    deploymentsFor: parts.deploymentsFor,
+    engine: gateway.volumes,
+    images: parts.images.forVolumes,
+    volumes: parts.volumes,
+    services: parts.services,
+    // Without hosts that can be plugged into, ports would never come up.
+    ...(settings.network.backend === 'none' ? {} : { ports: networks.servers }),
+    hosts,
+    settings: settings.compute,
+    consoleUrl: `${parts.api}/compute-console`,
+    clock: systemClock,
+    random,
+    log: context.log.child({ room: 'compute' }),
+    authenticate: {
+      compute: authenticatorFor(identity, 'compute'),
+      placement: authenticatorFor(identity, 'placement'),
+    },
+    standings: identity,
+    projects: { exists: (id) => identity.hasProject(id) },
+  });
+  opened.add(() => compute.close());
+  return { ...compute, localHypervisors: hosts.map(({ hypervisor }) => hypervisor) };
+}

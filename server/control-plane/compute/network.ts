@@ -1,0 +1,196 @@
+/** The network service, and the external network `public` that a new cloud begins with. */
+
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { authenticatorFor, type Identity } from '#cloud/identity';
+import {
+  createNetworks,
+  ensureNamespace,
+  firstFreeRange,
+  meshOverhead,
+  type Networks,
+  physicalNetworksOf,
+} from '#cloud/network';
+import { type MasterKeys, PayloadCipher } from '#cloud/secret';
+import { systemClock, systemNet, type Undo } from '#common';
+import { installPackages } from '#common/system/packages';
+import type { Members } from '#compute-hooks';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { ipOf } from '#membership/hosts/members/member-addresses';
+import type { MemberHosts } from '#membership/hosts/members/member-hosts';
+import {
+  clusterTag,
+  hostNames,
+  playedTag,
+  tunnelAddress,
+  uplinkOf,
+} from '#membership/hosts/registry';
+import type { Place } from '#membership/ports';
+import {
+  addressesOfMachine,
+  guestPortsOf,
+  rangeTaken,
+  refuseTakenRange,
+} from '../../host/external-range.ts';
+import { networkBar, prepareNetworkHost } from '../../host/network-host.ts';
+import { claimRange } from '../../host/range-claims.ts';
+import type { RoleContext } from '../../process/context.ts';
+import { meterNetworks } from '../calls/network-calls.ts';
+import type { Controller } from '../controller.ts';
+
+export interface NetworkParts extends Pick<Controller, 'state' | 'quotas' | 'events'> {
+  readonly members: Members;
+  readonly memberHosts: MemberHosts | undefined;
+  readonly folder: DataFolder;
+  readonly identity: Identity;
+  readonly place: Place;
+  readonly masterKeys: MasterKeys;
+}
+
+export async function openNetworks(
+  parts: NetworkParts,
+  context: RoleContext,
+  opened: Undo,
+): Promise<Networks> {
+  const { state, quotas, events, memberHosts } = parts;
+  const settings = context.settings.network;
+  const networks = await createNetworks({
+    state,
+    quotas,
+    settings,
+    meshOverhead:
+      memberHosts && settings.tunnelNic === ''
+        ? meshOverhead(await ipOf(memberHosts.controller.self.host))
+        : 0,
+    cipher: new PayloadCipher(parts.masterKeys, context.random),
+    authenticate: authenticatorFor(parts.identity, 'network'),
+    clock: systemClock,
+    random: context.random,
+    log: context.log.child({ room: 'network' }),
+    emit: (transaction, event) => events.emit(transaction, event),
+  });
+  opened.add(() => networks.close());
+  meterNetworks(networks, context.metrics);
+  const admin = await parts.identity.projectId('admin');
+  if (settings.externalNetwork && admin !== undefined) {
+    // Who may not connect networks takes no range from those who may.
+    const claims = settings.backend === 'auto' && networkBar() === undefined ? opened : undefined;
+    const leg = await networks.hostAddress();
+    if (leg === undefined)
+      await networks.ensurePublic(admin, await chooseRange(settings.externalRange, claims));
+    else if (claims !== undefined)
+      await claimRange(systemNet, { range: firstFreeRange(leg, []), kind: 'chosen' }, claims);
+  }
+  if (settings.backend === 'none') return networks;
+  if (memberHosts === undefined) await connect(networks, parts, context, opened);
+  else await connectMembers(networks, memberHosts, parts.folder.path('run', 'net'));
+  return networks;
+}
+
+/** In a cluster the switches and OVN's daemons belong to the members' data planes. */
+async function connectMembers(
+  networks: Networks,
+  hosts: MemberHosts,
+  folder: string,
+): Promise<void> {
+  const { self, term } = hosts.controller;
+  const members = async () => {
+    const found = [];
+    for (const { name, member } of await hosts.list())
+      if (member) found.push({ name, ip: await ipOf(member.host), portBase: member.portBase });
+    return found;
+  };
+  await networks.connect({
+    folder,
+    net: systemNet,
+    hosts: [],
+    cluster: { term, members, self: (await hosts.ensure(self.id)).name },
+    prepare: () => prepareNetworkHost(folder),
+  });
+}
+
+/** The next range that neither an interface of this machine nor another cloud on it has. */
+async function chooseRange(wanted: string, claims: Undo | undefined): Promise<string> {
+  const taken = addressesOfMachine();
+  for (;;) {
+    const range = firstFreeRange(wanted, taken);
+    if (claims === undefined || (await claimRange(systemNet, { range, kind: 'chosen' }, claims)))
+      return range;
+    taken.push(range);
+  }
+}
+
+/** This machine, with daemons in the data folder; and a second host, where the machine is to play one, by a wire. */
+async function connect(
+  networks: Networks,
+  { folder, members, place: { portBase } }: NetworkParts,
+  context: RoleContext,
+  opened: Undo,
+): Promise<void> {
+  const tag = clusterTag(context.clusterId);
+  const root = folder.path('run', 'net');
+  let leg = await networks.hostAddress();
+  const external = () => leg;
+  const names = hostNames(context.settings.compute.hosts);
+  const alone = names.length === 1;
+  // Others than those that this machine plays.
+  const others = (await members.list()).length > 0;
+  const { tunnelRange, tunnelNic } = context.settings.network;
+  const guestPorts = guestPortsOf(context.settings.network.guestPorts, portBase);
+  const physical = physicalNetworksOf(context.settings.network.physicalNetworks);
+  let carried: string | undefined;
+  await networks.connect({
+    net: systemNet,
+    folder: root,
+    hosts: names.map((hostname, at) => ({
+      folder: `${root}/h${at === 0 ? '' : at + 1}`,
+      hostname,
+      tag: playedTag(tag, at),
+      physical,
+      install: installPackages,
+      ...(at === 0 ? { external, guestPorts } : {}),
+      namespace: `pn-${playedTag(tag, at)}`,
+      ownNamespace: true,
+      userspace: context.settings.network.datapath === 'userspace',
+      ...(alone
+        ? others
+          ? { uplink: uplinkOf(tunnelAddress(tunnelRange, 1), tag, tunnelNic) }
+          : {}
+        : { uplink: { device: `up${at}`, address: `10.255.255.${at + 1}`, prefixLength: 24 } }),
+    })),
+    prepare: async () => {
+      // By now `public` may have another subnet: that is what whoever was refused is told to do.
+      leg = await networks.hostAddress();
+      refuseTakenRange(leg, [`px-${tag}`]);
+      await prepareNetworkHost(root);
+      // Installing may have taken minutes, in which another cloud did the same.
+      refuseTakenRange(leg, [`px-${tag}`]);
+      const range = leg === undefined ? undefined : firstFreeRange(leg, []);
+      if (range !== undefined && range !== carried) {
+        if (!(await claimRange(systemNet, { range, kind: 'carried' }, opened)))
+          throw rangeTaken(range);
+        carried = range;
+      }
+      if (!alone) await joinHosts([playedTag(tag, 0), playedTag(tag, 1)]);
+    },
+  });
+}
+
+const execFileAsync = promisify(execFile);
+
+/** A wire between the namespaces of two hosts, made when it is not there. */
+async function joinHosts(tags: readonly [string, string]): Promise<void> {
+  const ip = (...args: string[]) => execFileAsync('ip', args);
+  const [one, two] = tags.map((tag) => `pn-${tag}`) as [string, string];
+  for (const namespace of [one, two]) {
+    if (await ensureNamespace(namespace)) await ip('-n', namespace, 'link', 'set', 'lo', 'up');
+  }
+  const { stdout } = await ip('-n', one, '-br', 'link');
+  if (/^up0[@ ]/m.test(stdout)) return;
+  await ip('link', 'add', 'up0', 'netns', one, 'type', 'veth', 'peer', 'name', 'up1', 'netns', two);
+  for (const [namespace, device] of [
+    [one, 'up0'],
+    [two, 'up1'],
+  ] as const)
+    await execFileAsync('ip', ['netns', 'exec', namespace, 'ethtool', '-K', device, 'tx', 'off']);
+}

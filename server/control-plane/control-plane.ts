@@ -1,0 +1,195 @@
+/** The control plane: the database, identity, the OpenStack services, their API port and the dashboard. */
+import { systemClock, type Undo } from '#common';
+import type { Only } from '#membership/endpoints';
+import { findCluster } from '#membership/folder/cluster-file';
+import type { DataFolder } from '#membership/folder/data-folder';
+import type { ControllerMember } from '#membership/members/member-interfaces';
+import type { Place } from '#membership/ports';
+import { addressOf } from '#membership/ports';
+import { clientCa } from '#membership/tls/public-tls';
+import { catalogAt, catalogOriginOf, publishedEndpoints } from '../interfaces/endpoints.ts';
+import type { ControlCalls, ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
+import type { CloudInfo } from '../operator/answers.ts';
+import { dispatch } from '../operator/dispatch.ts';
+import type { RoleContext } from '../process/context.ts';
+import { AdminAccess } from './admin-access.ts';
+import { doctorCalls } from './calls/doctor-calls.ts';
+import { containerFinder } from './calls/find-containers.ts';
+import { createBuckets, firstBucketCalls } from './calls/first-buckets.ts';
+import { largestBuckets } from './calls/largest-buckets.ts';
+import { operationCalls } from './calls/operation-calls.ts';
+import { userCalls } from './calls/user-calls.ts';
+import { type Controller, openController } from './controller.ts';
+import { readFirstStart } from './first-start.ts';
+import { ObjectTraffic } from './metering/traffic.ts';
+import { followStoredBytes } from './metering/usage.ts';
+import { openControlSide } from './regions.ts';
+import { serviceProject } from './service-project.ts';
+import { isEnabled } from './services/service-table.ts';
+import { Services } from './services/services.ts';
+
+export interface ControlPlaneParts {
+  readonly folder: DataFolder;
+  readonly place: Place;
+  readonly salt: Buffer;
+  readonly only: Only;
+  /** It was started by `pileus up`: it installs what servers need, and keeps `openrc` and `clouds.yaml` current. */
+  readonly preparesMachine: boolean;
+  /** The process id that stands for the cloud. */
+  readonly pid: number;
+  /** The API listens here instead of at its port, when the data plane forwards its requests. */
+  readonly apiSocket?: string;
+  /** Set on a cluster of members. */
+  readonly member?: ControllerMember | undefined;
+}
+
+/** Identity works at once; the three steps follow in this order. */
+export interface OpenedControlPlane {
+  readonly control: ControlPlane;
+  readonly api: Controller['api'];
+  info(): Promise<CloudInfo>;
+  openServices(): Promise<void>;
+  /** Operations continue; the hosts' port, the API and the dashboard listen. */
+  listen(): Promise<void>;
+  /** The services' work that needs the API. */
+  startWork(): Promise<void>;
+}
+
+/** Everything that is opened is registered with `opened`, which closes it in reverse. */
+export async function openControlPlane(
+  parts: ControlPlaneParts,
+  data: DataPlane,
+  context: RoleContext,
+  opened: Undo,
+): Promise<OpenedControlPlane> {
+  const { folder, place, only } = parts;
+  const { settings, log } = context;
+  const { endpoints, objects, tls } = data;
+  const published = publishedEndpoints(endpoints, only);
+  const firstKey = parts.preparesMachine ? readFirstStart().key : undefined;
+  const { member, salt } = parts;
+  const database =
+    member &&
+    (await (
+      await import('#failover/database-access')
+    ).databaseAccess({ folder, salt, member, tables: data.tables }, context, opened));
+  const controller = await openController(
+    folder,
+    context,
+    {
+      catalog: catalogAt(published),
+      database,
+      catalogOrigin: catalogOriginOf(endpoints, settings, parts.member),
+      firstKey,
+      identityChanged: () => data.identityChanged(),
+      replicateIdentity: data.replicateIdentity,
+    },
+    opened,
+  );
+  const { identity, state, admin } = controller;
+  if (parts.preparesMachine)
+    await createBuckets({ identity, admin, objects }, findCluster(folder)?.firstBuckets ?? []);
+  const common = { state, clock: systemClock, log };
+  followStoredBytes({ ...common, identity, objects }, opened);
+  const isMeasured = isEnabled('metric', only) && settings.metering.sweepSeconds > 0;
+  const traffic = new ObjectTraffic({ ...common, isMeasured, collect: () => data.takeTraffic() });
+  traffic.follow(opened);
+  const access = new AdminAccess({
+    folder,
+    log,
+    identity,
+    admin,
+    cloud: {
+      endpoints: published,
+      only,
+      data: folder.root,
+      pid: parts.pid,
+      ...clientCa(folder, settings.api, tls?.authority),
+    },
+  });
+  const services = new Services({ ...parts, controller, data, traffic, context }, opened);
+  const mirrors = () => services.get('volume').mirrors();
+  const calls: ControlCalls = {
+    info: () => access.info(),
+    ...userCalls(identity, access),
+    ...operationCalls(controller),
+    ...firstBucketCalls({ identity, admin, objects }),
+    'largest-buckets': largestBuckets({ identity, objects, clock: systemClock }),
+    ...services.calls(),
+    ...(await openControlSide({ identity, data, mirrors }, opened)),
+  };
+  // Refused while orchestration is not running, so that the sender tries again: a stack may be waiting for it.
+  controller.onSignal(async (signal) => services.get('orchestration').takeSignal(signal));
+  controller.onDeploymentsAsked(async (guest) =>
+    services.find('orchestration')?.deploymentsFor(guest),
+  );
+  const secure = tls === undefined ? {} : { tls: tls.tls };
+  return {
+    control: {
+      call: (name, ...call) => dispatch(calls, name, ...call),
+      findHost: async (fingerprint) => {
+        const member = await services.get('host-registry').members.find(fingerprint);
+        return member && { name: member.name, tunnel: member.tunnel };
+      },
+      takeHost: (connection, socket) => {
+        const sessions = services.find('hosts');
+        if (sessions === undefined) socket.destroy();
+        else sessions.take(connection, socket);
+      },
+      metrics: async () => '',
+      failingWork: async () => services.find('hosts')?.work.failing() ?? [],
+      ...identity.source,
+      findVolumeKey: async (keyId) => services.get('key-manager').forVolumes.find(keyId),
+      serviceProject: () => serviceProject(identity),
+      isDiskAt: async (host, disk) =>
+        (await services.find('host-registry')?.disks.isAt(host, disk)) === true,
+      stored: (account) => services.find('dashboard')?.stored(account),
+      status: () => services.status(),
+    },
+    api: controller.api,
+    info: () => access.info(),
+    openServices: async () => {
+      await services.open();
+      const doubtful = {
+        ...services.joined('doubtful'),
+        'S3 policies and lifecycle rules': (signal: AbortSignal) =>
+          data.doubtfulS3Documents(() => identity.projectIds(), signal),
+      };
+      Object.assign(calls, doctorCalls(doubtful, systemClock));
+      // Before commands hear that the cloud is there: the next thing that people type reads them.
+      await access.write();
+      if (parts.preparesMachine) opened.add(access.follow());
+    },
+    listen: async () => {
+      await services.listen('beforeApi');
+      const api = await controller.listen({
+        ...addressOf(place, 'identity'),
+        ...secure,
+        socketPath: parts.apiSocket,
+        services: services.joined('apis'),
+        unavailable: {
+          byPrefix: services.unavailable(),
+          isValidToken: async (token) => (await controller.authenticate(token)) !== undefined,
+        },
+        // The object store answers at its own ports, and here too: one address serves the whole cloud.
+        rawHandlers: {
+          '/object-store': data.swift,
+          '/s3': data.s3,
+          ...services.joined('rawHandlers'),
+        },
+        upgrades: services.joined('upgrades'),
+        ofControl: {
+          call: (name, args) => dispatch({ ...calls, ...data.calls }, name, args),
+          emptying: {
+            plan: async (host) => services.get('compute').emptying.plan(host),
+            begin: async (host, asker) => services.get('compute').emptying.begin(host, asker),
+          },
+          findContainers: containerFinder({ identity, objects }),
+        },
+      });
+      opened.add(() => api.close());
+      await services.listen('afterApi');
+    },
+    startWork: () => services.startWork(),
+  };
+}

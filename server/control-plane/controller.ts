@@ -1,0 +1,288 @@
+/** The controller: the control plane's state, identity, and its HTTP API. */
+
+import {
+  type AskNeighbour,
+  type AuditRecord,
+  type Caller,
+  Creations,
+  type Policy,
+  type PolicyRules,
+} from '#cloud/api';
+import { type ControlParts, controlService } from '#cloud/control';
+import {
+  type AdminCredentials,
+  type ApiServer,
+  type ApiServerOptions,
+  authenticatorFor,
+  type CatalogEntry,
+  createIdentity,
+  ensureAdminCredentials,
+  ensureSealingKey,
+  type Identity,
+  Sealer,
+  startApiServer,
+} from '#cloud/identity';
+import { AuditTrail, Events, keepJournal, type NewEvent } from '#cloud/journal';
+import {
+  createOperations,
+  loadWaker,
+  type Operation,
+  type Operations,
+  type Waker,
+} from '#cloud/operations';
+import { createQuotas, type Quotas } from '#cloud/quotas';
+import { openState, type State, type StateOptions } from '#cloud/state';
+import { listUsage, withLabels } from '#cloud/usage';
+import { Failure, type Logger, systemClock, systemDisk, type Undo } from '#common';
+import type { DeploymentsFor, GuestSignal } from '#compute-hooks';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { identityFiles } from '#membership/folder/identity-files';
+import type { RoleContext } from '../process/context.ts';
+import { type SignalTaker, signalsOf } from './compute/signals.ts';
+import type { FirstStart } from './first-start.ts';
+import { readPolicies } from './policy-file.ts';
+import { allMigrations } from './services/migrations.ts';
+
+export type ListenOptions = Pick<
+  ApiServerOptions,
+  'host' | 'port' | 'socketPath' | 'tls' | 'services' | 'unavailable' | 'rawHandlers' | 'upgrades'
+> & {
+  /** What the control service has of other modules. */
+  readonly ofControl: Pick<ControlParts, 'call' | 'emptying' | 'findContainers'>;
+};
+
+export interface Controller {
+  readonly state: State;
+  readonly operations: Operations;
+  readonly quotas: Quotas;
+  readonly events: Events;
+  readonly audit: AuditTrail;
+  /** For what must not be stored in the state as it is. */
+  readonly sealer: Sealer;
+  /** The caller behind a token, as every service but identity knows callers. */
+  authenticate(token: string): Promise<Caller | undefined>;
+  readonly identity: Identity;
+  readonly admin: AdminCredentials;
+  /** What the operator's file puts in place of policy rules, by service. */
+  readonly policies: Readonly<Record<string, PolicyRules>>;
+  /** Starts answering for identity and what else is named; the rest of the program must be ready. */
+  listen(at: ListenOptions): Promise<ApiServer>;
+  /** Asks one of these services from within the process, once it listens. */
+  readonly ask: AskNeighbour;
+  /** For other listeners of this process, once it listens. */
+  readonly api: Pick<ApiServer, 'serve' | 'upgrade' | 'askFor'>;
+  /** Whoever waits for what guests tell says whether a signal was for him; one that nobody takes becomes an event of the project. */
+  onSignal(taker: SignalTaker): void;
+  readonly takeSignal: (signal: GuestSignal) => Promise<void>;
+  /** Says from now on what guests are to be set up with. */
+  onDeploymentsAsked(giver: DeploymentsFor): void;
+  readonly deploymentsFor: DeploymentsFor;
+  /** Hears of every request that was no mere question, once it was answered. */
+  onAnswered(listener: (record: AuditRecord) => void): void;
+  /** Hears of every operation that starts or ends. */
+  onOperation(observer: (operation: Operation) => void): void;
+}
+
+export interface ControllerParts {
+  /** On a member of a cluster. */
+  readonly database?: Partial<StateOptions> | undefined;
+  readonly firstKey?: FirstStart['key'];
+  readonly catalog: readonly CatalogEntry[];
+  readonly catalogOrigin?: ((asked: URL) => Promise<string>) | undefined;
+  /** Tells the data plane that its copy of identity has changed. */
+  readonly identityChanged: () => Promise<void>;
+  readonly replicateIdentity?: (() => Promise<void>) | undefined;
+}
+
+export async function openController(
+  folder: DataFolder,
+  context: RoleContext,
+  {
+    catalog,
+    catalogOrigin,
+    database,
+    firstKey,
+    identityChanged,
+    replicateIdentity,
+  }: ControllerParts,
+  opened: Undo,
+): Promise<Controller> {
+  const { settings, random, metrics } = context;
+  const policies = readPolicies(folder.path('policy.yaml'));
+  const log = context.log.child({ room: 'controller' });
+  const common = { disk: systemDisk, clock: systemClock, log };
+  const path = folder.path('state', 'pileus.sqlite');
+  const state = await openState({
+    path,
+    settings: settings.state,
+    migrations: allMigrations,
+    ...database,
+    ...common,
+  });
+  opened.add(() => state.close());
+  const { path: copyPath, sealingKeyPath } = identityFiles(folder);
+  const sealingKey = await ensureSealingKey(systemDisk, sealingKeyPath, random);
+  const events = new Events(state, systemClock, random);
+  const identity = await createIdentity({
+    state,
+    notify: (transaction, event) => events.emit(transaction, event),
+    sealingKey,
+    catalogOrigin,
+    copy: {
+      disk: systemDisk,
+      path: copyPath,
+      changed: identityChanged,
+      replicate: replicateIdentity,
+    },
+    settings: settings.identity,
+    random,
+    clock: systemClock,
+    log,
+  });
+  opened.add(() => identity.close());
+  const admin = await ensureAdminCredentials(
+    systemDisk,
+    folder.path('secrets', 'admin.json'),
+    random,
+    firstKey,
+  );
+  await identity.bootstrap(admin, catalog);
+  const quotas = createQuotas(state);
+  const audit = new AuditTrail({
+    state,
+    settings: settings.journal,
+    clock: systemClock,
+    random,
+    log,
+  });
+  opened.add(() => audit.close());
+  const observers: ((operation: Operation) => void)[] = [];
+  const waker = await wakerOf(context, log, opened);
+  const owner = `${context.clusterId}/${context.name}`;
+  const operations = createOperations({
+    state,
+    settings: settings.operations,
+    owner,
+    clock: systemClock,
+    random,
+    log,
+    metrics,
+    ...(waker === undefined ? {} : { announce: () => waker.announce() }),
+    needsCheck: true,
+    observe: async (transaction, operation) => {
+      await events.emit(transaction, eventOf(operation));
+      state.afterCommit(transaction, () => {
+        for (const observer of observers) observer(operation);
+      });
+    },
+  });
+  opened.add(() => operations.close());
+  const isHeld = () => operations.restore.holdsDeletions();
+  const keeping = keepJournal({
+    state,
+    settings: settings.journal,
+    clock: systemClock,
+    log,
+    isHeld,
+  });
+  opened.add(() => keeping.stop());
+  waker?.listen(() => operations.wake());
+  const sealer = new Sealer(sealingKey, random);
+  const creations = new Creations({ state, owner, sealer, clock: systemClock, random, log });
+  const authenticate = authenticatorFor(identity);
+  let server: ApiServer | undefined;
+  const started = (): ApiServer => {
+    if (server === undefined)
+      throw new Failure(
+        'busy',
+        'services-starting',
+        'The services are still starting. Retry in a few seconds',
+      );
+    return server;
+  };
+  const listeners: ((record: AuditRecord) => void)[] = [];
+  const ask: AskNeighbour = async (request) => started().ask(request);
+  return {
+    state,
+    operations,
+    quotas,
+    events,
+    audit,
+    sealer,
+    authenticate,
+    identity,
+    admin,
+    policies,
+    listen: async ({ services, ofControl, ...at }) => {
+      // Every service has been made and has added its workflows: work can begin.
+      await operations.open();
+      const rules = new Map<string, Policy>();
+      const control = controlService({
+        operations,
+        events,
+        audit,
+        ask,
+        authenticate,
+        listUsage: async (query) => withLabels(state.db, await listUsage(state.db, query)),
+        ...ofControl,
+        policies: () => rules,
+      });
+      const mounted = {
+        '': identity.service,
+        '/identity': identity.service,
+        '/control': control,
+        ...services,
+      };
+      for (const { name, policy } of Object.values(mounted))
+        rules.set(name, policy.with(policies[name] ?? {}));
+      server = await startApiServer({
+        services: mounted,
+        audit: (record) => {
+          audit.record(record);
+          for (const listener of listeners) listener(record);
+        },
+        ...at,
+        clock: systemClock,
+        random,
+        log,
+        metrics,
+        settings: settings.api,
+        policies,
+        creations,
+      });
+      return server;
+    },
+    ask,
+    api: {
+      askFor: async (request) => started().askFor(request),
+      serve: (request, response) => started().serve(request, response),
+      upgrade: (request, socket, head) => started().upgrade(request, socket, head),
+    },
+    ...signalsOf(state, events),
+    onAnswered: (listener) => listeners.push(listener),
+    onOperation: (observer) => observers.push(observer),
+  };
+}
+
+/** Only those who use Redis load its client. */
+async function wakerOf(
+  { settings, clusterId }: RoleContext,
+  log: Logger,
+  opened: Undo,
+): Promise<Waker | undefined> {
+  const url = settings.operations.redisUrl;
+  if (url === '') return undefined;
+  const { connectWaker } = await loadWaker();
+  const waker = connectWaker({ url, cluster: clusterId, log });
+  opened.add(() => waker.close());
+  return waker;
+}
+
+/** What followers of the feed hear of an operation. */
+function eventOf(operation: Operation): NewEvent {
+  const { id, workflow, state, resource, projectId, userId, requestId, error } = operation;
+  const what = { succeeded: 'end', failed: 'error', cancelled: 'cancel' } as const;
+  const ending = state in what ? what[state as keyof typeof what] : 'start';
+  const payload = { operation_id: id, ...(error === undefined ? {} : { error: error.message }) };
+  return { type: `${workflow}.${ending}`, resource, projectId, userId, requestId, payload };
+}

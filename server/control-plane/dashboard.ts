@@ -1,0 +1,86 @@
+/** The dashboard of this cloud: a port of its own before the API of the same process. */
+import type { IncomingMessage } from 'node:http';
+import { trustedProxiesOf } from '#cloud/api/settings';
+import { Bundler } from '#cloud/dashboard/bundle';
+import { Downloads } from '#cloud/dashboard/downloads';
+import { type DashboardListener, listenDashboard } from '#cloud/dashboard/listener';
+import { Live } from '#cloud/dashboard/live';
+import { SessionCookies, sessionSealer } from '#cloud/dashboard/session';
+import { followSignOns } from '#cloud/dashboard/sign-ons';
+import { SingleSignOn } from '#cloud/dashboard/single-sign-on';
+import { type Address, clientOf, originOf, type ServerTls, systemClock } from '#common';
+import type { Only } from '#membership/endpoints';
+import type { RoleContext } from '../process/context.ts';
+import type { Controller } from './controller.ts';
+
+export interface DashboardOptions {
+  readonly address: Address & { readonly host: string; readonly port: number };
+  readonly socketPath?: string | undefined;
+  readonly tls?: ServerTls;
+  readonly only: Only;
+  readonly s3Endpoint: string;
+  /** The same in all API nodes of the cluster, so that each can open the others' cookies. */
+  readonly salt: Buffer;
+  /** The file that names other ways to log in. */
+  readonly signOnsPath: string;
+  /** Calls back for each account in which something was stored. */
+  readonly followStores: (hear: (account: string) => void) => void;
+}
+
+export function dashboardOf(
+  controller: Pick<Controller, 'api' | 'events' | 'authenticate' | 'identity' | 'onAnswered'>,
+  { settings, random, log: parent }: RoleContext,
+  { address, socketPath, tls, only, s3Endpoint, salt, signOnsPath, followStores }: DashboardOptions,
+): Promise<DashboardListener> {
+  const log = parent.child({ room: 'dashboard' });
+  const { api, events, authenticate, identity } = controller;
+  const live = new Live({ events, authenticate, clock: systemClock, log });
+  controller.onAnswered((record) => live.answered(record));
+  followStores((account) => live.stored(account));
+  const publicUrl = URL.parse(settings.api.publicDashboardUrl);
+  // A browser that connects directly, as through an SSH tunnel, keeps its own origin.
+  const dashboardOrigin = (request: IncomingMessage): string => {
+    const own = originOf(request);
+    if (publicUrl === null) return own;
+    const isPublic =
+      [publicUrl.host, publicUrl.hostname].includes(request.headers.host ?? '') ||
+      clientOf(request).remoteAddress !== request.socket.remoteAddress;
+    return isPublic ? publicUrl.origin : own;
+  };
+  const sealing = {
+    sealer: sessionSealer(salt, random),
+    clock: systemClock,
+    // API nodes behind one load balancer must agree on the names of cookies.
+    port: publicUrl === null ? address.port : Number(publicUrl.port),
+  };
+  const cookies = new SessionCookies({
+    ...sealing,
+    isSecure: (request) => dashboardOrigin(request).startsWith('https:'),
+    idleMs: settings.cloud.dashboardIdleMs,
+  });
+  const secure = tls === undefined ? {} : { tls };
+  const downloads = new Downloads(systemClock, random);
+  return listenDashboard({
+    address,
+    socketPath,
+    ...secure,
+    proxies: trustedProxiesOf(settings.api),
+    originOf: dashboardOrigin,
+    api,
+    authenticate,
+    identity,
+    cookies,
+    live,
+    downloads,
+    log,
+    singleSignOn: new SingleSignOn({
+      ...sealing,
+      random,
+      identity,
+      signOns: followSignOns(signOnsPath, log),
+    }),
+    only,
+    s3: { endpoint: s3Endpoint, region: settings.s3.region || 'us-east-1' },
+    bundler: new Bundler(),
+  });
+}

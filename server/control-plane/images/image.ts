@@ -1,0 +1,107 @@
+/** The image service over the object store: its bytes are objects of the `service` project, in a container of their own. */
+
+import { authenticatorFor, type Identity } from '#cloud/identity';
+import { createImages, type Images, type ImageVolumes } from '#cloud/image';
+import { Failure, systemClock, type Undo } from '#common';
+import { ensureFeature } from '#common/system/packages';
+import { withoutHoles } from '#common/system/sparse';
+import type { Endpoints } from '#membership/endpoints';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { accountOf } from '#proxy/authenticator';
+import { hostPackagesWorkflow } from '../../host/host-packages.ts';
+import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
+import type { RoleContext } from '../../process/context.ts';
+import type { Controller } from '../controller.ts';
+import { serviceProject } from '../service-project.ts';
+import { guestWorkflow } from './guest-image.ts';
+import { userObjects } from './image-objects.ts';
+import { imageContainer, imageStore } from './image-store.ts';
+
+export interface ImagesParts
+  extends Pick<Controller, 'state' | 'operations' | 'quotas' | 'events' | 'policies'> {
+  readonly folder: DataFolder;
+  readonly identity: Identity;
+  readonly objects: ObjectStore;
+  readonly gateway: GatewayCalls;
+  readonly endpoints: Endpoints;
+}
+
+export async function openImages(
+  parts: ImagesParts,
+  context: RoleContext,
+  opened: Undo,
+): Promise<Images> {
+  const { settings, random } = context;
+  const { state, operations, quotas, events } = parts;
+  const project = await serviceProject(parts.identity);
+  const images = await createImages({
+    state,
+    operations,
+    quotas,
+    events,
+    policy: parts.policies.image ?? {},
+    settings: settings.image,
+    clock: systemClock,
+    random,
+    log: context.log.child({ room: 'image' }),
+    store: imageStore(parts.objects, project),
+    objects: userObjects({
+      objects: parts.objects,
+      identity: parts.identity,
+      endpoints: parts.endpoints,
+      imageAccount: accountOf(project),
+      imageContainer,
+    }),
+    volumes: imageVolumes(parts.gateway, project),
+    scratch: parts.folder.path('run', 'images'),
+    prepareContainers: () => ensureFeature('containerImages', 'Container images'),
+    holder: `${context.clusterId}/${context.name}`,
+    authenticate: authenticatorFor(parts.identity, 'image'),
+  });
+  opened.add(() => images.close());
+  operations.add([
+    guestWorkflow(images.local, () => parts.identity.projectId('admin')),
+    hostPackagesWorkflow(context.log),
+  ]);
+  return images;
+}
+
+/** Volumes of images have the id of their content, so that a half-made one is found again; nobody may write to them. */
+function imageVolumes({ volumes }: GatewayCalls, project: string): ImageVolumes {
+  const find = (name: string) => volumes.find(project, name);
+  return {
+    ensure: async ({ id, sizeBytes, bytes }) => {
+      const present = await find(id);
+      if (present?.state === 'ready') return present.id;
+      if (present !== undefined) await volumes.delete(present.id, { force: true });
+      const from = { stream: bytes };
+      const made = await volumes.create({ id, name: id, project, sizeBytes, from, sealed: true });
+      return made.id;
+    },
+    clone: async (id, source) => {
+      const present = await find(id);
+      if (present !== undefined) return present.id;
+      const made = await volumes.create({ id, name: id, project, sealed: true, from: source });
+      return made.id;
+    },
+    open: async (id) => {
+      const present = await find(id);
+      if (present === undefined)
+        throw new Failure(
+          'missing',
+          'no-image-volume',
+          'The image has no backing volume. Use an active image in a disk format',
+        );
+      const read = (offset: number, length: number) => volumes.read(present.id, { offset, length });
+      return {
+        sizeBytes: present.sizeBytes,
+        read: (offset, length) => withoutHoles(read(offset, length)),
+        readSparse: () => read(0, present.sizeBytes),
+      };
+    },
+    delete: async (id) => {
+      const present = await find(id);
+      if (present !== undefined) await volumes.delete(present.id, { force: true });
+    },
+  };
+}

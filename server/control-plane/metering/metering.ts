@@ -1,0 +1,66 @@
+/** The metering service: its measures are stored in the cluster's rows, beside objects. */
+import type { RequestLine } from '#cloud/api';
+import { authenticatorFor, type Identity } from '#cloud/identity';
+import { createMetering, type Metering, type Monitor } from '#cloud/metering';
+import type { Rows } from '#cluster';
+import { systemClock, threadPool, type Undo } from '#common';
+import type { RoleContext } from '../../process/context.ts';
+import type { Controller } from '../controller.ts';
+import { tokensByCredential } from './log-in.ts';
+import { cloudMonitors, type MonitorParts } from './monitors.ts';
+
+export interface MeteringParts
+  extends Pick<Controller, 'state' | 'quotas' | 'identity' | 'api' | 'operations'> {
+  readonly tables: Rows;
+}
+
+export function openMetering(parts: MeteringParts, context: RoleContext, opened: Undo): Metering {
+  const { state, quotas, identity, tables, api } = parts;
+  const tokenFor = tokensByCredential((request) => api.askFor(request));
+  const authenticate = authenticatorOf(identity);
+  const metering = createMetering({
+    state,
+    quotas,
+    tables,
+    settings: context.settings.metering,
+    holdsDeletions: () => parts.operations.restore.holdsDeletions(),
+    pool: threadPool,
+    clock: systemClock,
+    random: context.random,
+    log: context.log.child({ room: 'metering' }),
+    authenticate,
+    logIn: async (authorization, { from, ...line }) => {
+      const token = await tokenFor(authorization, from);
+      return token === undefined ? undefined : await authenticate(token, line);
+    },
+  });
+  opened.add(() => metering.close());
+  return metering;
+}
+
+export interface MeasuringParts extends Omit<MonitorParts, 'clock' | 'seconds'> {
+  readonly metering: Metering;
+  readonly added: readonly Monitor[];
+}
+
+/** The cloud's own monitors, and those that operators have added. */
+export function startMeasuring(
+  { metering, added, ...parts }: MeasuringParts,
+  { settings }: RoleContext,
+): void {
+  const seconds = settings.metering.sweepSeconds;
+  const own = seconds === 0 ? [] : cloudMonitors({ ...parts, clock: systemClock, seconds });
+  metering.monitor([...own, ...added]);
+}
+
+/** Gnocchi's rules ask who created something: a user in a project. */
+function authenticatorOf(identity: Identity) {
+  const authenticate = authenticatorFor(identity, 'metric');
+  return async (token: string, line: RequestLine) => {
+    const caller = await authenticate(token, line);
+    if (caller === undefined) return undefined;
+    const { userId, projectId, credentials } = caller;
+    const user = `${userId}:${projectId ?? ''}`;
+    return { userId, projectId, credentials: { ...credentials, user } };
+  };
+}

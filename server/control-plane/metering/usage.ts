@@ -1,0 +1,123 @@
+/** The hourly totals of the object store, as usage. */
+
+import type { Identity } from '#cloud/identity';
+import type { State } from '#cloud/state';
+import { endUsage, listUsage, setUsage, type UsageSpan } from '#cloud/usage';
+import {
+  type Clock,
+  isFailure,
+  type Logger,
+  type RoundProgress,
+  startWorker,
+  trackJob,
+  type Undo,
+} from '#common';
+import { accountOf } from '#proxy/authenticator';
+import type { ObjectStore } from '../../interfaces/storage-calls.ts';
+
+export interface StoredBytesParts {
+  readonly state: State;
+  readonly identity: Pick<Identity, 'projectIds'>;
+  readonly objects: Pick<ObjectStore, 'duties'> & {
+    readonly accounts: Pick<ObjectStore['accounts'], 'usage'>;
+  };
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+const hourUs = 3_600_000_000;
+/** A cloud that has just started, or whose storage is away, has other things to do. */
+const restUs = 300_000_000;
+const lookEveryMs = 10_000;
+const cursorNote = 'stored bytes';
+/** The cursor is stored this often, so a short round stores none. */
+const saveEveryMs = 10_000;
+/** More failures than this mean that the store is away, and not that one account is. */
+const failuresMax = 10;
+const pageSpans = 1_000;
+const kind = 'object-storage';
+
+/** At each full hour, what each project has in the object store. Several controllers may do so: the same totals change nothing. */
+export function followStoredBytes(parts: StoredBytesParts, opened: Undo): void {
+  let dueUs = parts.clock.nowUs() + restUs;
+  const job = trackJob(parts.log, { name: 'usage' });
+  const worker = startWorker(
+    {
+      name: 'stored-bytes',
+      step: async (signal) => {
+        const nowUs = parts.clock.nowUs();
+        // More than an hour ahead: the clock was set back.
+        if (nowUs < dueUs && dueUs - nowUs <= hourUs) return 'idle';
+        dueUs = nowUs + restUs;
+        await writeStoredBytes(parts, { signal, report: job.report }).finally(() =>
+          job.report(undefined),
+        );
+        dueUs = (Math.floor(nowUs / hourUs) + 1) * hourUs;
+        return 'idle';
+      },
+    },
+    { clock: parts.clock, log: parts.log, restRatio: 1, idleMs: lookEveryMs },
+  );
+  opened.add(() => worker.stop().then(job.close));
+}
+
+interface Round {
+  readonly signal?: AbortSignal;
+  readonly report?: (progress: RoundProgress) => void;
+}
+
+/** Visits every project once, beginning where an interrupted round stopped. */
+export async function writeStoredBytes(
+  parts: Omit<StoredBytesParts, 'log'>,
+  { signal, report }: Round = {},
+): Promise<void> {
+  const { identity, objects, clock } = parts;
+  const recorded = await recordedProjects(parts);
+  const all = [...new Set([...(await identity.projectIds()), ...recorded])].sort();
+  let cursor = (await objects.duties.recall(cursorNote)) ?? '';
+  const projects = [...all.filter((id) => id > cursor), ...all.filter((id) => id <= cursor)];
+  const failures: unknown[] = [];
+  let savedMs = clock.monotonicMs();
+  for (const [done, projectId] of projects.entries()) {
+    if (signal?.aborted) return;
+    report?.({ done, total: projects.length, unit: 'projects' });
+    await writeProject(parts, projectId, recorded.has(projectId)).catch((error: unknown) => {
+      if (!isFailure(error) || failures.push(error) > failuresMax) throw error;
+    });
+    if (clock.monotonicMs() - savedMs < saveEveryMs) continue;
+    await objects.duties.note(cursorNote, projectId);
+    [cursor, savedMs] = [projectId, clock.monotonicMs()];
+  }
+  if (cursor !== '') await objects.duties.note(cursorNote, '');
+  if (failures.length > 0) throw failures[0];
+}
+
+async function recordedProjects({
+  state,
+  clock,
+}: Pick<StoredBytesParts, 'state' | 'clock'>): Promise<ReadonlySet<string>> {
+  const fromUs = clock.nowUs();
+  const query = { kind, fromUs, toUs: Number.MAX_SAFE_INTEGER, limit: pageSpans } as const;
+  const projects = new Set<string>();
+  for (let after: UsageSpan | undefined; ; ) {
+    const spans = await listUsage(state.db, { ...query, ...(after && { after }) });
+    for (const { projectId } of spans) projects.add(projectId);
+    if (spans.length < pageSpans) return projects;
+    after = spans.at(-1);
+  }
+}
+
+async function writeProject(
+  { state, objects, clock }: Omit<StoredBytesParts, 'log'>,
+  projectId: string,
+  isRecorded: boolean,
+): Promise<void> {
+  const { containers, objects: count, bytes } = await objects.accounts.usage(accountOf(projectId));
+  if (containers === 0 && !isRecorded) return;
+  const resource = { kind, id: projectId, projectId } as const;
+  await state.transaction((tx) =>
+    containers === 0
+      ? endUsage(tx, resource, clock.nowUs())
+      : setUsage(tx, resource, { containers, objects: count, bytes }, clock.nowUs()),
+  );
+}

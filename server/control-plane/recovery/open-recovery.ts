@@ -1,0 +1,116 @@
+/** Checks at the start whether the database was restored, repairs what is safe, and from then on keeps the generation moving. */
+
+import { Generation } from '#cloud/recovery/generation';
+import { Recovery } from '#cloud/recovery/recovery';
+import { type BackgroundWork, isFailure, startWorker, systemClock, type Undo } from '#common';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { markerPathIn } from '#membership/folder/restore-marker';
+import type { RoleContext } from '../../process/context.ts';
+import type { Controller } from '../controller.ts';
+import { type CompareSources, compareAll } from './compare.ts';
+import { StoredProjects } from './stored-projects.ts';
+
+export interface OpenRecoveryParts
+  extends CompareSources,
+    Pick<Controller, 'state' | 'events' | 'onAnswered' | 'onOperation'> {
+  readonly folder: DataFolder;
+  /** The key manager's work; undefined while it is not running. */
+  readonly copying: BackgroundWork | undefined;
+}
+
+const lookEveryMs = 1_000;
+const copiesEveryMs = 5_000;
+/** The start waits so long for the check and the repairs; they then continue in the background. */
+const startWaitMs = 20_000;
+
+/** Call it when every service has added its workflows. */
+export async function openRecovery(
+  parts: OpenRecoveryParts,
+  context: RoleContext,
+  opened: Undo,
+): Promise<Recovery> {
+  const { tables } = parts;
+  const { restore } = parts.operations;
+  const log = context.log.child({ room: 'recovery' });
+  const database = context.settings.state.url === '' ? `sqlite/${context.name}` : 'postgresql';
+  const generation = new Generation({
+    tables,
+    restore,
+    database,
+    markerPath: markerPathIn(parts.folder),
+  });
+  const projects = new StoredProjects(tables);
+  const recovery = new Recovery({
+    ...parts,
+    async *compare() {
+      yield* compareAll(parts, await projects.list());
+    },
+  });
+  for (const id of await parts.identity.projectIds()) projects.note(id);
+  let isChanged = true;
+  parts.onAnswered(() => {
+    isChanged = true;
+  });
+  parts.onOperation(({ projectId }) => {
+    isChanged = true;
+    if (projectId !== undefined) projects.note(projectId);
+  });
+  let needsRepair = (await restore.recovery()) !== undefined;
+  let areFilesCopied = false;
+  const advance = async (): Promise<void> => {
+    isChanged = false;
+    try {
+      if (await generation.check()) {
+        log.warn('the database was restored: operations and automatic deletions are held');
+        needsRepair = true;
+      }
+      await generation.advance();
+    } catch (error) {
+      isChanged = true;
+      throw error;
+    }
+  };
+  const look = async (signal: AbortSignal): Promise<void> => {
+    if (isChanged) await advance();
+    if (needsRepair)
+      for (const { ok, ...line } of await recovery.repair(signal))
+        log[ok ? 'info' : 'warn'](line, ok ? 'repaired' : 'a recovery repair failed');
+    needsRepair = false;
+    await projects.write();
+    if (!areFilesCopied) await parts.gateway.keys.copyFiles();
+    areFilesCopied = true;
+  };
+  const first = Promise.withResolvers<void>();
+  const deadline = systemClock.after(startWaitMs, first.resolve);
+  const step = async (signal: AbortSignal) => {
+    await look(signal).finally(first.resolve);
+    return 'idle' as const;
+  };
+  const worker = startWorker(
+    { name: 'database-generation', step },
+    { clock: systemClock, log, restRatio: 1, idleMs: lookEveryMs },
+  );
+  opened.add(async () => {
+    await worker.stop();
+    try {
+      if (!restore.isChecked) return;
+      if (isChanged) await advance();
+      await projects.write();
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      log.warn({ err: error }, 'the generation of the database could not be stored');
+    }
+  });
+  await first.promise;
+  deadline.cancel();
+  if (parts.copying === undefined) return recovery;
+  // Started here, so that the first start after an upgrade copies the existing keys at once.
+  const copying = startWorker(parts.copying, {
+    clock: systemClock,
+    log,
+    restRatio: 1,
+    idleMs: copiesEveryMs,
+  });
+  opened.add(() => copying.stop());
+  return recovery;
+}

@@ -1,0 +1,63 @@
+/** The control plane's entry to joined regions. It answers the data plane, and through it the other regions' control planes. */
+import type { Identity, IdentityReplication } from '#cloud/identity';
+import type { VolumeMirrors } from '#cloud/volume';
+import type { Undo } from '#common';
+import { onceSuccessful } from '#common/work/once-successful';
+import { invoke, remoteCalls } from '#replicator/regions/link/remote-calls';
+import type { DataPlane } from '../interfaces/plane-interfaces.ts';
+import type { LinkCalls, PeerCalls } from '../interfaces/region-calls.ts';
+import type { Handlers } from '../operator/call-table.ts';
+import { dispatch } from '../operator/dispatch.ts';
+
+export interface ControlSideParts {
+  readonly identity: Identity;
+  readonly data: Pick<DataPlane, 'calls'>;
+  mirrors(): Promise<VolumeMirrors>;
+}
+
+interface ServiceLink<Calls> extends Omit<LinkCalls, 'callPeer'> {
+  peer(region: string, isUrgent: boolean): Calls;
+}
+
+/** The link as one service of the control plane uses it. */
+export function serviceLink<Calls extends object>(
+  data: ControlSideParts['data'],
+  service: 'identity' | 'mirrors',
+): ServiceLink<Calls> {
+  const { view, moveHome, callPeer } = remoteCalls<LinkCalls>('link', (call) =>
+    dispatch(data.calls, 'to-regions', call),
+  );
+  return {
+    view,
+    moveHome,
+    peer: (region, isUrgent) => remoteCalls(service, (call) => callPeer(region, call, isUrgent)),
+  };
+}
+
+export async function openControlSide(
+  { identity, data, mirrors }: ControlSideParts,
+  opened: Undo,
+): Promise<Handlers<'to-control-plane'>> {
+  const replication = onceSuccessful(async (): Promise<IdentityReplication> => {
+    const started = await identity.replicate(serviceLink(data, 'identity'));
+    opened.add(() => started.close());
+    return started;
+  });
+  if (identity.isJoined()) await replication();
+  const peer: PeerCalls = {
+    answer: async (from, call) =>
+      invoke((call.service === 'mirrors' ? await mirrors() : await replication()).peer(from), call),
+    identityLag: async () =>
+      (await (await replication()).lag()).map((lag) => ({
+        ...lag,
+        kind: 'identity',
+        name: 'keystone',
+      })),
+    volumeLag: async () =>
+      (await (await mirrors()).lag()).map((lag) => ({ ...lag, kind: 'volume' })),
+  };
+  return {
+    'to-control-plane': async (call) =>
+      invoke(call.service === 'peer' ? peer : (await replication()).control, call),
+  };
+}

@@ -1,0 +1,28 @@
+/** The key manager: payloads are encrypted with the object store's master keys, whose rows are stored apart from the database. */
+import { authenticatorFor } from '#cloud/identity';
+import { createSecrets, type KeyCopies, type MasterKeys, type Secrets } from '#cloud/secret';
+import { systemClock } from '#common';
+import type { RoleContext } from '../process/context.ts';
+import type { Controller } from './controller.ts';
+
+export interface SecretsParts
+  extends Pick<Controller, 'state' | 'operations' | 'quotas' | 'identity'> {
+  readonly masterKeys: MasterKeys;
+  readonly keyCopies: KeyCopies;
+}
+
+export async function openSecrets(parts: SecretsParts, context: RoleContext): Promise<Secrets> {
+  const { state, operations, quotas, identity, masterKeys, keyCopies } = parts;
+  return await createSecrets({
+    state,
+    operations,
+    quotas,
+    masterKeys,
+    keyCopies,
+    settings: context.settings.secret,
+    clock: systemClock,
+    random: context.random,
+    log: context.log.child({ room: 'secret' }),
+    authenticate: authenticatorFor(identity, 'key-manager'),
+  });
+}

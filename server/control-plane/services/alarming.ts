@@ -1,0 +1,19 @@
+/** The alarm service (Aodh). */
+import { openAlarms } from '../metering/alarms.ts';
+import type { OpenService } from './service.ts';
+
+export const open: OpenService<'alarming'> = async (parts) => {
+  const { controller, data, services, context, opened } = parts;
+  const { readings } = services.get('metric');
+  const alarms = openAlarms(
+    { ...controller, endpoints: data.endpoints, readings },
+    context,
+    opened,
+  );
+  return {
+    provides: undefined,
+    apis: { '/alarming': alarms.service },
+    doubtful: { alarms: alarms.doubtfulAlarms },
+    startWork: async () => alarms.watch(),
+  };
+};

@@ -1,0 +1,68 @@
+/** The bare-metal service (Ironic). */
+import { invalid } from '#cloud/api';
+import { createBareMetal } from '#cloud/baremetal';
+import { authenticatorFor } from '#cloud/identity';
+import { PayloadCipher } from '#cloud/secret';
+import { isFailure, startWorker, systemClock } from '#common';
+import { ensureRamdisk } from '../images/deploy-ramdisk.ts';
+import type { OpenService } from './service.ts';
+
+export const open: OpenService<'baremetal'> = async ({
+  controller,
+  data,
+  services,
+  context,
+  opened,
+}) => {
+  const { random, settings } = context;
+  const log = context.log.child({ room: 'baremetal' });
+  const images = services.get('image').forVolumes;
+  const { volumes } = data.gateway;
+  const cipher = new PayloadCipher(data.objects.keys, random);
+  const bareMetal = createBareMetal(
+    {
+      state: controller.state,
+      operations: controller.operations,
+      settings: settings.baremetal,
+      clock: systemClock,
+      random,
+      log,
+      networks: services.get('network').networks.machines,
+      ramdisk: ensureRamdisk,
+      passwords: {
+        encrypt: async (id, password) =>
+          JSON.stringify(await cipher.seal(id, Buffer.from(password))),
+        decrypt: async (id, encrypted) => String(await cipher.open(id, JSON.parse(encrypted))),
+      },
+      images: {
+        check: async (id, token) => {
+          const unusable = invalid(
+            `Image ${id} is not an active whole-disk image. Correct image_source in instance_info.`,
+          );
+          const image = await images.find(id, token).catch((error: unknown) => {
+            throw isFailure(error, 'missing') || isFailure(error, 'conflict') ? unusable : error;
+          });
+          if (image.containerFormat === 'docker') throw unusable;
+        },
+        findDisk: async (id) => {
+          const volumeId = await images.volumeOf(id);
+          return volumeId === undefined
+            ? undefined
+            : { volumeId, sizeBytes: (await volumes.get(volumeId)).sizeBytes };
+        },
+        read: (id, part) => volumes.read(id, part),
+      },
+    },
+    authenticatorFor(controller.identity, 'baremetal'),
+  );
+  await services.get('compute').followNodes(bareMetal.forServers);
+  return {
+    provides: bareMetal,
+    apis: { '/baremetal': bareMetal.service },
+    startWork: async () => {
+      const idleMs = settings.baremetal.syncSeconds * 1_000;
+      const worker = startWorker(bareMetal.sync, { clock: systemClock, log, restRatio: 1, idleMs });
+      opened.add(() => worker.stop());
+    },
+  };
+};

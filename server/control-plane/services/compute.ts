@@ -1,0 +1,75 @@
+/** The compute service (Nova and Placement), with the consoles of servers. */
+import { beginUsage } from '#cloud/usage';
+import { systemClock } from '#common';
+import { serversNow } from '#compute-hooks';
+import { startRecovery } from '#membership/hosts/members/recovery-work';
+import { prepareHost } from '../../host/host-packages.ts';
+import { guestCalls } from '../../host/stop-guests.ts';
+import { openCompute } from '../compute/compute.ts';
+import { hostStatus, missingRequirementsOf } from '../compute/server-requirements.ts';
+import { serviceCalls } from '../compute/service-calls.ts';
+import type { OpenService } from './service.ts';
+
+export const open: OpenService<'compute'> = async (parts) => {
+  const { controller, data, folder, services, context, opened } = parts;
+  const { settings } = context;
+  const { operations } = controller;
+  const { gateway, endpoints, status } = data;
+  const images = services.get('image');
+  const volumes = services.get('volume');
+  const { networks } = services.get('network');
+  const { localHosts, memberHosts: hosts, members: registry } = services.get('host-registry');
+  await beginUsage(controller.state, 'server', systemClock.nowUs(), serversNow);
+  const compute = await openCompute(
+    {
+      ...controller,
+      folder,
+      localHosts,
+      gateway,
+      images,
+      networks,
+      status,
+      api: endpoints.api,
+      services: serviceCalls(endpoints, controller.ask),
+      volumes: volumes.forServers,
+    },
+    context,
+    opened,
+  );
+  return {
+    provides: compute,
+    apis: { '/compute': compute.service, '/placement': compute.placement },
+    rawHandlers: { '/compute-console': compute.consoles.serve },
+    upgrades: { '/compute-console': compute.consoles.upgrade },
+    calls: guestCalls(compute.localHypervisors),
+    listen: {
+      beforeApi: async () =>
+        networks.metadata.serve((request, response, who) => {
+          // Only the ports of the provisioning network belong to no project.
+          const bareMetal = who.projectId === '' ? services.find('baremetal') : undefined;
+          if (bareMetal) void bareMetal.serveBoot({ request, response, portId: who.portId });
+          else void compute.answerGuest(request, response, who);
+        }),
+    },
+    status: async () => ({
+      missingRequirements: await missingRequirementsOf({
+        settings,
+        networks,
+        images: images.local,
+        operations,
+      }),
+      ...(await hostStatus(controller.state)),
+    }),
+    startWork: async () => {
+      const leases = parts.member?.hosts?.leases;
+      // Each member installs its own packages, and is reconciled when it connects.
+      if (hosts !== undefined && leases !== undefined)
+        return startRecovery(
+          { hosts, leases, registry, compute, networks, log: context.log },
+          opened,
+        );
+      await compute.reconcile();
+      if (parts.preparesMachine) await prepareHost(operations, settings);
+    },
+  };
+};

@@ -1,0 +1,71 @@
+/** The sessions of compute hosts, and the `pileus host` commands. Their port is the data plane's. */
+import { systemClock } from '#common';
+import type { ComputeHost } from '#compute-hooks';
+import { watchHosts } from '#membership/hosts/host-status';
+import { HostSessions } from '#membership/hosts/sessions';
+import { addressOf } from '#membership/ports';
+import { hostCalls } from '../calls/host-calls.ts';
+import { usableSpace } from '../usable-space.ts';
+import type { OpenService } from './service.ts';
+
+const spaceMs = 5_000;
+
+export const open: OpenService<'hosts'> = async (parts) => {
+  const { data, folder, services, context, opened } = parts;
+  const { settings, random, clusterId } = context;
+  const networks = () => services.get('network').networks;
+  const registry = services.find('host-registry');
+  const members = registry?.memberHosts;
+  // After a failover all hosts register at once, and a status asks every machine.
+  let measured: { atMs: number; space: ReturnType<ComputeHost['space']> } | undefined;
+  const space: ComputeHost['space'] = () => {
+    const atMs = systemClock.monotonicMs();
+    if (measured === undefined || atMs - measured.atMs > spaceMs)
+      measured = { atMs, space: data.status().then(usableSpace) };
+    return measured.space;
+  };
+  const sessions = new HostSessions({
+    members,
+    context,
+    networks,
+    compute: () => services.get('compute'),
+    space,
+  });
+  opened.add(() => sessions.close());
+  const { tunnelRange, tunnelNic } = settings.network;
+  const compute = services.find('compute');
+  return {
+    provides: sessions,
+    calls: {
+      'maintain-host': async ({ name, action }) => {
+        const own = (await members?.list())?.find(({ member }) => member?.name === name);
+        return services.get('compute').emptying.maintain(own?.name ?? name, action);
+      },
+      ...hostCalls({
+        folder,
+        random,
+        networks,
+        clusterId,
+        tunnelRange,
+        tunnelNic,
+        gateway: data.gateway,
+        address: addressOf(parts.place, 'hosts'),
+        members: () => services.get('host-registry').members,
+        played: settings.compute.hosts,
+        sinceUs: (name) => sessions.sinceUs(name),
+        dismiss: async (name) => {
+          sessions.dismiss(name);
+          await data.hosts.dismiss(name);
+        },
+      }),
+    },
+    ...(registry &&
+      compute && { status: watchHosts({ ...registry, compute, sessions, log: context.log }) }),
+    listen: {
+      beforeApi: async () => {
+        await data.hosts.listen();
+        if (compute !== undefined) await sessions.awaitMembers();
+      },
+    },
+  };
+};

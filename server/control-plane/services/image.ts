@@ -1,0 +1,25 @@
+/** The image service (Glance), with the guest image that a new cloud starts with. */
+import { imagesNow } from '#cloud/image';
+import { beginUsage } from '#cloud/usage';
+import { systemClock } from '#common';
+import { imageCalls } from '../calls/image-calls.ts';
+import { registerGuest } from '../images/guest-image.ts';
+import { openImages } from '../images/image.ts';
+import type { OpenService } from './service.ts';
+
+export const open: OpenService<'image'> = async (parts) => {
+  const { controller, data, folder, context, opened } = parts;
+  const { objects, gateway, endpoints } = data;
+  const stores = { folder, objects, gateway, endpoints };
+  await beginUsage(controller.state, 'image', systemClock.nowUs(), imagesNow);
+  const images = await openImages({ ...controller, ...stores }, context, opened);
+  return {
+    provides: images,
+    apis: { '/image': images.service },
+    calls: imageCalls(images.local, controller),
+    startWork: async () => {
+      if (parts.preparesMachine && context.settings.image.guest)
+        await registerGuest({ ...controller, images });
+    },
+  };
+};

@@ -1,0 +1,12 @@
+/** The key manager (Barbican). */
+import { StoredKeys } from '../../interfaces/stored-keys.ts';
+import { openSecrets } from '../secrets.ts';
+import type { OpenService } from './service.ts';
+
+export const open: OpenService<'key-manager'> = async ({ controller, data, salt, context }) => {
+  const store = { tables: data.tables, secret: salt, random: context.random };
+  const keyCopies = new StoredKeys('volume-key', store);
+  const masterKeys = data.objects.keys;
+  const secrets = await openSecrets({ ...controller, masterKeys, keyCopies }, context);
+  return { provides: { ...secrets, keyCopies }, apis: { '/key-manager': secrets.service } };
+};

@@ -1,0 +1,20 @@
+/** The metering service (Gnocchi and PromQL). */
+import { openMetering, startMeasuring } from '../metering/metering.ts';
+import type { OpenService } from './service.ts';
+
+export const open: OpenService<'metric'> = async (parts) => {
+  const { controller, data, traffic, services, context, opened } = parts;
+  const metering = openMetering({ ...controller, tables: data.tables }, context, opened);
+  const sources = {
+    objects: data.objects,
+    traffic,
+    compute: services.find('compute'),
+    outside: services.find('network')?.outside,
+    added: services.find('monitors') ?? [],
+  };
+  return {
+    provides: metering,
+    apis: { '/metric': metering.service },
+    startWork: async () => startMeasuring({ ...controller, ...sources, metering }, context),
+  };
+};

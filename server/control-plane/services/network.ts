@@ -1,0 +1,52 @@
+/** The network service (Neutron). */
+import { floatingNow } from '#cloud/network';
+import { beginUsage } from '#cloud/usage';
+import { systemClock } from '#common';
+import { networkBar } from '../../host/network-host.ts';
+import { networkCalls, networkProblems, networkRepairs } from '../calls/network-calls.ts';
+import { openNetworks } from '../compute/network.ts';
+import { refusedNetworks } from '../compute/server-requirements.ts';
+import { OutsideWatch } from '../metering/outside.ts';
+import type { OpenService } from './service.ts';
+
+export const open: OpenService<'network'> = async (parts) => {
+  const { controller, folder, place, context, opened } = parts;
+  const { settings, log } = context;
+  const { members, memberHosts } = parts.services.get('host-registry');
+  await beginUsage(controller.state, 'floating-ip', systemClock.nowUs(), floatingNow);
+  const networks = await openNetworks(
+    { ...controller, folder, place, members, memberHosts, masterKeys: parts.data.objects.keys },
+    context,
+    opened,
+  );
+  const outside = new OutsideWatch({
+    state: controller.state,
+    clock: systemClock,
+    log,
+    networks,
+    isMeasured: settings.metering.sweepSeconds > 0,
+  });
+  outside.follow(opened);
+  // The API refuses new ones, so `status` only has to look at these again.
+  const foreign = await networks.foreignInterfaces();
+  for (const { portId, problem } of foreign) log.warn({ port: portId }, problem);
+  const foreignProblems = async () =>
+    (await networks.foreignInterfaces(foreign.map(({ portId }) => portId))).map(
+      ({ problem }) => problem,
+    );
+  return {
+    provides: { networks, outside },
+    apis: { '/network': networks.service },
+    calls: networkCalls(networks, settings.network),
+    status: async () => ({
+      // The cause and the remedy are among the missing requirements.
+      faults:
+        networkBar() === undefined && refusedNetworks(networks).length > 0
+          ? ['networking is required but not running']
+          : [],
+      problems: [...networkProblems(networks), ...(await foreignProblems())],
+      datapaths: networkBar() === undefined ? await networks.hosts.datapaths() : {},
+      repaired: networkRepairs(networks),
+    }),
+  };
+};

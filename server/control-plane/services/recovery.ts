@@ -1,0 +1,37 @@
+/** Recovery after a restore of the database. It is opened last, when every service has added its workflows. */
+
+import { recoveryCalls } from '../calls/recovery-calls.ts';
+import { openRecovery } from '../recovery/open-recovery.ts';
+import type { OpenService } from './service.ts';
+
+export const open: OpenService<'recovery'> = async (parts) => {
+  const { controller, data, folder, services, context, opened } = parts;
+  const { gateway, objects, tables } = data;
+  const recovery = await openRecovery(
+    {
+      ...controller,
+      folder,
+      gateway,
+      objects,
+      tables,
+      copying: services.find('key-manager')?.copying,
+      services: () => {
+        const secrets = services.get('key-manager');
+        return {
+          secrets,
+          keyCopies: secrets.keyCopies,
+          volumes: services.get('volume').recovery,
+          images: services.isEnabled('image') ? services.get('image') : undefined,
+          compute: services.isEnabled('compute') ? services.get('compute') : undefined,
+        };
+      },
+    },
+    context,
+    opened,
+  );
+  return {
+    provides: undefined,
+    calls: recoveryCalls(recovery, controller),
+    status: async () => ({ problems: await recovery.problems() }),
+  };
+};

@@ -1,0 +1,90 @@
+/** What the function that opens a service gets, and what it returns. */
+import type { MountableService, RawHandler, UpgradeHandler } from '#cloud/api';
+import type { BareMetal } from '#cloud/baremetal';
+import type { Images } from '#cloud/image';
+import type { Metering, Monitor } from '#cloud/metering';
+import type { Networks } from '#cloud/network';
+import type { Orchestration } from '#cloud/orchestration';
+import type { Secrets } from '#cloud/secret';
+import type { BlockStorage } from '#cloud/volume';
+import type { DoubtfulSource, Undo } from '#common';
+import type { Compute, Members, ServerDisks } from '#compute-hooks';
+import type { MemberHosts } from '#membership/hosts/members/member-hosts';
+import type { HostSessions } from '#membership/hosts/sessions';
+import type { ControlStatus } from '#membership/status/status-parts';
+import type { ControlCalls, DataPlane } from '../../interfaces/plane-interfaces.ts';
+import type { StoredKeys } from '../../interfaces/stored-keys.ts';
+import type { RoleContext } from '../../process/context.ts';
+import type { ControlPlaneParts } from '../control-plane.ts';
+import type { Controller } from '../controller.ts';
+import type { Billing } from '../metering/billing.ts';
+import type { OutsideWatch } from '../metering/outside.ts';
+import type { ObjectTraffic } from '../metering/traffic.ts';
+
+/** What each service offers to those that are opened after it. */
+export interface Provided {
+  readonly 'key-manager': Secrets & { readonly keyCopies: StoredKeys };
+  readonly image: Images;
+  readonly 'host-registry': {
+    readonly members: Members;
+    /** The hosts that run in the control plane: none in a cluster. */
+    readonly localHosts: readonly string[];
+    readonly memberHosts: MemberHosts | undefined;
+    readonly disks: ServerDisks;
+  };
+  readonly network: { readonly networks: Networks; readonly outside: OutsideWatch };
+  readonly volume: BlockStorage;
+  readonly compute: Compute;
+  readonly baremetal: BareMetal;
+  readonly hosts: HostSessions;
+  readonly monitors: readonly Monitor[];
+  readonly metric: Metering;
+  readonly rating: Billing;
+  readonly orchestration: Pick<Orchestration, 'takeSignal' | 'deploymentsFor'>;
+  readonly alarming: undefined;
+  readonly 'load-balancer': undefined;
+  readonly recovery: undefined;
+  readonly dashboard: { stored(account: string): void };
+}
+
+export type ServiceName = keyof Provided;
+
+export interface OtherServices {
+  /** False for those that `--only storage` leaves out. */
+  isEnabled(name: ServiceName): boolean;
+  find<Name extends ServiceName>(name: Name): Provided[Name] | undefined;
+  /** Fails with the cause and the remedy when the service is not running. */
+  get<Name extends ServiceName>(name: Name): Provided[Name];
+}
+
+export interface ServiceParts extends ControlPlaneParts {
+  readonly controller: Controller;
+  readonly data: DataPlane;
+  readonly traffic: ObjectTraffic;
+  readonly context: RoleContext;
+  readonly services: OtherServices;
+  readonly opened: Undo;
+}
+
+export interface OpenedService<Name extends ServiceName> {
+  readonly provides: Provided[Name];
+  /** By path prefix on the API port, as are `rawHandlers` and `upgrades`. */
+  readonly apis?: Readonly<Record<string, MountableService>>;
+  readonly rawHandlers?: Readonly<Record<string, RawHandler>>;
+  readonly upgrades?: Readonly<Record<string, UpgradeHandler>>;
+  readonly calls?: ControlCalls;
+  /** What `doctor` scans. */
+  readonly doubtful?: Readonly<Record<string, DoubtfulSource>>;
+  status?(): Promise<Partial<ControlStatus>>;
+  /** Opens its own port: before operations continue and the API listens, or after that. */
+  readonly listen?: {
+    readonly beforeApi?: (opened: Undo) => Promise<void>;
+    readonly afterApi?: (opened: Undo) => Promise<void>;
+  };
+  /** Called when the API listens. */
+  startWork?(): Promise<void>;
+}
+
+export type OpenService<Name extends ServiceName> = (
+  parts: ServiceParts,
+) => Promise<OpenedService<Name>>;

@@ -1,0 +1,80 @@
+/** The volume service (Cinder), and the `pileus volume` commands. */
+import { beginUsage } from '#cloud/usage';
+import { type MirrorPeer, type VolumeImages, type VolumeKeys, volumesNow } from '#cloud/volume';
+import { systemClock } from '#common';
+import { readBackupTargets } from '../../foreign/backup-targets.ts';
+import { volumeCalls } from '../calls/volume-calls.ts';
+import { backupCatalog } from '../recovery/backup-catalog.ts';
+import { serviceLink } from '../regions.ts';
+import { openBlockStorage } from '../volumes/block-storage.ts';
+import type { OpenService, OtherServices } from './service.ts';
+
+export const open: OpenService<'volume'> = async (parts) => {
+  const { controller, data, folder, services, context } = parts;
+  const { objects, gateway, endpoints } = data;
+  for (const kind of ['volume', 'snapshot', 'backup'] as const)
+    await beginUsage(controller.state, kind, systemClock.nowUs(), volumesNow(kind));
+  const blockStorage = await openBlockStorage(
+    {
+      ...controller,
+      objects,
+      gateway,
+      endpoints,
+      nbd: endpoints.nbd,
+      status: data.status,
+      images: imagesOf(services),
+      keys: keysOf(services),
+      backupTargets: readBackupTargets(folder.path('backup-targets.yaml')),
+      backupCatalog: backupCatalog(data.tables),
+      regions: {
+        ...serviceLink<MirrorPeer>(data, 'mirrors'),
+        engine: gateway.volumes,
+        isJoined: controller.identity.isJoined,
+      },
+    },
+    context,
+  );
+  parts.opened.add(() => blockStorage.close());
+  blockStorage.onGrown(async (volumeId, sizeGib) => {
+    if (await services.find('host-registry')?.disks.hasVolume(volumeId))
+      await services.get('compute').diskGrown(volumeId, sizeGib);
+  });
+  const { identity, admin } = controller;
+  return {
+    provides: blockStorage,
+    apis: { '/volume': blockStorage.service },
+    calls: volumeCalls({
+      gateway,
+      objects,
+      identity,
+      admin,
+      folder,
+      endpoints,
+      images: { volumeOf: async (image) => services.get('image').local.volumeOf(image) },
+    }),
+  };
+};
+
+/** Looked up at each use, as the keys are: volumes that have no image or key work without those services. */
+function imagesOf(services: OtherServices): VolumeImages {
+  const images = () => services.get('image').forVolumes;
+  return {
+    find: async (...call) => images().look(...call),
+    volumeOf: async (...call) => images().volumeOf(...call),
+    create: async (...call) => images().create(...call),
+    fill: async (...call) => images().fill(...call),
+    abandon: async (...call) => images().abandon(...call),
+  };
+}
+
+function keysOf(services: OtherServices): VolumeKeys {
+  const keys = () => services.get('key-manager').forVolumes;
+  return {
+    ensure: async (...call) => keys().ensure(...call),
+    hold: async (...call) => keys().hold(...call),
+    release: async (...call) => keys().release(...call),
+    owned: async (...call) => keys().owned(...call),
+    heldByOthers: async (...call) => keys().heldByOthers(...call),
+    move: async (...call) => keys().move(...call),
+  };
+}

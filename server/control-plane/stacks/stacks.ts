@@ -1,0 +1,115 @@
+/** Stacks: other services are asked within the process, with the rights of a stack's author. */
+
+import type { AskNeighbour, RawHandler } from '#cloud/api';
+import { authenticatorFor, regionId } from '#cloud/identity';
+import type { Readings } from '#cloud/metering';
+import {
+  type CallService,
+  createOrchestration,
+  type LoadHistory,
+  type Orchestration,
+} from '#cloud/orchestration';
+import { startWorker, systemClock, threadPool, type Undo } from '#common';
+import type { Endpoints } from '#membership/endpoints';
+import type { ObjectStore } from '../../interfaces/storage-calls.ts';
+import type { RoleContext } from '../../process/context.ts';
+import type { Controller } from '../controller.ts';
+import type { Billing } from '../metering/billing.ts';
+import { objectStoreCalls } from './object-store-calls.ts';
+import { templateStore } from './template-store.ts';
+
+type Parts = Pick<Controller, 'state' | 'operations' | 'identity' | 'sealer' | 'ask'> & {
+  readonly objects: ObjectStore;
+  readonly billing: Pick<Billing, 'hourlyPrice'>;
+  readonly readings: Readings;
+  /** Swift's handler, which exists before any operation runs. */
+  readonly swiftHandler: RawHandler;
+};
+
+/** Between two looks at the schedules of scaling groups. */
+const schedulesEveryMs = 20_000;
+
+export function openStacks(
+  parts: Parts,
+  context: RoleContext,
+  endpoints: Endpoints,
+  opened: Undo,
+): Orchestration {
+  const { state, operations, identity, sealer, ask, objects, billing, readings } = parts;
+  const log = context.log.child({ room: 'orchestration' });
+  const orchestration = createOrchestration({
+    state,
+    operations,
+    sealer,
+    delegations: identity,
+    call: callsTo(endpoints, ask, objectStoreCalls(endpoints, parts.swiftHandler)),
+    templates: templateStore({ objects, identity, endpoints }, context),
+    hourlyPrice: billing.hourlyPrice,
+    loadHistory: loadIn(readings),
+    settings: context.settings.orchestration,
+    pool: threadPool,
+    region: regionId,
+    url: endpoints.orchestration,
+    clock: systemClock,
+    random: context.random,
+    log,
+    authenticate: authenticatorFor(identity, 'orchestration'),
+  });
+  const options = { clock: systemClock, log, restRatio: 1, idleMs: schedulesEveryMs };
+  const schedules = startWorker(orchestration.schedules, options);
+  opened.add(() => schedules.stop());
+  return orchestration;
+}
+
+/** Sum and number of what the resources had, asked for apart. */
+const loadIn =
+  (readings: Readings): LoadHistory =>
+  async (projectId, { metric, resourceType, query, ...span }) => {
+    const search = { resourceType, query };
+    const [sums, counts] = await Promise.all(
+      (['sum', 'count'] as const).map((together) =>
+        readings.across(projectId, [metric], { ...span, together }, search),
+      ),
+    );
+    const countAt = new Map(counts?.map(({ atUs, value }) => [atUs, value]));
+    return (sums ?? []).map(({ atUs, value }) => ({
+      atUs,
+      sum: value,
+      count: countAt.get(atUs) ?? 0,
+    }));
+  };
+
+function callsTo(endpoints: Endpoints, ask: AskNeighbour, objectStore: CallService): CallService {
+  return async (call) => {
+    const { token, service, method, path, headers, body } = call;
+    if (service === 'object_store') return await objectStore(call);
+    const { host, pathname } = new URL(endpoints[service]);
+    const reply = await ask({
+      method,
+      path: `${pathname}${path}`,
+      headers: {
+        ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+        host,
+        'x-auth-token': token,
+        ...headers,
+      },
+      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+    });
+    const id = reply.headers['x-openstack-request-id'];
+    return {
+      status: reply.status,
+      body: headers.accept === undefined ? parsed(reply.text) : reply.text,
+      requestId: typeof id === 'string' ? id : undefined,
+    };
+  };
+}
+
+/** Some answers are no JSON: there is nothing in them that anybody reads. */
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,129 @@
+/** Templates and their files out of the object store, as far as the caller may read them there; and from other hosts that a setting names. */
+
+import type { Identity } from '#cloud/identity';
+import { download } from '#cloud/image';
+import type { TemplateReader, TemplateStore } from '#cloud/orchestration';
+import { Failure, isFailure } from '#common';
+import type { Endpoints } from '#membership/endpoints';
+import { accountOf } from '#proxy/authenticator';
+import type { ObjectStore } from '../../interfaces/storage-calls.ts';
+import type { RoleContext } from '../../process/context.ts';
+import { userObjects } from '../images/image-objects.ts';
+import { imageContainer } from '../images/image-store.ts';
+import { serviceProject } from '../service-project.ts';
+
+export interface TemplateStoreParts {
+  readonly objects: ObjectStore;
+  readonly identity: Identity;
+  readonly endpoints: Endpoints;
+}
+
+const filesMax = 1_000;
+const downloadTimeoutMs = 30_000;
+
+export function templateStore(
+  { objects, identity, endpoints }: TemplateStoreParts,
+  { settings }: Pick<RoleContext, 'settings'>,
+): TemplateStore {
+  const find = async (url: string, reader: TemplateReader) => {
+    const imageAccount = accountOf(await serviceProject(identity));
+    const own = userObjects({ objects, identity, endpoints, imageAccount, imageContainer });
+    const source = await own.find(url, reader);
+    return source === undefined ? undefined : await own.open(source);
+  };
+  const read = async (url: string, reader: TemplateReader, bytesMax: number) => {
+    const found = await find(url, reader);
+    if (found === undefined) return undefined;
+    if (found.sizeBytes > bytesMax) throw tooLarge(bytesMax);
+    return await bytesOf(found.read(0, found.sizeBytes), bytesMax);
+  };
+  return {
+    read: async (url, reader, bytesMax) =>
+      (await read(url, reader, bytesMax)) ??
+      (await elsewhere(url, settings.orchestration.templateHosts, bytesMax)),
+    readAll: async (container, reader, bytesMax) => {
+      const account = accountOf(reader.projectId);
+      const { entries, more } = await listed(objects, account, container);
+      if (more)
+        throw new Failure(
+          'invalid',
+          'too-many-files',
+          `The template container has more than ${filesMax} files. Remove those that the stack does not use`,
+        );
+      const files: Record<string, Uint8Array> = {};
+      let left = bytesMax;
+      for (const { name } of entries) {
+        if (name === undefined) continue;
+        const path = [container, name].map(encodeURIComponent).join('/');
+        const file = (await read(`swift://${path}`, reader, left)) ?? new Uint8Array();
+        left -= file.length;
+        files[name] = file;
+      }
+      return files;
+    },
+  };
+}
+
+/** Whoever may not read the container is refused at its first object; an empty one tells nothing. */
+async function listed(objects: ObjectStore, account: string, name: string) {
+  try {
+    const container = await objects.containers.open(account, name);
+    return await objects.containers.list(container, { limit: filesMax });
+  } catch (error) {
+    if (isFailure(error, 'missing'))
+      throw new Failure(
+        'missing',
+        'source-missing',
+        `There is no container ${name}. Check the name with swift list`,
+        {
+          cause: error,
+          worded: true,
+        },
+      );
+    throw error;
+  }
+}
+
+const tooLarge = (bytesMax: number) =>
+  new Failure(
+    'invalid',
+    'file-too-large',
+    `The template or its files have more than ${bytesMax} bytes. Make them smaller`,
+    { worded: true },
+  );
+
+async function bytesOf(body: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of body) {
+    bytes += chunk.length;
+    if (bytes > bytesMax) throw tooLarge(bytesMax);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}
+
+/** With the guard of image downloads: no address within, unless the setting names its host. */
+async function elsewhere(
+  text: string,
+  hosts: string,
+  bytesMax: number,
+): Promise<Uint8Array | undefined> {
+  const names = hosts.split(',').map((one) => one.trim().toLowerCase());
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  const host = url?.hostname.toLowerCase() ?? '';
+  const named = names.filter((one) => one !== '*' && one !== '');
+  if (url === undefined || !(names.includes('*') || named.includes(host))) return undefined;
+  const guard = {
+    webDownloadHosts: named.join(','),
+    webDownloadPorts: '*',
+    webDownloadTimeoutMs: downloadTimeoutMs,
+    uploadIdleMs: downloadTimeoutMs,
+  };
+  const found = await download(guard, text, new AbortController().signal);
+  try {
+    return await bytesOf(found.body, bytesMax);
+  } finally {
+    await found.close();
+  }
+}

@@ -1,0 +1,125 @@
+/** The volume service over the block gateway; backups are objects of the project they belong to. */
+
+import { checkChain, deleteBackup } from '#block-gateway/backups';
+import { authenticatorFor } from '#cloud/identity';
+import {
+  type BackupCatalog,
+  type BackupStores,
+  type BlockStorage,
+  createBlockStorage,
+  type EngineBackupStore,
+  type MirrorLink,
+  type VolumeImages,
+  type VolumeKeys,
+} from '#cloud/volume';
+import { isFailure, systemClock } from '#common';
+import type { Endpoints } from '#membership/endpoints';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import type { Container } from '#objects';
+import { accountOf } from '#proxy/authenticator';
+import { isFound } from '../../foreign/backup-stores.ts';
+import { type BackupTargets, checkPlace, findPlace } from '../../foreign/backup-targets.ts';
+import { s3Backups } from '../../foreign/s3-backups.ts';
+import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
+import type { RoleContext } from '../../process/context.ts';
+import type { Controller } from '../controller.ts';
+import { imageContainer } from '../images/image-store.ts';
+import { serviceProject } from '../service-project.ts';
+import { usableSpace } from '../usable-space.ts';
+import { volumeObjects } from './volume-objects.ts';
+
+export interface BlockStorageParts
+  extends Pick<Controller, 'state' | 'operations' | 'quotas' | 'identity'> {
+  readonly objects: ObjectStore;
+  readonly gateway: GatewayCalls;
+  readonly images: VolumeImages;
+  readonly keys: VolumeKeys;
+  readonly endpoints: Endpoints;
+  /** Other systems that backups may go to, by name. */
+  readonly backupTargets: BackupTargets;
+  readonly backupCatalog: BackupCatalog;
+  readonly regions: MirrorLink;
+  /** Where NBD clients connect, `nbd://host:port`. */
+  readonly nbd: string;
+  readonly status: () => Promise<CloudStatus>;
+}
+
+export async function openBlockStorage(
+  parts: BlockStorageParts,
+  context: RoleContext,
+): Promise<BlockStorage> {
+  const { state, operations, quotas, identity, gateway } = parts;
+  const nbd = new URL(parts.nbd);
+  const imageAccount = accountOf(await serviceProject(identity));
+  return await createBlockStorage({
+    state,
+    operations,
+    quotas,
+    engine: { ...gateway.volumes, checkBackup: checkChain, deleteBackup },
+    images: parts.images,
+    keys: parts.keys,
+    objects: volumeObjects({
+      objects: parts.objects,
+      identity,
+      endpoints: parts.endpoints,
+      imageAccount,
+      imageContainer,
+    }),
+    backups: backupStores(parts.objects, parts.backupTargets),
+    backupCatalog: parts.backupCatalog,
+    regions: parts.regions,
+    projects: { exists: (id) => identity.hasProject(id) },
+    settings: context.settings.volume,
+    host: context.name,
+    nbd: { host: nbd.hostname, port: Number(nbd.port), socketPath: gateway.socketPath },
+    exportIscsi: gateway.exportIscsi,
+    space: async () => usableSpace(await parts.status()),
+    clock: systemClock,
+    random: context.random,
+    log: context.log.child({ room: 'volume' }),
+    authenticate: authenticatorFor(identity, 'volumev3'),
+  });
+}
+
+/** `TARGET:BUCKET` is a bucket of another system; everything else a container of the project. */
+function backupStores(objects: ObjectStore, targets: BackupTargets): BackupStores {
+  return {
+    check: (project, container) => checkPlace(targets, project, container),
+    open: (project, container) => {
+      const place = findPlace(targets, container);
+      return place === undefined
+        ? backupStore(objects, accountOf(project), container)
+        : s3Backups(place, (ms) => systemClock.sleep(ms));
+    },
+  };
+}
+
+/** A container of the project's own account, made when the first backup goes there. */
+function backupStore(objects: ObjectStore, account: string, name: string): EngineBackupStore {
+  const open = () => objects.containers.open(account, name);
+  const ensure = async (): Promise<Container> => {
+    try {
+      return await open();
+    } catch (error) {
+      if (!isFailure(error, 'missing')) throw error;
+      return (await objects.containers.create({ account, name })).container;
+    }
+  };
+  return {
+    put: async (object, chunks) => {
+      const body = Buffer.concat(chunks);
+      await objects.objects.put({ container: await ensure(), name: object, body });
+    },
+    get: async (object) => {
+      const found = await objects.objects.get({ container: await open(), name: object });
+      const chunks: Buffer[] = [];
+      for await (const chunk of found.read(0, found.info.size)) chunks.push(Buffer.from(chunk));
+      return Buffer.concat(chunks);
+    },
+    has: (object) =>
+      isFound(async () => objects.objects.get({ container: await open(), name: object })),
+    delete: async (object) => {
+      await objects.objects.delete({ container: await open(), name: object });
+    },
+  };
+}

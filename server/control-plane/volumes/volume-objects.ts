@@ -1,0 +1,50 @@
+/** Objects as the content of volumes: their blobs, kept by a borrowing object of the `service` project for as long as a volume or its clones need them. */
+import type { StoredBytes } from '#block-gateway';
+import type { SourceObject } from '#cloud/image';
+import type { VolumeObjects } from '#cloud/volume';
+import { holdContainer } from '../../interfaces/storage-calls.ts';
+import {
+  containerFor,
+  openObject,
+  openSource,
+  piecesOf,
+  type UserObjectsParts,
+  userObjects,
+} from '../images/image-objects.ts';
+
+/** Of the first bytes: every format's mark is in them. */
+const headBytes = 1_024;
+
+export function volumeObjects(parts: UserObjectsParts): VolumeObjects {
+  const { find, open } = userObjects(parts);
+  return {
+    find,
+    head: async (source) => {
+      const { sizeBytes, read } = await open(source);
+      const chunks: Buffer[] = [];
+      for await (const chunk of read(0, Math.min(headBytes, sizeBytes)))
+        chunks.push(Buffer.from(chunk));
+      return Buffer.concat(chunks);
+    },
+    bytes: (source) => storedBytes(parts, source),
+  };
+}
+
+export function storedBytes(
+  { objects, imageAccount }: Pick<UserObjectsParts, 'objects' | 'imageAccount'>,
+  source: SourceObject,
+): StoredBytes {
+  return {
+    sizeBytes: source.sizeBytes,
+    hold: async (name) => {
+      const sources = await piecesOf(objects, source, await openSource(objects, source));
+      if (sources === undefined) return undefined;
+      const container = await containerFor(objects, imageAccount, holdContainer);
+      return await objects.objects.hold({ sources, target: { container, name } });
+    },
+    async *read() {
+      const { sizeBytes, read } = await openObject(objects, source);
+      yield* read(0, sizeBytes);
+    },
+  };
+}

@@ -1,0 +1,115 @@
+import {
+  type BackgroundWork,
+  type Clock,
+  Counter,
+  Failure,
+  Gauge,
+  type Logger,
+  type Metrics,
+  startWorker,
+  type Undo,
+} from '#common';
+import type { ObjectService } from '#objects';
+import type { Handlers } from '../../operator/call-table.ts';
+import { meterReplication } from './replication-metrics.ts';
+
+const splitBy = 4;
+
+export function containerCalls({
+  containers,
+  shards,
+}: {
+  readonly containers: Pick<ObjectService['containers'], 'open' | 'usage'>;
+  readonly shards: Pick<ObjectService['shards'], 'show' | 'spread'>;
+}): Handlers<'container-'> {
+  const change =
+    (pick: (present: number, asked: number | undefined) => number): Handlers['container-split'] =>
+    async ({ account, container: name, shards: asked }) => {
+      const container = await containers.open(account, name);
+      const { shards: present } = await shards.show(container);
+      return await shards.spread(container, pick(present, asked));
+    };
+  return {
+    'container-show': async ({ account, container: name }) => {
+      const container = await containers.open(account, name);
+      const { objects, bytes } = await containers.usage(container);
+      return { ...(await shards.show(container)), objects, bytes };
+    },
+    'container-split': change((present, asked = Math.min(256, present * splitBy)) => {
+      if (asked < present) throw wrongWay(present, 'merge');
+      return asked;
+    }),
+    'container-merge': change((present, asked = 1) => {
+      if (asked > present) throw wrongWay(present, 'split');
+      return asked;
+    }),
+  };
+}
+
+function wrongWay(shards: number, command: string): Failure {
+  return new Failure(
+    'invalid',
+    'shards-invalid',
+    `This command cannot change the container's number of shards in that direction. Use \`container ${command}\``,
+    {
+      facts: { shards },
+    },
+  );
+}
+
+const idleMs = 1_000;
+/** Another member takes over a move that stands still for six seconds. */
+const restMsMax = 2_000;
+
+/** Moves rows without rest while no client is served, and otherwise for half of the time. */
+export function yieldingToClients(
+  { work, hadRequests }: Pick<ObjectService['shards'], 'work' | 'hadRequests'>,
+  clock: Clock,
+): BackgroundWork {
+  const step: BackgroundWork['step'] = async (signal) => {
+    const startedMs = clock.monotonicMs();
+    const outcome = await work.step(signal);
+    if (outcome === 'busy' && (await hadRequests()))
+      await clock.sleep(Math.min(clock.monotonicMs() - startedMs, restMsMax), signal);
+    return outcome;
+  };
+  return {
+    ...work,
+    step,
+    get lastError() {
+      return work.lastError;
+    },
+  };
+}
+
+export function startContainerWork(
+  { shards, replication }: Pick<ObjectService, 'shards' | 'replication'>,
+  parts: { readonly clock: Clock; readonly log: Logger; readonly metrics: Metrics },
+  opened: Undo,
+): void {
+  meterReplication(replication, parts);
+  const registers = [parts.metrics];
+  new Gauge({
+    name: 'pileus_containers_spreading',
+    help: 'Containers that are being resharded; `pileus status` names them.',
+    registers,
+    collect() {
+      this.set(shards.progress().containersMoving);
+    },
+  });
+  new Counter({
+    name: 'pileus_container_rows_moved_total',
+    help: 'Container rows that this process has moved between shards.',
+    registers,
+    collect() {
+      this.reset();
+      this.inc(shards.progress().rowsMoved);
+    },
+  });
+  const worker = startWorker(yieldingToClients(shards, parts.clock), {
+    ...parts,
+    restRatio: 0,
+    idleMs,
+  });
+  opened.add(() => worker.stop());
+}

@@ -1,0 +1,22 @@
+/** The operator's calls for imports. */
+import type { ImportOptions, ObjectService } from '#objects';
+import type { Handlers } from '../../operator/call-table.ts';
+
+const optionsOf = ({ bytesPerSecond, follows }: ImportOptions): ImportOptions => ({
+  ...(bytesPerSecond !== undefined && { bytesPerSecond }),
+  ...(follows !== undefined && { follows }),
+});
+
+export function importCalls({ imports }: Pick<ObjectService, 'imports'>): Handlers<'import-'> {
+  return {
+    'import-start': async ({ container: name, ...request }) =>
+      await (await imports()).start({ ...request, name }),
+    'import-list': async () => await (await imports()).list(),
+    'import-show': async ({ account, container: name }) =>
+      await (await imports()).show({ account, name }),
+    'import-change': async ({ account, container: name, ...options }) =>
+      await (await imports()).change({ account, name }, optionsOf(options)),
+    'import-cancel': async ({ account, container: name }) =>
+      await (await imports()).change({ account, name }, { state: 'cancelled' }),
+  };
+}

@@ -1,0 +1,81 @@
+/** The operator's calls about asynchronous buckets. */
+import { Failure, isoSeconds } from '#common';
+import { type AsyncBuckets, type ObjectService, regionsOf } from '#objects';
+import type { BucketCopies } from '#replicator/regions/bucket-lines';
+import type { Handlers } from '../../operator/call-table.ts';
+
+const conflictsMax = 1_000;
+
+export function policyCalls({
+  regions,
+  containers,
+}: ObjectService): Handlers<'policy-' | 'conflict-'> {
+  const buckets = (): AsyncBuckets => {
+    if (regions.buckets !== undefined) return regions.buckets;
+    throw new Failure(
+      'missing',
+      'region-missing',
+      'This cloud has not joined any region. Begin with pileus region invite',
+    );
+  };
+  const show = async ({
+    account,
+    container,
+  }: Pick<BucketCopies, 'account' | 'container'>): Promise<BucketCopies> => {
+    containers.forget(account, container);
+    const found = await containers.open(account, container);
+    const { policy = found.policy, home, copies = [] } = regionsOf(found) ?? {};
+    const names = (leaving: boolean) =>
+      copies.filter(({ isLeaving }) => isLeaving === leaving).map(({ region }) => region);
+    const region = copies.find(({ tag }) => tag === home)?.region ?? null;
+    return {
+      account,
+      container,
+      policy,
+      home: region,
+      regions: names(false),
+      leaving: names(true),
+    };
+  };
+  return {
+    'policy-list': async () => (await regions.buckets?.policies.list()) ?? [],
+    'policy-add': (policy) => buckets().policies.add(policy),
+    'policy-remove': async ({ name }) => {
+      await buckets().policies.remove(name);
+      return { name };
+    },
+    'policy-show': show,
+    'policy-apply': async ({ name, ...place }) => {
+      await buckets().setPolicy(await containers.open(place.account, place.container), name);
+      return await show(place);
+    },
+    'conflict-list': async ({ account, container: name, prefix = '' }) => {
+      const { entries, more } = await buckets().conflicts(
+        { account, name },
+        { prefix, limit: conflictsMax },
+      );
+      // Conflicts outlive their container, but a mistyped name must not look like one without any.
+      if (entries.length === 0) await containers.open(account, name);
+      const conflicts = entries.map(({ size, modifiedUs, keptUntilUs, ...conflict }) => ({
+        ...conflict,
+        bytes: size,
+        written_at: isoSeconds(modifiedUs),
+        kept_until: isoSeconds(keptUntilUs),
+      }));
+      return { conflicts, more };
+    },
+    'conflict-restore': async ({
+      account,
+      container,
+      object: name,
+      id,
+      as = `${name}.conflict-${id}`,
+    }) => {
+      await buckets().restoreConflict(
+        { container: await containers.open(account, container), name },
+        { id, as },
+      );
+      return { object: as };
+    },
+  };
+}

@@ -1,0 +1,82 @@
+/** The data plane's part of the operator's overview: the history, and the calls that forecast a failure or a join. */
+
+import { readCounters } from '#cloud/dashboard/history/counters';
+import { spans } from '#cloud/dashboard/history/history';
+import { HistoryRecorder } from '#cloud/dashboard/history/history-recorder';
+import { reportOf } from '#cloud/dashboard/history/history-report';
+import { Counter, type Metrics, startWorker, systemClock, systemDisk, type Undo } from '#common';
+import type { DataFolder } from '#membership/folder/data-folder';
+import type { Membership } from '#membership/membership';
+import { capacityOf } from '#membership/status/capacity';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import { deviceLines } from '#membership/status/device-status';
+import type { CodingPolicy, ObjectService } from '#objects';
+import type { TrafficCounts } from '#proxy/traffic';
+import type { Replicator } from '#replicator';
+import type { Handlers } from '../../operator/call-table.ts';
+import type { RoleContext } from '../../process/context.ts';
+import { replicationBacklog } from './replication-backlog.ts';
+
+export interface OverviewParts {
+  readonly folder: DataFolder;
+  readonly membership: Membership;
+  readonly replicator: Replicator;
+  readonly objects: ObjectService;
+  readonly policies: readonly CodingPolicy[];
+  readonly traffic: TrafficCounts;
+  status(): Promise<CloudStatus>;
+  /** Of all workers. */
+  allMetrics(): Promise<Metrics>;
+}
+
+export interface Overview {
+  readonly recorder: HistoryRecorder;
+  readonly calls: Handlers<'history' | 'forecast-' | 'replication-backlog'>;
+}
+
+export async function openOverview(
+  parts: OverviewParts,
+  { metrics, random, log, settings }: RoleContext,
+  opened: Undo,
+): Promise<Overview> {
+  const { folder, membership, traffic } = parts;
+  const clock = systemClock;
+  new Counter({
+    name: 'pileus_proxy_bytes_total',
+    help: 'Body bytes of successful S3 and Swift requests.',
+    labelNames: ['direction'],
+    registers: [metrics],
+    collect() {
+      const { incomingBytes, outgoingBytes } = traffic.total;
+      this.reset();
+      this.inc({ direction: 'received' }, incomingBytes);
+      this.inc({ direction: 'sent' }, outgoingBytes);
+    },
+  });
+  const run = random.bytes(8).toString('hex');
+  const recorder = new HistoryRecorder({
+    path: folder.path('state', 'metrics-history.json'),
+    disk: systemDisk,
+    clock,
+    log,
+    reading: async () => ({ run, counts: await readCounters(await parts.allMetrics()) }),
+    usedBytes: async () => capacityOf(membership.map.ring, await deviceLines(parts), []).usedBytes,
+  });
+  await recorder.load();
+  const worker = startWorker(
+    { name: 'metrics history', step: () => recorder.sample().then(() => 'idle') },
+    { clock, log, restRatio: 0, idleMs: spans.minutes.stepS * 1_000 },
+  );
+  opened.add(() => worker.stop().then(() => recorder.save()));
+  const forecasts = () => import('./forecasts.ts');
+  return {
+    recorder,
+    calls: {
+      history: async ({ span }) =>
+        reportOf(recorder.history, span, Math.floor(clock.nowUs() / 1e6)),
+      'forecast-loss': async (loss) => (await forecasts()).forecastLoss(parts, loss),
+      'forecast-join': async (join) => (await forecasts()).forecastJoin(parts, settings, join),
+      'replication-backlog': (place) => replicationBacklog(parts.objects, place),
+    },
+  };
+}

@@ -1,0 +1,89 @@
+/** The data plane's entry to joined regions. It loads their code only when the ring has a region record, or a command creates one. */
+import { Type } from 'typebox';
+import { ControlRecords } from '#cluster/control-records';
+import { Failure, isFailure, systemClock, type Timer, Undo } from '#common';
+import { onceSuccessful } from '#common/work/once-successful';
+import type { Handlers } from '../../operator/call-table.ts';
+import type { OpenedRegions, RegionParts } from './open-regions.ts';
+
+export interface LazyRegions {
+  readonly calls: Handlers<'region-' | 'to-regions'>;
+  /** Undefined in a cloud without regions. */
+  status(): ReturnType<OpenedRegions['status']> | undefined;
+  /** Looks for the region record, and opens the link if there is one. */
+  start(): Promise<void>;
+}
+
+export interface LazyRegionsParts {
+  /** Whether `pileus up` runs this process. */
+  readonly isSupported: boolean;
+  /** Whether another process may create the record. */
+  hasOtherMembers(): boolean;
+  parts(): RegionParts;
+}
+
+const lookMs = 2_000;
+/** A start does not wait longer for the ring. */
+const startMsMax = 3_000;
+
+export function lazyRegions(
+  { isSupported, hasOtherMembers, parts }: LazyRegionsParts,
+  opened: Undo,
+): LazyRegions {
+  const roles = new Undo();
+  let regions: OpenedRegions | undefined;
+  let timer: Timer | undefined;
+  let isKnownAbsent = false;
+  let isClosed = false;
+  const open = onceSuccessful(async () => {
+    const message = 'Joined regions need a cloud that pileus up runs, not pileus run';
+    if (!isSupported) throw new Failure('invalid', 'regions-unsupported', message);
+    regions = await (await import('./open-regions.ts')).openRegions(parts(), roles);
+    return regions;
+  });
+  const find = async (): Promise<OpenedRegions | undefined> => {
+    if (regions !== undefined || (isKnownAbsent && !hasOtherMembers())) return regions;
+    const records = new ControlRecords(parts().cluster.tables, 'region', Type.Unknown());
+    isKnownAbsent = (await records.find('self')) === undefined;
+    return isKnownAbsent || isClosed ? undefined : open();
+  };
+  const existing = async () => {
+    const found = await find();
+    if (found !== undefined) return found.calls;
+    const message = 'This cloud has not joined any region. Begin with pileus region invite';
+    throw new Failure('missing', 'region-missing', message);
+  };
+  const look = async (): Promise<void> => {
+    await find().catch((error: unknown) => {
+      // `status` already reports a ring without quorum.
+      const level = isFailure(error, 'unreachable') ? 'debug' : 'error';
+      parts().context.log[level]({ err: error }, 'cannot open the joined regions; retrying');
+    });
+    if (regions === undefined && !isClosed) timer = systemClock.after(lookMs, () => void look());
+  };
+  opened.add(async () => {
+    isClosed = true;
+    timer?.cancel();
+    await regions?.disconnect();
+    await roles.run();
+  });
+  return {
+    calls: {
+      'region-invite': async (...call) => (await open()).calls['region-invite'](...call),
+      'region-join': async (...call) => (await open()).calls['region-join'](...call),
+      'region-status': async (...call) => (await find())?.calls['region-status'](...call) ?? [],
+      'region-wait': async (...call) => (await existing())['region-wait'](...call),
+      'region-set': async (...call) => (await existing())['region-set'](...call),
+      'region-remove': async (...call) => (await existing())['region-remove'](...call),
+      'to-regions': async (...call) => (await open()).calls['to-regions'](...call),
+    },
+    status: () => regions?.status(),
+    start: async () => {
+      if (!isSupported) return;
+      await Promise.race([
+        look(),
+        new Promise<void>((resolve) => systemClock.after(startMsMax, resolve)),
+      ]);
+    },
+  };
+}

@@ -1,0 +1,24 @@
+/** What the roles that use the link between regions receive. */
+import type { Cluster } from '#cluster';
+import type { Undo } from '#common';
+import type { DataFolder } from '#membership/folder/data-folder';
+import type { ObjectService } from '#objects';
+import type { Regions } from '#replicator/regions/region-interfaces';
+import type { Gateway } from '../../interfaces/gateway.ts';
+import type { ControlPlane, DataPlane } from '../../interfaces/plane-interfaces.ts';
+import type { RoleContext } from '../../process/context.ts';
+
+export interface RegionContext {
+  readonly regions: Regions;
+  readonly folder: DataFolder;
+  readonly salt: Buffer;
+  readonly cluster: Cluster;
+  readonly objects: ObjectService;
+  readonly gateway: Gateway;
+  readonly data: DataPlane;
+  readonly control: () => ControlPlane;
+  readonly context: RoleContext;
+}
+
+/** Opened on every member before the link listens: at startup, or when the cloud first invites or joins. */
+export type RegionRole = (region: RegionContext, opened: Undo) => Promise<void>;

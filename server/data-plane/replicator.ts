@@ -1,0 +1,57 @@
+/** Keeps copies whole, beside the devices: its cursors are stored in the data folder. */
+import { volumeReferrers } from '#block-gateway';
+import { measureReferrers } from '#cloud/metering/referrers';
+import { type Cluster, joinReferrers } from '#cluster';
+import { controlReferrers } from '#cluster/control-records';
+import { systemClock, systemDisk, type Undo } from '#common';
+import { clientCalls } from '#common/work/client-calls';
+import { computeReferrers } from '#compute-hooks/referrers';
+import { openCursors } from '#membership/folder/cursor-files';
+import type { DataFolder } from '#membership/folder/data-folder';
+import type { Membership } from '#membership/membership';
+import { lentBlobs, OrphanUploads, objectReferrers } from '#objects';
+import { createReplicator, type Replicator } from '#replicator';
+import type { RoleContext } from '../process/context.ts';
+
+export interface ReplicatorPlace {
+  readonly folder: DataFolder;
+  readonly membership: Membership;
+  /** Its rows' tables are asked which blobs they refer to. */
+  readonly cluster: Cluster;
+  readonly isPaused?: () => boolean;
+}
+
+export async function openReplicator(
+  { folder, membership, cluster, isPaused }: ReplicatorPlace,
+  context: RoleContext,
+  opened: Undo,
+): Promise<Replicator> {
+  const { settings, log, metrics } = context;
+  const replicator = createReplicator({
+    log,
+    metrics,
+    ring: membership.view,
+    devices: membership.devices,
+    epoch: membership.map.epoch,
+    clientCalls,
+    clock: systemClock,
+    settings: settings.replicator,
+    cursors: await openCursors(folder.path('replicator')),
+    scratch: { disk: systemDisk, path: folder.path('replicator', 'garbage') },
+    isPaused,
+    healEveryMs: () => (membership.isMember ? 10_000 : 0),
+    hasFragments: true,
+    referrers: joinReferrers(
+      objectReferrers,
+      volumeReferrers(cluster),
+      computeReferrers,
+      measureReferrers,
+      controlReferrers,
+    ),
+    renew: (key, held) => cluster.renew(key, held),
+    stillNeeded: lentBlobs(cluster.tables, systemClock),
+    orphanRows: new OrphanUploads(cluster.tables),
+  });
+  opened.add(() => replicator.close());
+  return replicator;
+}

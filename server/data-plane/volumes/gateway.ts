@@ -1,0 +1,155 @@
+/** The block gateway: volumes over the cluster, served by NBD on TCP and on a unix socket in the data folder. */
+
+import * as fs from 'node:fs';
+import { totalmem } from 'node:os';
+import {
+  type BlobHolds,
+  type ClusterTraits,
+  createNbdServer,
+  createNbdTls,
+  createVolumes,
+  type NbdServer,
+  type VolumeExportsOptions,
+  volumeExports,
+} from '#block-gateway';
+import { type Iscsi, openIscsi } from '#block-gateway/iscsi';
+import type { Cluster } from '#cluster';
+import { openKeptMemory, systemClock, systemDisk, systemNet, type Undo } from '#common';
+import { type DataFolder, ensureSecret, randomSecret } from '#membership/folder/data-folder';
+import { addressOf } from '#membership/ports';
+import { findMemberId } from '#membership/record/member-id';
+import { hostSocketOf, letGuestsIn } from '../../host/guest-sockets.ts';
+import type { FindMember, Gateway } from '../../interfaces/gateway.ts';
+import type { RoleContext } from '../../process/context.ts';
+import { type KeySources, volumeKeys } from './volume-keys.ts';
+
+export interface GatewayParts {
+  readonly folder: DataFolder;
+  readonly cluster: Cluster;
+  readonly keySources: KeySources;
+  readonly holds: BlobHolds;
+  readonly traits: ClusterTraits;
+}
+
+/** As in head rows. */
+export const gatewayName = (clusterId: string, processName: string): string =>
+  `${clusterId}/${processName}`;
+
+/** What this process may have: all there is, or what its control group leaves it. */
+function memoryBytes(): number {
+  const constrained = process.constrainedMemory();
+  return constrained === 0 ? totalmem() : Math.min(constrained, totalmem());
+}
+
+export async function openGateway(
+  { folder, cluster, keySources, holds, traits }: GatewayParts,
+  context: RoleContext,
+  opened: Undo,
+): Promise<Gateway> {
+  const { random, metrics } = context;
+  const settings = context.settings.gateway;
+  const log = context.log.child({ room: 'gateway' });
+  const common = { clock: systemClock, log };
+  await systemDisk.makeDirectory(folder.path('gateway'));
+  let findMember: FindMember | undefined;
+  let isMember = findMemberId(folder) !== undefined;
+  // A member's clients wait until it can reach the holders of their volumes.
+  const routing = isMember ? Promise.withResolvers<void>() : undefined;
+  const keys = volumeKeys(folder, random, { ...keySources, isMember: () => isMember });
+  const secret = ensureSecret(folder, 'volume-attachments', () => randomSecret(random, 32));
+  const place = { disk: systemDisk, folder: folder.path('gateway') };
+  const volumes = await createVolumes({
+    tables: cluster.tables,
+    blobs: cluster.blobs,
+    cluster: traits,
+    findMember: (gateway) => findMember?.(gateway),
+    ...place,
+    memory: await openKeptMemory({ ...place, clock: systemClock, random, log }),
+    gateway: gatewayName(context.clusterId, context.name),
+    secret: Buffer.from(secret, 'hex'),
+    keys,
+    holds,
+    settings,
+    memoryBytes: memoryBytes(),
+    random,
+    metrics,
+    ...common,
+  });
+  opened.add(() => volumes.close());
+  const socketPath = folder.path('run', 'nbd.sock');
+  const admitted = new Set<string>();
+  let server: NbdServer | undefined;
+  const iscsi = Promise.withResolvers<Iscsi>();
+  let isAt: VolumeExportsOptions['isAt'];
+  const accept: Gateway['accept'] = (stream, ...rest) => {
+    if (server === undefined) stream.destroy();
+    else server.accept(stream, ...rest);
+  };
+  const socketOf = (host: string) => hostSocketOf(folder, host);
+  const listenFor = async (host: string) => {
+    if (server === undefined) return;
+    fs.rmSync(socketOf(host), { force: true });
+    await server.listen({ path: socketOf(host) }, { host });
+    letGuestsIn(socketOf(host));
+  };
+  return {
+    volumes,
+    keys,
+    socketPath,
+    socketOf,
+    admit: async (host) => {
+      if (admitted.has(host)) return;
+      admitted.add(host);
+      await listenFor(host);
+    },
+    accept,
+    serveHost: (host, stream) => accept(stream, { local: false, remote: true, host }),
+    noteRouting: (find) => {
+      findMember = find;
+      isMember = true;
+      routing?.resolve();
+    },
+    askWhere: (ask) => {
+      isAt = ask;
+    },
+    // A ring change must not wait for uploads.
+    follow: async () => void volumes.defaultDurability.apply(),
+    exportIscsi: async (volume, attachment) => (await iscsi.promise).ensure(volume, attachment),
+    async listen(place, certificates) {
+      const pskOf = (identity: string) => volumes.attachments.pskOf(identity);
+      const { openExports } = settings;
+      server = createNbdServer({
+        metrics,
+        exports: volumeExports(volumes, {
+          openExports,
+          ready: routing?.promise,
+          // A member holds all keys anyway, and its guests must not depend on the controller.
+          trustsLocalGuests: () => isMember,
+          isAt: async (host, of) => (await isAt?.(host, of)) === true,
+        }),
+        tls: createNbdTls({ certificates, pskOf }),
+        settings,
+        net: systemNet,
+        ...common,
+      });
+      await server.listen(addressOf(place, 'nbd'));
+      fs.rmSync(socketPath, { force: true });
+      await server.listen({ path: socketPath });
+      for (const host of admitted) await listenFor(host);
+      void volumes.closeLeft();
+      const portal = {
+        host: place.host,
+        port: settings.iscsiPort || addressOf(place, 'iscsi').port,
+      };
+      const targets = await openIscsi({
+        folder: folder.path('iscsi'),
+        portal,
+        volumes,
+        accept,
+        log,
+      });
+      iscsi.resolve(targets);
+      return { close: () => targets.close().finally(() => server?.close()) };
+    },
+  };
+}

@@ -1,0 +1,115 @@
+/**
+ * The key store of encrypted volumes. A volume's key is a secret of its project, kept by the key manager; keys that operators name are
+ * files of the folder `secrets`. Both kinds have an encrypted copy in the store. A data key is encrypted by AES-256-GCM: nonce (12 bytes), tag (16), text, as base64.
+ */
+import * as fs from 'node:fs';
+import type { KeyStore } from '#block-gateway';
+import type { Differences } from '#cloud/operations';
+import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random } from '#common';
+import { type DataFolder, ensureSecret, randomSecret } from '#membership/folder/data-folder';
+import type { StoredKeys } from '../../interfaces/stored-keys.ts';
+
+const keyBytes = 32;
+const idPattern = /^[0-9a-zA-Z_-]{1,64}$/;
+
+/** Keys that the key manager has; undefined for one that it does not know. */
+export interface SecretKeys {
+  find(keyId: string): Promise<Buffer | undefined>;
+}
+
+export interface FileKeys extends KeyStore {
+  /** Makes a key of this name as a file, when there is none: for volumes that operators make. */
+  ensure(keyId: string): Promise<void>;
+  /** Copies the key files that the store does not have yet. */
+  copyFiles(): Promise<void>;
+  /** Keys that the store has and the folder lacks. */
+  compare(): Differences;
+}
+
+export interface KeySources {
+  readonly secrets: SecretKeys;
+  /** The copies of key files. */
+  readonly copies: StoredKeys;
+  /** A new key file takes seconds to reach the other members, so they use its copy meanwhile. */
+  readonly isMember?: () => boolean;
+}
+
+const filePrefix = 'volume-key-';
+
+export function volumeKeys(
+  folder: DataFolder,
+  random: Random,
+  { secrets, copies, isMember }: KeySources,
+): FileKeys {
+  const nameOf = (keyId: string) => `${filePrefix}${keyId}`;
+  const hasFile = (keyId: string) => fs.existsSync(folder.path('secrets', nameOf(keyId)));
+  const ensure = async (keyId: string): Promise<void> => {
+    if (!idPattern.test(keyId))
+      throw new Failure(
+        'invalid',
+        'bad-key-id',
+        'Invalid volume key ID. Use only letters, digits, - and _',
+      );
+    const copy = await copies.find(keyId);
+    const make = () => copy?.key.toString('hex') ?? randomSecret(random, keyBytes);
+    const key = Buffer.from(ensureSecret(folder, nameOf(keyId), make), 'hex');
+    if (copy === undefined) await copies.put(keyId, { key, projectId: '' });
+  };
+  const keyOf = async (keyId: string): Promise<Buffer> => {
+    if (idPattern.test(keyId)) {
+      if (hasFile(keyId))
+        return Buffer.from(
+          ensureSecret(folder, nameOf(keyId), () => ''),
+          'hex',
+        );
+      const copy = isMember?.() === true ? await copies.find(keyId) : undefined;
+      const secret = copy?.key ?? (await secrets.find(keyId));
+      if (secret !== undefined) return secret;
+    }
+    throw new Failure(
+      'missing',
+      'key-missing',
+      'The volume key is not in the key store. Check the key ID, or restore a backup that contains it',
+      {
+        facts: { keyId },
+      },
+    );
+  };
+  return {
+    ensure,
+    async copyFiles() {
+      for (const name of fs.readdirSync(folder.path('secrets'))) {
+        const keyId = name.slice(filePrefix.length);
+        if (name.startsWith(filePrefix) && idPattern.test(keyId)) await ensure(keyId);
+      }
+    },
+    async *compare() {
+      for await (const id of copies.ids()) {
+        if (hasFile(id)) continue;
+        yield {
+          resource: 'key',
+          id,
+          kind: 'unknown',
+          detail: `is in the store but secrets/${nameOf(id)} does not exist`,
+          repair: () => ensure(id).then(() => 'restored the key file'),
+          delete: () => copies.delete(id).then(() => 'destroyed'),
+        };
+      }
+    },
+    async wrap(keyId, dataKey) {
+      const nonce = random.bytes(gcmNonceBytes);
+      return encryptGcm(await keyOf(keyId), dataKey, { nonce }).toString('base64');
+    },
+    async unwrap(keyId, wrapped) {
+      const dataKey = decryptGcm(await keyOf(keyId), Buffer.from(wrapped, 'base64'));
+      if (dataKey !== undefined) return dataKey;
+      const facts = { keyId };
+      throw new Failure(
+        'denied',
+        'wrong-key',
+        'The key does not decrypt this volume. Restore the key that the volume was encrypted with',
+        { facts },
+      );
+    },
+  };
+}

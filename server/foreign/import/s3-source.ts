@@ -1,0 +1,197 @@
+/** A bucket of an S3 store as an import source. It sends only GET and HEAD. */
+import { isDeepStrictEqual } from 'node:util';
+import {
+  containerLockField,
+  type Fields,
+  type ImportSource,
+  legalHoldField,
+  lockModeField,
+  lockUntilField,
+  type SourceBucket,
+  type SourceEntry,
+  type SourceObject,
+  type SourceRange,
+} from '#objects';
+import { encodeTags, redirectField, tagsField } from '#proxy';
+import { signedHeaders } from '../s3-client.ts';
+import {
+  parseListing,
+  parseObjectLock,
+  parseTags,
+  parseVersioning,
+  type S3Page,
+} from './s3-documents.ts';
+import {
+  definedFields,
+  fieldsUnder,
+  pageMax,
+  pathOf,
+  plainInfo,
+  type Query,
+  timeUsOf,
+  wholeNumber,
+} from './source-fields.ts';
+import type { SourceHttp, SourceResponse } from './source-http.ts';
+
+const partsMax = 10_000;
+const headsInFlightMax = 8;
+
+/** MinIO refuses names that its file system cannot hold, also as a prefix or a marker. */
+const isImpossibleName = ({ status, code = '' }: SourceResponse) =>
+  status === 400 && /^(XMinioInvalid(Object|Resource)Name|KeyTooLongError)$/.test(code);
+const possibleStart = (name: string) => name.replace(/(^|[/\\])(\s*\.\.?\s*([/\\]|$)|\/).*/s, '$1');
+const isUnsupported = ({ status }: SourceResponse) => status === 501 || status === 405;
+
+export class S3Source implements ImportSource {
+  readonly companions = [];
+  private readonly http: SourceHttp;
+  private readonly bucket: string;
+
+  constructor(http: SourceHttp, bucket: string) {
+    this.http = http;
+    this.bucket = bucket;
+  }
+
+  async inspect(): Promise<SourceBucket | undefined> {
+    const { http } = this;
+    const listing = await this.send('GET', '', {
+      'list-type': '2',
+      'max-keys': '1',
+      'encoding-type': 'url',
+    });
+    if (listing.code === 'NoSuchBucket') return undefined;
+    await http.document(listing, (body) => parseListing(body, false));
+    const state = await this.send('GET', '', { versioning: '' });
+    const versioning = isUnsupported(state) ? 'off' : await http.document(state, parseVersioning);
+    if (versioning !== 'enabled') return { versioning, metadata: {}, system: {} };
+    const lock = await this.send('GET', '', { 'object-lock': '' });
+    const document =
+      lock.status === 404 || isUnsupported(lock)
+        ? undefined
+        : await http.document(lock, parseObjectLock);
+    return { versioning, metadata: {}, system: definedFields({ [containerLockField]: document }) };
+  }
+
+  async *list(range: SourceRange): AsyncIterable<readonly SourceEntry[]> {
+    const { prefix, delimiter, marker, versions } = range;
+    const query = {
+      ...(versions ? { versions: '' } : { 'list-type': '2' }),
+      'encoding-type': 'url',
+      prefix,
+      delimiter: delimiter || undefined,
+    };
+    let next: Query | undefined = {
+      [versions ? 'key-marker' : 'start-after']: marker || undefined,
+    };
+    for (let limit = Math.min(range.limit, pageMax); next !== undefined; limit = pageMax) {
+      const response = await this.send('GET', '', { ...query, ...next, 'max-keys': String(limit) });
+      if (isImpossibleName(response)) {
+        const wider = { ...range, prefix: possibleStart(prefix), marker: possibleStart(marker) };
+        if (!isDeepStrictEqual(wider, range)) return yield* this.list(wider);
+        if (prefix !== '' && marker === '') return;
+      }
+      const page: S3Page = await this.http.document(response, (body) =>
+        parseListing(body, versions),
+      );
+      if (isDeepStrictEqual(page.next, next)) throw this.http.malformed(response);
+      yield page.entries;
+      next = page.next;
+    }
+  }
+
+  async find(name: string, versionId?: string): Promise<SourceObject | undefined> {
+    const { http } = this;
+    const head = await this.send('HEAD', name, { versionId }, { 'x-amz-checksum-mode': 'ENABLED' });
+    const { headers } = head;
+    if (head.status === 404 || headers['x-amz-delete-marker'] === 'true' || isImpossibleName(head))
+      return undefined;
+    http.check(head);
+    const tagging = await this.send('GET', name, { tagging: '', versionId });
+    const tags =
+      tagging.status === 404 || isUnsupported(tagging)
+        ? []
+        : await http.document(tagging, parseTags);
+    const plain = plainInfo(name, headers, 'x-amz-meta-');
+    const count = Number(/^[0-9a-f]{32}-(\d+)$/.exec(plain.etag)?.[1] ?? 0);
+    const isMultipart = count > 0 && count <= partsMax;
+    const encryption = headers['x-amz-server-side-encryption'];
+    const partSize = async (number: number) => {
+      const part = await this.send('HEAD', name, { versionId, partNumber: String(number) });
+      if (isUnsupported(part) || part.status === 400 || part.status === 416) return Number.NaN;
+      http.check(part);
+      return wholeNumber(part.headers['content-length'], 'part size');
+    };
+    return {
+      info: {
+        ...plain,
+        kind: isMultipart ? 'multipart' : 'plain',
+        versionId: headers['x-amz-version-id'] ?? 'null',
+        system: systemOf(headers, encodeTags(tags)),
+        checksums: checksumsOf(headers),
+      },
+      isEncrypted: encryption !== undefined,
+      hasMd5Etag:
+        http.settings.verifyEtags !== false &&
+        (encryption === undefined || (encryption === 'AES256' && !isMultipart)),
+      ...(isMultipart && {
+        partSizes: (isExact: boolean) => partSizes(partSize, { count, size: plain.size, isExact }),
+      }),
+      read: http.reader((range) => this.send('GET', name, { versionId }, range), plain),
+    };
+  }
+
+  private send(
+    method: 'GET' | 'HEAD',
+    name: string,
+    query: Query,
+    given: Fields = {},
+  ): Promise<SourceResponse> {
+    const target = { endpoint: '', accessKey: '', secretKey: '', ...this.http.settings };
+    const path = pathOf(this.bucket, name, query);
+    const headers = signedHeaders(target, { method, path, headers: given });
+    return this.http.send({ origin: new URL(target.endpoint).origin, method, path, headers });
+  }
+}
+
+function systemOf(headers: Fields, tags: string): Fields {
+  const until = headers['x-amz-object-lock-retain-until-date'];
+  return definedFields({
+    [tagsField]: tags || undefined,
+    [redirectField]: headers['x-amz-website-redirect-location'],
+    [lockModeField]: headers['x-amz-object-lock-mode'],
+    [lockUntilField]: until && String(Math.ceil(timeUsOf(until) / 1_000_000)),
+    [legalHoldField]: headers['x-amz-object-lock-legal-hold'],
+  });
+}
+
+function checksumsOf(headers: Fields): Fields {
+  const { type, mode: _, algorithm: __, ...sums } = fieldsUnder(headers, 'x-amz-checksum-');
+  const isComposite = type === 'COMPOSITE' || Object.values(sums).some((sum) => sum.includes('-'));
+  return isComposite ? { ...sums, type: 'COMPOSITE' } : sums;
+}
+
+async function partSizes(
+  sizeOf: (number: number) => Promise<number>,
+  {
+    count,
+    size,
+    isExact,
+  }: { readonly count: number; readonly size: number; readonly isExact: boolean },
+): Promise<readonly number[] | undefined> {
+  if (count === 1) return [size];
+  const [first, last] = await Promise.all([sizeOf(1), sizeOf(count)]);
+  // The store refuses or ignores part numbers.
+  if (!(first + last <= size)) return undefined;
+  const sizes = [...Array.from({ length: count - 1 }, () => first), last];
+  const addsUp = () => sizes.reduce((sum, each) => sum + each) === size;
+  if (!isExact && addsUp()) return sizes;
+  for (let at = 1; at < count - 1; at += headsInFlightMax) {
+    const length = Math.min(headsInFlightMax, count - 1 - at);
+    sizes.splice(
+      at,
+      length,
+      ...(await Promise.all(Array.from({ length }, (_, n) => sizeOf(at + n + 1)))),
+    );
+  }
+  return addsUp() ? sizes : undefined;
+}

@@ -1,0 +1,198 @@
+/** Requests to an import source. Paths are sent as they are, redirects are not followed, and errors never quote a credential. */
+import type { Dispatcher } from 'undici';
+import { type Clock, type Failure, isFailure, messageOf, systemCodeOf } from '#common';
+import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
+import { type Fields, sourceFailure } from '#objects';
+import { dispatcherOf } from '../s3-client.ts';
+import type { SourceSettings } from './import-sources.ts';
+import { etagOf } from './source-fields.ts';
+
+export interface SourceRequest {
+  readonly origin: string;
+  readonly method: 'GET' | 'HEAD' | 'POST';
+  readonly path: string;
+  readonly headers: Fields;
+  readonly body?: string;
+}
+
+export interface SourceResponse {
+  /** The method and path, for errors. */
+  readonly request: string;
+  readonly status: number;
+  readonly headers: Fields;
+  /** S3's error code. */
+  readonly code: string | undefined;
+  /** Already consumed after HEAD and after an error. */
+  readonly body: Dispatcher.ResponseData['body'];
+}
+
+interface HttpParts {
+  readonly name: string;
+  readonly settings: SourceSettings;
+  readonly clock: Clock;
+}
+
+const quickRetries = { attemptsMax: 3, durationMsMax: 2_500 };
+const patientRetries = { attemptsMax: 7, durationMsMax: 30_000 };
+const firstPauseMs = 200;
+const documentBytesMax = 16 * 2 ** 20;
+/** 498 and 529 are from Swift's rate limiters. */
+const throttling = [429, 498, 503, 529];
+
+const isTransient = (status: number) => isTransientStatus(status) || throttling.includes(status);
+
+export class SourceHttp {
+  readonly name: string;
+  readonly settings: SourceSettings;
+  private readonly clock: Clock;
+  private readonly signal: AbortSignal | undefined;
+
+  constructor({ name, settings, clock }: HttpParts, signal?: AbortSignal) {
+    this.name = name;
+    this.settings = settings;
+    this.clock = clock;
+    this.signal = signal;
+  }
+
+  /** Retries only what fails fast, because a client may be waiting. The background copy, which has a signal, also waits out throttling. */
+  async send(request: SourceRequest): Promise<SourceResponse> {
+    const startedMs = this.clock.monotonicMs();
+    for (let attempt = 1; ; attempt++) {
+      let pauseMs = firstPauseMs * 2 ** (attempt - 1);
+      const exceeds = ({ attemptsMax, durationMsMax }: typeof quickRetries) =>
+        attempt >= attemptsMax || this.clock.monotonicMs() + pauseMs - startedMs > durationMsMax;
+      try {
+        const response = await this.sendOnce(request);
+        if (!isTransient(response.status)) return response;
+        pauseMs = Math.max(pauseMs, parseRetryAfterMs(response.headers) ?? 0);
+        const isPatient = this.signal !== undefined && throttling.includes(response.status);
+        if (exceeds(isPatient ? patientRetries : quickRetries)) return response;
+      } catch (error) {
+        if (exceeds(quickRetries)) throw this.unreachable(error);
+      }
+      await this.clock.sleep(pauseMs, this.signal);
+    }
+  }
+
+  private async sendOnce(request: SourceRequest): Promise<SourceResponse> {
+    const { caFile, timeoutSeconds = 20 } = this.settings;
+    const dispatcher = await dispatcherOf({ endpoint: request.origin, caFile });
+    const {
+      statusCode: status,
+      headers: raw,
+      body,
+    } = await dispatcher.request({
+      ...request,
+      signal: this.signal ?? null,
+      // undici would close the connection after each HEAD.
+      reset: false,
+      headersTimeout: timeoutSeconds * 1_000,
+      bodyTimeout: timeoutSeconds * 1_000,
+    });
+    const headers = Object.fromEntries(
+      Object.entries(raw).map(([name, value]) => [name, String(value)]),
+    );
+    const text = status >= 300 || request.method === 'HEAD' ? String(await this.collect(body)) : '';
+    const code = /<Code>([\w.]{1,80})</.exec(text)?.[1] ?? headers['x-minio-error-code'];
+    return { request: `${request.method} ${request.path}`, status, headers, code, body };
+  }
+
+  /** Throws unless the request succeeded. */
+  check({ request, status, code, headers }: SourceResponse): void {
+    if (status < 300) return;
+    const remedy = isTransient(status)
+      ? 'Check its health and its rate limits'
+      : 'Check its address, region, credentials and permissions';
+    throw sourceFailure(
+      `Import source ${this.name} answered ${request} with ${code ?? `HTTP ${status}`}. ${remedy}`,
+      {
+        facts: { retryAfterMs: parseRetryAfterMs(headers) },
+      },
+    );
+  }
+
+  /** `parse` throws if the body is not the expected document. */
+  async document<T>(response: SourceResponse, parse: (body: Buffer) => T): Promise<T> {
+    this.check(response);
+    const body = await this.collect(response.body);
+    try {
+      return parse(body);
+    } catch {
+      // A parser's message may quote the body, which can hold a token.
+      throw this.malformed(response);
+    }
+  }
+
+  malformed({ request }: SourceResponse): Failure {
+    return sourceFailure(
+      `Import source ${this.name} sent an invalid response to ${request}. Check its address`,
+    );
+  }
+
+  /** Reads ranges of one state of an object. A broken transfer continues for as long as it makes progress. */
+  reader(
+    get: (headers: Fields) => Promise<SourceResponse>,
+    object: { readonly etag: string; readonly size: number },
+  ) {
+    const open = async (at: number, end: number) => {
+      const isWhole = at === 0 && end === object.size;
+      const response = await get(isWhole ? {} : { range: `bytes=${at}-${end - 1}` });
+      const { status, headers, body, request } = response;
+      if (status !== 404 && status !== 416) this.check(response);
+      const isRange =
+        isWhole || headers['content-range'] === `bytes ${at}-${end - 1}/${object.size}`;
+      if (status < 300 && isRange && etagOf(headers.etag) === object.etag) return body;
+      if (status < 300) await body.dump();
+      throw sourceFailure(
+        `The object changed at import source ${this.name} during ${request}. Retry the request`,
+        { facts: { hasChanged: true } },
+      );
+    };
+    return (offset: number, length: number): AsyncIterable<Buffer> =>
+      this.stream(open, offset, offset + length);
+  }
+
+  private async *stream(
+    open: (at: number, end: number) => Promise<AsyncIterable<Buffer>>,
+    offset: number,
+    end: number,
+  ): AsyncIterable<Buffer> {
+    for (let at = offset; at < end; ) {
+      const from = at;
+      let reason: unknown = 'the response has the wrong length';
+      try {
+        for await (const chunk of await open(at, end)) {
+          at += chunk.length;
+          if (at > end) break;
+          yield chunk;
+        }
+      } catch (error) {
+        reason = error;
+      }
+      if (at === from || at > end) throw this.unreachable(reason);
+    }
+  }
+
+  private async collect(body: AsyncIterable<Buffer>): Promise<Buffer> {
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    try {
+      for await (const chunk of body) {
+        bytes += chunk.length;
+        if (bytes > documentBytesMax)
+          throw new Error(`a response exceeds ${documentBytesMax} bytes`);
+        chunks.push(chunk);
+      }
+    } catch (error) {
+      throw this.unreachable(error);
+    }
+    return Buffer.concat(chunks);
+  }
+
+  private unreachable(error: unknown): Failure {
+    if (isFailure(error)) return error;
+    return sourceFailure(
+      `Cannot read from import source ${this.name}: ${systemCodeOf(error) ?? messageOf(error)}. Check its address, its CA file and the network`,
+    );
+  }
+}

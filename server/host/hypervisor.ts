@@ -1,0 +1,96 @@
+/** The table of hypervisor drivers, and those that this machine offers. */
+
+import { join } from 'node:path';
+import { systemClock, systemNet } from '#common';
+import { distribution, findProgram } from '#common/system/distribution';
+import { ensureFeature } from '#common/system/packages';
+import {
+  containerDriver,
+  type DriverFacts,
+  FakeHypervisor,
+  type Hypervisor,
+  libvirtDriver,
+  loadContainers,
+  loadLibvirt,
+  loadQemu,
+  type OfferedDriver,
+  openDriverSet,
+  qemuDriver,
+} from '#compute-hooks/member';
+import type { RoleContext } from '../process/context.ts';
+import type { Settings } from '../settings.ts';
+
+type Context = Pick<RoleContext, 'settings' | 'log'>;
+type DriverName = Settings['compute']['hypervisor'];
+
+interface DriverEntry {
+  /** Must not load the driver. */
+  describe(settings: Settings): DriverFacts;
+  open(folder: string, context: Context): Promise<Hypervisor>;
+}
+
+const driverTable: Readonly<Record<DriverName, DriverEntry>> = {
+  qemu: {
+    describe: () => qemuDriver,
+    open: async (folder, { settings: { compute }, log }) =>
+      new (await loadQemu()).Qemu({
+        folder,
+        accelerator: compute.accelerator,
+        cpu: compute,
+        program: compute.qemuProgram,
+        consoleBytesMax: compute.consoleLogMib * 2 ** 20,
+        net: systemNet,
+        clock: systemClock,
+        log: log.child({ room: 'qemu' }),
+      }),
+  },
+  container: {
+    describe: () => ({
+      ...containerDriver,
+      ...(process.getuid?.() !== 0 && { problem: 'Containers need root privileges' }),
+    }),
+    open: async (folder, { settings, log }) =>
+      new (await loadContainers()).Containers({
+        folder,
+        consoleBytesMax: settings.compute.consoleLogMib * 2 ** 20,
+        dnsServers: settings.network.dnsServers.match(/[^\s,]+/g) ?? [],
+        prepare: () => ensureFeature('containers', 'Containers'),
+        clock: systemClock,
+        log: log.child({ room: 'container' }),
+      }),
+  },
+  libvirt: {
+    describe: ({ compute }) => libvirtDriver(compute.libvirtUri),
+    open: async (folder, { settings, log }) =>
+      (await loadLibvirt()).openLibvirt(settings.compute, {
+        folder,
+        prepare: () => ensureFeature('libvirt', 'Servers under libvirt'),
+        net: systemNet,
+        clock: systemClock,
+        log: log.child({ room: 'libvirt' }),
+      }),
+  },
+  fake: {
+    describe: () => qemuDriver,
+    open: async () => new FakeHypervisor({ clock: systemClock }),
+  },
+};
+
+const isDriverName = (name: string): name is DriverName => Object.hasOwn(driverTable, name);
+
+const additionalDrivers = ({ hypervisor, drivers }: Settings['compute']): DriverName[] =>
+  [...new Set(drivers.split(','))].filter(isDriverName).filter((name) => name !== hypervisor);
+
+export function openHypervisor(guests: string, context: Context): Promise<Hypervisor> {
+  const offer = (name: DriverName): OfferedDriver => {
+    const { describe, open } = driverTable[name];
+    const folder = name === 'qemu' ? guests : join(guests, name);
+    return { folder, facts: describe(context.settings), open: () => open(folder, context) };
+  };
+  const { compute } = context.settings;
+  return openDriverSet(offer(compute.hypervisor), additionalDrivers(compute).map(offer));
+}
+
+export const isQemuMissing = ({ compute }: Pick<Settings, 'compute'>): boolean =>
+  [compute.hypervisor, ...additionalDrivers(compute)].includes('qemu') &&
+  findProgram(compute.qemuProgram || distribution.qemu, process.env.PATH) === undefined;

@@ -1,0 +1,66 @@
+/** The configuration files for clients that `pileus up` leaves in the data folder. */
+import * as fs from 'node:fs';
+import { stringify } from 'yaml';
+import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
+import type { CloudInfo } from '../operator/answers.ts';
+
+/** The one region of a cloud, as its catalog calls it. */
+const region = 'RegionOne';
+
+export function writeClientFiles(folder: DataFolder, info: CloudInfo): void {
+  writeChanged(folder.path('openrc'), renderOpenrc(info));
+  writeChanged(folder.path('clouds.yaml'), renderCloudsYaml(info));
+}
+
+function writeChanged(path: string, text: string): void {
+  if (!fs.existsSync(path) || fs.readFileSync(path, 'utf8') !== text) writePrivate(path, text);
+}
+
+export function renderOpenrc(info: CloudInfo): string {
+  const { endpoints, admin, s3 } = info;
+  const variables: Record<string, string> = {
+    OS_AUTH_URL: endpoints.identity,
+    OS_IDENTITY_API_VERSION: '3',
+    OS_USERNAME: admin.username,
+    // Without it, clients ask for the password.
+    OS_PASSWORD: admin.password,
+    OS_PROJECT_NAME: admin.project,
+    OS_USER_DOMAIN_NAME: admin.domain,
+    OS_PROJECT_DOMAIN_NAME: admin.domain,
+    OS_REGION_NAME: region,
+    AWS_ACCESS_KEY_ID: s3.access_key,
+    AWS_SECRET_ACCESS_KEY: s3.secret_key,
+    AWS_DEFAULT_REGION: region,
+    AWS_ENDPOINT_URL: endpoints.s3,
+    PILEUS_DATA: info.data,
+    ...(info.ca === undefined ? {} : { OS_CACERT: info.ca, AWS_CA_BUNDLE: info.ca }),
+  };
+  return Object.entries(variables)
+    .map(([name, value]) => (value === '' ? `unset ${name}\n` : `export ${name}=${quote(value)}\n`))
+    .join('');
+}
+
+/** As one word of a shell, whatever is in it. */
+const quote = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
+
+export function renderCloudsYaml(info: CloudInfo): string {
+  const { endpoints, admin } = info;
+  const auth = {
+    auth_url: endpoints.identity,
+    username: admin.username,
+    ...(admin.password === '' ? {} : { password: admin.password }),
+    project_name: admin.project,
+    user_domain_name: admin.domain,
+    project_domain_name: admin.domain,
+  };
+  return stringify({
+    clouds: {
+      pileus: {
+        auth,
+        region_name: region,
+        identity_api_version: '3',
+        ...(info.ca === undefined ? {} : { cacert: info.ca }),
+      },
+    },
+  });
+}

@@ -1,0 +1,34 @@
+/** The block gateway, as the rest of the process uses it. */
+import type { Duplex } from 'node:stream';
+import type { NbdServer, VolumeExportsOptions, VolumesOfGateway } from '#block-gateway';
+import type { Iscsi } from '#block-gateway/iscsi';
+import type { addressOf } from '#membership/ports';
+import type { TlsIdentity } from '#wire';
+import type { FileKeys } from '../data-plane/volumes/volume-keys.ts';
+
+type FindMember = (gateway: string) => string | undefined;
+
+export interface Gateway extends Pick<NbdServer, 'accept'> {
+  readonly volumes: VolumesOfGateway;
+  readonly keys: FileKeys;
+  /** Where operators on this machine may also connect. */
+  readonly socketPath: string;
+  /** Where the guests of this compute host find their disks. */
+  socketOf(host: string): string;
+  /** From now on it may come there. */
+  admit(host: string): Promise<void>;
+  /** Says whose disks are where; before that no host reaches any. */
+  askWhere(isAt: NonNullable<VolumeExportsOptions['isAt']>): void;
+  /** This machine is a member, and its gateway now routes to the others. */
+  noteRouting(findMember: FindMember): void;
+  /** Serves NBD to a compute host on another machine. */
+  serveHost(host: string, stream: Duplex): void;
+  /** The ring has changed, and with it perhaps the default durability. */
+  follow(): Promise<void>;
+  /** Serves an attachment over iSCSI, for as long as the attachment exists. */
+  readonly exportIscsi: Iscsi['ensure'];
+  listen(
+    place: Parameters<typeof addressOf>[0],
+    certificates: TlsIdentity,
+  ): Promise<{ close(): Promise<void> }>;
+}

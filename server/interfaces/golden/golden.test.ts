@@ -1,0 +1,36 @@
+/** The control records that a restore relies on, as 88e80482 wrote them. */
+import { expect, test } from 'vitest';
+import type { RestoreState } from '#cloud/operations';
+import { Generation } from '#cloud/recovery/generation';
+import { table } from '#cluster/control-records';
+import { MemoryStore } from '../../../block-gateway/testing/memory-store.ts';
+import { backupCatalog } from '../../control-plane/recovery/backup-catalog.ts';
+import { StoredProjects } from '../../control-plane/recovery/stored-projects.ts';
+import golden from './control-records-1.json' with { type: 'json' };
+
+const { tables } = new MemoryStore();
+for (const { partition, sort, meta, body } of golden) {
+  const value = { meta: Buffer.from(meta), body: Buffer.from(body), bytes: 0 };
+  await tables.put({ table, partition, sort }, value);
+}
+
+test('a generation of version 1 reveals an older database', async () => {
+  const begun: unknown[] = [];
+  const restore = {
+    generation: async () => 6,
+    begin: async (...args: unknown[]) => begun.push(args),
+    markChecked: () => {},
+  } as unknown as RestoreState;
+  await new Generation({ tables, restore, database: 'sqlite/pileus', markerPath: '' }).check();
+  expect(begun).toEqual([['generation', 7]]);
+});
+
+test('a project and a volume backup of version 1', async () => {
+  expect(await new StoredProjects(tables).list()).toEqual(['p']);
+  expect(await backupCatalog(tables).find('b1')).toMatchObject({
+    volume_id: 'v1',
+    container: 'backups',
+    parent_id: null,
+    size_gib: 1,
+  });
+});

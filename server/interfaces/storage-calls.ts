@@ -1,0 +1,81 @@
+/** The parts of objects, volumes and rows that the control plane may use, as plain objects of async functions: these can cross to another process. */
+
+import {
+  type MirrorCalls,
+  mirrorCalls,
+  type StoredBytes,
+  type VolumeService,
+} from '#block-gateway';
+import type { Rows, Tables } from '#cluster';
+import type { SparseBytes } from '#common/system/sparse';
+import type { Container, ObjectService } from '#objects';
+import { type Identity, mayReadObject, type ObjectReader } from '#proxy';
+import type { Gateway } from './gateway.ts';
+import { type ReadPart, readVolume, snapshotBytes } from './volume-bytes.ts';
+
+export type ObjectStore = ReturnType<typeof objectCalls>;
+
+export interface VolumeCalls
+  extends MirrorCalls,
+    Omit<VolumeService, 'open' | 'openReadOnly' | 'close'> {
+  /** Of a read-only volume or a snapshot. */
+  read(id: string, part: ReadPart): SparseBytes;
+  contents(id: string, snapshot: string): Promise<StoredBytes>;
+}
+
+export interface GatewayCalls
+  extends Pick<Gateway, 'socketPath' | 'socketOf' | 'admit' | 'exportIscsi'> {
+  readonly volumes: VolumeCalls;
+  readonly keys: Pick<Gateway['keys'], 'ensure' | 'copyFiles' | 'compare'>;
+}
+
+export function objectCalls(
+  service: ObjectService,
+  rules: Pick<ObjectReader, 'settings' | 'authenticator'>,
+) {
+  const { accounts, containers, duties, objects, keys } = service;
+  return {
+    /** What a GET would be told. Without a container: whether everything in the account may be read. */
+    mayRead: (identity: Identity, account: string, container: Container | undefined) =>
+      mayReadObject({ ...rules, objects: service, identity }, account, container),
+    accounts: methodsOf(accounts, ['usage', 'listContainers']),
+    containers: methodsOf(containers, ['open', 'resolve', 'create', 'list']),
+    duties: methodsOf(duties, ['recall', 'note']),
+    objects: methodsOf(objects, ['get', 'put', 'delete', 'lend', 'hold']),
+    keys: methodsOf(keys, ['makeKey', 'openKey']),
+  };
+}
+
+export const rowCalls = (tables: Tables): Rows =>
+  methodsOf(tables, ['get', 'put', 'delete', 'update', 'list']);
+
+export function gatewayCalls(gateway: Gateway): GatewayCalls {
+  const { volumes, socketPath } = gateway;
+  return {
+    socketPath,
+    ...methodsOf(gateway, ['socketOf', 'admit', 'exportIscsi']),
+    keys: methodsOf(gateway.keys, ['ensure', 'copyFiles', 'compare']),
+    volumes: {
+      ...methodsOf(volumes, ['create', 'get', 'find', 'list', 'delete', 'usage', 'reconnect']),
+      ...methodsOf(volumes, ['extend', 'change', 'rekey', 'revert', 'settleReplacement']),
+      ...methodsOf(volumes, ['snapshot', 'snapshotTogether', 'findSnapshot', 'listSnapshots']),
+      ...methodsOf(volumes, ['deleteSnapshot', 'backup', 'restore', 'attach', 'credentials']),
+      ...methodsOf(volumes, ['listAttachments', 'detach', 'offerAttachment', 'settleAttachment']),
+      ...methodsOf(volumes, ['connected']),
+      ...mirrorCalls(volumes),
+      read: (id, part) => readVolume(volumes, id, part),
+      contents: (id, snapshot) => snapshotBytes(volumes, id, snapshot),
+    },
+  };
+}
+
+function methodsOf<Name extends string, Owner extends Record<Name, (...all: never[]) => unknown>>(
+  owner: Owner,
+  names: readonly Name[],
+): Pick<Owner, Name> {
+  const bound = names.map((name) => [name, owner[name].bind(owner)]);
+  return Object.fromEntries(bound);
+}
+
+/** The container of those objects. */
+export const holdContainer = 'volumes';

@@ -1,0 +1,17 @@
+/** Reports the accounts whose objects have changed to the control plane, in batches. */
+import { systemClock } from '#common';
+
+const storedEveryMs = 100;
+
+/** A message for each PUT would cost more than the PUT. */
+export function batched(send: (accounts: readonly string[]) => void): (account: string) => void {
+  const accounts = new Set<string>();
+  const flush = () => {
+    send([...accounts]);
+    accounts.clear();
+  };
+  return (account) => {
+    if (accounts.size === 0) systemClock.after(storedEveryMs, flush);
+    accounts.add(account);
+  };
+}

@@ -1,0 +1,68 @@
+/** A volume that is only read, or a snapshot, as a stream of bytes. */
+
+import type { StoredBytes } from '#block-gateway';
+import { Failure } from '#common';
+import type { SparseBytes } from '#common/system/sparse';
+import type { Gateway } from './gateway.ts';
+
+const readBytes = 1024 * 1024;
+const sectorBytes = 512;
+
+export interface ReadPart {
+  /** The volume itself when left out: it must be read-only. */
+  readonly snapshot?: string;
+  readonly offset: number;
+  readonly length: number;
+}
+
+/** Any bytes of it, though volumes are read by sectors. Leaving the iteration lets go of it. */
+export async function* readVolume(
+  volumes: Gateway['volumes'],
+  id: string,
+  { snapshot, offset, length }: ReadPart,
+): SparseBytes {
+  const at = snapshot === undefined ? undefined : { snapshot };
+  const { volume, release } = await volumes.openReadOnly(id, at);
+  try {
+    const end = offset + length;
+    const sectorsEnd = Math.ceil(end / sectorBytes) * sectorBytes;
+    for (let from = offset - (offset % sectorBytes); from < end; ) {
+      let bytes = Math.min(readBytes, sectorsEnd - from);
+      if (volume.isHole(from, bytes)) {
+        bytes = volume.allocation(from, sectorsEnd - from, 1)[0]?.bytes ?? bytes;
+        yield Math.min(from + bytes, end) - Math.max(from, offset);
+      } else {
+        const chunk = Buffer.allocUnsafe(bytes);
+        await volume.read(from, bytes, chunk, 0);
+        yield chunk.subarray(Math.max(0, offset - from), Math.min(bytes, end - from));
+      }
+      from += bytes;
+    }
+  } finally {
+    await release();
+  }
+}
+
+/** For a volume that is to share nothing with the one that the snapshot is of: its bytes are written again. */
+export async function snapshotBytes(
+  volumes: Gateway['volumes'],
+  id: string,
+  snapshot: string,
+): Promise<StoredBytes> {
+  const found = await volumes.findSnapshot(id, snapshot);
+  if (found === undefined)
+    throw new Failure(
+      'missing',
+      'snapshot-missing',
+      'There is no such snapshot of this volume. Check the snapshot name',
+      {
+        facts: { volumeId: id, snapshot },
+      },
+    );
+  const { sizeBytes } = found;
+  return {
+    sizeBytes,
+    hold: async () => undefined,
+    read: () => readVolume(volumes, id, { snapshot, offset: 0, length: sizeBytes }),
+  };
+}

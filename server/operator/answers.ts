@@ -1,0 +1,248 @@
+/** The result types of operator calls. */
+import type { Attachment, AttachmentCredentials, SnapshotInfo } from '#block-gateway';
+import type { auditView, eventView, operationView } from '#cloud/control';
+import type { DoubtfulDocument } from '#common';
+import type { Only, PublishedEndpoints } from '#membership/endpoints';
+import type { ShardState } from '#objects';
+
+/** What `doctor` learns about one kind of stored document. */
+export interface DoubtfulDocuments {
+  readonly kind: string;
+  readonly documents: readonly DoubtfulDocument[];
+  /** Why there may be more. */
+  readonly incomplete?: string;
+}
+
+/** What `volume create`, `show` and `list` print. */
+export interface VolumeLine {
+  readonly id: string;
+  readonly name: string;
+  readonly size: number;
+  readonly created?: string;
+  /** It shares the blobs of the object that it was made of. */
+  readonly shares?: boolean;
+  readonly durability?: 'local' | 'replicated';
+  /** The cluster member that has it open. */
+  readonly holder?: string;
+  /** It has an NBD client other than a guest, or an iSCSI target. */
+  readonly in_use?: true;
+  readonly nbd?: string;
+  readonly nbd_unix?: string;
+}
+
+/** What `user create` prints. */
+export interface CreatedUser {
+  readonly id: string;
+  readonly name: string;
+  readonly project: string;
+  readonly project_id: string;
+  readonly role: string;
+  readonly s3?: { access_key: string; secret_key: string };
+}
+
+/** What `image create` and `list` print. */
+export interface ImageLine {
+  readonly id: string;
+  readonly name: string;
+  readonly status: string;
+  readonly size?: number;
+  readonly format?: string;
+  readonly visibility?: string;
+  readonly reason?: string;
+}
+
+export interface KeyVersion {
+  readonly name: string;
+  readonly version: number;
+  readonly created: string;
+}
+
+/** With what `show` counts. */
+export interface ContainerState extends ShardState {
+  readonly objects: number;
+  readonly bytes: number;
+}
+
+/** What `stack plan` prints: a change of a resource, and of its properties. */
+export interface StackPlanLine {
+  readonly resource: string;
+  readonly type: string;
+  readonly effect: 'create' | 'update' | 'replace' | 'delete' | 'none';
+  readonly reason: string | null;
+  readonly changes: readonly {
+    readonly property: string;
+    readonly before: unknown;
+    /** Not there when nobody can know it before the change is done. */
+    readonly after?: unknown;
+    readonly replaces: boolean;
+  }[];
+  /** Why the update would fail here. */
+  readonly refusal: string | null;
+  readonly loses_data: boolean;
+  readonly data_loss: readonly {
+    /** With the nested stacks that it is in: `web/0/disk`. */
+    readonly resource: string;
+    readonly physical_resource_id: string | null;
+    readonly what: string;
+    /** False if it depends on values that are known only during the update. */
+    readonly certain: boolean;
+    /** 0 if it cannot be restored. */
+    readonly restorable_seconds: number;
+  }[];
+}
+
+/** What `stack explain` prints. */
+export interface StackExplanation {
+  readonly stack: string;
+  readonly status: string;
+  readonly reason: string;
+  readonly resources: readonly {
+    readonly resource: string;
+    readonly type: string;
+    readonly state: 'waits' | 'under way' | 'failed' | 'goes';
+    readonly waits_for: readonly string[];
+    readonly seconds: number | null;
+    readonly reason: string | null;
+  }[];
+}
+
+/** What `stack replay` prints. */
+export interface StackReplay {
+  readonly group: string;
+  readonly from: string;
+  readonly to: string;
+  readonly changes: readonly {
+    readonly at: string;
+    readonly policy: string;
+    readonly from: number;
+    readonly to: number;
+  }[];
+  readonly member_hours: number;
+  readonly was_member_hours: number | null;
+  readonly cost: {
+    readonly currency: string;
+    readonly amount: number;
+    readonly was: number | null;
+  } | null;
+}
+
+interface StepLine {
+  readonly number: number;
+  readonly name: string;
+  readonly state: string;
+  readonly attempts: number;
+  readonly started_at: string | null;
+  readonly ended_at: string | null;
+}
+
+export type OperationLine = ReturnType<typeof operationView>;
+export type OperationDetail = OperationLine & { readonly steps: readonly StepLine[] };
+export type EventLine = ReturnType<typeof eventView>;
+export type EventPage = { readonly events: readonly EventLine[]; readonly cursor: string };
+export type AuditLine = ReturnType<typeof auditView>;
+export type SnapshotLine = SnapshotInfo;
+export type AttachmentLine = Attachment & Partial<AttachmentCredentials>;
+
+export interface UserLine {
+  readonly id: string;
+  readonly name: string;
+  readonly enabled: boolean;
+  readonly projects: readonly { readonly name: string; readonly role: string }[];
+}
+
+/** NBD has only the attachment and the URI. */
+export interface ExportLine {
+  readonly attachment: string;
+  readonly portal?: string;
+  readonly target?: string;
+  readonly lun?: number;
+  readonly username?: string;
+  readonly password?: string;
+  readonly uri: string;
+}
+
+export interface RoundReport {
+  /** It has covered all devices. */
+  readonly isComplete: boolean;
+  readonly unreferencedBlobs: number;
+  readonly scrubbedBytes: number;
+  readonly corruptRecords: number;
+}
+
+export interface CloudInfo {
+  readonly only: Only;
+  readonly endpoints: PublishedEndpoints;
+  /** The password is empty when another is in force, set by the API: nobody here knows it. So are S3 keys that were deleted. */
+  readonly admin: { username: string; password: string; project: string; domain: string };
+  readonly s3: { access_key: string; secret_key: string };
+  readonly data: string;
+  readonly pid: number;
+  /** The CA that clients must trust, where the APIs speak TLS. */
+  readonly ca?: string;
+}
+
+export interface NetworkStatus {
+  readonly state: 'ready' | 'starting' | 'off' | 'missing';
+  readonly reason?: string;
+  /** What to do about it. */
+  readonly advice?: string;
+  readonly drift?: {
+    readonly in_sync: boolean;
+    readonly repaired: number;
+    readonly last_repaired_at: string | null;
+    /** Aliases of the two above. */
+    readonly mended: number;
+    readonly last_mended_at: string | null;
+    readonly restarts: number;
+    readonly last_error: string | null;
+    /** Resources that OVN rejected. */
+    readonly set_aside: readonly {
+      readonly type: string;
+      readonly id: string;
+      readonly reason: string;
+    }[];
+  };
+  /** Hosts whose network is not as it should be. */
+  readonly hosts?: readonly { readonly host: string; readonly reason: string }[];
+  /** Absent if there are none. */
+  readonly functions?: readonly {
+    readonly kind: string;
+    readonly owner_id: string;
+    readonly phase: string;
+    readonly reason: string | null;
+    readonly hosts: readonly string[];
+    readonly restarts: number;
+  }[];
+}
+
+/** What `pileus host add` writes: a settings file, and what is stored in its folder of secrets. */
+export interface HostAdded {
+  readonly config: Readonly<Record<string, unknown>>;
+  readonly secrets: Readonly<Record<string, string>>;
+}
+
+export interface HostLine {
+  readonly name: string;
+  readonly tunnel: string;
+  readonly joined: boolean;
+  readonly since: string | null;
+}
+
+export interface LargestBuckets {
+  readonly buckets: readonly {
+    readonly name: string;
+    readonly project_id: string;
+    readonly objects: number;
+    readonly bytes: number;
+  }[];
+  /** False while the first scan is still running. */
+  readonly complete: boolean;
+}
+
+export interface ReplicationBacklog {
+  /** False during a first scan too, which has not counted its objects yet. */
+  readonly caught_up: boolean;
+  readonly pending_objects: number;
+  readonly pending_bytes: number;
+  readonly error: string | null;
+}

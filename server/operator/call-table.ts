@@ -1,0 +1,226 @@
+/** Every operator call, with the schema of its arguments and the type of its result. Commands and the control API use the same calls. */
+
+import { Type } from 'typebox';
+import type { BackupRecord } from '#block-gateway/backups';
+import type { HistoryReport } from '#cloud/dashboard/history/history-report';
+import type { ActionLine, DifferenceLine, RecoveryReport } from '#cloud/recovery/report';
+import { failoverCallTable } from '#failover/call-table';
+import { machine, membershipCallTable } from '#membership/call-table';
+import type { RingPlan } from '#membership/ring/ring-plan';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import type { LossForecast } from '#membership/status/machine-types';
+import type { ImportStatus, RegionPolicy, ShardState } from '#objects';
+import type { BucketCopies, ConflictPage } from '#replicator/regions/bucket-lines';
+import { regionCallTable } from '#replicator/regions/call-table';
+import {
+  type ArgumentsOf,
+  flag,
+  type HandlersOf,
+  ids,
+  integer,
+  name,
+  optional,
+  path,
+  type ResultOf,
+  takes,
+  text,
+} from '#wire/operator/call-table';
+import type * as answers from './answers.ts';
+import type {
+  CloudInfo,
+  HostAdded,
+  HostLine,
+  LargestBuckets,
+  NetworkStatus,
+  ReplicationBacklog,
+} from './answers.ts';
+
+export type CallName = keyof typeof callTable;
+export type CallArguments<Name extends CallName> = ArgumentsOf<typeof callTable, Name>;
+export type CallResult<Name extends CallName> = ResultOf<typeof callTable, Name>;
+export type Handlers<Prefix extends string = ''> = HandlersOf<typeof callTable, Prefix>;
+
+const password = text(4_096);
+const filter = optional(name);
+const limit = optional(integer(1, 1_000));
+const container = { account: text(256), container: text(256) };
+const importOptions = { bytesPerSecond: optional(integer(0, 2 ** 50)), follows: flag };
+const shards = optional(integer(1, 256));
+const idsOrAll = { ids: Type.Union([ids, Type.Null()]) };
+const textMap = optional(Type.Record(Type.String(), Type.String()));
+const stackUpdate = {
+  stack: name,
+  template: optional(Type.String()),
+  environment_files: optional(Type.Array(Type.String())),
+  files: textMap,
+  parameters: textMap,
+};
+const volume = name;
+const size = Type.Integer({ minimum: 1 });
+const rate = optional(Type.Number({ exclusiveMinimum: 0 }));
+const point = { volume, snapshot: optional(name), atMs: optional(Type.Number({ minimum: 0 })) };
+const volumeSettings = {
+  retentionS: optional(Type.Integer({ minimum: 0 })),
+  durability: optional(Type.Enum(['local', 'replicated'])),
+};
+/** An absolute path on the cloud's machine, or a container of the admin project. */
+const backupTarget = { folder: optional(path), container: optional(name) };
+const role = Type.Enum(['admin', 'manager', 'member', 'reader']);
+const invocation = { service: name, method: name, args: Type.Array(Type.Unknown()) };
+
+export const callTable = {
+  ...membershipCallTable,
+  ...failoverCallTable,
+  ...regionCallTable,
+  info: takes({}).returns<CloudInfo>(),
+  status: takes({}).returns<CloudStatus>(),
+  'doubtful-documents': takes({}).returns<readonly answers.DoubtfulDocuments[]>(),
+  'missing-buckets': takes({ names: Type.Array(text(63)) }).returns<string[]>(),
+  'stop-guests': takes({ graceMs: Type.Number({ minimum: 0 }) }).returns<object>(),
+  'network-status': takes({}).returns<NetworkStatus>(),
+
+  history: takes({ span: Type.Enum(['minutes', 'hour', 'day', 'week']) }).returns<HistoryReport>(),
+  'forecast-loss': takes({ of: Type.Enum(['device', 'zone']), name }).returns<LossForecast>(),
+  'forecast-join': takes({
+    deviceBytes: Type.Array(integer(2 ** 30, 2 ** 50), { minItems: 1, maxItems: 100 }),
+  }).returns<RingPlan>(),
+  'largest-buckets': takes({ limit: integer(1, 1_000) }).returns<LargestBuckets>(),
+  'replication-backlog': takes(container).returns<ReplicationBacklog>(),
+  'replicator-round': takes({
+    job: Type.Enum(['garbage', 'repair', 'scrub']),
+  }).returns<answers.RoundReport>(),
+
+  'container-show': takes(container).returns<answers.ContainerState>(),
+  'container-split': takes({ ...container, shards }).returns<ShardState>(),
+  'container-merge': takes({ ...container, shards }).returns<ShardState>(),
+  'import-start': takes({
+    ...container,
+    ...importOptions,
+    source: name,
+    bucket: text(256),
+    again: flag,
+  }).returns<ImportStatus[]>(),
+  'import-list': takes({}).returns<ImportStatus[]>(),
+  'import-show': takes(container).returns<ImportStatus>(),
+  'import-change': takes({ ...container, ...importOptions }).returns<ImportStatus>(),
+  'import-cancel': takes(container).returns<ImportStatus>(),
+  'key-show': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
+  'key-rotate': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
+
+  'host-add': takes(machine).returns<HostAdded>(),
+  'host-list': takes({}).returns<HostLine[]>(),
+  'host-remove': takes(machine).returns<object>(),
+
+  'policy-list': takes({}).returns<readonly RegionPolicy[]>(),
+  'policy-add': takes({ name, regions: ids }).returns<RegionPolicy>(),
+  'policy-remove': takes({ name }).returns<{ name: string }>(),
+  'policy-show': takes(container).returns<BucketCopies>(),
+  'policy-apply': takes({ ...container, name }).returns<BucketCopies>(),
+  'conflict-list': takes({ ...container, prefix: optional(text(1_024)) }).returns<ConflictPage>(),
+  'conflict-restore': takes({
+    ...container,
+    object: text(1_024),
+    id: name,
+    as: optional(text(1_024)),
+  }).returns<{ object: string }>(),
+  // Between the two planes of a joined region: see regions/plane-calls.ts.
+  'to-control-plane': takes(invocation).returns<unknown>(),
+  'to-regions': takes(invocation).returns<unknown>(),
+
+  'user-create': takes({
+    project: name,
+    name,
+    password,
+    role,
+    s3: flag,
+  }).returns<answers.CreatedUser>(),
+  'user-account': takes({ project: name }).returns<string>(),
+  'user-list': takes({}).returns<answers.UserLine[]>(),
+  'user-password': takes({ name, password }).returns<void>(),
+  'image-list': takes({}).returns<answers.ImageLine[]>(),
+  'image-create': takes({
+    name,
+    file: optional(path),
+    url: optional(path),
+    format: optional(text(32)),
+    public: flag,
+  }).returns<answers.ImageLine>(),
+
+  'operation-list': takes({ state: filter, workflow: filter, resource: filter, limit }).returns<
+    answers.OperationLine[]
+  >(),
+  'operation-show': takes({ id: text(64) }).returns<answers.OperationDetail>(),
+  'operation-cancel': takes({ id: text(64) }).returns<answers.OperationLine>(),
+  'event-list': takes({ after: filter, type: filter, limit }).returns<answers.EventPage>(),
+  'event-end': takes({}).returns<{ cursor: string }>(),
+  'audit-list': takes({
+    user: filter,
+    project: filter,
+    service: filter,
+    action: filter,
+    since: filter,
+    failed: flag,
+    limit,
+  }).returns<answers.AuditLine[]>(),
+
+  'recovery-list': takes({}).returns<RecoveryReport>(),
+  'recovery-repair': takes({}).returns<readonly ActionLine[]>(),
+  'recovery-release': takes(idsOrAll).returns<readonly ActionLine[]>(),
+  'recovery-cancel': takes(idsOrAll).returns<readonly ActionLine[]>(),
+  'recovery-adopt': takes({ ids, project: optional(name) }).returns<readonly ActionLine[]>(),
+  'recovery-delete': takes(idsOrAll).returns<readonly ActionLine[]>(),
+  'recovery-finish': takes({ force: Type.Boolean() }).returns<readonly DifferenceLine[]>(),
+
+  'stack-plan': takes(stackUpdate).returns<readonly answers.StackPlanLine[]>(),
+  'stack-files': takes({ stack: name }).returns<readonly string[]>(),
+  'stack-replay': takes({
+    ...stackUpdate,
+    group: name,
+    days: integer(1, 30),
+  }).returns<answers.StackReplay>(),
+  'stack-explain': takes({ stack: name }).returns<answers.StackExplanation>(),
+
+  'volume-create': takes({
+    name,
+    size: optional(size),
+    file: optional(path),
+    object: optional(text(2_048)),
+    image: optional(name),
+    export: flag,
+    encrypt: optional(text(64)),
+    ...volumeSettings,
+  }).returns<answers.VolumeLine>(),
+  'volume-list': takes({}).returns<answers.VolumeLine[]>(),
+  'volume-show': takes({ volume }).returns<answers.VolumeLine>(),
+  'volume-delete': takes({ volume, cascade: flag }).returns<void>(),
+  'volume-snapshot': takes({ volume, name: optional(name) }).returns<answers.SnapshotLine>(),
+  'volume-snapshots': takes({ volume }).returns<readonly answers.SnapshotLine[]>(),
+  'volume-snapshot-delete': takes({ volume, snapshot: name }).returns<void>(),
+  'volume-clone': takes({ ...point, name, size: optional(size) }).returns<answers.VolumeLine>(),
+  'volume-revert': takes(point).returns<answers.VolumeLine>(),
+  'volume-extend': takes({ volume, size, reconnect: flag }).returns<answers.VolumeLine>(),
+  'volume-set': takes({
+    volume,
+    name: optional(name),
+    ...volumeSettings,
+    iops: rate,
+    bytesPerS: rate,
+    burstS: rate,
+    unlimited: flag,
+  }).returns<answers.VolumeLine>(),
+  'volume-attach': takes({
+    volume,
+    id: optional(name),
+    readOnly: flag,
+  }).returns<answers.AttachmentLine>(),
+  'volume-export': takes({
+    volume,
+    id: optional(name),
+    readOnly: flag,
+    iscsi: flag,
+  }).returns<answers.ExportLine>(),
+  'volume-attachments': takes({ volume }).returns<readonly answers.AttachmentLine[]>(),
+  'volume-detach': takes({ volume, attachment: name, force: flag }).returns<void>(),
+  'volume-backup': takes({ volume, full: flag, ...backupTarget }).returns<BackupRecord>(),
+  'volume-restore': takes({ backup: name, name, ...backupTarget }).returns<answers.VolumeLine>(),
+};

@@ -1,0 +1,28 @@
+/** The components and settings that every role of a process receives. */
+import type { ProcessContext, ThreadCalls } from '#common';
+import type { WorkerStores } from '#storage-node';
+import type { Settings } from '../settings.ts';
+
+/** Of a cloud's first machine, and of every control plane under `pileus up`. */
+export const firstProcessName = 'pileus';
+
+export interface RoleContext extends ProcessContext<Settings> {
+  /** In the main thread of a process that has several workers. */
+  readonly workers?: WorkerThreads | undefined;
+}
+
+export interface WorkerThreads {
+  readonly threads: ThreadCalls;
+  readonly counters: SharedCounters;
+  readonly stores: WorkerStores;
+  /** Calls every worker but the main thread. */
+  each<Calls extends object, Result>(call: (worker: Calls) => Promise<Result>): Promise<Result[]>;
+}
+
+/** Counters that all workers see. */
+export interface SharedCounters {
+  readonly blobHolds: Int32Array;
+  readonly iamChanges: Int32Array;
+  readonly s3Connections: Int32Array;
+  readonly swiftConnections: Int32Array;
+}

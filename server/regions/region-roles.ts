@@ -1,5 +1,0 @@
-/** What runs over the link between regions, in order of opening. */
-import { bucketRole } from './buckets/bucket-role.ts';
-import type { RegionRole } from './region-context.ts';
-
-export const regionRoles: readonly RegionRole[] = [bucketRole];

@@ -1,8 +1,0 @@
-/** The operator's own monitors. They are a service of their own, so that a broken file does not stop metering. */
-import { plugInMonitors } from '../roles/metering/plug-ins.ts';
-import type { OpenService } from './service.ts';
-
-export const open: OpenService<'monitors'> = async ({ controller, folder }) => {
-  const admin = (await controller.identity.projectId('admin')) ?? null;
-  return { provides: await plugInMonitors(folder.path('monitors'), admin) };
-};

@@ -1,0 +1,190 @@
+/** One machine's cloud, alone or as a member: every role, on embedded defaults and what the operator's settings change. */
+import * as fs from 'node:fs';
+import {
+  createLogger,
+  createMetrics,
+  messageOf,
+  type Random,
+  systemClock,
+  systemNet,
+  Undo,
+  WorkHealth,
+} from '#common';
+import { loadMap, ownDevices, saveNextMap } from '#membership/cluster-map';
+import { deviceName } from '#membership/device-ids';
+import { OwnDevices } from '#membership/disks/own-devices';
+import type { Only } from '#membership/endpoints';
+import {
+  type ClusterFile,
+  dataFormatVersion,
+  findCluster,
+  newCluster,
+} from '#membership/folder/cluster-file';
+import {
+  type DataFolder,
+  ensureSecret,
+  randomSecret,
+  writePrivate,
+} from '#membership/folder/data-folder';
+import { keepFiles, startKeeping } from '#membership/folder/kept-files';
+import { linkDevices } from '#membership/folder/link-device';
+import { copyMap, takeNewerMap } from '#membership/map-copies';
+import { Membership, noSuchDevice } from '#membership/membership';
+import { connectNodes, openControllerCertificate } from '#membership/nodes/node-connections';
+import type { Place } from '#membership/ports';
+import { findMemberId } from '#membership/record/member-id';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import { readFirstStart } from '../control-plane/first-start.ts';
+import { closeDevices, ensureMap, openDevices } from '../data-plane/devices.ts';
+import type { CloudInfo } from '../operator/answers.ts';
+import { firstProcessName, type RoleContext } from '../process/context.ts';
+import type { Supervisor } from '../process/supervisor.ts';
+import { readSettings } from '../settings.ts';
+import { followCluster } from '../workers/create-stores.ts';
+import { startWorkers } from '../workers/worker-threads.ts';
+import { Planes } from './planes.ts';
+import { prepareChecksums } from './prepare-checksums.ts';
+import { onlyOf, placeOf, type StartChoice } from './start-check.ts';
+
+export interface RunningCloud {
+  info(): Promise<CloudInfo>;
+  status(): Promise<CloudStatus>;
+  /** Closes everything in reverse order of opening. */
+  close(): Promise<void>;
+}
+
+export interface CloudComponents {
+  readonly random: Random;
+  readonly supervisor: Supervisor;
+  /** Hears what the start is about to do. */
+  readonly onStep: (what: string) => void;
+}
+
+export async function openCloud(
+  folder: DataFolder,
+  choice: StartChoice,
+  components: CloudComponents,
+): Promise<RunningCloud> {
+  const { onStep, supervisor } = components;
+  keepFiles(folder);
+  const settings = readSettings(folder);
+  const log = createLogger({
+    level: settings.cloud.logLevel,
+    file: folder.path('log', 'pileus.log'),
+  });
+  void prepareChecksums(settings.cloud, log);
+  const opened = new Undo();
+  try {
+    const found = findCluster(folder);
+    const place = placeOf(found, choice);
+    const only = onlyOf(found, choice);
+    const cluster = found ?? firstCluster(components.random, place);
+    // Before anything else is made: a first start that dies half-way is continued by the next one.
+    remember(folder, cluster, found ?? place, only);
+    const isMember = findMemberId(folder) !== undefined;
+    const self = isMember
+      ? (await import('#membership/members/member-core')).prepareMember(folder, log, readSettings)
+      : undefined;
+    const main: RoleContext = {
+      clusterId: cluster.clusterId,
+      name: self?.processName ?? firstProcessName,
+      settings,
+      clock: systemClock,
+      random: components.random,
+      net: systemNet,
+      log,
+      metrics: createMetrics({ process: true }),
+      work: new WorkHealth(log, systemClock),
+    };
+    const planes = new Planes({ folder, supervisor, only, isMember }, main, opened);
+    const salt = Buffer.from(
+      ensureSecret(folder, 'salt', () => randomSecret(components.random)),
+      'hex',
+    );
+    await takeNewerMap(folder, cluster.clusterId, log);
+    const { devices: paths = [] } = choice;
+    if (loadMap(folder) === undefined && paths.length > 0)
+      linkDevices(folder, paths, [...paths.keys()]);
+    const cloud = { ...settings.cloud, devices: paths.length || settings.cloud.devices };
+    const map = await ensureMap(folder, cluster.clusterId, { ...settings, cloud }, choice);
+    const own = self?.devices.map(({ id }) => id) ?? ownDevices(map);
+    const machine = { folder, devices: own.length, shrinksCaches: only === 'storage' };
+    const context = await startWorkers(main, machine, opened);
+    onStep(`opening ${own.length} storage devices`);
+    const devices = await openDevices(folder, own, context);
+    opened.add(() => closeDevices(devices));
+    const nodeTls = await openControllerCertificate(folder, context, opened);
+    const membership = new Membership({
+      map,
+      log,
+      clock: systemClock,
+      local: new Map(devices),
+      member: self?.name,
+      keep: async (next) => {
+        await saveNextMap(folder, next);
+        void copyMap(folder, next, log);
+      },
+      connect: connectNodes({ tls: nodeTls, salt }, context),
+    });
+    opened.add(() => membership.close());
+    followCluster(context, membership);
+    const openDevice = async (id: number) => {
+      const [device] = (await openDevices(folder, [id], context)).values();
+      if (device === undefined) throw noSuchDevice(deviceName(id));
+      devices.set(id, device);
+      return device;
+    };
+    onStep('opening the services');
+    const stoppable = new OwnDevices({ devices, membership, log, open: openDevice });
+    const parts = { folder, place, only, membership, openDevice, salt, soleCoordinator: !isMember };
+    const front = await planes.open(
+      {
+        ...parts,
+        ownDevices: stoppable,
+        nodeTls,
+        supervisor,
+        pid: supervisor.pid,
+        preparesMachine: true,
+      },
+      context,
+    );
+    const keeping = startKeeping(folder, systemClock, log);
+    opened.add(() => keeping.stop());
+    remember(folder, { ...cluster, firstBuckets: [] }, place, only);
+    log.info({ cluster: cluster.clusterId, place, restarts: supervisor.restarts }, 'up');
+    return {
+      info: front.info,
+      status: front.status,
+      close: async () => {
+        log.info('closing');
+        await opened.run();
+        log.info('closed');
+      },
+    };
+  } catch (error) {
+    log.error({ err: error }, `start failed: ${messageOf(error)}`);
+    await opened.run();
+    throw error;
+  }
+}
+
+const firstCluster = (random: Random, place: Place): ClusterFile => ({
+  ...newCluster(random, place),
+  firstBuckets: [...readFirstStart().buckets],
+});
+
+function remember(folder: DataFolder, cluster: ClusterFile, place: Place, only: Only): void {
+  const formatVersion = dataFormatVersion;
+  const { firstBuckets = [] } = cluster;
+  const file: ClusterFile = {
+    formatVersion,
+    clusterId: cluster.clusterId,
+    portBase: place.portBase,
+    host: place.host,
+    ...(only === 'all' ? {} : { only }),
+    ...(firstBuckets.length === 0 ? {} : { firstBuckets }),
+  };
+  const path = folder.path('pileus.json');
+  const text = `${JSON.stringify(file, null, 2)}\n`;
+  if (!fs.existsSync(path) || fs.readFileSync(path, 'utf8') !== text) writePrivate(path, text);
+}

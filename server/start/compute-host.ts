@@ -1,0 +1,240 @@
+/**
+ * `pileus run compute`: a machine that runs guests, joined to a controller elsewhere.
+ *
+ *  1. Its hypervisor finds the guests that lived on; a socket for their disks and one for its ovn-controller lead to the controller.
+ *  2. It connects to the controller, which asks from then on: guests and ports are made and removed by calls.
+ *  3. A connection that ends is recreated, for ever, and in a cluster to the next member. Guests do not notice: they run on, and their disks wait.
+ */
+
+import * as fs from 'node:fs';
+import { connect as connectSocket, createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { connect as connectTls, type TLSSocket } from 'node:tls';
+import { type NetworkHost, openNetworkHost, physicalNetworksOf } from '#cloud/network';
+import {
+  createLogger,
+  Failure,
+  listenPrivately,
+  systemClock,
+  systemRandom,
+  Undo,
+  WorkHealth,
+} from '#common';
+import { installPackages } from '#common/system/packages';
+import { hypervisorCalls } from '#compute-hooks';
+import { claimWhenFree, dataFolder, releaseRunning } from '#membership/folder/data-folder';
+import { KnownMembers } from '#membership/hosts/known-members';
+import { metadataRelay } from '#membership/hosts/metadata-relay';
+import { alpn } from '#membership/hosts/protocols';
+import { hostTag, uplinkOf } from '#membership/hosts/registry';
+import { tlsTo } from '#membership/nodes/node-link';
+import { Outage } from '#membership/nodes/outage';
+import { workCalls } from '#membership/nodes/peer-work';
+import { openNodeCertificate, readNodeCertificate } from '#membership/tls/node-certificate';
+import { type CallHandler, serveCalls, type TlsIdentity } from '#wire';
+import { guestSockets, letGuestsIn } from '../host/guest-sockets.ts';
+import { openHypervisor } from '../host/hypervisor.ts';
+import { prepareNetworkHost } from '../host/network-host.ts';
+import { stopGuests } from '../host/stop-guests.ts';
+import { serveControl } from '../operator/server.ts';
+import { firstSignal } from './first-signal.ts';
+import type { HostConfig } from './host-config.ts';
+import { tellReady } from './start-steps.ts';
+
+const againMs = 1_000;
+const connectMs = 5_000;
+
+export async function runComputeHost(
+  config: HostConfig,
+  say: (line: string) => void,
+): Promise<void> {
+  const folder = dataFolder(config.data);
+  await claimWhenFree(folder);
+  const stopped = firstSignal();
+  const opened = new Undo();
+  const host = new ComputeRole(config);
+  try {
+    await host.open(opened);
+    say(`${config.name} is ready`);
+    tellReady();
+    await stopped;
+  } finally {
+    await opened.run();
+    releaseRunning(folder);
+  }
+  process.exit(0);
+}
+
+class ComputeRole {
+  private readonly config: HostConfig;
+  private readonly log;
+  private readonly run: string;
+  private readonly tls: TlsIdentity;
+  private readonly members: KnownMembers;
+  private readonly sockets = new Map<TLSSocket, KnownMembers['current']>();
+  private closed = false;
+
+  constructor(config: HostConfig) {
+    this.config = config;
+    this.run = join(config.data, 'run');
+    const file = join(config.data, 'log', 'pileus.log');
+    const level = config.settings.cloud.logLevel;
+    this.log = createLogger({ level, file }).child({ node: config.name });
+    this.tls = readNodeCertificate({ secrets: config.secrets, name: 'host' });
+    this.members = new KnownMembers(config.controller, join(config.data, 'members.json'));
+  }
+
+  async open(opened: Undo): Promise<void> {
+    const { config, log } = this;
+    const work = new WorkHealth(log, systemClock);
+    const renewal = { secrets: config.secrets, name: 'host', random: systemRandom, log };
+    openNodeCertificate(
+      { ...renewal, controllers: () => [this.members.current] },
+      opened,
+      this.tls,
+    );
+    const hypervisor = await openHypervisor(join(config.data, 'guests'), {
+      settings: config.settings,
+      log,
+    });
+    opened.add(() => hypervisor.close());
+    const nbdSocketPath = join(guestSockets(this.run), 'nbd.sock');
+    const central = join(this.run, 'ovn.sock');
+    await this.relay(nbdSocketPath, () => this.toGateway(), opened);
+    letGuestsIn(nbdSocketPath);
+    await this.relay(central, () => this.to(alpn.ovn), opened);
+    const network = this.openNetwork(central);
+    opened.add(() => network.close());
+    const control = await serveControl(
+      join(this.run, 'control.sock'),
+      async (name, { graceMs }) => {
+        if (name === 'stop-guests') return await stopGuests(hypervisor, Number(graceMs));
+        throw new Failure(
+          'missing',
+          'compute-host',
+          `${config.data} belongs to the compute host ${config.name}: run this command on the controller`,
+        );
+      },
+      log,
+    );
+    opened.add(() => control.close());
+    const calls: Readonly<Record<string, CallHandler>> = {
+      hello: async () => ({ nbdSocketPath }),
+      ...hypervisorCalls(hypervisor),
+      ...network.calls,
+      ...workCalls(work),
+    };
+    void this.stayJoined(calls);
+    opened.add(() => {
+      this.closed = true;
+    });
+    log.info({ controller: config.controller }, 'up');
+  }
+
+  private openNetwork(central: string): NetworkHost {
+    const { config, log } = this;
+    const tag = hostTag(config.clusterId, config.name);
+    const root = join(this.run, 'net');
+    const { physicalNetworks, tunnelNic } = config.settings.network;
+    return openNetworkHost({
+      tag,
+      central,
+      log,
+      clock: systemClock,
+      folder: root,
+      hostname: config.name,
+      namespace: `pn-${tag}`,
+      ownNamespace: true,
+      userspace: config.settings.network.datapath === 'userspace',
+      uplink: {
+        ...uplinkOf(config.tunnel.address, '', tunnelNic),
+        bridge: config.tunnel.bridge,
+      },
+      physical: physicalNetworksOf(physicalNetworks),
+      prepare: () => prepareNetworkHost(root),
+      install: installPackages,
+      answer: metadataRelay(() => joined(this.to(alpn.http)), log),
+    });
+  }
+
+  private to(protocol: string): TLSSocket {
+    const { authority, certificate: cert, key } = this.tls;
+    const socket = connectTls({
+      ...tlsTo(this.members.current, authority),
+      cert,
+      key,
+      ALPNProtocols: [protocol],
+    });
+    this.sockets.set(socket, this.members.current);
+    return socket.once('close', () => this.sockets.delete(socket));
+  }
+
+  private toGateway(): Socket {
+    const { gateway } = this.config;
+    return gateway !== undefined && !this.members.isCluster && fs.existsSync(gateway)
+      ? connectSocket({ path: gateway })
+      : this.to(alpn.nbd);
+  }
+
+  /** A socket of this machine whose connections go on elsewhere. */
+  private async relay(path: string, onwards: () => Socket, opened: Undo): Promise<void> {
+    const open = new Set<Socket>();
+    const server = createServer((near) => {
+      const far = onwards();
+      open.add(near);
+      // Who has connected finds out by its connection, and tries again.
+      const end = () => {
+        open.delete(near);
+        near.destroy();
+        far.destroy();
+      };
+      pipeline(near, far).then(end, end);
+      pipeline(far, near).then(end, end);
+    });
+    await listenPrivately(server, path);
+    opened.add(() => {
+      server.close();
+      for (const socket of open) socket.destroy();
+    });
+  }
+
+  private async stayJoined(calls: Readonly<Record<string, CallHandler>>): Promise<void> {
+    const outage = new Outage('the controller', this.log);
+    while (!this.closed) {
+      let isGreeted = false;
+      const hello: CallHandler = async (...call) => {
+        this.members.greeted(call[0]);
+        if (!isGreeted) this.log.info('joined');
+        isGreeted = true;
+        outage.over();
+        // The previous member may be frozen or cut off, and would never close the connections of disks.
+        for (const [other, address] of this.sockets)
+          if (address !== this.members.current) other.destroy();
+        // Only a controller whose term was accepted gets the other calls.
+        Object.assign(offered, calls, { hello });
+        return await calls.hello?.(...call);
+      };
+      const offered = { hello };
+      try {
+        const socket = await joined(this.to(alpn.host));
+        await serveCalls(socket, offered, { clock: systemClock, log: this.log }).ended;
+      } catch (error) {
+        outage.failed(error);
+      }
+      if (!isGreeted) this.members.next();
+      await systemClock.sleep(againMs);
+    }
+  }
+}
+
+function joined(socket: TLSSocket): Promise<TLSSocket> {
+  const late = systemClock.after(connectMs, () =>
+    socket.destroy(new Error('connection timed out')),
+  );
+  return new Promise<TLSSocket>((resolve, reject) => {
+    socket.once('secureConnect', () => resolve(socket));
+    socket.on('error', reject);
+    socket.once('close', () => reject(new Error('connection closed')));
+  }).finally(() => late.cancel());
+}

@@ -1,0 +1,62 @@
+/** Runs a cloud's data plane in this process, under its supervisor, until a signal ends it. The caller has claimed the folder. */
+import { dieWithParent, systemClock, systemRandom } from '#common';
+import { type DataFolder, releaseRunning } from '#membership/folder/data-folder';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import type { CloudInfo } from '../operator/answers.ts';
+import { watchIdleMemory } from '../process/idle-memory.ts';
+import { writePidFile } from '../process/pid-files.ts';
+import type { Supervisor } from '../process/supervisor.ts';
+import { openCloud } from './cloud.ts';
+import type { StartChoice } from './start-check.ts';
+import { sayStep, tellReady } from './start-steps.ts';
+
+/** After a signal everything is closed in order; after this long the process ends at once. */
+const closeMsMax = 30_000;
+
+interface RunOptions extends StartChoice {
+  readonly supervisor: Supervisor;
+  /** Whether by `only` or as the data folder records it. */
+  readonly isStorageOnly: boolean;
+}
+
+export async function runCloud(
+  folder: DataFolder,
+  { supervisor, isStorageOnly, ...choice }: RunOptions,
+  ready: (info: CloudInfo, status: CloudStatus) => Promise<void>,
+): Promise<void> {
+  dieWithParent(supervisor.pid);
+  writePidFile(folder, 'data-plane', process.pid);
+  const isFirst = supervisor.restarts === 0;
+  // Otherwise the supervisor starts another, and the folder stays claimed meanwhile.
+  let isLast = isFirst;
+  const stopped = Promise.withResolvers<void>();
+  let isCloudStopping = false;
+  for (const name of ['SIGTERM', 'SIGINT', 'SIGUSR2'] as const)
+    process.on(name, () => {
+      isCloudStopping ||= name === 'SIGUSR2';
+      stopped.resolve();
+    });
+  try {
+    const components = { random: systemRandom, onStep: sayStep, supervisor };
+    const cloud = await openCloud(folder, choice, components);
+    isLast = false;
+    if (isFirst) await ready(await cloud.info(), await cloud.status());
+    tellReady();
+    const idleMemory = watchIdleMemory(systemClock, {
+      shrinksCaches: isStorageOnly,
+    });
+    await stopped.promise;
+    idleMemory.close();
+    const limit = setTimeout(() => {
+      // The exit itself waits for a hung disk, and `down` must not.
+      if (isCloudStopping) releaseRunning(folder, supervisor.pid);
+      process.exit(process.exitCode ?? 1);
+    }, closeMsMax);
+    await cloud.close();
+    clearTimeout(limit);
+  } finally {
+    if (isLast || isCloudStopping) releaseRunning(folder, supervisor.pid);
+  }
+  // Libraries may leave handles open; everything of ours is closed and synced by now.
+  process.exit(isCloudStopping ? 0 : process.exitCode);
+}

@@ -1,0 +1,126 @@
+/**
+ * The joining machine's side of `pileus join`: it writes a data folder that `up` can start.
+ *
+ *  1. The folder, the devices and the ports are checked, before the token is used.
+ *  2. The machine stores a random ID, and applies with it. The answer is the cluster record.
+ *  3. It writes the shared files, the record, the map and the links to its devices, and `pileus.json` last.
+ *
+ * A join that was interrupted before the last step starts over, and the controller replaces the earlier attempt.
+ */
+
+import * as fs from 'node:fs';
+import { hostname } from 'node:os';
+import { Value } from 'typebox/value';
+import { Failure, ifThere, randomHex, silentLogger, systemClock, systemRandom } from '#common';
+import { decodeMap, saveMap } from '#membership/cluster-map';
+import { dataFormatVersion, findCluster } from '#membership/folder/cluster-file';
+import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
+import { checkPlaces, linkDevices } from '#membership/folder/link-device';
+import { alpn } from '#membership/hosts/protocols';
+import { type Application, nameFromHost, Welcome } from '#membership/members/joining/application';
+import { sizesOf } from '#membership/members/member-storage';
+import { SharedFiles } from '#membership/members/shared-files';
+import { connectTrusted } from '#membership/nodes/join';
+import { type Invitation, parseToken } from '#membership/nodes/join-tokens';
+import { isWildcard, portOf } from '#membership/ports';
+import { decodeRecord, saveRecord } from '#membership/record/cluster-record';
+import { findMemberId, saveMemberId } from '#membership/record/member-id';
+import { fingerprintOf } from '#membership/tls/certificates';
+import { version } from '#membership/version';
+import { Asking } from '#wire';
+import { readSettings } from '../settings.ts';
+import { joinFacts } from './join-facts.ts';
+import { checkMachine, checkMemberPorts } from './start-check.ts';
+
+export interface JoinChoice {
+  readonly name?: string;
+  readonly host?: string;
+  readonly portBase?: number;
+  readonly zone?: string;
+  readonly region?: number;
+  readonly devices: readonly string[];
+}
+
+export async function writeMemberFolder(
+  folder: DataFolder,
+  token: string,
+  choice: JoinChoice,
+): Promise<void> {
+  const invitation = parseToken(token);
+  if (hasJoined(folder, invitation)) return;
+  if (findMemberId(folder) === undefined) keepOwnSettings(folder);
+  checkPlaces(choice.devices);
+  const host = choice.host ?? (await ownAddress(invitation));
+  if (isWildcard(host)) {
+    const message = `The other members cannot connect to ${host}. Give one address of this machine, or leave --host out`;
+    throw new Failure('invalid', 'bad-address', message);
+  }
+  const place = { host, portBase: choice.portBase ?? invitation.port - portOf(0, 'hosts') };
+  await checkMachine(folder, place);
+  await checkMemberPorts(place);
+  const application: Application = {
+    ...place,
+    secret: invitation.secret,
+    id: findMemberId(folder) ?? randomHex(systemRandom, 8),
+    version,
+    name: choice.name ?? nameFromHost(hostname()),
+    isNameChosen: choice.name !== undefined,
+    ...(choice.zone !== undefined && { zone: choice.zone }),
+    region: choice.region ?? 1,
+    deviceBytes: sizesOf(choice.devices.length > 0 ? choice.devices : [folder.root]),
+    facts: await joinFacts(),
+  };
+  saveMemberId(folder, application.id);
+  const { only, record } = await apply(invitation, application);
+  const state = decodeRecord(record, 'from the controller');
+  const { files, map, members } = state.committed.value;
+  const ids = members.find(({ id }) => id === application.id)?.devices.map(({ id }) => id) ?? [];
+  await new SharedFiles(folder, silentLogger, readSettings).apply({}, files);
+  await saveRecord(folder, state);
+  saveMap(folder, decodeMap(map, 'the controller'));
+  linkDevices(folder, choice.devices, ids);
+  const cluster = { formatVersion: dataFormatVersion, clusterId: map.clusterId, ...place };
+  const file = only === 'all' ? cluster : { ...cluster, only };
+  writePrivate(folder.path('pileus.json'), `${JSON.stringify(file, null, 2)}\n`);
+}
+
+/** Settings that were prepared for this machine apply to it alone. */
+function keepOwnSettings(folder: DataFolder): void {
+  readSettings(folder);
+  const [shared, local] = [folder.path('settings.yaml'), folder.path('settings.local.yaml')];
+  if (!fs.existsSync(shared) || fs.existsSync(local)) return;
+  fs.renameSync(shared, local);
+  process.stderr.write(`note: ${shared} is now ${local}, which overrides the cluster's settings\n`);
+}
+
+function hasJoined(folder: DataFolder, { authority }: Invitation): boolean {
+  const isMember = findMemberId(folder) !== undefined;
+  if (isMember && !fs.existsSync(folder.path('pileus.json'))) return false;
+  if (findCluster(folder) === undefined) return false;
+  const own = ifThere(() => fs.readFileSync(folder.path('secrets', 'authority.pem'), 'utf8'));
+  if (isMember && own !== undefined && fingerprintOf(own) === authority) return true;
+  const message = `${folder.root} holds a cloud of its own. Name a new or empty folder with --data`;
+  throw new Failure('conflict', 'joined-already', message);
+}
+
+/** The one from which this machine reaches the cluster. */
+async function ownAddress(invitation: Invitation): Promise<string> {
+  const socket = await connectTrusted(invitation, alpn.memberJoin);
+  const address = socket.localAddress ?? '';
+  socket.destroy();
+  return address;
+}
+
+async function apply(invitation: Invitation, application: Application): Promise<Welcome> {
+  const asking = new Asking(await connectTrusted(invitation, alpn.memberJoin), {
+    clock: systemClock,
+  });
+  try {
+    const welcome = await asking.call('join', application);
+    if (Value.Check(Welcome, welcome)) return welcome;
+    const message = 'The cluster sent an invalid join response. Install its version of Pileus';
+    throw new Failure('invalid', 'bad-welcome', message);
+  } finally {
+    asking.close();
+  }
+}

@@ -1,0 +1,259 @@
+/** Roles as processes of their own: a storage process serves its devices, the API node reaches them over the wire. */
+import { X509Certificate } from 'node:crypto';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import {
+  createLogger,
+  createMetrics,
+  Failure,
+  messageOf,
+  systemClock,
+  systemNet,
+  systemRandom,
+  Undo,
+  WorkHealth,
+} from '#common';
+import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
+import { claimWhenFree, dataFolder, releaseRunning } from '#membership/folder/data-folder';
+import { Membership } from '#membership/membership';
+import { ApiNodeStartup } from '#membership/nodes/api-node-startup';
+import { connectNodes } from '#membership/nodes/node-connections';
+import { type ClusterPort, stayLinked } from '#membership/nodes/node-link';
+import { NodeRepair } from '#membership/nodes/node-repair';
+import { fitsSocket, nearbyAt, nodeSocketName } from '#membership/nodes/node-socket';
+import { addressOf, portOf } from '#membership/ports';
+import { openNodeCertificate, readNodeCertificate } from '#membership/tls/node-certificate';
+import { decodeRingFile } from '#ring';
+import { type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
+import { closeDevices } from '../data-plane/devices.ts';
+import type { RoleContext } from '../process/context.ts';
+import { watchIdleMemory } from '../process/idle-memory.ts';
+import { serveFromWorkers } from '../workers/device-workers.ts';
+import { processJobs, startWorkers } from '../workers/worker-threads.ts';
+import { firstSignal } from './first-signal.ts';
+import type { NodeConfig } from './node-config.ts';
+import { prepareChecksums } from './prepare-checksums.ts';
+import { tellReady } from './start-steps.ts';
+import { openNode } from './storage-node.ts';
+
+type Say = (line: string) => void;
+
+function read(path: string): Buffer {
+  try {
+    return fs.readFileSync(path);
+  } catch (error) {
+    throw new Failure('missing', 'file-unreadable', `${path} cannot be read: ${messageOf(error)}`, {
+      cause: error,
+    });
+  }
+}
+
+/** An API node with a copy of the first one's certificate follows that one, at the address that `prepare` gave it. */
+function controllerOf(config: NodeConfig): ClusterPort | undefined {
+  if (config.controller !== undefined || config.name === 'front') return config.controller;
+  const { subject, subjectAltName = '' } = new X509Certificate(
+    readNodeCertificate(config).certificate,
+  );
+  const host = subjectAltName.split(', ')[1]?.replace(/^(DNS|IP Address):/, '');
+  const [first] = config.nodes;
+  if (!subject.endsWith('CN=front') || host === undefined || first === undefined) return undefined;
+  return addressOf({ host, portBase: first.port - portOf(0, 'storage') }, 'hosts');
+}
+
+function saltOf(config: NodeConfig): Buffer {
+  return Buffer.from(read(join(config.secrets, 'salt')).toString('utf8').trim(), 'hex');
+}
+
+function hasSalt(config: NodeConfig): boolean {
+  return fs.existsSync(join(config.secrets, 'salt'));
+}
+
+function contextOf(config: NodeConfig): RoleContext {
+  const { clusterId, name, settings } = config;
+  const file = join(config.data, 'log', 'pileus.log');
+  const log = createLogger({ level: settings.cloud.logLevel, file }).child({ node: config.name });
+  void prepareChecksums(settings.cloud, log);
+  return {
+    clusterId,
+    name,
+    settings,
+    clock: systemClock,
+    random: systemRandom,
+    net: systemNet,
+    log,
+    metrics: createMetrics({ process: true }),
+    work: new WorkHealth(log, systemClock),
+  };
+}
+
+/** Opens what `open` opens, says it is ready, waits for a signal, closes in reverse order. */
+async function live(
+  config: NodeConfig,
+  say: Say,
+  open: (opened: Undo) => Promise<void>,
+): Promise<void> {
+  const folder = dataFolder(config.data);
+  await claimWhenFree(folder);
+  const stopped = firstSignal();
+  const opened = new Undo();
+  try {
+    await open(opened);
+    say(`${config.name} is ready`);
+    tellReady();
+    const idleMemory = watchIdleMemory(systemClock);
+    opened.add(() => idleMemory.close());
+    await stopped;
+  } finally {
+    await opened.run();
+    releaseRunning(folder);
+  }
+  process.exit(0);
+}
+
+const workOf = (context: RoleContext) => ({
+  work: context.work,
+  jobs: () => processJobs(context, context.name),
+});
+
+export function runStorage(config: NodeConfig, say: Say): Promise<void> {
+  return live(config, say, async (opened) => {
+    const folder = dataFolder(config.data);
+    const machine = { folder, devices: Math.max(1, config.devices.length) };
+    const context = await startWorkers(contextOf(config), machine, opened);
+    const node = await openNode(folder, config, context);
+    opened.add(() => closeDevices(node.devices));
+    const { devices, epochs } = node;
+    const { settings, log } = context;
+    let nearby: DeviceServer | undefined;
+    const shared = {
+      devices,
+      ringEpochs: epochs,
+      cluster: config.clusterId,
+      settings: settings.wire,
+      clock: systemClock,
+      random: context.random,
+      log,
+    };
+    const path = join(config.data, 'run', nodeSocketName);
+    // First, so that who finds the port finds the socket as well and does not pay for TLS.
+    if (settings.wire.transport !== 'grpc' && fitsSocket(path) && hasSalt(config)) {
+      nearby = await serveDevices({ ...shared, ...nearbyAt(path, saltOf(config)) });
+      opened.add(() => nearby?.close());
+    }
+    const address = { host: config.host, port: config.port };
+    const { controller, name, secrets } = config;
+    const controllers = () => [...(controller ? [controller] : []), ...(node.map()?.members ?? [])];
+    const tls = openNodeCertificate({ ...context, secrets, controllers }, opened);
+    const served = { devices, address, tls, ringEpochs: epochs };
+    const endStale = await serveFromWorkers(served, context, opened);
+    if (controller === undefined) return;
+    const connect = connectNodes(
+      { tls, salt: hasSalt(config) ? saltOf(config) : undefined },
+      context,
+    );
+    const repair = new NodeRepair({ folder, devices, connect, context });
+    opened.add(() => repair.close());
+    await repair.follow(node.map());
+    const takeUp = async (map: ClusterMap) => {
+      await node.takeUp(map);
+      nearby?.endStale();
+      await endStale();
+      await repair.follow(node.map());
+      return epochs.current;
+    };
+    stayLinked(
+      {
+        name,
+        role: 'storage',
+        controllers,
+        tls,
+        log,
+        takeUp,
+        calls: repair.calls,
+        ...workOf(context),
+      },
+      opened,
+    );
+  });
+}
+
+export function runApiNode(config: NodeConfig, say: Say): Promise<void> {
+  return live(config, say, async (opened) => {
+    // With it come all services, which a storage process should neither load nor keep in memory.
+    const { openApiNode } = await import('./api-node.ts');
+    const folder = dataFolder(config.data);
+    const context = await startWorkers(contextOf(config), { folder, devices: 0 }, opened);
+    const salt = saltOf(config);
+    const place = { host: config.host, portBase: config.port };
+    const controller = controllerOf(config);
+    const controllers = () => [controller ?? addressOf(place, 'hosts')];
+    const tls = openNodeCertificate({ ...context, secrets: config.secrets, controllers }, opened);
+    const membership = membershipOf(config, context, { tls, isFollower: controller !== undefined });
+    opened.add(() => membership.close());
+    const link = new Undo();
+    opened.add(() => link.run());
+    const opening = new ApiNodeStartup(async (map) => {
+      await membership.adopt(map);
+      return membership.map.epoch;
+    });
+    const { name } = config;
+    let controllerAbilities: readonly unknown[] | undefined;
+    if (controller !== undefined) {
+      const greeted = (abilities: readonly unknown[]) => {
+        controllerAbilities = abilities;
+      };
+      const takeUp = (map: ClusterMap) => opening.takeUp(map);
+      const unheard = () => opening.unheard();
+      const parts = { name, role: 'front', controllers, takeUp, unheard, greeted } as const;
+      stayLinked({ ...parts, tls, log: context.log, ...workOf(context) }, link);
+      await opening.begin(systemClock);
+    }
+    await openApiNode(
+      {
+        folder,
+        nodeTls: tls,
+        place,
+        membership,
+        salt,
+        soleCoordinator: false,
+        preparesMachine: false,
+        pid: process.pid,
+        only: 'all',
+        controllerLacks: (ability) => controllerAbilities?.includes(ability) === false,
+        tls,
+      },
+      context,
+      opened,
+    );
+    // Told of nothing more once it closes.
+    opened.add(() => link.run());
+    opening.opened();
+  });
+}
+
+function membershipOf(
+  config: NodeConfig,
+  context: RoleContext,
+  { tls, isFollower }: { readonly tls: TlsIdentity; readonly isFollower: boolean },
+): Membership {
+  const folder = dataFolder(config.data);
+  const { clusterId } = config;
+  const known = loadMap(folder);
+  const map = known ?? {
+    clusterId,
+    epoch: 1,
+    nodes: config.nodes,
+    ring: decodeRingFile(read(config.ring ?? join(config.data, 'ring', 'storage.ring.gz'))),
+  };
+  if (known === undefined) saveMap(folder, map);
+  const salt = saltOf(config);
+  return new Membership({
+    map,
+    local: new Map(),
+    clock: systemClock,
+    log: context.log,
+    isFollower,
+    keep: (next) => saveMap(folder, next),
+    connect: connectNodes({ tls, salt }, context),
+  });
+}

@@ -1,0 +1,164 @@
+/**
+ * What can be known to be wrong before another process is started. The settings are read there, first of all: knowing their
+ * declarations means loading every module, which costs seconds of processor time and should be done once.
+ */
+
+import * as fs from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import {
+  ensureFree,
+  Failure,
+  isFailure,
+  renderBytes,
+  systemCodeOf,
+  systemDisk,
+  systemNet,
+} from '#common';
+import type { Only } from '#membership/endpoints';
+import { type ClusterFile, findCluster } from '#membership/folder/cluster-file';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { keepFiles } from '#membership/folder/kept-files';
+import { checkPlaces, linkedDevices } from '#membership/folder/link-device';
+import { type Place, portBaseDefault, portOf, type Service } from '#membership/ports';
+import { findMemberId } from '#membership/record/member-id';
+import { waitForKilledPlanes } from '../process/pid-files.ts';
+
+/** What the person typed; what they did not is remembered by the data folder, or the default. */
+export interface StartChoice {
+  readonly portBase?: number;
+  readonly host?: string;
+  readonly only?: Only;
+  /** Of a new folder, in place of the setting `cloud.replicas`. */
+  readonly replicas?: number;
+  /** Of a new folder's devices. */
+  readonly region?: number | undefined;
+  /** Of a new folder: where its disks are mounted. */
+  readonly devices?: readonly string[];
+}
+
+/** Below this the devices of a new cloud would take nothing. */
+const newFreeBytesMin = 512 * 1024 * 1024;
+/** For logs, indexes and the state. A cloud whose devices are full must start: only a running one can delete. */
+const againFreeBytesMin = 32 * 1024 * 1024;
+
+const essential: readonly Service[] = ['swift', 's3', 'identity', 'nbd', 'admin'];
+/** Without one of these a cloud starts and reports the failed service. They are checked only when the ports are being chosen. */
+const optional: readonly Service[] = ['dashboard', 'hosts'];
+
+export function placeOf(cluster: ClusterFile | undefined, choice: StartChoice): Place {
+  return {
+    portBase: choice.portBase ?? cluster?.portBase ?? portBaseDefault,
+    host: choice.host ?? cluster?.host ?? '127.0.0.1',
+  };
+}
+
+/** A folder can grow from `storage` to `all`. The way back is refused: servers would go on running with nobody to manage them. */
+export function onlyOf(cluster: ClusterFile | undefined, choice: StartChoice): Only {
+  if (cluster === undefined) return choice.only ?? 'all';
+  if (cluster.only !== undefined) return choice.only ?? cluster.only;
+  if (choice.only !== 'storage') return 'all';
+  throw new Failure(
+    'conflict',
+    'cannot-shrink',
+    'This data folder runs all services and cannot go back to --only storage: leave the option out, or name a new folder with --data',
+  );
+}
+
+/** Returns which services will run. */
+export async function checkStart(folder: DataFolder, choice: StartChoice): Promise<Only> {
+  await waitForKilledPlanes(folder);
+  keepFiles(folder);
+  const cluster = findCluster(folder);
+  const only = onlyOf(cluster, choice);
+  const place = placeOf(cluster, choice);
+  const hasMoved = place.host !== cluster?.host || place.portBase !== cluster.portBase;
+  if (hasMoved && findMemberId(folder) !== undefined) {
+    const message = `The other members know this one at ${cluster?.host}, port base ${cluster?.portBase}. To move it, remove it with \`pileus node remove\` and join it again`;
+    throw new Failure('conflict', 'member-address', message);
+  }
+  checkDevices(folder, choice);
+  if (choice.region !== undefined) await checkRegion(folder, choice.region);
+  await checkMachine(folder, place, cluster);
+  if (findMemberId(folder) !== undefined) await checkMemberPorts(place);
+  return only;
+}
+
+async function checkRegion(folder: DataFolder, region: number): Promise<void> {
+  const devices = (await import('#membership/cluster-map')).loadMap(folder)?.ring.devices ?? [];
+  const own = devices.find((one) => one && fs.existsSync(folder.path('devices', one.device)));
+  if (own === undefined || own.region === region) return;
+  const message = `--region applies only to the first start, and this machine is in region ${own.region}. Leave it out`;
+  throw new Failure('invalid', 'bad-arguments', message);
+}
+
+/** The same command may be repeated, as a service unit does. */
+function checkDevices(folder: DataFolder, { devices = [], replicas = 1 }: StartChoice): void {
+  if (devices.length === 0) return;
+  if (fs.existsSync(folder.path('ring', 'map.json'))) {
+    const unknown = devices.find((path) => !linkedDevices(folder).has(resolve(path)));
+    if (unknown === undefined) return;
+    const message = `--device applies only to the first start, and ${unknown} is not a device of this cloud. Add it with \`pileus ring add-device\``;
+    throw new Failure('invalid', 'bad-arguments', message);
+  }
+  checkPlaces(devices);
+  if (replicas <= devices.length) return;
+  const message = 'Each replica needs its own device. Add a --device, or lower --replicas';
+  throw new Failure('invalid', 'too-few-devices', message);
+}
+
+/** The folder, its free space and the ports. */
+export async function checkMachine(
+  folder: DataFolder,
+  place: Place,
+  cluster?: ClusterFile,
+): Promise<void> {
+  makeFolder(folder);
+  const space = await systemDisk.space(folder.root);
+  const freeBytesMin = cluster === undefined ? newFreeBytesMin : againFreeBytesMin;
+  if (space.freeBytes < freeBytesMin) {
+    const facts = { path: folder.root };
+    const message = `The disk is full: ${renderBytes(space.freeBytes)} are free and at least ${renderBytes(freeBytesMin)} are needed. Free some space, or choose another folder with --data`;
+    throw new Failure('busy', 'disk-full', message, { facts });
+  }
+  const isChosen = place.portBase !== cluster?.portBase;
+  for (const service of isChosen ? [...essential, ...optional] : essential)
+    await refuseTaken({ host: place.host, port: portOf(place.portBase, service) });
+}
+
+/** Without these the other members cannot reach it. */
+export async function checkMemberPorts({ host, portBase }: Place): Promise<void> {
+  for (const service of ['hosts', 'storage'] as const)
+    await refuseTaken({ host, port: portOf(portBase, service) });
+}
+
+async function refuseTaken(address: { readonly host: string; readonly port: number }) {
+  try {
+    await ensureFree(systemNet, address);
+  } catch (error) {
+    if (!isFailure(error) || error.code !== 'address-in-use') throw error;
+    throw new Failure(
+      error.kind,
+      error.code,
+      `Another program uses port ${address.port} of ${address.host}: choose other ports with --port-base`,
+      { cause: error },
+    );
+  }
+}
+
+function makeFolder(folder: DataFolder): void {
+  try {
+    fs.mkdirSync(folder.root, { recursive: true, mode: 0o700 });
+    fs.accessSync(folder.root, fs.constants.W_OK);
+  } catch (error) {
+    const facts = { path: folder.root, parent: dirname(folder.root), system: systemCodeOf(error) };
+    throw new Failure(
+      'denied',
+      'data-not-writable',
+      'The data folder cannot be written. Check its permissions, or choose another with --data',
+      {
+        facts,
+        cause: error,
+      },
+    );
+  }
+}

@@ -1,0 +1,51 @@
+/** A storage node: its devices, and the map that it was told of last, which outlives it. */
+
+import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
+import type { OwnDevice } from '#membership/disks/own-devices';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { keepFiles } from '#membership/folder/kept-files';
+import { copyMap, takeNewerMap } from '#membership/map-copies';
+import type { RingEpochs } from '#wire';
+import { openDevices } from '../data-plane/devices.ts';
+import type { RoleContext } from '../process/context.ts';
+import type { NodeConfig } from './node-config.ts';
+
+export interface OpenNode {
+  readonly devices: ReadonlyMap<number, OwnDevice>;
+  readonly epochs: RingEpochs;
+  /** The newest that it was told of. */
+  map(): ClusterMap | undefined;
+  /** Whoever goes by an older map is refused from here on; devices that are new are opened. */
+  takeUp(map: ClusterMap): Promise<void>;
+}
+
+export async function openNode(
+  folder: DataFolder,
+  config: NodeConfig,
+  context: RoleContext,
+): Promise<OpenNode> {
+  keepFiles(folder);
+  await takeNewerMap(folder, config.clusterId, context.log);
+  let known = loadMap(folder);
+  const own = (map: ClusterMap | undefined) =>
+    map?.nodes.find(({ name }) => name === config.name)?.devices ?? [];
+  const ids = new Set([...config.devices, ...own(known)]);
+  const devices = await openDevices(folder, [...ids], context);
+  const epochs = { current: known?.epoch ?? 0, least: known?.epoch ?? 0 };
+  return {
+    devices,
+    epochs,
+    map: () => known,
+    takeUp: async (map) => {
+      if (map.term !== undefined && map.term < (known?.term ?? 0)) return;
+      if (map.epoch < epochs.current) return;
+      const added = own(map).filter((id) => !devices.has(id));
+      for (const [id, device] of await openDevices(folder, added, context)) devices.set(id, device);
+      saveMap(folder, map);
+      known = map;
+      void copyMap(folder, map, context.log);
+      epochs.current = map.epoch;
+      epochs.least = map.epoch;
+    },
+  };
+}

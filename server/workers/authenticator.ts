@@ -1,0 +1,107 @@
+/** Identity as the S3 and Swift proxy asks for it. */
+
+import {
+  type Context,
+  IdentityFollower,
+  type IdentitySource,
+  mayRequest,
+  type ObjectIdentity,
+} from '#cloud/identity/follower';
+import { systemClock, systemDisk, type Undo } from '#common';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { identityFiles } from '#membership/folder/identity-files';
+import type { IdentityLease } from '#membership/members/member-slot';
+import type { Authenticator, Identity } from '#proxy';
+import type { RoleContext } from '../process/context.ts';
+
+/** Administrators of the whole cloud: the `admin` role on the system or on the project `admin`, or on this region's former one if a join renamed it. */
+const cloudProject = 'admin';
+
+/** The data plane's authenticator, which answers from its copy of identity. */
+export function followIdentity(
+  { folder, lease }: { readonly folder: DataFolder; lease(): IdentityLease | undefined },
+  source: () => IdentitySource,
+  { settings, random, log }: RoleContext,
+  opened: Undo,
+): {
+  readonly authenticator: Authenticator;
+  readonly identity: ObjectIdentity;
+  changed(): Promise<void>;
+  forget(): void;
+} {
+  const follower = new IdentityFollower({
+    ...identityFiles(folder),
+    source,
+    random,
+    log,
+    disk: systemDisk,
+    clock: systemClock,
+    verifiedMax: settings.identity.verifiedTokensMax,
+    lease,
+    isShared: settings.state.url !== '',
+  });
+  opened.add(() => follower.close());
+  return {
+    authenticator: { ...adaptIdentity(follower), isCurrent: () => follower.isCurrent() },
+    identity: follower,
+    changed: () => follower.changed(),
+    forget: () => follower.forget(),
+  };
+}
+
+export function adaptIdentity(room: ObjectIdentity): Authenticator {
+  return {
+    async authenticatePassword(projectUser, key) {
+      const issued = await room.authenticatePassword(projectUser, key);
+      return (
+        issued && {
+          token: issued.token,
+          identity: identityOf(issued.info, issued.info.expiresAtUs),
+        }
+      );
+    },
+    async validateToken(token, line) {
+      const info = await room.validateToken(token, line && { service: 'object-store', ...line });
+      return info && identityOf(info, info.expiresAtUs);
+    },
+    async s3Secret(accessKey) {
+      const access = await room.s3Secret(accessKey);
+      return access && { secret: access.secretKey, identity: identityOf(access, undefined) };
+    },
+    async findOwner(query) {
+      const owner = await room.findOwner(query);
+      if (owner === undefined) return undefined;
+      const { name: displayName, ...rest } = owner;
+      return { ...rest, displayName };
+    },
+    isProjectOpen: (id) => room.isProjectOpen(id),
+    onRevoked: (listener) => room.onRevoked(listener),
+  };
+}
+
+function identityOf(context: Context, expiresAtUs: number | undefined): Identity {
+  const { user, scope } = context;
+  const project = scope.kind === 'project' ? scope : undefined;
+  const roles = context.roles.map((role) => role.name);
+  const overAll =
+    scope.kind === 'system' ||
+    (project?.domain.id === 'default' &&
+      (project.name === cloudProject || context.wasAdminProject === true));
+  return {
+    userId: user.id,
+    userName: user.name,
+    projectId: project?.id,
+    projectName: project?.name,
+    domainId: project?.domain.id,
+    domainName: project?.domain.name,
+    userDomainId: user.domain.id,
+    ...(context.ambiguousNames && { ambiguousNames: context.ambiguousNames }),
+    ...(context.formerUserName && { formerUserName: context.formerUserName }),
+    roles,
+    reseller: overAll && roles.includes('admin'),
+    ...(context.applicationCredential?.accessRules === undefined
+      ? {}
+      : { permits: (line) => mayRequest(context, { service: 'object-store', ...line }) }),
+    expiresMs: expiresAtUs === undefined ? undefined : Math.floor(expiresAtUs / 1000),
+  };
+}

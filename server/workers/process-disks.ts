@@ -1,0 +1,176 @@
+/**
+ * The disks of this process, as one worker sees them. The main thread finds the file system of each
+ * device, gives it a place in shared memory, and monitors it (`storage-node/health/`).
+ */
+import * as fs from 'node:fs';
+import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
+import { type Disk, Failure, ifThere, systemClock, systemDisk, type ThreadCalls } from '#common';
+import { loadMap, viewOf } from '#membership/cluster-map';
+import { deviceName } from '#membership/device-ids';
+import { ifReadable } from '#membership/disks/block-devices';
+import { DiskInventory } from '#membership/disks/disk-inventory';
+import { findMount } from '#membership/disks/mount-table';
+import { RingQuorums } from '#membership/disks/ring-quorums';
+import type { DataFolder } from '#membership/folder/data-folder';
+import type { RingView } from '#ring';
+import {
+  type DeviceStore,
+  DiskCalls,
+  DiskMonitor,
+  SharedDisk,
+  type StorePlace,
+  sharedDiskWords,
+  type ThreadTime,
+  Turns,
+  watchedDisk,
+  watchedStore,
+} from '#storage-node';
+import type { RoleContext } from '../process/context.ts';
+
+/** What a store uses to reach its disk. */
+export interface DiskAccess {
+  readonly disk: Disk;
+  readonly watch: DiskCalls['watch'];
+  readonly turns: Turns;
+}
+
+interface FileSystem {
+  readonly place: number;
+  readonly inventory: DiskInventory;
+  devices: number;
+}
+
+/** File systems of a process, including those that were given up while they hung. */
+const placesMax = 256;
+const tableName = 'pileus disks';
+
+const newTable = () => new SharedArrayBuffer(4 * sharedDiskWords * placesMax);
+
+// The main thread loads this module before it starts the workers, which inherit the table.
+const inherited = getEnvironmentData(tableName);
+const processTable = inherited instanceof SharedArrayBuffer ? inherited : newTable();
+setEnvironmentData(tableName, processTable);
+
+export class ProcessDisks {
+  readonly quorums: RingQuorums;
+  private readonly threads: ThreadCalls;
+  private readonly context: Pick<RoleContext, 'settings' | 'log'>;
+  private readonly table: SharedArrayBuffer;
+  private readonly calls = new Map<number, DiskCalls>();
+  private readonly turns = new Map<DiskCalls, Turns>();
+  private readonly threadTime: ThreadTime = {
+    busyMs: () => performance.eventLoopUtilization().active,
+    notBeforeMs: 0,
+  };
+  // These are used in the main thread only.
+  private readonly monitor: DiskMonitor;
+  private readonly fileSystems = new Map<string, FileSystem>();
+  private readonly placeOfDevice = new Map<number, number>();
+
+  constructor(threads: ThreadCalls, folder: DataFolder, context: ProcessDisks['context']) {
+    this.threads = threads;
+    this.context = context;
+    this.table = threads.count > 1 ? processTable : newTable();
+    this.quorums = new RingQuorums(savedView(folder), systemClock);
+    this.monitor = new DiskMonitor({
+      settings: context.settings.storage,
+      // libuv's default, where the launcher has not set it.
+      poolSize: Number(process.env.UV_THREADPOOL_SIZE) || 4,
+      quorums: this.quorums,
+      clock: systemClock,
+      log: context.log.child({ room: 'storage' }),
+    });
+    threads.offer('place of disk', (device: number) => this.placeOfDevice.get(device));
+  }
+
+  /** A device's store 0 is opened first, in the main thread. */
+  async open(
+    { device, store, folder }: StorePlace,
+    openStore: (access: DiskAccess) => Promise<DeviceStore>,
+  ): Promise<DeviceStore> {
+    const forget = store === 0 ? await this.monitorDevice(device, folder) : () => {};
+    const calls = this.callsAt(await this.threads.call<number>(0, 'place of disk', [device]));
+    const disk = watchedDisk(systemDisk, calls);
+    const name = deviceName(device);
+    const turns = this.turns.get(calls) ?? new Turns(this.threadTime);
+    this.turns.set(calls, turns);
+    try {
+      return watchedStore(await openStore({ disk, watch: calls.watch, turns }), {
+        name,
+        calls,
+        log: this.context.log.child({ room: 'storage', device: name, store }),
+        describe: () => this.monitor.describe(calls.shared),
+        onClosed: (isAbandoned) => {
+          if (isAbandoned) disk.fence();
+          forget();
+        },
+      });
+    } catch (error) {
+      forget();
+      throw error;
+    }
+  }
+
+  /** Returns what ends it. */
+  private async monitorDevice(id: number, folder: string): Promise<() => void> {
+    const path = (await ifReadable(fs.promises.realpath(folder))) ?? folder;
+    const table = await ifReadable(fs.promises.readFile('/proc/self/mountinfo', 'utf8'));
+    const mount = findMount(table ?? '', path);
+    const key = mount?.number ?? 'unknown';
+    const { log, settings } = this.context;
+    const parts = { clock: systemClock, log, smartIntervalMs: settings.storage.smartIntervalMs };
+    const system = this.fileSystems.get(key) ?? {
+      place: this.freePlace(),
+      inventory: new DiskInventory(mount, parts),
+      devices: 0,
+    };
+    system.devices += 1;
+    this.fileSystems.set(key, system);
+    this.placeOfDevice.set(id, system.place);
+    const calls = this.callsAt(system.place);
+    const facts = () => system.inventory.facts;
+    const disk = { shared: calls.shared, disk: watchedDisk(systemDisk, calls), facts };
+    const remove = this.monitor.add(disk, { id, name: deviceName(id), folder });
+    return () => {
+      remove();
+      if (--system.devices > 0) return;
+      system.inventory.close();
+      this.fileSystems.delete(key);
+    };
+  }
+
+  /** A place is free when no device has it, and no call of an earlier disk still waits. */
+  private freePlace(): number {
+    const taken = new Set([...this.fileSystems.values()].map(({ place }) => place));
+    for (let place = 0; place < placesMax; place++)
+      if (!taken.has(place) && this.callsAt(place).shared.isIdle) return place;
+    const message = `A process can use at most ${placesMax} file systems. Put the device on another node`;
+    throw new Failure('busy', 'too-many-open-files', message);
+  }
+
+  private callsAt(place: number): DiskCalls {
+    let calls = this.calls.get(place);
+    if (calls === undefined) {
+      const words = new Int32Array(this.table, 4 * sharedDiskWords * place, sharedDiskWords);
+      calls = new DiskCalls(new SharedDisk(words), {
+        thread: this.threads.self,
+        clock: systemClock,
+      });
+      this.calls.set(place, calls);
+    }
+    return calls;
+  }
+}
+
+/** The ring in the data folder, which is decoded again only when its file has changed. */
+function savedView(folder: DataFolder): () => RingView | undefined {
+  let known: { changedMs: number | undefined; view: RingView | undefined } | undefined;
+  return () => {
+    const changedMs = ifThere(() => fs.statSync(folder.path('ring', 'map.json')).mtimeMs);
+    if (known === undefined || known.changedMs !== changedMs) {
+      const map = loadMap(folder);
+      known = { changedMs, view: map && viewOf(map) };
+    }
+    return known.view;
+  };
+}
