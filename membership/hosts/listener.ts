@@ -27,7 +27,7 @@ export interface ListenerParts {
   /** The answer to a node or host whose certificate is due. */
   renew(certificate: string): Promise<string>;
   readonly gateway: { serveHost(host: string, stream: Duplex): void };
-  control(): HostSessions;
+  readonly control: HostSessions;
   readonly members?: MemberSlot | undefined;
   /** Nodes of the cluster, and machines that want to be. */
   readonly nodes: {
@@ -141,7 +141,7 @@ export class HostsListener {
     const renew = async () =>
       void socket.resume().end(await this.parts.renew(new X509Certificate(raw).toString()));
     if (isRenewal && nodes.isNode(certificate)) return await renew();
-    const host = raw === undefined ? undefined : await control().findHost(lastingFingerprint(raw));
+    const host = raw === undefined ? undefined : await control.findHost(lastingFingerprint(raw));
     if (host === undefined || socket.destroyed) {
       socket.destroy();
       return;
@@ -149,7 +149,7 @@ export class HostsListener {
     if (isRenewal) return await renew();
     this.sockets.set(socket, host.name);
     const protocol = String(socket.alpnProtocol);
-    if (protocol !== alpn.nbd) return control().takeHost({ host, protocol }, socket);
+    if (protocol !== alpn.nbd) return control.takeHost({ host, protocol }, socket);
     gateway.serveHost(host.name, socket);
   }
 }

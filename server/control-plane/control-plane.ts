@@ -8,7 +8,12 @@ import type { Place } from '#membership/ports';
 import { addressOf } from '#membership/ports';
 import { clientCa } from '#membership/tls/public-tls';
 import { catalogAt, catalogOriginOf, publishedEndpoints } from '../interfaces/endpoints.ts';
-import type { ControlCalls, ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
+import type {
+  ControlCalls,
+  ControlPlane,
+  DataPlane,
+  ObjectApi,
+} from '../interfaces/plane-interfaces.ts';
 import type { CloudInfo } from '../operator/answers.ts';
 import { dispatch } from '../operator/dispatch.ts';
 import type { RoleContext } from '../process/context.ts';
@@ -37,32 +42,37 @@ export interface ControlPlaneParts {
   readonly preparesMachine: boolean;
   /** The process id that stands for the cloud. */
   readonly pid: number;
-  /** The API listens here instead of at its port, when the data plane forwards its requests. */
-  readonly apiSocket?: string;
+  /** Where the API listens. Its port belongs to the data plane, which forwards the requests. */
+  readonly apiSocket: string;
   /** Set on a cluster of members. */
   readonly member?: ControllerMember | undefined;
 }
 
-/** Identity works at once; the three steps follow in this order. */
+interface IdentityParts extends ControlPlaneParts {
+  readonly data: DataPlane;
+  readonly context: RoleContext;
+}
+
+export interface OpenedIdentity extends IdentityParts {
+  readonly controller: Controller;
+  readonly traffic: ObjectTraffic;
+  readonly access: AdminAccess;
+}
+
+/** The services are open. `listen` and `startWork` follow in this order. */
 export interface OpenedControlPlane {
   readonly control: ControlPlane;
   readonly api: Controller['api'];
   info(): Promise<CloudInfo>;
-  openServices(): Promise<void>;
   /** Operations continue; the hosts' port, the API and the dashboard listen. */
   listen(): Promise<void>;
   /** The services' work that needs the API. */
   startWork(): Promise<void>;
 }
 
-/** Everything that is opened is registered with `opened`, which closes it in reverse. */
-export async function openControlPlane(
-  parts: ControlPlaneParts,
-  data: DataPlane,
-  context: RoleContext,
-  opened: Undo,
-): Promise<OpenedControlPlane> {
-  const { folder, place, only } = parts;
+/** The database, identity and the first buckets: all that S3 and Swift need before they listen. */
+export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<OpenedIdentity> {
+  const { folder, only, data, context } = parts;
   const { settings, log } = context;
   const { endpoints, objects, tls } = data;
   const published = publishedEndpoints(endpoints, only);
@@ -107,8 +117,33 @@ export async function openControlPlane(
       ...clientCa(folder, settings.api, tls?.authority),
     },
   });
-  const services = new Services({ ...parts, controller, data, traffic, context }, opened);
+  return { ...parts, controller, traffic, access };
+}
+
+export async function openServices(
+  parts: OpenedIdentity & { readonly objectApi: ObjectApi },
+  opened: Undo,
+): Promise<OpenedControlPlane> {
+  const { place, controller, data, access, objectApi } = parts;
+  const { identity, admin } = controller;
+  const { objects, tls } = data;
+  const services = new Services(parts, opened);
   const mirrors = () => services.get('volume').mirrors();
+  const regionCalls = await openControlSide({ identity, data, mirrors }, opened);
+  // Refused while orchestration is not running, so that the sender retries: a stack may be waiting.
+  controller.onSignal(async (signal) => services.get('orchestration').takeSignal(signal));
+  controller.onDeploymentsAsked(async (guest) =>
+    services.find('orchestration')?.deploymentsFor(guest),
+  );
+  await services.open();
+  // Before `up` returns, since the next command that users type reads these files.
+  await access.write();
+  if (parts.preparesMachine) opened.add(access.follow());
+  const doubtful = {
+    ...services.joined('doubtful'),
+    'S3 policies and lifecycle rules': (signal: AbortSignal) =>
+      data.doubtfulS3Documents(() => identity.projectIds(), signal),
+  };
   const calls: ControlCalls = {
     info: () => access.info(),
     ...userCalls(identity, access),
@@ -116,13 +151,9 @@ export async function openControlPlane(
     ...firstBucketCalls({ identity, admin, objects }),
     'largest-buckets': largestBuckets({ identity, objects, clock: systemClock }),
     ...services.calls(),
-    ...(await openControlSide({ identity, data, mirrors }, opened)),
+    ...regionCalls,
+    ...doctorCalls(doubtful, systemClock),
   };
-  // Refused while orchestration is not running, so that the sender tries again: a stack may be waiting for it.
-  controller.onSignal(async (signal) => services.get('orchestration').takeSignal(signal));
-  controller.onDeploymentsAsked(async (guest) =>
-    services.find('orchestration')?.deploymentsFor(guest),
-  );
   const secure = tls === undefined ? {} : { tls: tls.tls };
   return {
     control: {
@@ -148,18 +179,6 @@ export async function openControlPlane(
     },
     api: controller.api,
     info: () => access.info(),
-    openServices: async () => {
-      await services.open();
-      const doubtful = {
-        ...services.joined('doubtful'),
-        'S3 policies and lifecycle rules': (signal: AbortSignal) =>
-          data.doubtfulS3Documents(() => identity.projectIds(), signal),
-      };
-      Object.assign(calls, doctorCalls(doubtful, systemClock));
-      // Before commands hear that the cloud is there: the next thing that people type reads them.
-      await access.write();
-      if (parts.preparesMachine) opened.add(access.follow());
-    },
     listen: async () => {
       await services.listen('beforeApi');
       const api = await controller.listen({
@@ -173,8 +192,8 @@ export async function openControlPlane(
         },
         // The object store answers at its own ports, and here too: one address serves the whole cloud.
         rawHandlers: {
-          '/object-store': data.swift,
-          '/s3': data.s3,
+          '/object-store': objectApi.swift,
+          '/s3': objectApi.s3,
           ...services.joined('rawHandlers'),
         },
         upgrades: services.joined('upgrades'),

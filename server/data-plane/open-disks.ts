@@ -1,25 +1,18 @@
 /** Wires the calls of `pileus disk`, and the metrics of disks and background jobs, into the data plane. */
 import { systemClock, type Undo } from '#common';
-import { type DiskCallsParts, diskCalls } from '#membership/disks/disk-calls';
+import { diskCalls } from '#membership/disks/disk-calls';
 import { meterDisks, meterJobs } from '#membership/disks/disk-metrics';
-import type { Links } from '#membership/nodes/links';
 import type { NodeJob } from '#membership/nodes/peer-work';
 import { deviceLines, withRebuilds } from '#membership/status/device-status';
 import { codesInUse } from '#membership/status/watch-status';
-import type { CodingPolicy } from '#objects';
-import type { Replicator } from '#replicator';
-import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
 import type { Handlers } from '../operator/call-table.ts';
+import { dispatch } from '../operator/dispatch.ts';
 import type { RoleContext } from '../process/context.ts';
 import { processJobs } from '../workers/worker-threads.ts';
+import type { DataPlaneParts } from './parts.ts';
+import type { Storage } from './storage.ts';
 
-export interface DisksParts extends Pick<DiskCallsParts, 'folder' | 'membership' | 'ownDevices'> {
-  readonly replicator: Replicator;
-  readonly links: Pick<Links, 'work'>;
-  readonly policies: readonly CodingPolicy[];
-  /** Runs an operator's call where it belongs. */
-  readonly call: ControlPlane['call'];
-}
+type DisksParts = DataPlaneParts & Storage;
 
 export interface Disks {
   readonly calls: Handlers<'disk-'>;
@@ -28,7 +21,7 @@ export interface Disks {
 }
 
 export function openDisks(parts: DisksParts, context: RoleContext, opened: Undo): Disks {
-  const { membership, links, call } = parts;
+  const { membership, links, members, control } = parts;
   const { metrics, settings, log } = context;
   const closing = new AbortController();
   opened.add(() => closing.abort());
@@ -46,14 +39,17 @@ export function openDisks(parts: DisksParts, context: RoleContext, opened: Undo)
   };
   meterDisks(meteredDevices, metrics);
   meterJobs(jobs, metrics, systemClock);
-  const calls = diskCalls({
+  const calls: Disks['calls'] = diskCalls({
     ...parts,
     log,
     clock: systemClock,
     closing: closing.signal,
     isRepairEnabled: settings.replicator.enabled,
     codes: () => codesInUse(parts),
-    askController: (name, args) => call(name, { ...args }, () => {}),
+    askController: (name, args) =>
+      members?.hooks() === undefined
+        ? dispatch(calls, name, args)
+        : control.call(name, { ...args }, () => {}),
   });
   return { calls, jobs };
 }

@@ -1,12 +1,12 @@
 /** The block gateway, as the rest of the process uses it. */
 import type { Duplex } from 'node:stream';
-import type { NbdServer, VolumeExportsOptions, VolumesOfGateway } from '#block-gateway';
+import type { NbdServer, VolumesOfGateway } from '#block-gateway';
 import type { Iscsi } from '#block-gateway/iscsi';
 import type { addressOf } from '#membership/ports';
 import type { TlsIdentity } from '#wire';
 import type { FileKeys } from '../data-plane/volumes/volume-keys.ts';
 
-type FindMember = (gateway: string) => string | undefined;
+export type FindMember = (gateway: string) => string | undefined;
 
 export interface Gateway extends Pick<NbdServer, 'accept'> {
   readonly volumes: VolumesOfGateway;
@@ -17,8 +17,6 @@ export interface Gateway extends Pick<NbdServer, 'accept'> {
   socketOf(host: string): string;
   /** From now on it may come there. */
   admit(host: string): Promise<void>;
-  /** Says whose disks are where; before that no host reaches any. */
-  askWhere(isAt: NonNullable<VolumeExportsOptions['isAt']>): void;
   /** This machine is a member, and its gateway now routes to the others. */
   noteRouting(findMember: FindMember): void;
   /** Serves NBD to a compute host on another machine. */

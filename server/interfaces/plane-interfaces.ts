@@ -21,6 +21,12 @@ import type { GatewayCalls, ObjectStore } from './storage-calls.ts';
 
 export type ControlCalls = Partial<Handlers>;
 
+/** The handlers of the object store, for requests that arrive at another port than its own. */
+export interface ObjectApi {
+  readonly swift: RawHandler;
+  readonly s3: RawHandler;
+}
+
 /** What the control plane uses of the data plane. */
 export interface DataPlane {
   readonly endpoints: Endpoints;
@@ -28,9 +34,6 @@ export interface DataPlane {
   readonly tables: Rows;
   readonly objects: ObjectStore;
   readonly gateway: GatewayCalls;
-  /** The handlers of the object store, for requests that arrive at the API port. */
-  readonly swift: RawHandler;
-  readonly s3: RawHandler;
   /** The port of nodes and compute hosts. `listen` fails with the reason when it cannot be opened. */
   readonly hosts: { listen(): Promise<void>; dismiss(name: string): Promise<void> };
   /** The data plane's calls of the control socket. */

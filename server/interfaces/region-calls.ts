@@ -28,9 +28,9 @@ export interface PeerCalls {
 }
 
 export const controlService = <Calls extends object>(
-  control: () => ControlPlane,
+  control: ControlPlane,
   service: string,
 ): Calls =>
   remoteCalls(service, (invocation) =>
-    control().call('to-control-plane', { ...invocation }, () => {}),
+    control.call('to-control-plane', { ...invocation }, () => {}),
   );

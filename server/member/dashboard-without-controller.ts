@@ -24,7 +24,7 @@ const isPage = ({ url = '', headers }: IncomingMessage): boolean =>
 export function withoutController(
   route: HttpRoute,
   member: RunningMember,
-  parts: MemberParts,
+  parts: Omit<MemberParts, 'local'>,
 ): HttpRoute {
   const bundler = new Bundler();
   const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
@@ -71,16 +71,16 @@ export function withoutController(
 /** By this member's copy of identity, as for S3 and Swift. */
 async function isCloudAdministrator(
   request: IncomingMessage,
-  { salt, context, dataPlane }: MemberParts,
+  { context, dataPlane }: Omit<MemberParts, 'local'>,
 ): Promise<boolean> {
   const session = findAnySession(request, {
-    sealer: sessionSealer(salt, context.random),
+    sealer: sessionSealer(dataPlane.salt, context.random),
     clock: systemClock,
     idleMs: context.settings.cloud.dashboardIdleMs,
   });
   try {
     const identity =
-      session && (await adaptIdentity(dataPlane.internals.identity).validateToken(session.token));
+      session && (await adaptIdentity(dataPlane.identity).validateToken(session.token));
     return identity?.reseller === true;
   } catch (error) {
     // Without a quorum the copy may lack a revocation. The caller's refusal names that cause.

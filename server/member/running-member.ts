@@ -4,6 +4,7 @@
  *  1. `openMember`: the certificate, the record, the connections to the others, and the devices' listener.
  *  2. `start`: once the member is active, its roles open. Then it resumes its term, if it was the controller.
  */
+import assert from 'node:assert/strict';
 import { Failure, messageOf, startWorker, systemClock, Undo } from '#common';
 import { findOutOfService } from '#membership/maintenance/planned-work';
 import { watchClusterWork } from '#membership/members/controller/cluster-work';
@@ -27,13 +28,12 @@ import type { MemberHooks } from '#membership/members/member-slot';
 import { openMemberStorage, type ServeDevices } from '#membership/members/member-storage';
 import { ensureMemberCertificate } from '#membership/members/mesh/member-tls';
 import { openSharedState } from '#membership/members/shared-state';
-import type { DeviceService } from '#wire';
-import type { DataPlaneParts, OpenedDataPlane } from '../data-plane/data-plane.ts';
+import type { OpenedDataPlane } from '../data-plane/data-plane.ts';
 import { publishedEndpoints } from '../interfaces/endpoints.ts';
 import type { ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
-import type { ControlInput, ControlProcess } from '../planes/control-process.ts';
+import type { ControlInput } from '../planes/control-process.ts';
+import type { LocalControlPlane } from '../planes/local-control-plane.ts';
 import type { RoleContext } from '../process/context.ts';
-import type { Supervisor } from '../process/supervisor.ts';
 import { findLaunch, relaunch } from '../process/supervisor.ts';
 import { readSettings } from '../settings.ts';
 import { serveFromWorkers } from '../workers/device-workers.ts';
@@ -46,15 +46,11 @@ import { MemberStatus } from './member-status.ts';
 import type { RoleMember } from './role-member.ts';
 import { MemberAddress } from './shared-address.ts';
 
-export interface MemberParts extends DataPlaneParts {
-  readonly pid: number;
+export interface MemberParts {
   readonly context: RoleContext;
-  readonly supervisor: Supervisor;
   readonly dataPlane: OpenedDataPlane;
-  readonly process: ControlProcess;
   /** This machine's control plane, whether it runs or not. */
-  readonly local: ControlPlane;
-  readonly openDevice: (id: number) => Promise<DeviceService>;
+  readonly local: LocalControlPlane;
 }
 
 interface AdmissionCalls {
@@ -65,7 +61,8 @@ const dayMs = 86_400_000;
 
 /** What `below` closes must outlast the data plane, whose volumes write their last checkpoints while it closes. */
 export async function openMember(parts: MemberParts, below: Undo): Promise<RunningMember> {
-  const { folder, context, membership, dataPlane } = parts;
+  const { context, dataPlane } = parts;
+  const { folder, membership } = dataPlane;
   const certificate = await ensureMemberCertificate(folder, loadOwnEntry(folder), context);
   const { identityChanged } = dataPlane.data;
   const core = new MemberCore({
@@ -77,9 +74,9 @@ export async function openMember(parts: MemberParts, below: Undo): Promise<Runni
     checkSettings: readSettings,
   });
   below.add(() => core.mesh.close());
-  shareRepair(core, dataPlane.internals.replicator);
+  shareRepair(core, dataPlane.replicator);
   const serve: ServeDevices = (served) => serveFromWorkers(served, context, below);
-  await openMemberStorage(core, dataPlane.internals.links, serve);
+  await openMemberStorage(core, dataPlane.links, serve);
   return new RunningMember(parts, core);
 }
 
@@ -108,12 +105,14 @@ export class RunningMember {
   private opening: Promise<void> | undefined;
 
   constructor(parts: MemberParts, core: MemberCore) {
-    const { process, local, only, pid, supervisor } = parts;
-    const { data, internals } = parts.dataPlane;
+    const { dataPlane } = parts;
+    const { process, control: local } = parts.local;
+    const { data, only, supervisor, listenersTls } = dataPlane;
+    assert(supervisor !== undefined, 'only pileus up runs members');
     this.parts = parts;
     this.core = core;
     this.renewals = new Listeners(parts.context.log);
-    this.reconciler = new Reconciler(core, internals);
+    this.reconciler = new Reconciler(core, dataPlane);
     this.leadership = new MemberLeadership({
       core,
       process,
@@ -128,18 +127,18 @@ export class RunningMember {
       controller,
       leadership: this.leadership,
       shared: this.shared,
-      place: parts.place,
+      place: dataPlane.place,
       workers: parts.context.workers,
-      refreshCertificates: async () => internals.tls?.refresh?.(),
+      refreshCertificates: async () => listenersTls?.refresh?.(),
       refreshClientFiles: () => this.access.follow(),
     });
-    const authority = internals.tls?.authority;
+    const authority = listenersTls?.authority;
     this.access = new MemberAccess({
       core,
       controller,
       address: this.address,
       only,
-      pid,
+      pid: supervisor.pid,
       authority,
     });
     this.status = new MemberStatus({
@@ -155,7 +154,11 @@ export class RunningMember {
     this.router = new CallRouter({ core, controller, local, dataCalls: data.calls });
     this.data = controllerData(data, { core, router: this.router, access: this.access });
     this.control = {
-      ...memberControl(core, controller, { local, key: parts.salt, identity: internals.identity }),
+      ...memberControl(core, controller, {
+        local,
+        key: dataPlane.salt,
+        identity: dataPlane.identity,
+      }),
       call: (...call) => this.router.call(...call),
       status: () => this.status.control(),
       failingWork: () => this.status.failingWork(),
@@ -193,16 +196,16 @@ export class RunningMember {
     const { core, parts } = this;
     await core.waitUntil(() => core.isServing() && core.controller !== undefined, 3_000);
     await core.waitUntil(() => core.isServing() || !core.hasQuorum(), 10_000);
-    const isStarting = () => core.record.isLeading && parts.process.failedStarts === 0;
+    const isStarting = () => core.record.isLeading && parts.local.process.failedStarts === 0;
     await core.waitUntil(
-      () => !isStarting() || parts.process.find('listening') !== undefined,
+      () => !isStarting() || parts.local.process.find('listening') !== undefined,
       30_000,
     );
   }
 
   async admit(application: Application): Promise<Welcome> {
     const calls = await this.controller.of<AdmissionCalls>('admission');
-    return { only: this.parts.only, record: await calls.admit(application) };
+    return { only: this.parts.dataPlane.only, record: await calls.admit(application) };
   }
 
   controlInput(input: ControlInput): ControlInput {
@@ -232,8 +235,10 @@ export class RunningMember {
 
   private addCalls(): void {
     const { core, controller, reconciler, router, added } = this;
-    const { openDevice, dataPlane } = this.parts;
-    const shared = { core, controller, reconciler, data: dataPlane.internals, ...added };
+    const { dataPlane } = this.parts;
+    const { openDevice } = dataPlane;
+    assert(openDevice !== undefined, 'a member has devices');
+    const shared = { core, controller, reconciler, data: dataPlane, ...added };
     const calls = memberCalls(router.atController, { ...shared, openDevice });
     router.add('atController', calls.atController);
     router.add('here', calls.here);
@@ -254,7 +259,7 @@ export class RunningMember {
   }
 
   private startControllerWork(work: Undo): void {
-    const { change, links } = this.parts.dataPlane.internals;
+    const { change, links } = this.parts.dataPlane;
     change.start(work);
     // Storage nodes look for the next controller.
     work.add(() => links.close());
@@ -287,8 +292,9 @@ export class RunningMember {
 
   private roleContext(): RoleMember {
     const { core, added, leadership, shared, address, control } = this;
-    const { folder, place, only, context, salt, membership, dataPlane } = this.parts;
-    const { cluster, objects, gateway, recorder } = dataPlane.internals;
+    const { context, dataPlane } = this.parts;
+    const { folder, place, only, salt, membership } = dataPlane;
+    const { cluster, objects, gateway, recorder } = dataPlane;
     return {
       folder,
       place,
@@ -307,7 +313,7 @@ export class RunningMember {
       program: { checkSettings: readSettings, findLaunch, relaunch },
       copierProgram: new URL('./copier-main.ts', import.meta.url),
       peers: core.mesh,
-      ring: ringControl(core, dataPlane.internals, this.reconciler),
+      ring: ringControl(core, dataPlane, this.reconciler),
       status: this.hooks.status,
       get tls() {
         return core.certificate.tls;

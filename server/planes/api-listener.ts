@@ -16,14 +16,14 @@ import {
   type TrustedProxies,
 } from '#common';
 import type { HttpRoute, HttpTarget } from '#common/http/forwarding';
-import type { DataPlane } from '../interfaces/plane-interfaces.ts';
+import type { ObjectApi } from '../interfaces/plane-interfaces.ts';
 
 export interface ApiListenerParts {
   readonly address: Address;
   readonly tls: ServerTls | undefined;
   readonly proxies: TrustedProxies | undefined;
   /** Absent at the dashboard's port. */
-  readonly data?: Pick<DataPlane, 'swift' | 's3'>;
+  readonly data?: ObjectApi;
   route(): HttpRoute;
   /** How long requests in flight may take when the listener closes. */
   readonly closeMs: number;
@@ -85,7 +85,7 @@ export async function listenForApi(parts: ApiListenerParts): Promise<{ close(): 
 
 /** False when the request is for another service. */
 export function serveObjects(
-  { swift, s3 }: Pick<DataPlane, 'swift' | 's3'>,
+  { swift, s3 }: ObjectApi,
   request: IncomingMessage,
   response: ServerResponse,
 ): boolean {

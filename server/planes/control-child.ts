@@ -10,13 +10,8 @@ import { Link } from '#wire/rpc/link';
 import type { DataPlane } from '../interfaces/plane-interfaces.ts';
 import { pidFileOf, writePidFile } from '../process/pid-files.ts';
 import { controlPlaneFlags, dataPlaneFlags } from '../process/supervisor.ts';
-import type { ControlInput, ControlLife } from './control-process.ts';
-import {
-  type ControlRoot,
-  linkDescriptor,
-  type ServedControlPlane,
-  type ServedDataPlane,
-} from './handover.ts';
+import type { ControlInput, ControlLife, OpenServices } from './control-process.ts';
+import { type ControlRoot, linkDescriptor, type ServedDataPlane } from './handover.ts';
 import { serveRows } from './remote-rows.ts';
 
 export interface ChildParts {
@@ -82,8 +77,10 @@ export class ControlChild implements ControlLife {
     return this.child.pid;
   }
 
-  async open(input: ControlInput): Promise<ServedControlPlane> {
-    return (await this.root).open({ ...input, data: served(input.data) });
+  /** The child reaches S3 and Swift through a socket, and does not get their handlers. */
+  async open(input: ControlInput): Promise<OpenServices> {
+    const opened = await (await this.root).open({ ...input, data: served(input.data) });
+    return () => opened.openServices();
   }
 
   /** An orderly stop that takes too long ends in a kill too. */
@@ -120,7 +117,7 @@ export class ControlChild implements ControlLife {
   }
 }
 
-function served({ tls, tables, swift: _swift, s3: _s3, ...rest }: DataPlane): ServedDataPlane {
+function served({ tls, tables, ...rest }: DataPlane): ServedDataPlane {
   return {
     ...rest,
     tls: tls && {

@@ -3,8 +3,9 @@ import { createMetrics, systemClock, Undo } from '#common';
 import type { HttpTarget } from '#common/http/forwarding';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
+import type { OpenedControlPlane } from '../control-plane/control-plane.ts';
 import type { RoleContext } from '../process/context.ts';
-import type { ControlInput, ControlLife } from './control-process.ts';
+import type { ControlInput, ControlLife, OpenServices } from './control-process.ts';
 import type { ServedControlPlane } from './handover.ts';
 import { receiveHosts } from './host-connections.ts';
 
@@ -33,10 +34,19 @@ export class ControlInProcess implements ControlLife {
     this.ended = this.end.promise;
   }
 
-  open(input: ControlInput): Promise<ServedControlPlane> {
-    const opening = this.openNow(input);
-    this.step = opening;
-    return opening;
+  open(input: ControlInput): Promise<OpenServices> {
+    return this.asStep(async () => {
+      // A member that is not the controller keeps no service in memory.
+      const { openIdentity, openServices } = await import('../control-plane/control-plane.ts');
+      // A metric can be registered only once, so each life has its own registry.
+      const context = { ...this.context, ...input.context, metrics: createMetrics() };
+      const parts = { ...input.parts, folder: this.folder, data: input.data, context };
+      const base = await openIdentity(parts, this.opened);
+      return (objectApi) =>
+        this.asStep(async () =>
+          this.serve(await openServices({ ...base, objectApi }, this.opened), context),
+        );
+    });
   }
 
   stop(how: 'orderly' | 'kill'): Promise<void> {
@@ -50,15 +60,17 @@ export class ControlInProcess implements ControlLife {
     return this.stopping.finally(() => limit.cancel());
   }
 
-  private async openNow(input: ControlInput): Promise<ServedControlPlane> {
+  private asStep<T>(work: () => Promise<T>): Promise<T> {
+    const step = work();
+    this.step = step;
+    return step;
+  }
+
+  private async serve(
+    plane: OpenedControlPlane,
+    context: RoleContext,
+  ): Promise<ServedControlPlane> {
     const { folder, opened } = this;
-    // A member that is not the controller keeps no service in memory.
-    const { openControlPlane } = await import('../control-plane/control-plane.ts');
-    // A metric can be registered only once, so each life has its own registry.
-    const context = { ...this.context, ...input.context, metrics: createMetrics() };
-    const plane = await openControlPlane({ ...input.parts, folder }, input.data, context, opened);
-    await input.listenForObjects();
-    await plane.openServices();
     const { takeHost, stored, ...control } = plane.control;
     const hosts = await receiveHosts(socketsOf(folder).hosts, takeHost);
     opened.add(() => hosts.close());
@@ -80,9 +92,7 @@ export class ControlInProcess implements ControlLife {
   }
 
   private async unlessStopping(work: () => Promise<void>): Promise<void> {
-    if (this.stopping !== undefined) return;
-    this.step = work();
-    await this.step;
+    if (this.stopping === undefined) await this.asStep(work);
   }
 
   private async close(graceMs: number): Promise<void> {

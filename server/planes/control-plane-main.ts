@@ -17,9 +17,9 @@ import { dataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import { nodeJobs } from '#membership/status/jobs';
 import { Link } from '#wire/rpc/link';
-import { openControlPlane } from '../control-plane/control-plane.ts';
+import { type OpenedIdentity, openIdentity, openServices } from '../control-plane/control-plane.ts';
 import { hostSocketOf } from '../host/guest-sockets.ts';
-import type { DataPlane } from '../interfaces/plane-interfaces.ts';
+import type { DataPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';
 import type { RoleContext } from '../process/context.ts';
 import { watchIdleMemory } from '../process/idle-memory.ts';
 import { refuse } from './api-listener.ts';
@@ -59,12 +59,16 @@ function stop(): void {
   });
 }
 
-async function open(handover: Handover): Promise<ServedControlPlane> {
+const open: ControlRoot['open'] = async (handover) => {
   const context = contextOf(handover);
   const data = remoteDataPlane(handover.data);
-  const plane = await openControlPlane({ ...handover.parts, folder }, data, context, opened);
-  await handover.listenForObjects();
-  await plane.openServices();
+  const base = await openIdentity({ ...handover.parts, folder, data, context }, opened);
+  return { openServices: () => inTurn(() => serve(base, handover)) };
+};
+
+async function serve(base: OpenedIdentity, handover: Handover): Promise<ServedControlPlane> {
+  const { context, data } = base;
+  const plane = await openServices({ ...base, objectApi: remoteObjectApi() }, opened);
   const { takeHost, stored, ...control } = plane.control;
   const hosts = await receiveHosts(sockets.hosts, takeHost);
   opened.add(() => hosts.close());
@@ -103,9 +107,9 @@ function contextOf({ context }: Handover): RoleContext {
   return { ...context, ...system, log, metrics, work: new WorkHealth(log, systemClock) };
 }
 
-function remoteDataPlane({ tls, tables, gateway, ...rest }: ServedDataPlane): DataPlane {
+function remoteObjectApi(): ObjectApi {
   const forwarder = new Forwarder(sockets.objects);
-  const forward: DataPlane['swift'] = (request, response) =>
+  const forward: ObjectApi['swift'] = (request, response) =>
     forwarder.request(request, response, () =>
       refuse(
         response,
@@ -113,13 +117,15 @@ function remoteDataPlane({ tls, tables, gateway, ...rest }: ServedDataPlane): Da
         'The object store closed the connection before it answered. Retry the request',
       ),
     );
+  return { swift: forward, s3: forward };
+}
+
+function remoteDataPlane({ tls, tables, gateway, ...rest }: ServedDataPlane): DataPlane {
   return {
     ...rest,
     tls: tls && { tls: new ServerTls(tls.pair), authority: tls.authority },
     tables: remoteRows(tables),
     gateway: { ...gateway, socketOf: (host) => hostSocketOf(folder, host) },
-    swift: forward,
-    s3: forward,
   };
 }
 

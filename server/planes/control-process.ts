@@ -3,12 +3,15 @@ import { Failure, isFailure, messageOf } from '#common';
 import type { HttpTarget } from '#common/http/forwarding';
 import type { ControlPlaneProcess, Stage } from '#membership/members/member-parts';
 import type { ProcessLine } from '#membership/status/cloud-status';
-import type { DataPlane } from '../interfaces/plane-interfaces.ts';
+import type { DataPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';
 import type { CloudInfo } from '../operator/answers.ts';
 import type { ChildParts } from './control-child.ts';
 import type { Handover, ServedControlPlane } from './handover.ts';
 
 export type ControlInput = Omit<Handover, 'data'> & { readonly data: DataPlane };
+
+/** The second half of a start, after the database and identity. */
+export type OpenServices = (objectApi: ObjectApi) => Promise<ServedControlPlane>;
 
 /** One life of the control plane, in a child process or in this one. */
 export interface ControlLife {
@@ -18,7 +21,7 @@ export interface ControlLife {
   readonly silentMs: number;
   /** Its API, where that can be called without a socket. */
   readonly api?: HttpTarget | undefined;
-  open(input: ControlInput): Promise<ServedControlPlane>;
+  open(input: ControlInput): Promise<OpenServices>;
   stop(how: 'orderly' | 'kill'): Promise<void>;
 }
 
@@ -43,6 +46,8 @@ export class ControlProcess implements ControlPlaneProcess {
   private readonly parts: ProcessParts;
   private readonly first = Promise.withResolvers<CloudInfo>();
   private readonly handover = Promise.withResolvers<() => ControlInput>();
+  private readonly firstIdentity = Promise.withResolvers<void>();
+  private readonly objectApi = Promise.withResolvers<ObjectApi>();
   private readonly closing = new AbortController();
   private readonly waiting = new Set<() => void>();
   private running: Promise<void> = Promise.resolve();
@@ -66,7 +71,7 @@ export class ControlProcess implements ControlPlaneProcess {
     return this.child?.api;
   }
 
-  /** May come before `hand`: the process loads its program while the data plane opens. */
+  /** May come before `allowOpening`: the process loads its program while the data plane opens. */
   start(): void {
     if (this.wanted !== undefined || this.closing.signal.aborted) return;
     this.wanted = new AbortController();
@@ -87,8 +92,19 @@ export class ControlProcess implements ControlPlaneProcess {
     await running;
   }
 
-  hand(handover: () => ControlInput): void {
-    this.handover.resolve(handover);
+  /** Every start waits for this before it opens the database. */
+  allowOpening(input: () => ControlInput): void {
+    this.handover.resolve(input);
+  }
+
+  /** Fails as `started` does. */
+  async identityOpened(): Promise<void> {
+    await Promise.race([this.firstIdentity.promise, this.started]);
+  }
+
+  /** Every start waits for this before it opens the services. */
+  allowServices(objectApi: ObjectApi): void {
+    this.objectApi.resolve(objectApi);
   }
 
   find(stage: Stage): ServedControlPlane | undefined {
@@ -189,7 +205,11 @@ export class ControlProcess implements ControlPlaneProcess {
   private async open(child: ControlLife): Promise<void> {
     const handover = await Promise.race([this.handover.promise, child.ended]);
     if (typeof handover === 'string' || this.wanted === undefined) return;
-    const served = await child.open(handover());
+    const openServices = await child.open(handover());
+    this.firstIdentity.resolve();
+    const objectApi = await Promise.race([this.objectApi.promise, child.ended]);
+    if (typeof objectApi === 'string' || this.wanted === undefined) return;
+    const served = await openServices(objectApi);
     if (this.child !== child) return;
     this.served = served;
     this.changed();

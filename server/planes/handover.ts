@@ -10,8 +10,7 @@ import type { ServedRows } from './remote-rows.ts';
 /** The control plane's file descriptor of the link. */
 export const linkDescriptor = 3;
 
-export interface ServedDataPlane
-  extends Omit<DataPlane, 'tls' | 'tables' | 'gateway' | 'swift' | 's3'> {
+export interface ServedDataPlane extends Omit<DataPlane, 'tls' | 'tables' | 'gateway'> {
   readonly tls:
     | {
         readonly pair: KeyAndCertificate;
@@ -24,8 +23,6 @@ export interface ServedDataPlane
 }
 
 export interface Handover {
-  /** Called once identity and the first buckets are ready. */
-  listenForObjects(): Promise<void>;
   readonly data: ServedDataPlane;
   readonly parts: Omit<ControlPlaneParts, 'folder'>;
   /** With the settings that the data plane read: a restart of the control plane alone changes none. */
@@ -45,6 +42,6 @@ export interface ServedControlPlane {
 /** The root of the link, at the control plane's end. */
 export interface ControlRoot {
   ping(): Promise<void>;
-  /** Opens the database and the services. */
-  open(handover: Handover): Promise<ServedControlPlane>;
+  /** Opens the database and identity. */
+  open(handover: Handover): Promise<{ openServices(): Promise<ServedControlPlane> }>;
 }

@@ -37,14 +37,15 @@ import type { CloudStatus } from '#membership/status/cloud-status';
 import { readFirstStart } from '../control-plane/first-start.ts';
 import { closeDevices, ensureMap, openDevices } from '../data-plane/devices.ts';
 import type { CloudInfo } from '../operator/answers.ts';
+import { localControlPlane } from '../planes/local-control-plane.ts';
 import { firstProcessName, type RoleContext } from '../process/context.ts';
 import type { Supervisor } from '../process/supervisor.ts';
 import { readSettings } from '../settings.ts';
 import { followCluster } from '../workers/create-stores.ts';
 import { startWorkers } from '../workers/worker-threads.ts';
-import { Planes } from './planes.ts';
 import { prepareChecksums } from './prepare-checksums.ts';
 import { onlyOf, placeOf, type StartChoice } from './start-check.ts';
+import { startPlanes } from './start-planes.ts';
 
 export interface RunningCloud {
   info(): Promise<CloudInfo>;
@@ -96,7 +97,12 @@ export async function openCloud(
       metrics: createMetrics({ process: true }),
       work: new WorkHealth(log, systemClock),
     };
-    const planes = new Planes({ folder, supervisor, only, isMember }, main, opened);
+    const { processes } = settings.cloud;
+    const isSeparate = processes === 'two' || (processes === 'auto' && only === 'all');
+    const retriesFirstStart = isMember || supervisor.restarts > 0;
+    const controlPlane = localControlPlane({ folder, isSeparate, retriesFirstStart }, main, opened);
+    // A member starts it only as the controller.
+    if (!isMember) controlPlane.process.start();
     const salt = Buffer.from(
       ensureSecret(folder, 'salt', () => randomSecret(components.random)),
       'hex',
@@ -137,24 +143,26 @@ export async function openCloud(
     onStep('opening the services');
     const stoppable = new OwnDevices({ devices, membership, log, open: openDevice });
     const parts = { folder, place, only, membership, openDevice, salt, soleCoordinator: !isMember };
-    const front = await planes.open(
+    const planes = await startPlanes(
       {
         ...parts,
         ownDevices: stoppable,
         nodeTls,
         supervisor,
-        pid: supervisor.pid,
-        preparesMachine: true,
+        controlPlane,
+        isMember,
+        // The same on every member, so that a new controller takes over the operations at once.
+        controlPlaneName: firstProcessName,
       },
       context,
+      opened,
     );
     const keeping = startKeeping(folder, systemClock, log);
     opened.add(() => keeping.stop());
     remember(folder, { ...cluster, firstBuckets: [] }, place, only);
     log.info({ cluster: cluster.clusterId, place, restarts: supervisor.restarts }, 'up');
     return {
-      info: front.info,
-      status: front.status,
+      ...planes,
       close: async () => {
         log.info('closing');
         await opened.run();

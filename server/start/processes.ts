@@ -179,8 +179,9 @@ export function runStorage(config: NodeConfig, say: Say): Promise<void> {
 
 export function runApiNode(config: NodeConfig, say: Say): Promise<void> {
   return live(config, say, async (opened) => {
-    // With it come all services, which a storage process should neither load nor keep in memory.
-    const { openApiNode } = await import('./api-node.ts');
+    // A storage process should neither load these nor keep them in memory.
+    const { startPlanes } = await import('./start-planes.ts');
+    const { localControlPlane } = await import('../planes/local-control-plane.ts');
     const folder = dataFolder(config.data);
     const context = await startWorkers(contextOf(config), { folder, devices: 0 }, opened);
     const salt = saltOf(config);
@@ -208,7 +209,10 @@ export function runApiNode(config: NodeConfig, say: Say): Promise<void> {
       stayLinked({ ...parts, tls, log: context.log, ...workOf(context) }, link);
       await opening.begin(systemClock);
     }
-    await openApiNode(
+    const options = { folder, isSeparate: false, retriesFirstStart: false };
+    const controlPlane = localControlPlane(options, context, opened);
+    controlPlane.process.start();
+    await startPlanes(
       {
         folder,
         nodeTls: tls,
@@ -216,8 +220,9 @@ export function runApiNode(config: NodeConfig, say: Say): Promise<void> {
         membership,
         salt,
         soleCoordinator: false,
-        preparesMachine: false,
-        pid: process.pid,
+        controlPlane,
+        controlPlaneName: name,
+        isMember: false,
         only: 'all',
         controllerLacks: (ability) => controllerAbilities?.includes(ability) === false,
         tls,

@@ -20,7 +20,7 @@ const cloudProject = 'admin';
 /** The data plane's authenticator, which answers from its copy of identity. */
 export function followIdentity(
   { folder, lease }: { readonly folder: DataFolder; lease(): IdentityLease | undefined },
-  source: () => IdentitySource,
+  source: IdentitySource,
   { settings, random, log }: RoleContext,
   opened: Undo,
 ): {
@@ -31,7 +31,7 @@ export function followIdentity(
 } {
   const follower = new IdentityFollower({
     ...identityFiles(folder),
-    source,
+    source: () => source,
     random,
     log,
     disk: systemDisk,

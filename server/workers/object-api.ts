@@ -11,7 +11,7 @@ import { weightedDevices } from '#membership/ring/code-width';
 import { createObjectService, type ObjectService, type ObjectServiceOptions } from '#objects';
 import { createS3Server, createSwiftServer } from '#proxy';
 import { replicationTargets } from '../foreign/replication-targets.ts';
-import type { DataPlane } from '../interfaces/plane-interfaces.ts';
+import type { ObjectApi } from '../interfaces/plane-interfaces.ts';
 import type { RoleContext, SharedCounters } from '../process/context.ts';
 
 export interface ApiParts {
@@ -94,7 +94,7 @@ export async function listenForObjects(
   { folder, place, salt, tls, served, workers }: ObjectListenerParts,
   { settings, random, log, metrics }: RoleContext,
   opened: Undo,
-): Promise<Pick<DataPlane, 'swift' | 's3'>> {
+): Promise<ObjectApi> {
   const listenerOf = (service: 's3' | 'swift') => ({
     ...served,
     ...(tls && { tls }),

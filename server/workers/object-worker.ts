@@ -47,7 +47,7 @@ export async function openObjectWorker(
   services.add(() => objects.close());
   const pace = { clock: systemClock, log: context.log, restRatio: 1, idleMs: watchLoadMs };
   const lease = borrowLease(main, systemClock);
-  const identity = followIdentity({ folder, lease: () => lease }, () => main, context, services);
+  const identity = followIdentity({ folder, lease: () => lease }, main, context, services);
   const stored = batched((accounts) => void main.stored(accounts));
   const traffic = new TrafficCounts();
   const regions = followRegions(objects, { threads, stored });

@@ -12,7 +12,7 @@ import { addressOf } from '#membership/ports';
 import type { ObjectService } from '#objects';
 import type { TrafficCounts } from '#proxy';
 import type { TlsIdentity } from '#wire';
-import type { ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
+import type { ControlPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';
 import type { RoleContext } from '../process/context.ts';
 import { listenForObjects, type ObjectListenerParts } from './object-api.ts';
 import { type MainCalls, type ObjectWorkerCalls, offerCalls } from './worker-calls.ts';
@@ -24,7 +24,7 @@ export interface ObjectWorkersParts {
   readonly soleCoordinator: boolean;
   /** For connections to other nodes; renewed in place. */
   readonly nodeTls: TlsIdentity;
-  control(): ControlPlane;
+  readonly control: ControlPlane;
   lease(): IdentityLease | undefined;
 }
 
@@ -81,10 +81,7 @@ export class ObjectWorkers implements Follower {
   }
 
   /** The main thread listens at once, and the others in step 2. */
-  async listen(
-    parts: Omit<ObjectListenerParts, 'workers'>,
-    opened: Undo,
-  ): Promise<Pick<DataPlane, 'swift' | 's3'>> {
+  async listen(parts: Omit<ObjectListenerParts, 'workers'>, opened: Undo): Promise<ObjectApi> {
     const { workers, log } = this.context;
     if (workers === undefined)
       return await listenForObjects({ ...parts, workers }, this.context, opened);
@@ -123,15 +120,15 @@ export class ObjectWorkers implements Follower {
 
 function mainCalls({ control, lease, nodeTls }: ObjectWorkersParts): MainCalls {
   return {
-    logIn: (projectUser, password) => control().logIn(projectUser, password),
-    validateLentToken: (token) => control().validateLentToken(token),
-    publishIdentity: (how) => control().publishIdentity(how),
+    logIn: (projectUser, password) => control.logIn(projectUser, password),
+    validateLentToken: (token) => control.validateLentToken(token),
+    publishIdentity: (how) => control.publishIdentity(how),
     confirmLease: async () => {
       await lease()?.confirm();
       return lease()?.isCurrent(borrowedLeaseMs) === false ? 0 : borrowedLeaseMs;
     },
     stored: async (accounts) => {
-      for (const account of accounts) control().stored(account);
+      for (const account of accounts) control.stored(account);
     },
     clientCertificate: async () => ({ ...nodeTls }),
   };

@@ -9,7 +9,7 @@ export const open: OpenService<'orchestration'> = async (parts) => {
     {
       ...controller,
       objects: data.objects,
-      swiftHandler: data.swift,
+      swiftHandler: parts.objectApi.swift,
       billing: { hourlyPrice: async (ids) => services.get('rating').hourlyPrice(ids) },
       readings: services.get('metric').readings,
     },

@@ -12,7 +12,7 @@ import type { Compute, Members, ServerDisks } from '#compute-hooks';
 import type { MemberHosts } from '#membership/hosts/members/member-hosts';
 import type { HostSessions } from '#membership/hosts/sessions';
 import type { ControlStatus } from '#membership/status/status-parts';
-import type { ControlCalls, DataPlane } from '../../interfaces/plane-interfaces.ts';
+import type { ControlCalls, DataPlane, ObjectApi } from '../../interfaces/plane-interfaces.ts';
 import type { StoredKeys } from '../../interfaces/stored-keys.ts';
 import type { RoleContext } from '../../process/context.ts';
 import type { ControlPlaneParts } from '../control-plane.ts';
@@ -60,6 +60,7 @@ export interface OtherServices {
 export interface ServiceParts extends ControlPlaneParts {
   readonly controller: Controller;
   readonly data: DataPlane;
+  readonly objectApi: ObjectApi;
   readonly traffic: ObjectTraffic;
   readonly context: RoleContext;
   readonly services: OtherServices;

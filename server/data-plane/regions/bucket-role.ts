@@ -15,7 +15,7 @@ export const bucketRole: RegionRole = async ({ regions, objects, control, contex
   };
   const buckets = await objects.joinRegions({
     link,
-    stored: (account) => control().stored(account),
+    stored: (account) => control.stored(account),
   });
   const share = shareRegions(link, context);
   const unfollow = regions.follow(() => {

@@ -4,6 +4,7 @@ import { ControlRecords } from '#cluster/control-records';
 import { Failure, isFailure, systemClock, type Timer, Undo } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
 import type { Handlers } from '../../operator/call-table.ts';
+import type { DataPlaneParts } from '../parts.ts';
 import type { OpenedRegions, RegionParts } from './open-regions.ts';
 
 export interface LazyRegions {
@@ -14,22 +15,16 @@ export interface LazyRegions {
   start(): Promise<void>;
 }
 
-export interface LazyRegionsParts {
-  /** Whether `pileus up` runs this process. */
-  readonly isSupported: boolean;
-  /** Whether another process may create the record. */
-  hasOtherMembers(): boolean;
-  parts(): RegionParts;
-}
+type LazyRegionsParts = RegionParts & Pick<DataPlaneParts, 'supervisor' | 'membership'>;
 
 const lookMs = 2_000;
 /** A start does not wait longer for the ring. */
 const startMsMax = 3_000;
 
-export function lazyRegions(
-  { isSupported, hasOtherMembers, parts }: LazyRegionsParts,
-  opened: Undo,
-): LazyRegions {
+export function lazyRegions(parts: LazyRegionsParts, opened: Undo): LazyRegions {
+  const isSupported = parts.supervisor !== undefined;
+  // Another member may create the record.
+  const hasOtherMembers = () => parts.membership.map.nodes.length > 0;
   const roles = new Undo();
   let regions: OpenedRegions | undefined;
   let timer: Timer | undefined;
@@ -38,12 +33,12 @@ export function lazyRegions(
   const open = onceSuccessful(async () => {
     const message = 'Joined regions need a cloud that pileus up runs, not pileus run';
     if (!isSupported) throw new Failure('invalid', 'regions-unsupported', message);
-    regions = await (await import('./open-regions.ts')).openRegions(parts(), roles);
+    regions = await (await import('./open-regions.ts')).openRegions(parts, roles);
     return regions;
   });
   const find = async (): Promise<OpenedRegions | undefined> => {
     if (regions !== undefined || (isKnownAbsent && !hasOtherMembers())) return regions;
-    const records = new ControlRecords(parts().cluster.tables, 'region', Type.Unknown());
+    const records = new ControlRecords(parts.cluster.tables, 'region', Type.Unknown());
     isKnownAbsent = (await records.find('self')) === undefined;
     return isKnownAbsent || isClosed ? undefined : open();
   };
@@ -57,7 +52,7 @@ export function lazyRegions(
     await find().catch((error: unknown) => {
       // `status` already reports a ring without quorum.
       const level = isFailure(error, 'unreachable') ? 'debug' : 'error';
-      parts().context.log[level]({ err: error }, 'cannot open the joined regions; retrying');
+      parts.context.log[level]({ err: error }, 'cannot open the joined regions; retrying');
     });
     if (regions === undefined && !isClosed) timer = systemClock.after(lookMs, () => void look());
   };

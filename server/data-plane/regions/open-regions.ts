@@ -95,7 +95,7 @@ export async function openRegions(given: RegionParts, opened: Undo): Promise<Ope
     await store.refresh();
     await ready();
     if (store.wasJoined) await regions.renewLease();
-    const { api, dashboard } = given.data.endpoints;
+    const { api, dashboard } = given.endpoints;
     const isStale = store.self.api !== api || store.self.dashboard !== dashboard;
     if (isStale && (regions.isSender() || store.self.api === ''))
       await store.updateSelf(() => ({ api, dashboard }));

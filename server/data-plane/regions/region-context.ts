@@ -1,11 +1,12 @@
 /** What the roles that use the link between regions receive. */
 import type { Cluster } from '#cluster';
 import type { Undo } from '#common';
+import type { Endpoints } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { ObjectService } from '#objects';
 import type { Regions } from '#replicator/regions/region-interfaces';
 import type { Gateway } from '../../interfaces/gateway.ts';
-import type { ControlPlane, DataPlane } from '../../interfaces/plane-interfaces.ts';
+import type { ControlPlane } from '../../interfaces/plane-interfaces.ts';
 import type { RoleContext } from '../../process/context.ts';
 
 export interface RegionContext {
@@ -15,8 +16,8 @@ export interface RegionContext {
   readonly cluster: Cluster;
   readonly objects: ObjectService;
   readonly gateway: Gateway;
-  readonly data: DataPlane;
-  readonly control: () => ControlPlane;
+  readonly endpoints: Endpoints;
+  readonly control: ControlPlane;
   readonly context: RoleContext;
 }
 

@@ -29,6 +29,8 @@ export interface GatewayParts {
   readonly keySources: KeySources;
   readonly holds: BlobHolds;
   readonly traits: ClusterTraits;
+  /** Whether a compute host may open a disk. */
+  readonly isDiskAt: NonNullable<VolumeExportsOptions['isAt']>;
 }
 
 /** As in head rows. */
@@ -42,7 +44,7 @@ function memoryBytes(): number {
 }
 
 export async function openGateway(
-  { folder, cluster, keySources, holds, traits }: GatewayParts,
+  { folder, cluster, keySources, holds, traits, isDiskAt }: GatewayParts,
   context: RoleContext,
   opened: Undo,
 ): Promise<Gateway> {
@@ -80,7 +82,6 @@ export async function openGateway(
   const admitted = new Set<string>();
   let server: NbdServer | undefined;
   const iscsi = Promise.withResolvers<Iscsi>();
-  let isAt: VolumeExportsOptions['isAt'];
   const accept: Gateway['accept'] = (stream, ...rest) => {
     if (server === undefined) stream.destroy();
     else server.accept(stream, ...rest);
@@ -109,9 +110,6 @@ export async function openGateway(
       isMember = true;
       routing?.resolve();
     },
-    askWhere: (ask) => {
-      isAt = ask;
-    },
     // A ring change must not wait for uploads.
     follow: async () => void volumes.defaultDurability.apply(),
     exportIscsi: async (volume, attachment) => (await iscsi.promise).ensure(volume, attachment),
@@ -125,7 +123,7 @@ export async function openGateway(
           ready: routing?.promise,
           // A member holds all keys anyway, and its guests must not depend on the controller.
           trustsLocalGuests: () => isMember,
-          isAt: async (host, of) => (await isAt?.(host, of)) === true,
+          isAt: isDiskAt,
         }),
         tls: createNbdTls({ certificates, pskOf }),
         settings,

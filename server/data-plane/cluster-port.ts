@@ -1,0 +1,59 @@
+/** The port at which storage nodes, compute hosts and members connect. */
+import type { Undo } from '#common';
+import { HostsListener } from '#membership/hosts/listener';
+import { inviteCalls } from '#membership/nodes/invite-calls';
+import { admit, nodeCalls } from '#membership/nodes/node-calls';
+import { repairingNodes } from '#membership/nodes/repair-calls';
+import { addressOf } from '#membership/ports';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import { ensureClusterCa, keepRenewed, nbdCertificates } from '#membership/tls/certificates';
+import { renewalOf } from '#membership/tls/node-certificate';
+import type { TlsIdentity } from '#wire';
+import type { Gateway } from '../interfaces/gateway.ts';
+import type { ControlCalls } from '../interfaces/plane-interfaces.ts';
+import type { RoleContext } from '../process/context.ts';
+import type { DataPlaneParts } from './parts.ts';
+import type { Storage } from './storage.ts';
+
+interface ClusterPortParts extends DataPlaneParts, Storage {
+  readonly gateway: Gateway;
+  status(): Promise<CloudStatus>;
+}
+
+export interface ClusterPort {
+  readonly listener: HostsListener;
+  /** NBD uses them too. They are renewed in place. */
+  readonly certificates: TlsIdentity;
+  /** The calls that invite, list and remove machines. */
+  readonly calls: ControlCalls;
+}
+
+export async function openClusterPort(
+  parts: ClusterPortParts,
+  { clusterId, random, log }: RoleContext,
+  opened: Undo,
+): Promise<ClusterPort> {
+  const { folder, membership, links, members } = parts;
+  opened.add(() => links.close());
+  membership.tells([links]);
+  parts.replicator.shareWith(() => repairingNodes(membership, links));
+  const address = addressOf(parts.place, 'hosts');
+  const shareFiles = async () => members?.hooks()?.shareFiles();
+  const nodeParts = { ...parts, random, clusterId, address, shareFiles };
+  const renew = () => nbdCertificates(folder, random, clusterId);
+  const certificates = keepRenewed(await renew(), { renew, log }, opened);
+  const listener = new HostsListener({
+    ...parts,
+    log,
+    address,
+    tls: certificates,
+    renew: async (old) => renewalOf(old, await ensureClusterCa(folder, random, clusterId), random),
+    nodes: {
+      isNode: (certificate) => links.isNode(certificate),
+      welcome: (socket) => links.welcome(socket),
+      admit: (socket) => admit(socket, nodeParts),
+    },
+  });
+  const calls = { ...nodeCalls(nodeParts), ...(members && inviteCalls(nodeParts)) };
+  return { listener, certificates, calls };
+}

@@ -1,0 +1,68 @@
+/** The data plane's listeners. `start/start-planes.ts` decides when each of them opens. */
+import { trustedProxiesOf } from '#cloud/api/settings';
+import type { Undo } from '#common';
+import { ensureSecret, randomSecret } from '#membership/folder/data-folder';
+import { addressOf } from '#membership/ports';
+import type { ControlPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';
+import { dispatch } from '../operator/dispatch.ts';
+import { serveControl } from '../operator/server.ts';
+import type { RoleContext } from '../process/context.ts';
+import { listenAdmin } from './admin-listener.ts';
+import type { OpenedDataPlane } from './data-plane.ts';
+
+/** S3 and Swift, at their own ports. */
+export function listenForObjects(plane: OpenedDataPlane, opened: Undo): Promise<ObjectApi> {
+  const { folder, place, salt, objects, authenticator, traffic, isPaused } = plane;
+  const served = { objects, authenticator, traffic, isPaused, stored: plane.control.stored };
+  return plane.workers.listen(
+    { folder, place, salt, tls: plane.listenersTls?.tls, served },
+    opened,
+  );
+}
+
+/** NBD and the cluster port. */
+export async function listenForVolumes(
+  { gateway, place, clusterPort }: OpenedDataPlane,
+  { log }: RoleContext,
+  opened: Undo,
+): Promise<void> {
+  const nbd = await gateway.listen(place, clusterPort.certificates);
+  opened.add(() => nbd.close());
+  opened.add(() => clusterPort.listener.close());
+  // The control plane tries again, and reports a failure as that of its service `hosts`.
+  await clusterPort.listener.listen().catch((error: unknown) => {
+    log.error({ err: error }, 'cannot listen on the port for storage nodes and compute hosts');
+  });
+}
+
+/** The admin port: health and metrics. */
+export async function listenForMonitors(
+  { folder, place, control, members, data, allMetrics }: OpenedDataPlane,
+  { settings, random, metrics }: RoleContext,
+  opened: Undo,
+): Promise<void> {
+  const ofBothPlanes = async () =>
+    (await Promise.all([(await allMetrics()).metrics(), control.metrics()])).join('\n');
+  const listener = await listenAdmin(addressOf(place, 'admin'), {
+    metrics: { contentType: metrics.contentType, metrics: ofBothPlanes },
+    status: () => members?.hooks()?.status() ?? data.status(),
+    isServing: () => members?.hooks()?.isServing(),
+    metricsToken: ensureSecret(folder, 'metrics-token', () => randomSecret(random)),
+    proxies: trustedProxiesOf(settings.api),
+  });
+  opened.add(() => listener.close());
+}
+
+/** The control socket. On a member, `control` routes every call, the data plane's too. */
+export async function listenForOperators(
+  { folder, control, members, data }: OpenedDataPlane,
+  { log }: RoleContext,
+  opened: Undo,
+): Promise<void> {
+  const call: ControlPlane['call'] = (name, ...rest) =>
+    members?.hooks() === undefined && Object.hasOwn(data.calls, name)
+      ? dispatch(data.calls, name, ...rest)
+      : control.call(name, ...rest);
+  const socket = await serveControl(folder.path('run', 'control.sock'), call, log);
+  opened.add(() => socket.close());
+}

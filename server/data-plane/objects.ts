@@ -1,0 +1,60 @@
+/** The object service, with the copy of identity that S3 and Swift authenticate against. */
+import type { ObjectIdentity } from '#cloud/identity/follower';
+import type { Undo } from '#common';
+import type { ObjectService } from '#objects';
+import { TrafficCounts } from '#proxy';
+import type { Authenticator } from '#proxy/authenticator';
+import type { RoleContext } from '../process/context.ts';
+import { followIdentity } from '../workers/authenticator.ts';
+import { createObjects } from '../workers/object-api.ts';
+import { startContainerWork } from './calls/container-calls.ts';
+import type { DataPlaneParts } from './parts.ts';
+import type { Storage } from './storage.ts';
+
+export interface Objects {
+  readonly objects: ObjectService;
+  readonly identity: ObjectIdentity;
+  readonly authenticator: Authenticator;
+  /** Of the main thread, and of the other workers as far as it has been collected. */
+  readonly traffic: TrafficCounts;
+  /** Resolves when every worker has read the changed copy of identity. */
+  identityChanged(): Promise<void>;
+}
+
+export function openObjects(
+  parts: DataPlaneParts & Storage,
+  context: RoleContext,
+  opened: Undo,
+): Objects {
+  const { folder, cluster, workers, links, membership, members, soleCoordinator } = parts;
+  const peers = {
+    soleCoordinator,
+    withoutShards: () =>
+      // The controller alone knows what the others can do.
+      membership.isFollower && !membership.isMember
+        ? undefined
+        : links.apiNodesWithout('container-shards'),
+    // The controller is upgraded last.
+    withoutVersionHeads: () =>
+      parts.controllerLacks?.('version-heads')
+        ? ['the controller']
+        : links.apiNodesWithout('version-heads'),
+    withoutEpochs: () =>
+      membership.isFollower ? undefined : links.nodesWithout('container-epochs'),
+  };
+  const objects = createObjects({ ...parts, cluster, workers: context.workers }, peers, context);
+  links.needsEpochs = objects.usesEpochs;
+  opened.add(() => workers.closeObjects(objects));
+  startContainerWork(objects, context, opened);
+  const lease = () => members?.hooks()?.lease;
+  const follower = followIdentity({ folder, lease }, parts.control, context, opened);
+  return {
+    objects,
+    identity: follower.identity,
+    authenticator: follower.authenticator,
+    traffic: new TrafficCounts(),
+    identityChanged: async () => {
+      await Promise.all([workers.identityChanged(), follower.changed()]);
+    },
+  };
+}

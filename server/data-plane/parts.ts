@@ -1,0 +1,36 @@
+/** What the data plane is opened with. */
+import type { OwnDevices } from '#membership/disks/own-devices';
+import type { Only } from '#membership/endpoints';
+import type { DataFolder } from '#membership/folder/data-folder';
+import type { MemberSlot } from '#membership/members/member-slot';
+import type { Membership } from '#membership/membership';
+import type { Place } from '#membership/ports';
+import type { PublicTls } from '#membership/tls/public-tls';
+import type { DeviceService, TlsIdentity } from '#wire';
+import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
+import type { Supervisor } from '../process/supervisor.ts';
+
+export interface DataPlaneParts {
+  readonly folder: DataFolder;
+  readonly place: Place;
+  readonly only: Only;
+  readonly membership: Membership;
+  /** Its calls wait for the control plane, or fail `busy`, while that is starting. */
+  readonly control: ControlPlane;
+  /** Opens one more device of this process. An API node has none. */
+  readonly openDevice?: (id: number) => Promise<DeviceService>;
+  readonly ownDevices?: OwnDevices;
+  /** The secret that placement hashes are salted with. */
+  readonly salt: Buffer;
+  /** No other process coordinates reads and writes over these devices. */
+  readonly soleCoordinator: boolean;
+  /** Of an API node that follows a controller: that one runs a release without this ability. */
+  readonly controllerLacks?: (ability: string) => boolean;
+  /** For connections to other nodes; renewed in place. */
+  readonly nodeTls: TlsIdentity;
+  /** The certificate of the public listeners, if `pileus prepare` wrote one. */
+  readonly tls?: PublicTls;
+  /** Absent under `pileus run`, as is `members`. */
+  readonly supervisor?: Supervisor | undefined;
+  readonly members?: MemberSlot | undefined;
+}

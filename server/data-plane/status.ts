@@ -1,0 +1,59 @@
+/** Composes `status` from the parts of this process, the linked nodes and the control plane. */
+import type { Endpoints } from '#membership/endpoints';
+import { restoredFiles } from '#membership/folder/kept-files';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import { watchFileSystems } from '#membership/status/shared-file-systems';
+import { joinStatus } from '#membership/status/status-parts';
+import { watchStatus } from '#membership/status/watch-status';
+import type { ListenersTls } from '#membership/tls/public-tls';
+import { publishedEndpoints } from '../interfaces/endpoints.ts';
+import type { RoleContext } from '../process/context.ts';
+import { processFailingWork } from '../workers/worker-threads.ts';
+import { addressWarnings } from './address-warnings.ts';
+import type { Objects } from './objects.ts';
+import type { Disks } from './open-disks.ts';
+import type { DataPlaneParts } from './parts.ts';
+import type { LazyRegions } from './regions/lazy-regions.ts';
+import type { Storage } from './storage.ts';
+import { meterWork } from './work-metrics.ts';
+
+interface StatusParts extends DataPlaneParts, Storage, Objects {
+  readonly endpoints: Endpoints;
+  readonly listenersTls: ListenersTls | undefined;
+  readonly disks: Disks;
+  readonly regions: LazyRegions;
+}
+
+export async function openStatus(
+  parts: StatusParts,
+  context: RoleContext,
+): Promise<() => Promise<CloudStatus>> {
+  const { folder, place, membership, links, control, regions, listenersTls: tls } = parts;
+  const warnings = await addressWarnings(place.host, context.settings.api);
+  const failingWork = async () => [
+    ...(await processFailingWork(context)).map((work) => ({ ...work, node: context.name })),
+    ...links.work.failing(),
+    ...(await control.failingWork()),
+  ];
+  meterWork(failingWork, context.metrics, context.clock);
+  const watched = watchStatus({
+    ...parts,
+    host: place.host,
+    failingWork,
+    jobs: parts.disks.jobs,
+    endpoints: publishedEndpoints(parts.endpoints, parts.only),
+    supervisor: parts.supervisor,
+    ring: () => parts.change.progress(),
+    restored: () => restoredFiles(folder),
+    shards: parts.objects.shards,
+    notes: () => warnings,
+    sharedFileSystems: watchFileSystems(folder, membership),
+    control: async () =>
+      joinStatus([await control.status(), tls?.report() ?? {}, regions.status() ?? {}]),
+  });
+  return async () => ({
+    ...(await watched()),
+    joinedRegions: regions.status()?.regions ?? [],
+    warnings: [...warnings, ...(tls?.report().outages ?? [])],
+  });
+}

@@ -1,0 +1,63 @@
+/** The cluster client over the devices, the replicator, and the ring changes. */
+import type { Cluster } from '#cluster';
+import type { Undo } from '#common';
+import { DeviceIds } from '#membership/device-ids';
+import { Links } from '#membership/nodes/links';
+import { changeIn } from '#membership/ring/change-file';
+import { RingChange } from '#membership/ring/ring-change';
+import { type CodingPolicy, parseCodingPolicies } from '#objects';
+import type { Replicator } from '#replicator';
+import type { RoleContext } from '../process/context.ts';
+import { openCluster } from '../workers/object-api.ts';
+import { ObjectWorkers } from '../workers/object-workers.ts';
+import type { DataPlaneParts } from './parts.ts';
+import { openReplicator } from './replicator.ts';
+
+export interface Storage {
+  readonly cluster: Cluster;
+  readonly workers: ObjectWorkers;
+  readonly replicator: Replicator;
+  /** The connections of storage nodes and API nodes. */
+  readonly links: Links;
+  readonly change: RingChange;
+  readonly deviceIds: DeviceIds;
+  readonly policies: readonly CodingPolicy[];
+  /** True while another member does the work that only one of them should. */
+  isPaused(): boolean;
+}
+
+export async function openStorage(
+  parts: DataPlaneParts,
+  context: RoleContext,
+  opened: Undo,
+): Promise<Storage> {
+  const { folder, membership, members } = parts;
+  const { settings, log } = context;
+  const cluster = openCluster({ ...parts, workers: context.workers }, context, opened);
+  const workers = new ObjectWorkers({ ...parts, lease: () => members?.hooks()?.lease }, context);
+  await workers.open(opened);
+  const isPaused = () => !(members?.hooks()?.runsClusterWork() ?? !membership.isMember);
+  const replicator = await openReplicator(
+    { folder, membership, cluster, isPaused },
+    context,
+    opened,
+  );
+  membership.followedBy([cluster, workers, replicator]);
+  const change = new RingChange({
+    kept: changeIn(folder),
+    membership,
+    replicator,
+    log,
+    partitionsMax: settings.cloud.waveMovesMax,
+  });
+  return {
+    cluster,
+    workers,
+    replicator,
+    change,
+    isPaused,
+    links: new Links(membership, log),
+    deviceIds: new DeviceIds(folder),
+    policies: parseCodingPolicies(settings.proxy.erasurePolicies),
+  };
+}

@@ -1,0 +1,48 @@
+/** The block gateway, with its keys and its holds on the blobs of objects. */
+import { isFailure, type Undo } from '#common';
+import type { Gateway } from '../../interfaces/gateway.ts';
+import type { ControlPlane } from '../../interfaces/plane-interfaces.ts';
+import { StoredKeys, type StoredKeysParts } from '../../interfaces/stored-keys.ts';
+import type { RoleContext } from '../../process/context.ts';
+import type { Objects } from '../objects.ts';
+import type { DataPlaneParts } from '../parts.ts';
+import type { Storage } from '../storage.ts';
+import { blobHolds } from './blob-holds.ts';
+import { clusterTraits } from './cluster-traits.ts';
+import { openGateway } from './gateway.ts';
+import type { KeySources } from './volume-keys.ts';
+
+export async function openVolumes(
+  parts: DataPlaneParts & Storage & Objects,
+  context: RoleContext,
+  opened: Undo,
+): Promise<Gateway> {
+  const { folder, membership, control, cluster, workers, replicator } = parts;
+  const store = { tables: cluster.tables, secret: parts.salt, random: context.random };
+  const gatewayParts = {
+    folder,
+    cluster,
+    keySources: keySourcesOf(store, control),
+    holds: blobHolds(parts.objects, control.serviceProject),
+    traits: clusterTraits(parts, parts.links),
+    isDiskAt: control.isDiskAt,
+  };
+  const gateway = await openGateway(gatewayParts, context, opened);
+  membership.followedBy([cluster, workers, replicator, gateway]);
+  return gateway;
+}
+
+/** While the key manager is unavailable, an encrypted volume opens with the stored copy of its key. */
+function keySourcesOf(store: StoredKeysParts, control: ControlPlane): KeySources {
+  const stored = new StoredKeys('volume-key', store);
+  const find = async (keyId: string) => {
+    try {
+      return await control.findVolumeKey(keyId);
+    } catch (error) {
+      const copy = isFailure(error, 'busy') ? await stored.find(keyId) : undefined;
+      if (copy === undefined) throw error;
+      return copy.key;
+    }
+  };
+  return { secrets: { find }, copies: new StoredKeys('operator-key', store) };
+}

@@ -1,0 +1,63 @@
+/** The ports at which the data plane listens on behalf of the control plane. */
+import { createServer } from 'node:http';
+import { trustedProxiesOf } from '#cloud/api/settings';
+import { acceptForwarded, type HttpRoute, listenPrivately, type Undo } from '#common';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { socketsOf } from '#membership/folder/sockets';
+import { addressOf, type Place } from '#membership/ports';
+import type { ListenersTls } from '#membership/tls/public-tls';
+import type { ObjectApi } from '../interfaces/plane-interfaces.ts';
+import type { RoleContext } from '../process/context.ts';
+import { closeServer, listenForApi, serveObjects } from './api-listener.ts';
+
+interface PortParts {
+  readonly place: Place;
+  readonly listenersTls: ListenersTls | undefined;
+  route(): HttpRoute;
+}
+
+interface ApiPortParts extends PortParts {
+  readonly folder: DataFolder;
+  readonly objectApi: ObjectApi;
+  readonly controlPlane: { readonly isSeparate: boolean };
+}
+
+/** A separate control plane also gets a socket for its own requests to S3 and Swift. */
+export async function listenAtApiPort(
+  { place, listenersTls, route, folder, objectApi, controlPlane }: ApiPortParts,
+  { settings }: RoleContext,
+  opened: Undo,
+): Promise<void> {
+  const listener = await listenForApi({
+    address: addressOf(place, 'identity'),
+    tls: listenersTls?.tls,
+    proxies: trustedProxiesOf(settings.api),
+    route,
+    data: objectApi,
+    closeMs: settings.proxy.closeMs,
+  });
+  opened.add(() => listener.close());
+  if (!controlPlane.isSeparate) return;
+  const server = createServer({ requestTimeout: 0, maxHeaderSize: 65_536 }, (request, response) => {
+    if (!serveObjects(objectApi, request, response)) response.writeHead(404).end();
+  });
+  acceptForwarded(server);
+  await listenPrivately(server, socketsOf(folder).objects);
+  opened.add(() => closeServer(server, 0));
+}
+
+/** Only on a member. On a single machine the control plane listens at this port itself. */
+export async function listenAtDashboardPort(
+  { place, listenersTls, route }: PortParts,
+  { settings }: RoleContext,
+  opened: Undo,
+): Promise<void> {
+  const listener = await listenForApi({
+    address: addressOf(place, 'dashboard'),
+    tls: listenersTls?.tls,
+    proxies: trustedProxiesOf(settings.api),
+    route,
+    closeMs: 0,
+  });
+  opened.add(() => listener.close());
+}

@@ -1,0 +1,54 @@
+/** This machine's control plane, in a child process or in this one, and the ways to reach it. */
+import { Forwarder, type HttpRoute, type HttpTarget, type Undo } from '#common';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { socketsOf } from '#membership/folder/sockets';
+import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
+import type { RoleContext } from '../process/context.ts';
+import { controlWaitMs } from './api-listener.ts';
+import { ControlChild } from './control-child.ts';
+import { ControlInProcess } from './control-in-process.ts';
+import { ControlProcess } from './control-process.ts';
+import { remoteControlPlane } from './remote-control-plane.ts';
+
+export interface LocalOptions {
+  readonly folder: DataFolder;
+  /** Whether it gets a process of its own. */
+  readonly isSeparate: boolean;
+  readonly retriesFirstStart: boolean;
+}
+
+export interface LocalControlPlane {
+  readonly isSeparate: boolean;
+  readonly process: ControlProcess;
+  /** Usable at any time: calls and requests wait for the process, or fail `busy`. */
+  readonly control: ControlPlane;
+  readonly api: HttpRoute;
+  routeTo(target: HttpTarget): HttpRoute;
+}
+
+/** Nothing runs until `process.start()`. */
+export function localControlPlane(
+  { folder, isSeparate, retriesFirstStart }: LocalOptions,
+  context: RoleContext,
+  opened: Undo,
+): LocalControlPlane {
+  const { log, clock, settings } = context;
+  const common = { folder, log, clock, stallMsMax: settings.cloud.controlPlaneStallMs };
+  const spawn = () =>
+    isSeparate ? new ControlChild(common) : new ControlInProcess(folder, context);
+  const process = new ControlProcess({ ...common, retriesFirstStart, spawn });
+  opened.add(() => process.close());
+  const route = (target: () => HttpTarget): HttpRoute => ({
+    find: () => process.find('listening') && target(),
+    get: (hasLeft) => process.get('listening', controlWaitMs, hasLeft).then(target),
+  });
+  const sockets = socketsOf(folder);
+  const forwarder = new Forwarder(sockets.api);
+  return {
+    isSeparate,
+    process,
+    control: remoteControlPlane(process, sockets.hosts, { isSeparate }),
+    api: route(() => process.directApi ?? forwarder),
+    routeTo: (target) => route(() => target),
+  };
+}

@@ -1,0 +1,141 @@
+/**
+ * Whether this machine runs alone or as a member. A single machine becomes a member at its first
+ * join, while it serves clients, so the data plane holds this switch and not the member itself.
+ * The member's code is loaded only when it is needed.
+ */
+import type { TLSSocket } from 'node:tls';
+import { ensureFree, Forwarder, Gauge, type HttpRoute, messageOf, Undo } from '#common';
+import { socketsOf } from '#membership/folder/sockets';
+import type { MemberHooks, MemberSlot } from '#membership/members/member-slot';
+import { addressOf, isWildcard } from '#membership/ports';
+import type { OpenedDataPlane } from '../data-plane/data-plane.ts';
+import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
+import type { RunningMember } from '../member/running-member.ts';
+import { listenAtDashboardPort } from '../planes/api-port.ts';
+import type { LocalControlPlane } from '../planes/local-control-plane.ts';
+import type { RoleContext } from '../process/context.ts';
+import { readSettings } from '../settings.ts';
+
+export class MemberSwitch implements MemberSlot {
+  /** This machine's control plane, or on a member the controller's. */
+  readonly control: ControlPlane;
+  /** Where the API port forwards its requests. */
+  api: HttpRoute;
+  current: RunningMember | undefined;
+  private readonly local: LocalControlPlane;
+  private readonly context: RoleContext;
+  private readonly opened: Undo;
+  /** Closes after the data plane, whose volumes write their last checkpoints to other members. */
+  private readonly connections = new Undo();
+  private readonly started = Promise.withResolvers<OpenedDataPlane>();
+  private becoming: Promise<RunningMember> | undefined;
+
+  constructor(local: LocalControlPlane, context: RoleContext, opened: Undo) {
+    this.local = local;
+    this.context = context;
+    this.opened = opened;
+    this.api = local.api;
+    this.control = { ...local.control };
+    for (const name of Object.keys(local.control))
+      Reflect.set(this.control, name, (...args: unknown[]) =>
+        Reflect.get(this.current?.control ?? local.control, name)(...args),
+      );
+    opened.add(() => this.connections.run());
+    const isUp = async () =>
+      local.process.find('listening') !== undefined || (await this.current?.controller.isUp());
+    new Gauge({
+      name: 'pileus_control_plane_up',
+      help: '1 while the control plane answers, on this machine or on the controller.',
+      registers: [context.metrics],
+      async collect() {
+        this.set((await isUp()) === true ? 1 : 0);
+      },
+    });
+  }
+
+  hooks(): MemberHooks | undefined {
+    return this.current?.hooks;
+  }
+
+  /** Connects to the other members and serves the devices to them. */
+  async open(dataPlane: OpenedDataPlane): Promise<RunningMember> {
+    const { openMember } = await import('../member/running-member.ts');
+    const parts = { dataPlane, context: this.context, local: this.local };
+    const member = await openMember(parts, this.connections);
+    this.current = member;
+    this.api = member.controller.route('api', this.api);
+    return member;
+  }
+
+  async startRoles(member: RunningMember, plane: OpenedDataPlane): Promise<void> {
+    const { context, opened } = this;
+    const forwarder = new Forwarder(socketsOf(plane.folder).dashboard);
+    const toController = member.controller.route('dashboard', this.local.routeTo(forwarder));
+    const { withoutController } = await import('../member/dashboard-without-controller.ts');
+    const route = withoutController(toController, member, { dataPlane: plane, context });
+    await listenAtDashboardPort({ ...plane, route: () => route }, context, opened).catch(
+      (error: unknown) => {
+        const outages = [
+          `the dashboard does not listen on ${plane.place.host}: ${messageOf(error)}`,
+        ];
+        member.status.roles.push(async () => ({ outages }));
+      },
+    );
+    opened.add(() => member.close());
+    await member.start();
+  }
+
+  /** Machines that asked to join earlier have waited for this. */
+  acceptJoins(plane: OpenedDataPlane): void {
+    // It closes first, so that calls that wait for a controller end.
+    this.opened.add(() => this.current?.close());
+    this.started.resolve(plane);
+  }
+
+  async admit(socket: TLSSocket): Promise<void> {
+    const plane = await this.started.promise;
+    const { serveJoin } = await import('#membership/members/joining/serve-join');
+    await serveJoin(socket, {
+      folder: plane.folder,
+      log: this.context.log,
+      admit: async (application, ownHost) => {
+        if (this.current !== undefined) return this.current.admit(application);
+        this.becoming ??= this.becomeMember(plane, ownHost).finally(() => {
+          this.becoming = undefined;
+        });
+        return (await this.becoming).admit(application);
+      },
+    });
+  }
+
+  /** Objects and volumes are served throughout. API requests wait for the control plane's restart. */
+  private async becomeMember(plane: OpenedDataPlane, ownHost: string): Promise<RunningMember> {
+    const { context } = this;
+    const { folder, membership } = plane;
+    const place = isWildcard(plane.place.host) ? { ...plane.place, host: ownHost } : plane.place;
+    await ensureFree(context.net, addressOf(place, 'storage'));
+    const { checkFirstMember, writeFirstMember } = await import(
+      '#membership/members/joining/first-member'
+    );
+    checkFirstMember(context.settings.compute.hosts);
+    await plane.objects.endSoleCoordination();
+    try {
+      await plane.change.stop();
+      const member = await membership.whileUnchanged(async () => {
+        await writeFirstMember(
+          { folder, place, map: membership.map, checkSettings: readSettings },
+          context,
+        );
+        return this.open(plane);
+      });
+      await this.local.process.stop('orderly');
+      await this.startRoles(member, plane);
+      return member;
+    } catch (error) {
+      // The supervisor restarts it as a member or as a single machine, whichever the folder now is.
+      context.log.error({ err: error }, 'cannot become a member; restarting the data plane');
+      process.kill(process.pid, 'SIGTERM');
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * The start order of every process that serves clients: `pileus up` and `pileus run api`. The
+ * control plane's process was spawned earlier, so that it loads its program while the devices open.
+ * It ends with this process, and repeats its own steps whenever it is restarted alone.
+ */
+import type { Undo } from '#common';
+import { socketsOf } from '#membership/folder/sockets';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import { openDataPlane } from '../data-plane/data-plane.ts';
+import {
+  listenForMonitors,
+  listenForObjects,
+  listenForOperators,
+  listenForVolumes,
+} from '../data-plane/listeners.ts';
+import type { DataPlaneParts } from '../data-plane/parts.ts';
+import type { CloudInfo } from '../operator/answers.ts';
+import { listenAtApiPort } from '../planes/api-port.ts';
+import type { LocalControlPlane } from '../planes/local-control-plane.ts';
+import type { RoleContext } from '../process/context.ts';
+import { tellSupervisorReady } from '../process/supervisor.ts';
+import { MemberSwitch } from './member-switch.ts';
+
+export interface StartParts extends Omit<DataPlaneParts, 'control' | 'members'> {
+  readonly controlPlane: LocalControlPlane;
+  readonly isMember: boolean;
+  /** The process name under which the control plane owns its operations. */
+  readonly controlPlaneName: string;
+}
+
+export interface RunningPlanes {
+  info(): Promise<CloudInfo>;
+  status(): Promise<CloudStatus>;
+}
+
+/** Everything that is opened is registered with `opened`, which closes it in reverse. */
+export async function startPlanes(
+  { controlPlane, isMember, controlPlaneName, ...parts }: StartParts,
+  context: RoleContext,
+  opened: Undo,
+): Promise<RunningPlanes> {
+  const { folder, place, only, salt, supervisor } = parts;
+  const { process: controlProcess } = controlPlane;
+  const isRestart = (supervisor?.restarts ?? 0) > 0;
+  // A member, and a data plane that crashed, serve objects without waiting for the control plane.
+  const waitsForControlPlane = !isMember && !isRestart;
+  const members = new MemberSwitch(controlPlane, context, opened);
+
+  // 1. Storage, objects and volumes, and on a member the connections to the others.
+  const slot = supervisor === undefined ? undefined : members;
+  const plane = await openDataPlane(
+    { ...parts, control: members.control, members: slot },
+    context,
+    opened,
+  );
+  const member = isMember ? await members.open(plane) : undefined;
+
+  // 2. NBD and the cluster port. Guests that the control plane starts look for their disks.
+  await listenForVolumes(plane, context, opened);
+
+  // 3. The control plane opens its database, checks the copy of identity and creates the first buckets.
+  const pid = supervisor?.pid ?? process.pid;
+  const preparesMachine = supervisor !== undefined;
+  const input = {
+    data: plane.data,
+    parts: { place, only, salt, pid, preparesMachine, apiSocket: socketsOf(folder).api },
+    context: { clusterId: context.clusterId, name: controlPlaneName, settings: context.settings },
+  };
+  controlProcess.allowOpening(() => members.current?.controlInput(input) ?? input);
+  plane.listenersTls?.tls.follow(
+    (pair) => void controlProcess.find('opened')?.replaceCertificate?.(pair),
+  );
+  if (waitsForControlPlane) await controlProcess.identityOpened();
+
+  // 4. S3 and Swift, at their own ports and at the API port.
+  const objectApi = await listenForObjects(plane, opened);
+  await listenAtApiPort(
+    { ...plane, objectApi, controlPlane, route: () => members.api },
+    context,
+    opened,
+  );
+  // Again, so that the control plane stops before what it uses.
+  opened.add(() => controlProcess.close());
+
+  // 5. The services open, their operations continue, and the API and the dashboard answer.
+  controlProcess.allowServices(objectApi);
+  if (waitsForControlPlane) await controlProcess.started;
+
+  // 6. Health and metrics. A member opens its roles; one of them may make it the controller.
+  await listenForMonitors(plane, context, opened);
+  if (member !== undefined) await members.startRoles(member, plane);
+  if (!isRestart) await member?.settle();
+
+  // 7. Last the control socket and joins, so that a command finds everything ready.
+  if (supervisor !== undefined) tellSupervisorReady(supervisor);
+  await listenForOperators(plane, context, opened);
+  if (member === undefined) plane.change.start(opened);
+  members.acceptJoins(plane);
+  return {
+    info: () => member?.access.info() ?? controlProcess.started,
+    status: () => member?.hooks.status() ?? plane.data.status(),
+  };
+}
