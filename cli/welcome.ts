@@ -1,7 +1,7 @@
 /** What `pileus up` prints for a person. */
 
-import { self } from '#common/system/command-name';
 import { distribution } from '#common/system/distribution';
+import { commandName } from '#common/system/environment';
 import type { MemberInvitation } from '#membership/call-table';
 import type { CloudStatus, MissingRequirement } from '#membership/status/cloud-status';
 import { downServices, outageText } from '#membership/status/service-problems';
@@ -56,7 +56,7 @@ export function renderWelcome(
     'Next steps:',
     `  . ${data}/openrc`,
     `  echo hello > hello.txt && swift upload first hello.txt && aws --endpoint-url ${endpoints.s3} s3 ls s3://first`,
-    `  ${self} volume create --name disk --size 1GiB --export --data ${data}`,
+    `  ${commandName} volume create --name disk --size 1GiB --export --data ${data}`,
     ...(isStorage ? [] : [firstInCloud(lacks)]),
     '',
     ...(notes.length === 0 ? [] : [...notes, '']),
@@ -68,11 +68,11 @@ export function renderWelcome(
     ...(lacks.length === 0 ? [] : [...renderMissing(lacks), '']),
     ...(isStorage
       ? [
-          `To add servers, networks and the other services: ${self} down --data ${data} && ${self} up --only all --data ${data}`,
+          `To add servers, networks and the other services: ${commandName} down --data ${data} && ${commandName} up --only all --data ${data}`,
           '',
         ]
       : []),
-    `Configuration for clients: ${data}/openrc (shell), ${data}/clouds.yaml (openstack). Stop: ${self} down --data ${data}`,
+    `Configuration for clients: ${data}/openrc (shell), ${data}/clouds.yaml (openstack). Stop: ${commandName} down --data ${data}`,
   ].join('\n');
 }
 
@@ -81,11 +81,13 @@ export function renderInvitation({ token, host, machines }: MemberInvitation): s
   return [
     `To add ${machines === 1 ? 'a machine' : `up to ${machines} machines`} within the next hour, run there:`,
     '',
-    `  ${self} join ${token}`,
+    `  ${commandName} join ${token}`,
     '',
     'Add --device FOLDER for each disk. Keep the token secret: a member gets every key of the cloud.',
     ...(isLoopback
-      ? [`Other machines cannot reach ${host}. For them, restart with: ${self} up --host ADDRESS`]
+      ? [
+          `Other machines cannot reach ${host}. For them, restart with: ${commandName} up --host ADDRESS`,
+        ]
       : []),
   ].join('\n');
 }
@@ -105,7 +107,7 @@ function renderReplaced({ admin, s3, data }: CloudInfo): string[] {
   return [
     ...(admin.password === ''
       ? [
-          `  ${username}'s password was changed through the API and is not stored here. To reset it: ${self} user password ${username} --data ${data}`,
+          `  ${username}'s password was changed through the API and is not stored here. To reset it: ${commandName} user password ${username} --data ${data}`,
         ]
       : []),
     ...(s3.access_key === ''

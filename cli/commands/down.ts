@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import {
   type DataFolder,
   findOccupant,
@@ -45,7 +45,7 @@ export function downCommand(): Command {
       const guests = await countGuests(folder);
       if (guests > 0)
         print(
-          `${counted(guests, 'server')} still running, with disk I/O paused until the next \`up\` (one hour at most). To stop everything: ${self} down --all --data ${folder.root}`,
+          `${counted(guests, 'server')} still running, with disk I/O paused until the next \`up\` (one hour at most). To stop everything: ${commandName} down --all --data ${folder.root}`,
         );
     });
 }

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Command } from 'commander';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import { writePrivate } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import {
@@ -33,7 +33,7 @@ export function hostCommand(): Command {
       const file = join(target, 'compute.yaml');
       const { stringify } = await import('yaml');
       writePrivate(file, stringify(made.config));
-      print(`${self} run compute --config ${file}`);
+      print(`${commandName} run compute --config ${file}`);
     });
   const list = new Command('list')
     .description('list compute hosts, and whether they are connected')

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { isFailure } from '#common/failure';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import type { NodeLine } from '#membership/call-table';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
@@ -35,7 +35,9 @@ export function nodeCommand(): Command {
         zone: options.zone,
         region: options.region,
       });
-      print(`On the other machine:\n\n${self} join ${token} --host ITS_ADDRESS --data /srv/pileus`);
+      print(
+        `On the other machine:\n\n${commandName} join ${token} --host ITS_ADDRESS --data /srv/pileus`,
+      );
     });
   const list = new Command('list')
     .description('list members and storage nodes, and whether they are connected')

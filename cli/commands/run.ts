@@ -3,7 +3,7 @@
 import { Argument, Command } from 'commander';
 import { Failure } from '#common/failure';
 import { systemRandom } from '#common/random';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import { ensureDataPlaneFlags } from '#server/process/supervisor';
 import { integerArgument, print } from './options.ts';
 
@@ -80,7 +80,7 @@ export function prepareCommand(): Command {
           systemRandom,
         );
         for (const { roles: named, file } of files)
-          print(`${self} run ${named.join(' ')} --config ${file}`);
+          print(`${commandName} run ${named.join(' ')} --config ${file}`);
       },
     );
 }

@@ -1,7 +1,7 @@
 /** `pileus status`: the health of the cloud, and its problems. */
 import { Command } from 'commander';
 import { renderBytes } from '#common/amounts';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import type { CloudStatus, CopiesLine, ProcessLine } from '#membership/status/cloud-status';
 import { call } from '#server/operator/client';
 import { renderMachines } from '../doctor/machines.ts';
@@ -55,7 +55,7 @@ export function renderStatus(status: CloudStatus, showsAll = false): string {
   if (status.lacks.length > 0) lines.push(...renderMissing(status.lacks), '');
   if (status.services?.some(({ state }) => state === 'disabled'))
     lines.push(
-      `Storage only. To add the other services: ${self} down, then ${self} up --only all`,
+      `Storage only. To add the other services: ${commandName} down, then ${commandName} up --only all`,
       '',
     );
   if (status.notes.length > 0) lines.push(...status.notes, '');
@@ -65,7 +65,7 @@ export function renderStatus(status: CloudStatus, showsAll = false): string {
 }
 
 const renderRest = (count: number, what: string): string[] =>
-  count > 0 ? [`  and ${count} more ${what}: ${self} status --all`] : [];
+  count > 0 ? [`  and ${count} more ${what}: ${commandName} status --all`] : [];
 
 /** Of many devices, only those that need attention are listed. */
 function renderDevices(status: CloudStatus, shownMax: number): string[] {
@@ -73,7 +73,7 @@ function renderDevices(status: CloudStatus, shownMax: number): string[] {
   const listed = isMany ? status.devices.filter(needsAttention) : status.devices;
   const shown = listed.slice(0, shownMax);
   const lines = isMany
-    ? ['', `${renderDeviceCounts(status.devices)}. For all: ${self} disk list`]
+    ? ['', `${renderDeviceCounts(status.devices)}. For all: ${commandName} disk list`]
     : [];
   if (shown.length === 0) return lines;
   const isCluster = new Set(status.devices.map(({ node }) => node)).size > 1;

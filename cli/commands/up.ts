@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { ifThere } from '#common/if-there';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import type { MemberInvitation } from '#membership/call-table';
 import type { Only } from '#membership/endpoints';
 import {
@@ -161,7 +161,7 @@ function refuseOtherServices({ only = 'all', data }: CloudInfo, wanted: Only | u
   if (wanted === undefined || wanted === only) return;
   const remedy =
     wanted === 'all'
-      ? `stop it first with ${self} down --data ${data}`
+      ? `stop it first with ${commandName} down --data ${data}`
       : 'it cannot go back to --only storage: name a new folder with --data';
   throw new Failure('conflict', 'other-services', `The cloud runs with --only ${only}: ${remedy}`);
 }
@@ -228,7 +228,7 @@ export async function waitUntilHealthy(folder: DataFolder, child?: ChildProcess)
         throw new Failure(
           'busy',
           'start-slow',
-          `The cloud has not started within ${startMsMax / 1000} s and is still starting; check it with ${self} status --data ${folder.root}`,
+          `The cloud has not started within ${startMsMax / 1000} s and is still starting; check it with ${commandName} status --data ${folder.root}`,
           { facts: { log: folder.path('log', 'pileus.log') } },
         );
       }

@@ -1,6 +1,6 @@
 /** Findings about stored documents that this version would refuse. */
 import { printable } from '#common/documents/printable';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import type { DoubtfulDocuments } from '#server/operator/answers';
 import type { Finding } from './findings.ts';
 
@@ -15,7 +15,10 @@ export function documentFindings(scans: readonly DoubtfulDocuments[]): Finding[]
     }));
     if (incomplete === undefined) return found;
     const what = `Not all ${kind} were checked: ${shown(incomplete)}`;
-    return [...found, { what, do: `correct the problems above, then run ${self} doctor again` }];
+    return [
+      ...found,
+      { what, do: `correct the problems above, then run ${commandName} doctor again` },
+    ];
   });
 }
 

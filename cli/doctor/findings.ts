@@ -1,7 +1,7 @@
 /** The problems of a cloud and its machine, ordered so that causes come before their effects. */
 import * as fs from 'node:fs';
 import { isFailure, renderBytes, systemDisk } from '#common';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import { findCluster } from '#membership/folder/cluster-file';
 import { type DataFolder, findOccupant } from '#membership/folder/data-folder';
 import { findRoleFolder, type RoleFolder } from '#membership/folder/role-folder';
@@ -78,7 +78,7 @@ async function machineFindings(folder: DataFolder): Promise<Finding[]> {
 }
 
 function folderFindings(folder: DataFolder): Finding[] {
-  const up = `${self} up --data ${folder.root}`;
+  const up = `${commandName} up --data ${folder.root}`;
   try {
     if (findCluster(folder) === undefined)
       return [{ what: `There is no cloud in ${folder.root}`, do: up }];
@@ -108,7 +108,7 @@ const adviceFor = (error: unknown, folder: DataFolder): string =>
   `inspect the folder: ls -la ${folder.root}`;
 
 async function startFindings(folder: DataFolder): Promise<Finding[]> {
-  const up = `${self} up --data ${folder.root}`;
+  const up = `${commandName} up --data ${folder.root}`;
   const said = lastFailure(folder.path('log', 'start.log'));
   const found: Finding[] = [];
   try {
@@ -149,8 +149,8 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
       what: `Version ${status.version} is running, but ${version} is installed`,
       do:
         findMemberId(folder) !== undefined
-          ? `${self} upgrade --data ${folder.root}`
-          : `${self} down --data ${folder.root} && ${self} up --data ${folder.root}`,
+          ? `${commandName} upgrade --data ${folder.root}`
+          : `${commandName} down --data ${folder.root} && ${commandName} up --data ${folder.root}`,
     });
   return [...found, ...documentFindings(await scanDocuments(folder))];
 }
@@ -173,7 +173,7 @@ const advices: readonly (readonly [RegExp, string])[] = [
     / is (read-only|failed)|keeps failing/,
     'dmesg | tail; then replace the disk: docs/operator/disks.md',
   ],
-  [/^networks/, `${self} network status`],
+  [/^networks/, `${commandName} network status`],
 ];
 
 function findingOf(problem: string): Finding {
@@ -184,7 +184,7 @@ function findingOf(problem: string): Finding {
 
 const adviceOn = (problem: string): string =>
   advices.find(([words]) => words.test(problem))?.[1] ??
-  `${self} status; docs/operator/troubleshooting.md`;
+  `${commandName} status; docs/operator/troubleshooting.md`;
 
 function sentenceOf(error: unknown): string {
   if (!isFailure(error)) throw error;

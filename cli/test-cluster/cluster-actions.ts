@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { Failure } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import { ensurePackages, packagesFor } from '#common/system/packages';
 import { installMemberPrograms } from '#failover/managed/install';
 import { dataFolder, findRunning } from '#membership/folder/data-folder';
@@ -42,8 +42,8 @@ export async function up(folder: string, options: UpOptions): Promise<void> {
   if (options.json === true) return print({ machines, freeAddress: cluster.freeAddress });
   for (const { name, address, region } of machines)
     print(`${name.padEnd(6)} ${address.padEnd(14)} region ${region}`);
-  print(`\n${self} address set ${cluster.freeAddress} --data ${folder}/m1`);
-  print(`${self} cluster kill ${folder} m1\n${self} status --data ${folder}/m2`);
+  print(`\n${commandName} address set ${cluster.freeAddress} --data ${folder}/m1`);
+  print(`${commandName} cluster kill ${folder} m1\n${commandName} status --data ${folder}/m2`);
 }
 
 async function createMembers(folder: string, options: UpOptions): Promise<MemberCluster> {
@@ -71,7 +71,7 @@ async function upNodes(folder: string, options: UpOptions): Promise<void> {
     const role = zone === undefined ? 'controller, API node' : `zone ${zone}`;
     print(`${name.padEnd(6)} ${address.padEnd(14)} ${role}`);
   }
-  print(`\n${self} status --data ${folder}/front`);
+  print(`\n${commandName} status --data ${folder}/front`);
 }
 
 const readSettings = ({ settings: file }: UpOptions): unknown =>

@@ -9,6 +9,7 @@
  * Cookies go wherever a page of another origin sends them, so whatever acts on one wants a header as well that such a page cannot send
  * unasked, and the websocket wants our origin.
  */
+
 import type * as http from 'node:http';
 import type { Duplex } from 'node:stream';
 import { Type } from 'typebox';
@@ -29,6 +30,7 @@ import {
   messageOf,
   resolveClient,
   type ServerTls,
+  systemClock,
   systemNet,
   type TrustedProxies,
   withoutHeaders,
@@ -354,7 +356,7 @@ function isFromOrigin({ headers }: Request, own: string): boolean {
 async function readJson(request: Request): Promise<unknown> {
   const parts: Buffer[] = [];
   let bytes = 0;
-  const limit = setTimeout(() => request.destroy(), bodyMsMax);
+  const limit = systemClock.after(bodyMsMax, () => request.destroy());
   try {
     for await (const part of request as AsyncIterable<Buffer>) {
       bytes += part.length;
@@ -367,7 +369,7 @@ async function readJson(request: Request): Promise<unknown> {
       parts.push(part);
     }
   } finally {
-    clearTimeout(limit);
+    limit.cancel();
   }
   const text = decodeText(Buffer.concat(parts), 'The request');
   try {

@@ -3,7 +3,7 @@ import type { Events } from '#cloud/journal';
 import type { Adoption, Difference, Differences, Operation, Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
 import { Failure, isFailure, messageOf } from '#common';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import {
   type ActionLine,
   type DifferenceLine,
@@ -39,7 +39,7 @@ export class Recovery {
       return [
         problem(
           'operations wait until the store can be read, to check that the database is current',
-          `${self} status`,
+          `${commandName} status`,
         ),
       ];
     const recovery = await restore.recovery();
@@ -101,7 +101,7 @@ export class Recovery {
       throw new Failure(
         'missing',
         'operation-not-held',
-        `No held operation has the id ${stranger}: see ${self} recovery list`,
+        `No held operation has the id ${stranger}: see ${commandName} recovery list`,
       );
     const done: ActionLine[] = [];
     for (const id of ids ?? held) {
@@ -151,7 +151,7 @@ export class Recovery {
       throw new Failure(
         'conflict',
         'recovery-undecided',
-        `Finishing could delete ${first.resource} ${first.id}${atRisk.length > 1 ? ` and ${atRisk.length - 1} more` : ''}: see ${self} recovery list and decide, or add --force`,
+        `Finishing could delete ${first.resource} ${first.id}${atRisk.length > 1 ? ` and ${atRisk.length - 1} more` : ''}: see ${commandName} recovery list and decide, or add --force`,
       );
     await restore.finish();
     return differences;
@@ -176,7 +176,7 @@ export class Recovery {
       throw new Failure(
         'missing',
         'no-such-difference',
-        `There is nothing to ${action} with the id ${id}: see ${self} recovery list`,
+        `There is nothing to ${action} with the id ${id}: see ${commandName} recovery list`,
       );
     });
   }

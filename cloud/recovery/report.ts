@@ -1,6 +1,6 @@
 /** A recovery as the commands show it, and as `status` and `doctor` summarise it. */
 import type { Difference } from '#cloud/operations';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 
 export type RecoveryAction = 'repair' | 'adopt' | 'delete';
 
@@ -72,7 +72,7 @@ export function problemsOf({
     ...held.map(({ id, workflow, resource_id }) =>
       problem(
         `operation ${id} (${workflow}${resource_id === null ? '' : ` of ${resource_id}`}) is held`,
-        `${self} recovery cancel ${id}, or ${self} recovery release ${id}`,
+        `${commandName} recovery cancel ${id}, or ${commandName} recovery release ${id}`,
       ),
     ),
     ...differences.map(({ resource, id, detail, actions }) => {
@@ -81,17 +81,17 @@ export function problemsOf({
         choices.length > 0 ? choices.map((action) => `${action} ${id}`) : [actions[0] ?? 'list'];
       return problem(
         `${resource} ${id} ${detail}`,
-        commands.map((command) => `${self} recovery ${command}`).join(', or '),
+        commands.map((command) => `${commandName} recovery ${command}`).join(', or '),
       );
     }),
   ];
   const more =
     lines.length > shownMax
-      ? [problem(`${lines.length - shownMax} more`, `${self} recovery list`)]
+      ? [problem(`${lines.length - shownMax} more`, `${commandName} recovery list`)]
       : [];
   const opening = `the database was restored (noticed ${since}); automatic deletions and scaling are paused`;
   return [
-    problem(opening, `${self} recovery list, then ${self} recovery finish`),
+    problem(opening, `${commandName} recovery list, then ${commandName} recovery finish`),
     ...lines.slice(0, shownMax),
     ...more,
   ];

@@ -1,4 +1,5 @@
 /** Installs missing system packages when running as root on Debian or Ubuntu. Otherwise the error says what to install. */
+
 import { execFile, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { systemClock } from '../clock.ts';
@@ -12,12 +13,11 @@ import {
   installCommand,
   isProvided,
 } from './distribution.ts';
+import { allowsInstalls, operatorEnvironment } from './environment.ts';
 
 export const packagesFor = distribution.packages;
 
-/** The launcher sets the variable for our Debian package, whose dependencies are the administrator's choice. */
-const leavesPackages = (): boolean =>
-  process.env.PILEUS_INSTALLS === 'no' || distribution.installer !== 'apt';
+const leavesPackages = (): boolean => !allowsInstalls() || distribution.installer !== 'apt';
 
 export const mayInstall = (): boolean => process.getuid?.() === 0 && !leavesPackages();
 
@@ -134,7 +134,7 @@ interface Outcome {
 }
 
 const commandOptions = () => ({
-  env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive', LC_ALL: 'C' },
+  env: { ...operatorEnvironment(), DEBIAN_FRONTEND: 'noninteractive', LC_ALL: 'C' },
   encoding: 'utf8' as const,
   maxBuffer: 64 * 1024 * 1024,
 });

@@ -1,9 +1,10 @@
 /** Installs PostgreSQL, Patroni and etcd on Debian and Ubuntu, and leaves none of the distribution's services running. */
+
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { Failure, messageOf } from '#common/failure';
-import { self } from '#common/system/command-name';
 import { distribution } from '#common/system/distribution';
+import { commandName, operatorEnvironment } from '#common/system/environment';
 import { installPackages, isInstalled, mayInstall, packagesFor } from '#common/system/packages';
 import {
   findPatroni,
@@ -72,14 +73,14 @@ function lacks({ postgres, patroni, etcd }: Found, major?: number): string {
   ].flat();
   const remedy =
     distribution.installer === 'apt'
-      ? `Run there as root: ${self} failover install`
+      ? `Run there as root: ${commandName} failover install`
       : 'Install them there, with the etcd support of Patroni';
   return `lacks programs for failover: ${names.join(', ')}. ${remedy}`;
 }
 
 async function candidateMajor(name: string): Promise<number> {
   const { stdout } = await run('apt-cache', ['policy', name], {
-    env: { ...process.env, LC_ALL: 'C' },
+    env: { ...operatorEnvironment(), LC_ALL: 'C' },
   });
   return Number(/Candidate: (\d+)/.exec(stdout)?.[1] ?? 0);
 }
@@ -150,7 +151,7 @@ async function installWheel(signal: AbortSignal | undefined): Promise<void> {
     throw new Failure(
       'unreachable',
       'packages-failed',
-      `Cannot install Patroni ${wheel.version} with pip (${reason}). With access to PyPI, run: ${self} failover install`,
+      `Cannot install Patroni ${wheel.version} with pip (${reason}). With access to PyPI, run: ${commandName} failover install`,
       { cause: error },
     );
   } finally {

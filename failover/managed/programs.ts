@@ -1,10 +1,12 @@
 /** Finds PostgreSQL, Patroni and etcd on this machine. */
+
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { delimiter, dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { ifThere } from '#common/if-there';
 import { findProgram, systemPath } from '#common/system/distribution';
+import { operatorPath } from '#common/system/environment';
 
 export interface Programs {
   readonly postgres: { readonly major: number; readonly bin: string };
@@ -26,10 +28,7 @@ export const python = '/usr/bin/python3';
 export const run = promisify(execFile);
 
 /** Root's own PATH may lead where the user `postgres` cannot go. */
-const searchPath = (): string =>
-  process.getuid?.() === 0
-    ? systemPath
-    : [process.env.PATH ?? [], systemPath].flat().join(delimiter);
+const searchPath = (): string => (process.getuid?.() === 0 ? systemPath : operatorPath());
 
 /** 0 for a program that is missing or does not run. */
 async function majorOf([program = '', ...args]: readonly string[]): Promise<number> {

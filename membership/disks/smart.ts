@@ -1,8 +1,9 @@
 /** Asks `smartctl` (smartmontools 7 or later) for the health of a drive. */
+
 import { execFile } from 'node:child_process';
 import { promises as fs } from 'node:fs';
 import { join } from 'node:path';
-import { systemPath } from '#common/system/distribution';
+import { operatorPath } from '#common/system/environment';
 import { toolEnvironment } from '#common/system/tools';
 import type { Drive, SmartStatus } from '#wire';
 import { ifReadable } from './block-devices.ts';
@@ -10,7 +11,7 @@ import { ifReadable } from './block-devices.ts';
 const timeoutMs = 30_000;
 
 export async function findSmartctl(): Promise<string | undefined> {
-  const folders = `${process.env.PATH ?? ''}:${systemPath}`.split(':');
+  const folders = operatorPath().split(':');
   for (const folder of new Set(folders.filter((one) => one.startsWith('/')))) {
     const path = join(folder, 'smartctl');
     if (await ifReadable(fs.access(path, fs.constants.X_OK).then(() => true))) return path;

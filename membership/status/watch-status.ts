@@ -56,7 +56,7 @@ const failingWorkShown = 20;
 
 /** Returns how to ask. */
 export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
-  const startedMs = performance.now();
+  const startedMs = systemClock.monotonicMs();
   const self = { host: parts.host, sinceUs: systemClock.nowUs() };
   return async () => {
     const { membership, policies } = parts;
@@ -131,7 +131,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       repaired,
       mended: repaired,
       notes: [...control.notes, ...parts.notes()],
-      uptimeSeconds: Math.round((performance.now() - startedMs) / 100) / 10,
+      uptimeSeconds: Math.round((systemClock.monotonicMs() - startedMs) / 100) / 10,
       pid: parts.supervisor?.pid ?? process.pid,
       processes: [ownLine(control, parts.supervisor), ...control.processes],
       version,

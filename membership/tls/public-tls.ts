@@ -81,7 +81,7 @@ export async function openPublicTls(
     tls,
     authority,
     refresh,
-    report: () => expiryReport(tls.certificate, Date.now(), remedy),
+    report: () => expiryReport(tls.certificate, context.clock.nowUs() / 1000, remedy),
   };
 }
 
@@ -116,7 +116,7 @@ async function openAcme(
         outages: [`the public APIs have no trusted TLS certificate yet. ${reason}`],
         notes: [],
       };
-    const { outages, notes } = expiryReport(tls.certificate, Date.now(), reason);
+    const { outages, notes } = expiryReport(tls.certificate, context.clock.nowUs() / 1000, reason);
     // A short-lived certificate is always close to its expiry.
     return { outages, notes: acme.problem === undefined ? [] : notes };
   };

@@ -2,8 +2,8 @@
 
 import * as fs from 'node:fs';
 import { Failure, systemCodeOf } from '#common';
-import { self } from '#common/system/command-name';
 import { findProgram, installAdvice } from '#common/system/distribution';
+import { commandName } from '#common/system/environment';
 import { installPackages, packagesFor } from '#common/system/packages';
 
 /** Of the folder of all sockets, whose own names have up to 20 more characters; a socket's path may have 107. */
@@ -12,7 +12,7 @@ const folderLengthMax = 85;
 /** Not the folder of whoever reads it: what root has written there its owner could not use any more. */
 export const needsRoot = {
   reason: 'Open vSwitch and OVN require root',
-  advice: `start a separate cloud as root: ${self} up --data /srv/pileus`,
+  advice: `start a separate cloud as root: ${commandName} up --data /srv/pileus`,
 } as const;
 
 const needsRights = {

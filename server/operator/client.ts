@@ -3,7 +3,7 @@
 import type { IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
 import { Failure, type FailureKind, systemCodeOf } from '#common/failure';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Progress } from '#wire/operator/protocol';
 import type { CallArguments, CallName, CallResult } from './call-table.ts';
@@ -57,7 +57,7 @@ async function whyNoSocket(folder: DataFolder): Promise<string> {
   const { findRoleFolder } = await import('#membership/folder/role-folder');
   const role = findRoleFolder(folder);
   if (role === undefined)
-    return `No cloud runs on ${folder.root}: start it with ${self} up --data ${folder.root}`;
+    return `No cloud runs on ${folder.root}: start it with ${commandName} up --data ${folder.root}`;
   const owner = `${folder.root} belongs to the ${role.title}`;
   if (!role.isRunning) return `${owner}, which is not running: start it with ${role.startCommand}`;
   if (role.kind === 'API node') return `${owner}, which is starting: try again shortly`;

@@ -1,6 +1,7 @@
-/** Who may import whom, as data; docs/house-style.md §2 is the prose. */
+/** The rules for imports, as data. docs/house-style.md §2 describes them. */
+import { folderLayers } from './folder-layers.ts';
 
-/** Layer of each room; a room may import rooms of lower layers only. */
+/** A module may import only modules of lower layers. */
 const layerOf: Readonly<Record<string, number>> = {
   common: 0,
   ring: 1,
@@ -32,15 +33,16 @@ const layerOf: Readonly<Record<string, number>> = {
   cli: 7,
 };
 
-/** Imports allowed within a layer: S3 and Swift use the object service, and load balancers use networks. */
-const over: Readonly<Record<string, string>> = {
+/** The imports that are allowed within a layer. */
+const buildsOn: Readonly<Record<string, string>> = {
   proxy: 'objects',
+  replicator: 'objects',
   'cloud/balancer': 'cloud/network',
   'cloud/dashboard': 'cloud/identity',
 };
 
-/** What the cloud's services are made of, by floor: each may import the floors below it and `common`, and only services import it. */
-const machinery: Readonly<Record<string, number>> = {
+/** Shared by the services and the layers above them. Each may import `common` and lower ones. */
+const sharedLayerOf: Readonly<Record<string, number>> = {
   'cloud/state': 0,
   'cloud/api': 1,
   'cloud/quotas': 1,
@@ -49,40 +51,49 @@ const machinery: Readonly<Record<string, number>> = {
   'cloud/journal': 2,
 };
 
-/** Rooms that may import anything. */
-const free = new Set(['test', 'bench', 'tools']);
+export const unrestricted: ReadonlySet<string> = new Set(['test', 'bench', 'tools']);
 
-/** Where rooms are joined, and what speaks to people. */
-const joining = new Set(['server', 'cli']);
+const isService = (module: string) => module === 'compute-hooks' || module.startsWith('cloud/');
 
-const isService = (room: string) => room === 'compute-hooks' || room.startsWith('cloud/');
-
-/** The room that a file lies in: each service of `cloud/` is one of its own. */
-export function roomOf(path: string): string {
+/** Each service of `cloud/` is a module. */
+export function moduleOf(path: string): string {
   const [first = '', second = ''] = path.split('/');
   return first === 'cloud' ? `cloud/${second}` : first;
 }
 
-/** Why `room` may not import `other`, or undefined when it may. */
+/** Why `module` may not import `other`, or undefined when it may. */
 export function refusal(
-  room: string,
+  module: string,
   other: string,
   options: { readonly test: boolean },
 ): string | undefined {
-  // The command line offers the benches as one of its commands.
-  if (room === other || free.has(room) || (room === 'cli' && other === 'bench')) return undefined;
-  const own = machinery[room] ?? layerOf[room];
-  const theirs = machinery[other] ?? layerOf[other];
+  // `pileus bench` is a command.
+  if (module === other || unrestricted.has(module) || (module === 'cli' && other === 'bench'))
+    return undefined;
+  const own = sharedLayerOf[module] ?? layerOf[module];
+  const theirs = sharedLayerOf[other] ?? layerOf[other];
   if (theirs === undefined || own === undefined)
-    return `${other} is no room that ${room} may import`;
-  // A test may stand its room on real neighbours.
-  if (options.test || over[room] === other) return undefined;
-  if (joining.has(room)) return other === 'cli' ? `${room} may not import ${other}` : undefined;
-  const may =
-    other in machinery
-      ? isService(room) && (!(room in machinery) || theirs < own)
-      : room in machinery
-        ? other === 'common'
+    return `${other} is in no layer that ${module} may import`;
+  // A test may run its module on real neighbors.
+  if (options.test || buildsOn[module] === other) return undefined;
+  const isAllowed =
+    module in sharedLayerOf
+      ? other === 'common' || (other in sharedLayerOf && theirs < own)
+      : other in sharedLayerOf
+        ? isService(module) || own > 3
         : theirs < own;
-  return may ? undefined : `${room} may not import ${other}`;
+  return isAllowed ? undefined : `${module} may not import ${other}`;
+}
+
+/** Why one source file may not import another of its module, even for a type. */
+export function folderRefusal(path: string, imported: string): string | undefined {
+  const module = moduleOf(path);
+  const layers = folderLayers[module];
+  if (layers === undefined || moduleOf(imported) !== module) return undefined;
+  const folderOf = (file: string) => /^([^/]+)\//.exec(file.slice(module.length + 1))?.[1] ?? '.';
+  const [own, other] = [folderOf(path), folderOf(imported)];
+  const rankOf = (folder: string) => layers.findIndex((layer) => layer.includes(folder));
+  if (rankOf(own) < 0) return `${module}/${own} is in no layer: add it to folder-layers.ts`;
+  if (own === other || rankOf(own) < rankOf(other)) return undefined;
+  return `${module}/${own} may not import ${module}/${other}`;
 }

@@ -21,6 +21,8 @@ const rooms = [
   'cloud',
   'cli',
   'replicator',
+  'membership',
+  'failover',
   'server',
 ];
 

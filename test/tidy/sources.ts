@@ -45,7 +45,7 @@ export function sources(): Source[] {
 /** The specifiers that a file imports or re-exports. */
 export function importsOf(source: Source): string[] {
   const found = source.text.matchAll(
-    /(?:^|\n)\s*(?:import|export)\s[^;'"]*?from\s*['"]([^'"]+)['"]|import\s*\(?['"]([^'"]+)['"]/g,
+    /(?:^|\n)\s*(?:import|export)\s[^;'"]*?from\s*['"]([^'"]+)['"]|import\s*\(?\s*['"]([^'"]+)['"]/g,
   );
   return [...found].map((match) => match[1] ?? match[2] ?? '');
 }

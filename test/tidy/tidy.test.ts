@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { refusal, roomOf } from './layers.ts';
+import { folderRefusal, moduleOf, refusal } from './layers.ts';
 import { fileOf, importsOf, root, sources, trackedFiles } from './sources.ts';
 
 const all = sources();
@@ -22,12 +22,28 @@ describe('layers', () => {
     expect(wrong).toEqual([]);
   });
 
+  test('the folders of a layered module import only lower layers', () => {
+    const wrong = product.flatMap((source) =>
+      importsOf(source).flatMap((specifier) => {
+        const reason = folderRefusal(source.path, fileOf(source, specifier) ?? '');
+        return reason === undefined ? [] : `${source.path}: ${reason}`;
+      }),
+    );
+    expect(wrong).toEqual([]);
+    expect(folderRefusal('server/workers/a.ts', 'server/start/b.ts')).toBeDefined();
+    expect(folderRefusal('server/data-plane/a.ts', 'server/control-plane/b.ts')).toBeDefined();
+  });
+
   test('the table refuses a crossing import', () => {
     const may = (room: string, other: string) =>
       refusal(room, other, { test: false }) === undefined;
     expect([may('proxy', 'cluster'), may('cloud/image', 'cloud/api')]).toEqual([true, true]);
     const wrong = [
       ['ring', 'cluster'],
+      ['membership', 'failover'],
+      ['failover', 'server'],
+      ['replicator', 'membership'],
+      ['objects', 'replicator'],
       ['proxy', 'storage-node'],
       ['proxy', 'cloud/state'],
       ['cloud/volume', 'cloud/image'],
@@ -41,13 +57,14 @@ describe('layers', () => {
 
 /** Why this import is not allowed: between rooms by `#room`, within one by path. */
 function crossing(path: string, specifier: string, isTest: boolean): string | undefined {
-  const room = roomOf(path);
-  if (specifier.startsWith('#')) return refusal(room, roomOf(specifier.slice(1)), { test: isTest });
+  const room = moduleOf(path);
+  if (specifier.startsWith('#'))
+    return refusal(room, moduleOf(specifier.slice(1)), { test: isTest });
   // Contracts are not on a room's public face, since they bring the test runner along: tests reach for them by path.
   if (!specifier.startsWith('.') || (isTest && specifier.endsWith('.contract.ts')))
     return undefined;
   const to = normalize(join(dirname(path), specifier));
-  const target = roomOf(to);
+  const target = moduleOf(to);
   // What the dialects share lies in `proxy/access/` and `proxy/`.
   if (!isTest && path.startsWith('proxy/s3/') && to.startsWith('proxy/swift/'))
     return `${specifier} is the other dialect's`;
@@ -123,8 +140,7 @@ describe('seams', () => {
     {
       what: 'the environment',
       pattern: /\bprocess\.env\b/,
-      // The launcher tells these two how it was called and whether it may install packages.
-      except: /^(cli\/|server\/|common\/system\/(command-name|packages))/,
+      except: /^(cli\/|server\/|common\/system\/environment)/,
     },
     {
       what: 'rows that usage follows from',

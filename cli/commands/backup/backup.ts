@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { Failure } from '#common/failure';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import { type DataFolder, dataFolder, findOccupant } from '#membership/folder/data-folder';
 import { readPassword } from '../../password-input.ts';
 import { type DataOptions, dataOption, folderOf, print } from '../options.ts';
@@ -63,7 +63,7 @@ export function restoreCommand(): Command {
         throw new Failure(
           'conflict',
           'cloud-runs',
-          `Cannot restore while the cloud is running: stop it first with ${self} down --data ${folder.root}`,
+          `Cannot restore while the cloud is running: stop it first with ${commandName} down --data ${folder.root}`,
         );
       const [{ unpackInto }, { backupPlace }, { decrypt }, { replaceWith }] = await Promise.all([
         import('../../backup/contents.ts'),
@@ -86,9 +86,9 @@ export function restoreCommand(): Command {
         print(
           `${path} holds no data. Mount or link its disk there first, or it will be refilled in that folder.`,
         );
-      print(`Restored. Start the cloud: ${self} up --data ${folder.root}`);
+      print(`Restored. Start the cloud: ${commandName} up --data ${folder.root}`);
       print(
-        `Automatic deletions are paused until you review the recovery: ${self} recovery list --data ${folder.root}`,
+        `Automatic deletions are paused until you review the recovery: ${commandName} recovery list --data ${folder.root}`,
       );
     });
 }

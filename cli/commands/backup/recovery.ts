@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import type { ActionLine, DifferenceLine, HeldLine, RecoveryReport } from '#cloud/recovery/report';
 import { Failure } from '#common/failure';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import { call } from '#server/operator/client';
 import {
   type DataOptions,
@@ -81,7 +81,7 @@ export function recoveryCommand(): Command {
       const rest =
         left.length === 0
           ? ''
-          : ` Differences left: ${left.length}; ${self} recovery list shows them.`;
+          : ` Differences left: ${left.length}; ${commandName} recovery list shows them.`;
       print(options.json === true ? { differences: left } : `The recovery is finished.${rest}`);
     });
   return groupCommand('recovery', 'review held operations and differences after a restore', [
@@ -124,7 +124,7 @@ function renderReport({ since, cause, held, differences, repaired }: RecoveryRep
   const opening =
     cause === null
       ? 'No recovery is open.'
-      : `The database was restored ${causes[cause]} (noticed ${since}).\nAutomatic deletions and scaling are paused until: ${self} recovery finish`;
+      : `The database was restored ${causes[cause]} (noticed ${since}).\nAutomatic deletions and scaling are paused until: ${commandName} recovery finish`;
   const repairs =
     repaired.length === 0 ? [] : [['Repaired:', ...repaired.map(renderAction)].join('\n')];
   return [opening, ...repairs, renderHeld(held), renderDifferences(differences)].join('\n\n');
@@ -137,7 +137,7 @@ function renderHeld(held: readonly HeldLine[]): string {
     ...[`${one.undoes ? 'undoes' : 'runs'} ${one.step}`, one.created_at],
   ]);
   const table = renderTable(['id', 'workflow', 'resource', 'if released', 'started'], rows);
-  return `Held operations (${self} recovery cancel ID, or release ID):\n${table}`;
+  return `Held operations (${commandName} recovery cancel ID, or release ID):\n${table}`;
 }
 
 function renderDifferences(differences: readonly DifferenceLine[]): string {
@@ -147,5 +147,5 @@ function renderDifferences(differences: readonly DifferenceLine[]): string {
     ...[one.actions.join(', '), one.detail],
   ]);
   const table = renderTable(['resource', 'id', 'kind', 'actions', 'detail'], rows);
-  return `Differences (${self} recovery ACTION ID):\n${table}`;
+  return `Differences (${commandName} recovery ACTION ID):\n${table}`;
 }

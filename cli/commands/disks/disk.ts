@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Failure } from '#common/failure';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { DeviceLine } from '#membership/status/cloud-status';
 import { call } from '#server/operator/client';
@@ -44,7 +44,7 @@ export function diskCommand(): Command {
     .option('--force', 'even if partitions lose their quorum')
     .action(async (device: string, options: Options) => {
       const stopped = await call(folderOf(options), 'disk-stop', { device, force: options.force });
-      const text = `Stopped ${device}. Continue with \`${self} disk replace ${device}\` or \`${self} disk start ${device}\`.`;
+      const text = `Stopped ${device}. Continue with \`${commandName} disk replace ${device}\` or \`${commandName} disk start ${device}\`.`;
       print(options.json === true ? stopped : text);
     });
   const start = command('start', 'open a stopped or failed device again, on the same disk')
@@ -78,7 +78,7 @@ function replaceCommand(): Command {
       const text = [
         `${device} now uses ${folder}.`,
         ...(oldFolder === null ? [] : [`The old data in ${oldFolder} is no longer used.`]),
-        ...(wait === true ? [] : [`\`${self} status\` shows the refill.`]),
+        ...(wait === true ? [] : [`\`${commandName} status\` shows the refill.`]),
       ];
       print(json === true ? replaced : printableLine(text.join(' ')));
       if (wait !== true) return;
@@ -95,7 +95,7 @@ async function waitUntilRefilled(folder: DataFolder, name: string): Promise<void
       const { devices, lostDevices } = await call(folder, 'status');
       const device = devices.find((one) => one.name === name);
       if (device === undefined || lostDevices.includes(name) || hasFailed(device)) {
-        const message = `The refill of ${name} cannot finish. See \`${self} status\``;
+        const message = `The refill of ${name} cannot finish. See \`${commandName} status\``;
         throw new Failure('unreachable', 'refill-blocked', message);
       }
       if (device.refilled === undefined && device.state !== 'failed') return;

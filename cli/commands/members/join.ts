@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError } from 'commander';
 import { Failure, isFailure } from '#common/failure';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import {
   type DataFolder,
   findRunning,
@@ -110,7 +110,7 @@ async function joinAsNode(token: string, options: JoinOptions): Promise<void> {
   }
   const { joinCluster } = await import('#membership/nodes/join');
   const config = await joinCluster(token, { data, host, port, devices });
-  print(options.json === true ? { config } : `${self} run storage --config ${config}`);
+  print(options.json === true ? { config } : `${commandName} run storage --config ${config}`);
 }
 
 async function joinAsMember(token: string, options: JoinOptions): Promise<void> {
@@ -142,7 +142,7 @@ async function joinAsMember(token: string, options: JoinOptions): Promise<void> 
     `  Keystone    ${info.endpoints.identity}`,
     '',
     ...status.notes,
-    `Configuration for clients: ${folder.path('openrc')}. Status: ${self} status --data ${folder.root}`,
+    `Configuration for clients: ${folder.path('openrc')}. Status: ${commandName} status --data ${folder.root}`,
   ];
   print(options.json === true ? { name, ...info } : summary.join('\n'));
   for (const problem of status.problems) process.stderr.write(`warning: ${problem}\n`);
@@ -156,7 +156,7 @@ async function waitUntilJoined(folder: DataFolder, line: ProgressLine): Promise<
     const text = `${now.what} ${now.done}`;
     if (text !== last.text) last = { text, sinceMs: performance.now() };
     if (performance.now() - last.sinceMs > stalledMsMax) {
-      const message = `The join has made no progress for 15 minutes: ${now.what}. It continues in the background; check the firewall and ${self} status --data ${folder.root}`;
+      const message = `The join has made no progress for 15 minutes: ${now.what}. It continues in the background; check the firewall and ${commandName} status --data ${folder.root}`;
       throw new Failure('busy', 'start-slow', message);
     }
     line.show({ ...now, what: `Joining: ${now.what},` });

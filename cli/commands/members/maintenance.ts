@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import type { MaintenanceLine } from '#membership/status/machine-types';
 import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
@@ -46,7 +46,7 @@ export function maintenanceCommand(): Command {
         return pollController(folderOf(options), begin);
       });
       const maintenance = await waitUntilActive(name, options);
-      const text = `${name} is in maintenance and may be stopped. Afterwards, run: ${self} maintenance end ${name}`;
+      const text = `${name} is in maintenance and may be stopped. Afterwards, run: ${commandName} maintenance end ${name}`;
       print(options.json === true ? maintenance : text);
     });
   const end = new Command('end')
@@ -73,7 +73,7 @@ async function waitUntilActive(name: string, options: StartOptions): Promise<Mai
       if (maintenance.state === 'active') return maintenance;
       const pending = maintenance.pending.join('; ') || 'handing over its roles';
       if (performance.now() > endMs) {
-        const message = `${name} is still entering maintenance: ${pending}. Repeat the command to wait longer, or run ${self} maintenance end ${name}`;
+        const message = `${name} is still entering maintenance: ${pending}. Repeat the command to wait longer, or run ${commandName} maintenance end ${name}`;
         throw new Failure('busy', 'maintenance-pending', message);
       }
       line.show({ what: printableText(`${name}: ${pending},`), done: 0, total: 0, unit: 'steps' });

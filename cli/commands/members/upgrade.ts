@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import type { UpgradeReport } from '#membership/maintenance/planned-work';
 import { call } from '#server/operator/client';
 import { type ProgressLine, progressLine } from '../../progress.ts';
@@ -79,7 +79,7 @@ async function roll(source: { package?: string; revision?: string }, options: Op
   } catch (error) {
     line.end();
     if (!isFailure(error) || error.code !== 'not-a-cluster') throw error;
-    const message = `This cloud has no other members to take over. Run ${self} down, replace the program or the settings, and run ${self} up`;
+    const message = `This cloud has no other members to take over. Run ${commandName} down, replace the program or the settings, and run ${commandName} up`;
     throw new Failure(error.kind, error.code, message);
   }
 }

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import type { ImportStatus } from '#objects';
 import { call } from '#server/operator/client';
 import {
@@ -69,7 +69,7 @@ export function importCommand(): Command {
       await report(await call(folderOf(options), 'import-start', request), options);
       if (!options.json && !options.wait)
         print(
-          `Clients can use the container now. For progress, run: ${self} container import status`,
+          `Clients can use the container now. For progress, run: ${commandName} container import status`,
         );
     });
   return groupCommand('import', 'migrate a bucket from an S3 or Swift store while clients use it', [

@@ -1,7 +1,7 @@
 /** `pileus policy …` and `pileus conflict …`: buckets with asynchronous copies in several regions. */
 import { Command } from 'commander';
 import { printable } from '#common/documents/printable';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import type { BucketCopies, ConflictPage } from '#replicator/regions/bucket-lines';
 import { call } from '#server/operator/client';
 import {
@@ -47,7 +47,7 @@ export function policyCommand(): Command {
         const rows = policies.map(({ name, regions }) => [name, regions.join()]);
         const text =
           rows.length === 0
-            ? `No policies. Declare one with: ${self} policy add`
+            ? `No policies. Declare one with: ${commandName} policy add`
             : renderTable(['policy', 'regions'], rows);
         print(options.json === true ? policies : text);
       },
@@ -70,7 +70,9 @@ export function policyCommand(): Command {
     ).action(async (name: string, account: string, container: string, options: Options) => {
       const copies = await call(folderOf(options), 'policy-apply', { name, account, container });
       print(
-        options.json === true ? copies : `${renderCopies(copies)}\nProgress: ${self} region status`,
+        options.json === true
+          ? copies
+          : `${renderCopies(copies)}\nProgress: ${commandName} region status`,
       );
     }),
     ofContainer(command('show', "show a bucket's policy, home and regions")).action(

@@ -1,11 +1,11 @@
 /** Joined regions as text. */
 
 import { renderBytes } from '#common/amounts';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import type { RegionJoined, RegionLine, ReplicationLine } from '#replicator/regions/region-lines';
 import { renderTable } from '../table.ts';
 
-const noRegions = `This cloud has not joined any region. Begin with: ${self} region invite`;
+const noRegions = `This cloud has not joined any region. Begin with: ${commandName} region invite`;
 const resourcesMax = 20;
 
 export function renderRegionList(regions: readonly RegionLine[]): string {

@@ -1,7 +1,7 @@
 /** `pileus region …`: joins whole clouds as regions, and shows how far each is behind. */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { parseBytes, parseDuration } from '#common/amounts';
-import { self } from '#common/system/command-name';
+import { commandName } from '#common/system/environment';
 import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
 import {
@@ -56,7 +56,7 @@ const inviteCommand = (): Command =>
     .action(async (options: Options) => {
       const { name, address: addresses } = options;
       const invited = await call(folderOf(options), 'region-invite', { name, addresses });
-      const text = `This is region ${invited.region}. Run this in the other cloud, with --name to choose its region name:\n\n${self} region join ${invited.token}`;
+      const text = `This is region ${invited.region}. Run this in the other cloud, with --name to choose its region name:\n\n${commandName} region join ${invited.token}`;
       print(options.json === true ? invited : text);
     });
 

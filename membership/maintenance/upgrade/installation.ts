@@ -1,8 +1,10 @@
 /** The program's files on this machine, and how git, apt or npm replaces them. */
+
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Failure } from '#common';
+import { operatorEnvironment } from '#common/system/environment';
 import type { Release } from '../planned-work.ts';
 
 const commandMsMax = 900_000;
@@ -149,7 +151,12 @@ function versionIn(manifest: string): string {
 function run(program: string, args: readonly string[]): Promise<string> {
   const unattended = { GIT_TERMINAL_PROMPT: '0', DEBIAN_FRONTEND: 'noninteractive' };
   // needrestart would restart the service from within apt.
-  const env = { ...process.env, ...unattended, NEEDRESTART_SUSPEND: '1', PILEUS_JOIN: 'now' };
+  const env = {
+    ...operatorEnvironment(),
+    ...unattended,
+    NEEDRESTART_SUSPEND: '1',
+    PILEUS_JOIN: 'now',
+  };
   const options = { env, cwd: '/', timeout: commandMsMax, maxBuffer: outputBytesMax };
   return new Promise((resolve, reject) => {
     execFile(program, args, options, (error, stdout, stderr) => {

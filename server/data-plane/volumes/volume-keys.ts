@@ -3,10 +3,9 @@
  * files of the folder `secrets`. Both kinds have an encrypted copy in the store. A data key is encrypted by AES-256-GCM: nonce (12 bytes), tag (16), text, as base64.
  */
 import * as fs from 'node:fs';
-import type { KeyStore } from '#block-gateway';
-import type { Differences } from '#cloud/operations';
 import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random } from '#common';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/folder/data-folder';
+import type { FileKeys } from '../../interfaces/gateway.ts';
 import type { StoredKeys } from '../../interfaces/stored-keys.ts';
 
 const keyBytes = 32;
@@ -15,15 +14,6 @@ const idPattern = /^[0-9a-zA-Z_-]{1,64}$/;
 /** Keys that the key manager has; undefined for one that it does not know. */
 export interface SecretKeys {
   find(keyId: string): Promise<Buffer | undefined>;
-}
-
-export interface FileKeys extends KeyStore {
-  /** Makes a key of this name as a file, when there is none: for volumes that operators make. */
-  ensure(keyId: string): Promise<void>;
-  /** Copies the key files that the store does not have yet. */
-  copyFiles(): Promise<void>;
-  /** Keys that the store has and the folder lacks. */
-  compare(): Differences;
 }
 
 export interface KeySources {

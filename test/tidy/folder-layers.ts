@@ -1,0 +1,18 @@
+/**
+ * The folders of a module, from the top layer down. A folder may import only lower layers. `.` stands
+ * for the files at the module's root.
+ */
+export const folderLayers: Readonly<Record<string, readonly (readonly string[])[]>> = {
+  server: [
+    ['start'],
+    ['member'],
+    ['planes'],
+    ['control-plane', 'data-plane'],
+    ['workers'],
+    ['foreign'],
+    ['interfaces', 'host'],
+    ['operator'],
+    ['process'],
+    ['.'],
+  ],
+};
