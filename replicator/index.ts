@@ -1,11 +1,15 @@
 /** Replica repair, handoff cleanup, refill, scrubbing and garbage collection. */
-export { type CursorStore, memoryCursors } from './cursor.ts';
-export type { Irreparable } from './irreparable.ts';
-export { type RepairMachine, type RepairService, repairSchemas } from './machines/protocol.ts';
+export { type CursorStore, memoryCursors } from './devices/cursor.ts';
+export type { Irreparable } from './devices/irreparable.ts';
+export {
+  type RepairMachine,
+  type RepairService,
+  repairSchemas,
+} from './devices/machines/protocol.ts';
 export {
   createReplicator,
   type Replicator,
   type ReplicatorParts,
   type ReplicatorStatus,
-} from './replicator.ts';
+} from './devices/replicator.ts';
 export { expectedBytesPerSecond, type ReplicatorSettings, replicatorSettings } from './settings.ts';

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { parseCodingPolicies } from '#objects';
 import { buildClusterRing, buildRing, parseRingSpec } from '#ring';
-import { World } from '../../replicator/testing/world.ts';
+import { World } from '../../replicator/devices/testing/world.ts';
 import { checkMayStop } from './machine-problems.ts';
 import type { MachineReport } from './machine-types.ts';
 import { joinStatus } from './status-parts.ts';

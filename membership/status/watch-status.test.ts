@@ -6,7 +6,7 @@ import { usableSpace } from '#server/control-plane/usable-space';
 import { adminRoutes } from '#server/data-plane/admin-listener';
 import { meterWork } from '#server/data-plane/work-metrics';
 import type { DeviceStatus, DiskStatus } from '#wire';
-import { World } from '../../replicator/testing/world.ts';
+import { World } from '../../replicator/devices/testing/world.ts';
 import { meterDisks } from '../disks/disk-metrics.ts';
 import type { NodeWork } from '../nodes/peer-work.ts';
 import { joinStatus } from './status-parts.ts';

@@ -124,8 +124,8 @@ bench-result:
   test: bench/compare.test.ts
   1: bench/golden/result-v1.json
 line-file:
-  test: replicator/reclaim/scale.test.ts
-  1: replicator/reclaim/golden/scratch-1
+  test: replicator/devices/reclaim/scale.test.ts
+  1: replicator/devices/reclaim/golden/scratch-1
 deletion-queue:
   test: objects/blobs/deletion-journal.test.ts
   1: objects/blobs/golden/deletions-1

@@ -109,19 +109,19 @@ export const bugs: readonly Bug[] = [
   },
   {
     name: 'early reclaim: no time of grace',
-    file: 'replicator/reclaim/suspects.ts',
+    file: 'replicator/devices/reclaim/suspects.ts',
     from: 'if (pass.markedMs - sinceMs < graceMs) return { sinceMs, confirmations: 0 };',
     to: '',
   },
   {
     name: 'reclaim overlooks what one device alone holds',
-    file: 'replicator/reclaim/roots.ts',
+    file: 'replicator/devices/reclaim/roots.ts',
     from: 'const sources = agreed ? holders.slice(0, 1) : holders;',
     to: 'const sources = holders.slice(0, 1);',
   },
   {
     name: 'lost hand-back: a stand-in lets go before the owners have it',
-    file: 'replicator/copy/partition-repairer.ts',
+    file: 'replicator/devices/copy/partition-repairer.ts',
     from: 'const targets = strangers.length > 0 ? await withoutGood(owners, blob) : lacking;',
     to: `const targets = lacking;
         for (const one of strangers)
@@ -130,13 +130,13 @@ export const bugs: readonly Bug[] = [
   },
   {
     name: 'a refill ends before everything was copied',
-    file: 'replicator/workers/repair.ts',
+    file: 'replicator/devices/workers/repair.ts',
     from: 'if (!pass.whole || pass.behind.has(peer.device)) continue;',
     to: '',
     // Or the fences that are copied at the end would wait for whoever had no part in it.
     also: [
       {
-        file: 'replicator/workers/repair.ts',
+        file: 'replicator/devices/workers/repair.ts',
         from: 'layout.peers.filter(({ device }) => !pass.refilling.has(device));',
         to: 'layout.peers.filter(({ device }) => pass.reachable.has(device) && !pass.refilling.has(device));',
       },
@@ -150,7 +150,7 @@ export const bugs: readonly Bug[] = [
   },
   {
     name: 'a stand-in takes a late write of what was deleted and forgotten',
-    file: 'replicator/reclaim/tombstones.ts',
+    file: 'replicator/devices/reclaim/tombstones.ts',
     from: 'await this.fenceAll(groups);',
     to: '',
   },
@@ -174,7 +174,7 @@ export const bugs: readonly Bug[] = [
   },
   {
     name: 'a stand-in that agrees keeps its rows',
-    file: 'replicator/compare/row-differences.ts',
+    file: 'replicator/devices/compare/row-differences.ts',
     from: 'at >= owners ? one === undefined : one?.aggregate.digest === digest,',
     to: 'at >= owners && one === undefined ? true : one?.aggregate.digest === digest,',
   },

@@ -6,7 +6,7 @@ import type { ChangeFile } from '#membership/ring/change-file';
 import { RingChange } from '#membership/ring/ring-change';
 import { type RingChangeRequest, targetOf } from '#membership/ring/ring-plan';
 import { buildRing, parseRingSpec } from '#ring';
-import { World } from '../../replicator/testing/world.ts';
+import { World } from '../../replicator/devices/testing/world.ts';
 
 const quickClock: Clock = {
   ...systemClock,

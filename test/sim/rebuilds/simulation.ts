@@ -10,7 +10,7 @@ import { Membership } from '#membership/membership';
 import type { ChangeFile } from '#membership/ring/change-file';
 import { RingChange } from '#membership/ring/ring-change';
 import { targetOf } from '#membership/ring/ring-plan';
-import { Fleet, type FleetOptions } from '../../../replicator/testing/fleet.ts';
+import { Fleet, type FleetOptions } from '../../../replicator/devices/testing/fleet.ts';
 import type { SimulationReport } from '../simulation/simulation.ts';
 import { Verdicts } from '../simulation/verdicts.ts';
 

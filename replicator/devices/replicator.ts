@@ -15,6 +15,7 @@ import {
 } from '#common';
 import type { WorkFolder } from '#common/work/line-file';
 import type { DeviceService } from '#wire';
+import type { ReplicatorSettings } from '../settings.ts';
 import { copySlots } from './copy/copy-slots.ts';
 import { PartitionRepairer } from './copy/partition-repairer.ts';
 import type { RenewRow } from './copy/row-copy.ts';
@@ -31,7 +32,6 @@ import { Scheduler } from './machines/scheduler.ts';
 import { Throttle } from './machines/throttle.ts';
 import { measureMoves } from './measure.ts';
 import { declareMetrics } from './metrics.ts';
-import type { ReplicatorSettings } from './settings.ts';
 import { Tally } from './tally.ts';
 import { Heal } from './workers/heal.ts';
 import { type MoveProgress, Moves } from './workers/moves.ts';

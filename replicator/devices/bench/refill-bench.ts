@@ -1,6 +1,6 @@
 /**
  * How near the refilling of a replaced disk comes to plain writing of the same, and what clients feel of it meanwhile:
- * `node replicator/bench/refill-bench.ts [objects] [folder] [bytes per second]`. Sizes are mixed, 90 KiB on average; the rounds are interleaved.
+ * `node replicator/devices/bench/refill-bench.ts [objects] [folder] [bytes per second]`. Sizes are mixed, 90 KiB on average; the rounds are interleaved.
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ import {
 } from '#common';
 import { type DeviceStore, openDevice, storageNodeSettings } from '#storage-node';
 import type { RowWrite } from '#wire';
-import { createReplicator, memoryCursors, replicatorSettings } from '../index.ts';
+import { createReplicator, memoryCursors, replicatorSettings } from '../../index.ts';
 
 const objects = Number(process.argv[2] ?? 5000);
 const folder = process.argv[3] ?? '/tmp/pileus-refill-bench';

@@ -1,6 +1,7 @@
 /** Repairs one ring partition: copies missing rows and blobs to its primaries, and empties its handoffs. */
 import { type Gate, isFailure, type Logger, messageOf } from '#common';
 import { type BlobInfo, compareVersions, type Row, type RowKey, type Version } from '#wire';
+import type { ReplicatorSettings } from '../../settings.ts';
 import { type BlobDifference, blobDifferences } from '../compare/blob-differences.ts';
 import {
   type KeptRow,
@@ -14,7 +15,6 @@ import type { Layout } from '../layout.ts';
 import type { ReplicaTask, TaskResult } from '../machines/protocol.ts';
 import type { Throttle } from '../machines/throttle.ts';
 import { nearFirst, type Peer } from '../peer.ts';
-import type { ReplicatorSettings } from '../settings.ts';
 import type { Tally } from '../tally.ts';
 import { copyBlob, holdingOf } from './blob-copy.ts';
 import { slotsOf } from './copy-slots.ts';

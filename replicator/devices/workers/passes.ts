@@ -8,6 +8,7 @@
  */
 import { type Clock, Failure, type StepOutcome, type Timer } from '#common';
 import { type DeviceStatus, digestsMax } from '#wire';
+import type { ReplicatorSettings } from '../../settings.ts';
 import { CatchUp, type Returns } from '../catch-up.ts';
 import type { CursorStore } from '../cursor.ts';
 import type { Irreparable } from '../irreparable.ts';
@@ -15,7 +16,6 @@ import type { Layout } from '../layout.ts';
 import { type Machines, unlessAborted } from '../machines/machines.ts';
 import type { Chunk, Survey, TaskResult } from '../machines/protocol.ts';
 import type { Job, Scheduler } from '../machines/scheduler.ts';
-import type { ReplicatorSettings } from '../settings.ts';
 
 export interface PassesParts {
   readonly layout: Layout;

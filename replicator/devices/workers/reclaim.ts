@@ -10,12 +10,12 @@ import {
   trackJob,
 } from '#common';
 import type { WorkFolder } from '#common/work/line-file';
+import type { ReplicatorSettings } from '../../settings.ts';
 import type { CursorStore } from '../cursor.ts';
 import { checkDevices, readEpoch } from '../reclaim/devices.ts';
 import { type PassOutcome, type PassParts, runPass } from '../reclaim/pass.ts';
 import { Scratch } from '../reclaim/scratch.ts';
 import { importSuspects } from '../reclaim/suspects.ts';
-import type { ReplicatorSettings } from '../settings.ts';
 
 export interface ReclaimParts extends Omit<PassParts, 'referrers' | 'scratch' | 'rest'> {
   readonly cursors: CursorStore;

@@ -13,9 +13,9 @@ import {
   systemDisk,
   VirtualClock,
 } from '#common';
+import { type ReplicatorSettings, replicatorSettings } from '../../settings.ts';
 import { memoryCursors } from '../cursor.ts';
 import { Layout } from '../layout.ts';
-import { type ReplicatorSettings, replicatorSettings } from '../settings.ts';
 import { Tally } from '../tally.ts';
 import { World } from '../testing/world.ts';
 import { Reclaim } from '../workers/reclaim.ts';

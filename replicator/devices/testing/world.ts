@@ -27,7 +27,7 @@ import {
   type Replicator,
   type ReplicatorSettings,
   replicatorSettings,
-} from '../index.ts';
+} from '../../index.ts';
 
 export const salt = Buffer.from('0123456789abcdef0123456789abcdef');
 

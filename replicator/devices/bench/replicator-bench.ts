@@ -1,5 +1,5 @@
 /**
- * What comparing and refilling cost on three disk devices in one process: `node replicator/bench/replicator-bench.ts [rows] [folder] [bytes of each]`.
+ * What comparing and refilling cost on three disk devices in one process: `node replicator/devices/bench/replicator-bench.ts [rows] [folder] [bytes of each]`.
  * Rows are stored in one partition key; 100 of them are missing on one device, then one device is replaced by an empty one.
  */
 import { rmSync } from 'node:fs';
@@ -14,7 +14,7 @@ import {
 } from '#common';
 import { type DeviceStore, openDevice, storageNodeSettings } from '#storage-node';
 import type { RowWrite } from '#wire';
-import { createReplicator, memoryCursors, replicatorSettings } from '../index.ts';
+import { createReplicator, memoryCursors, replicatorSettings } from '../../index.ts';
 
 const rows = Number(process.argv[2] ?? 100_000);
 const folder = process.argv[3] ?? '/tmp/pileus-replicator-bench';

@@ -11,8 +11,8 @@
  */
 import type { Referrers, RowSweep } from '#cluster';
 import { type Clock, Failure, type Logger } from '#common';
+import type { ReplicatorSettings } from '../../settings.ts';
 import type { Layout } from '../layout.ts';
-import type { ReplicatorSettings } from '../settings.ts';
 import type { Tally } from '../tally.ts';
 import { listBlobs, primaryCopies } from './blob-listing.ts';
 import { checkDevices, checkPrimaries, readEpoch, ringChanged, writeEpoch } from './devices.ts';

@@ -30,7 +30,7 @@ import {
   type Replicator,
   type ReplicatorSettings,
   replicatorSettings,
-} from '../index.ts';
+} from '../../index.ts';
 
 export interface FleetOptions {
   readonly machines: number;

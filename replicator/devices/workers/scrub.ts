@@ -1,9 +1,9 @@
 /** Scrubs a device in small steps. The device quarantines corrupt records, and `Heal` repairs them. The pause after a pass is proportional to its cost. */
 import { type Clock, isFailure, type RoundProgress, type StepOutcome } from '#common';
+import type { ReplicatorSettings } from '../../settings.ts';
 import type { CursorStore } from '../cursor.ts';
 import { isLasting } from '../lasting-error.ts';
 import type { Peer } from '../peer.ts';
-import type { ReplicatorSettings } from '../settings.ts';
 import type { Tally } from '../tally.ts';
 
 export interface ScrubParts {

@@ -11,12 +11,12 @@
 import { codeOfId, fragmentId, fragmentOf, fragmentsToWrite } from '#cluster';
 import { type Clock, type Gate, isFailure } from '#common';
 import type { BlobKey } from '#wire';
+import type { ReplicatorSettings } from '../../settings.ts';
 import { amissIn, type Stripe, stripesOn } from '../compare/stripes.ts';
 import type { Layout } from '../layout.ts';
 import type { FragmentTask, TaskResult } from '../machines/protocol.ts';
 import type { Throttle } from '../machines/throttle.ts';
 import { nearFirst, type Peer } from '../peer.ts';
-import type { ReplicatorSettings } from '../settings.ts';
 import type { Tally } from '../tally.ts';
 import { copyBlob, holdingOf } from './blob-copy.ts';
 import { slotsOf } from './copy-slots.ts';

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { Cluster } from '#cluster';
 import { Failure, isFailure, type Random } from '#common';
 import { buildRing, JointRing, nextWave, parseRingSpec, type Ring } from '#ring';
-import type { Replicator } from './index.ts';
+import type { Replicator } from '../index.ts';
 import { World } from './testing/world.ts';
 
 function ringOf(weights: readonly number[], replicas = 3, old?: Ring): Ring {
