@@ -5,13 +5,8 @@ import * as fs from 'node:fs';
 import { createServer, isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import { Failure, systemClock, systemNet } from '#common';
-import {
-  findProcess,
-  recordProcess,
-  runScript,
-  signalProcess,
-  toolEnvironment,
-} from '#common/system/tools';
+import { findProcess, recordProcess, signalProcess } from '#common/system/processes';
+import { runScript, toolEnvironment } from '#common/system/tools';
 
 export interface Portal {
   readonly host: string;

@@ -11,7 +11,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Clock } from '../clock.ts';
 import { Failure } from '../failure.ts';
-import { findProcess, recordProcess, runScript, signalProcess, toolEnvironment } from './tools.ts';
+import { findProcess, recordProcess, signalProcess } from './processes.ts';
+import { runScript, toolEnvironment } from './tools.ts';
 
 export interface NbdExport {
   readonly socketPath: string;

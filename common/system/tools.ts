@@ -1,78 +1,121 @@
-/** Runs system programs: tools that finish, and daemons that a later process must find again. */
-import { execFile } from 'node:child_process';
-import * as fs from 'node:fs';
-import { Failure, systemCodeOf } from '../failure.ts';
-import { ifThere } from '../if-there.ts';
+/** Runs a system program to its end and collects its output. Daemons are in `daemon.ts`. */
+import { execFile, spawnSync } from 'node:child_process';
+import { Failure } from '../failure.ts';
 import { systemPath } from './distribution.ts';
+import { operatorEnvironment } from './environment.ts';
 
 export interface ToolOptions {
-  readonly env?: Readonly<Record<string, string>>;
-  readonly cwd?: string;
+  readonly env?: Readonly<Record<string, string | undefined>> | undefined;
+  /** Adds `env` to the operator's environment, and not to `toolEnvironment`. */
+  readonly inheritsEnvironment?: boolean;
+  readonly cwd?: string | undefined;
+  /** Standard input, which is otherwise empty. */
+  readonly input?: string | Uint8Array | undefined;
+  /** For each of standard output and standard error. The default is 1 MiB. */
+  readonly outputBytesMax?: number;
+  /** The default is one minute. `Infinity` sets no limit. */
   readonly timeoutMs?: number;
-  readonly signal?: AbortSignal;
+  /** Sent at a limit. The default is SIGKILL. */
+  readonly killSignal?: NodeJS.Signals;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface ToolResult<Output = string> {
+  readonly stdout: Output;
+  readonly stderr: string;
+  /** Undefined if the tool did not start or was killed. */
+  readonly status: number | undefined;
+  /**
+   * Undefined after exit status 0. The message is the end of standard error, and never has the
+   * arguments. The facts are `status`, `stderr` and `reason`: a signal, or a code like `ENOENT`.
+   */
+  readonly failure: Failure | undefined;
 }
 
 export const toolEnvironment = { PATH: systemPath, LC_ALL: 'C' } as const;
 
-/** Returns standard output, of at most 1 MiB. The failure has the end of standard error, and never the arguments. */
-export function runTool(
-  [program = '', ...args]: readonly string[],
-  { env, timeoutMs = 60_000, ...options }: ToolOptions = {},
-): Promise<string> {
-  const all = { ...options, env: { ...toolEnvironment, ...env }, timeout: timeoutMs };
-  return new Promise((resolve, reject) => {
-    execFile(program, args, { ...all, killSignal: 'SIGKILL' }, (error, stdout, stderr) => {
-      if (error === null) return resolve(stdout);
-      const message = stderr.trim().slice(-500).replaceAll('\n', ' ');
-      reject(
-        new Failure(
-          'unreachable',
-          'tool-failed',
-          message || `${program} ended with ${error.signal ?? error.code}`,
-        ),
-      );
-    }).stdin?.end();
-  });
-}
+/** Returns standard output, or fails with `tool-failed`. */
+export const runTool = async (command: readonly string[], options?: ToolOptions): Promise<string> =>
+  outputOf(await tryTool(command, options));
+
+export const runToolBinary = async (
+  command: readonly string[],
+  options?: ToolOptions,
+): Promise<Buffer> => outputOf(await execute(command, options));
+
+/** Blocks the event loop, so it is for commands and for startup only. */
+export const runToolSync = (command: readonly string[], options?: ToolOptions): string =>
+  outputOf(tryToolSync(command, options));
 
 /** Several tools for one fork of this process. Values reach the script only as variables. */
 export const runScript = (script: string, options: ToolOptions): Promise<string> =>
   runTool(['sh', '-euc', script], options);
 
-/** Records the start time too, because process IDs are reused. The file must not outlive a reboot. */
-export function recordProcess(file: string, pid: number): void {
-  fs.writeFileSync(file, `${pid} ${startTimeOf(pid)}`, { mode: 0o600 });
+/** Returns the failure in the result, for tools whose status or output matters in any case. */
+export async function tryTool(
+  command: readonly string[],
+  options?: ToolOptions,
+): Promise<ToolResult> {
+  const result = await execute(command, options);
+  return { ...result, stdout: result.stdout.toString() };
 }
 
-/** The recorded process, if it still runs. */
-export function findProcess(file: string): number | undefined {
-  const [pid, startTime] = ifThere(() => fs.readFileSync(file, 'utf8'))?.split(' ') ?? [];
-  return startTime !== undefined && startTimeOf(Number(pid)) === startTime
-    ? Number(pid)
-    : undefined;
+export function tryToolSync(
+  [program = '', ...args]: readonly string[],
+  options: ToolOptions = {},
+): ToolResult {
+  const child = spawnSync(program, args, { ...spawnOptions(options), input: options.input });
+  const { error, signal, status } = child;
+  const reason = signal ?? (error && 'code' in error ? String(error.code) : undefined);
+  const [stdout, stderr] = [String(child.stdout ?? ''), String(child.stderr ?? '')];
+  // A tool may succeed without reading its input.
+  return resultOf(program, stdout, stderr, reason === 'EPIPE' ? status : (reason ?? status));
 }
 
-export function signalProcess(file: string, signal: string | number): void {
-  const pid = findProcess(file);
-  if (pid !== undefined) unlessExited(() => process.kill(pid, signal));
+function execute(
+  [program = '', ...args]: readonly string[],
+  options: ToolOptions = {},
+): Promise<ToolResult<Buffer>> {
+  const all = { ...spawnOptions(options), signal: options.signal, encoding: 'buffer' as const };
+  return new Promise((resolve) => {
+    const child = execFile(program, args, all, (error, stdout, stderr) => {
+      const end = error === null ? 0 : (error.signal ?? error.code ?? null);
+      resolve(resultOf(program, stdout, stderr.toString(), end));
+    });
+    // The pipe breaks if the tool exits without reading. Its exit status decides the result.
+    child.stdin?.on('error', () => undefined).end(options.input);
+  });
 }
 
-/** A file of `/proc/PID`; empty if the process has exited. */
-export const readProcessFile = (pid: number, name: string): string =>
-  unlessExited(() => fs.readFileSync(`/proc/${pid}/${name}`, 'latin1')) ?? '';
-
-function startTimeOf(pid: number): string | undefined {
-  const stat = readProcessFile(pid, 'stat');
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  // The first thread is a zombie also while others still run.
-  return fields[0] === 'Z' && fields[17] === '1' ? undefined : fields[19];
+function spawnOptions(options: ToolOptions) {
+  const { timeoutMs = 60_000, outputBytesMax = 1024 * 1024, killSignal = 'SIGKILL' } = options;
+  const base = options.inheritsEnvironment ? operatorEnvironment() : toolEnvironment;
+  return {
+    cwd: options.cwd,
+    env: { ...base, ...options.env },
+    timeout: Number.isFinite(timeoutMs) ? Math.ceil(timeoutMs) : 0,
+    maxBuffer: outputBytesMax,
+    killSignal,
+  };
 }
 
-function unlessExited<T>(work: () => T): T | undefined {
-  try {
-    return ifThere(work);
-  } catch (error) {
-    if (systemCodeOf(error) !== 'ESRCH') throw error;
-    return undefined;
-  }
+/** `end` is the exit status, a signal or an error code. */
+function resultOf<Output>(
+  program: string,
+  stdout: Output,
+  stderr: string,
+  end: number | string | null,
+): ToolResult<Output> {
+  const status = typeof end === 'number' ? end : undefined;
+  if (status === 0) return { stdout, stderr, status, failure: undefined };
+  const tail = stderr.trim().slice(-500);
+  const message = tail.replaceAll('\n', ' ') || `${program} ended with ${end}`;
+  const facts = { status, reason: typeof end === 'string' ? end : undefined, stderr: tail };
+  const failure = new Failure('unreachable', 'tool-failed', message, { facts, worded: true });
+  return { stdout, stderr, status, failure };
+}
+
+function outputOf<Output>({ stdout, failure }: ToolResult<Output>): Output {
+  if (failure !== undefined) throw failure;
+  return stdout;
 }

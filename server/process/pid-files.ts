@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ifThere } from '#common/if-there';
-import { readProcessFile } from '#common/system/tools';
+import { readProcessFile } from '#common/system/processes';
 import { type DataFolder, findRunning, startTimeOf } from '#membership/folder/data-folder';
 
 const planes = ['data-plane', 'control-plane'] as const;

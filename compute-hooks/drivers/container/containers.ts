@@ -3,7 +3,8 @@ import * as fs from 'node:fs';
 import { availableParallelism, cpus, release, totalmem } from 'node:os';
 import type { Duplex } from 'node:stream';
 import { Failure, ifThere, KeyedLocks, type Logger, messageOf, type Timer } from '#common';
-import { findProcess, runTool } from '#common/system/tools';
+import { findProcess } from '#common/system/processes';
+import { runTool } from '#common/system/tools';
 import { containerDriver, unsupported } from '../capabilities.ts';
 import type {
   Diagnostics,

@@ -6,7 +6,8 @@ import * as fs from 'node:fs';
 import { basename } from 'node:path';
 import { type Clock, Failure, ifThere, messageOf } from '#common';
 import { NbdFile } from '#common/system/nbd-file';
-import { findProcess, runScript } from '#common/system/tools';
+import { findProcess } from '#common/system/processes';
+import { runScript } from '#common/system/tools';
 import type { Diagnostics, GuestDisk } from '../driver.ts';
 import type { Container } from './layout.ts';
 

@@ -2,7 +2,8 @@
 import * as fs from 'node:fs';
 import { constants } from 'node:os';
 import type { Clock } from '#common';
-import { findProcess, readProcessFile, runScript, signalProcess } from '#common/system/tools';
+import { findProcess, readProcessFile, signalProcess } from '#common/system/processes';
+import { runScript } from '#common/system/tools';
 import { innerGroup, outerGroup, setFrozen } from './cgroups.ts';
 import { diskFiles } from './disks.ts';
 import { releaseIds } from './id-mapping.ts';

@@ -9,7 +9,7 @@ import { pack } from 'tar-stream';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { defaultsOf, silentLogger, systemClock } from '#common';
 import { ensureFeature } from '#common/system/packages';
-import { findProcess, signalProcess } from '#common/system/tools';
+import { findProcess, signalProcess } from '#common/system/processes';
 import { until } from '#common/testing/until';
 import { buildRootDisk } from '../../../cloud/image/containers/root-disk.ts';
 import { imageSettings } from '../../../cloud/image/settings.ts';

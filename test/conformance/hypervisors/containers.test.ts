@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { findProcess } from '#common/system/tools';
+import { findProcess } from '#common/system/processes';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { memoryBytes } from '../../../compute-hooks/drivers/container/cgroups.ts';

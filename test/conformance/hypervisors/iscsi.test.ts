@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { signalProcess } from '#common/system/tools';
+import { signalProcess } from '#common/system/processes';
 import { until } from '#common/testing/until';
 import { runtimeFolder } from '../../../block-gateway/iscsi/targets.ts';
 import { root, run, runOk, TestCloud } from '../../support/cloud.ts';

@@ -6,7 +6,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { defaultsOf, silentLogger, systemClock, systemNet } from '#common';
-import { signalProcess } from '#common/system/tools';
+import { signalProcess } from '#common/system/processes';
 import { until } from '#common/testing/until';
 import {
   type DriverWorld,
