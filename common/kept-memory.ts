@@ -1,4 +1,5 @@
 /** Shared memory mapped from tmpfs files. It survives a process crash, but not a power loss. */
+
 import * as fs from 'node:fs';
 import { userInfo } from 'node:os';
 import type { Clock } from './clock.ts';
@@ -7,6 +8,7 @@ import { Failure, isFailure, systemCodeOf } from './failure.ts';
 import type { Logger } from './log.ts';
 import { type Random, randomHex } from './random.ts';
 import { loadMapping, type Mapping } from './system/mapping.ts';
+import { pollUntil } from './time/poll.ts';
 
 export interface KeptMemory {
   /** The place was taken away while this process runs: nothing more is kept, and what was is not found. */
@@ -70,11 +72,9 @@ async function ownFolder(
   if (known !== undefined && !isOfAnotherFolder(joinPath(place, known), known, folder)) {
     const path = joinPath(place, known);
     fs.mkdirSync(path, { recursive: true, mode: 0o700 });
-    for (const untilMs = clock.monotonicMs() + patienceMs; clock.monotonicMs() < untilMs; ) {
-      const holder = hold(path, folder, mapping);
-      if (holder !== undefined) return { path, holder };
-      await clock.sleep(lookMs);
-    }
+    const polling = { clock, everyMs: lookMs, limitMs: patienceMs };
+    const holder = await pollUntil(polling, () => hold(path, folder, mapping));
+    if (holder !== undefined) return { path, holder };
     log.warn({ path }, 'another process holds the shared memory of this data folder');
   }
   const name = `${prefix}${randomHex(random, 16)}`;

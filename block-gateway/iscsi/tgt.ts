@@ -1,11 +1,11 @@
 /** A tgtd of this process's own, which ends with it. */
-import { spawn } from 'node:child_process';
+
 import { once } from 'node:events';
-import * as fs from 'node:fs';
 import { createServer, isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import { Failure, systemClock, systemNet } from '#common';
-import { findProcess, recordProcess, signalProcess } from '#common/system/processes';
+import { startDaemon, stopDaemon } from '#common/system/daemon';
+import { findProcess, signalProcess } from '#common/system/processes';
 import { runScript, toolEnvironment } from '#common/system/tools';
 
 export interface Portal {
@@ -63,15 +63,15 @@ const withoutLogins = `state offline --mode system --name State; trap 'state rea
 
 export class Tgt {
   private readonly folder: string;
-  private readonly record: string;
+  private readonly pidFile: string;
 
   constructor(folder: string) {
     this.folder = folder;
-    this.record = join(folder, 'tgtd');
+    this.pidFile = join(folder, 'tgtd');
   }
 
   get isRunning(): boolean {
-    return findProcess(this.record) !== undefined;
+    return findProcess(this.pidFile) !== undefined;
   }
 
   /** The targets are offline until they are served. */
@@ -81,13 +81,11 @@ export class Tgt {
     await systemNet.listen(probe, { host, port });
     await new Promise((resolve) => probe.close(resolve));
     const portal = `portal=${isIPv6(host) ? `[${host}]` : host}:${port}`;
-    const child = spawn(
-      'setpriv',
-      ['--pdeathsig=KILL', 'tgtd', '--foreground', '--nr_iothreads', '8', '--iscsi', portal],
-      { env: { ...toolEnvironment, ...this.variables({}) }, stdio: 'ignore' },
-    );
-    if (child.pid !== undefined) recordProcess(this.record, child.pid);
-    child.unref();
+    const child = startDaemon(['tgtd', '--foreground', '--nr_iothreads', '8', '--iscsi', portal], {
+      pidFile: this.pidFile,
+      env: { ...toolEnvironment, ...this.variables({}) },
+      diesWithParent: true,
+    });
     await once(child, 'spawn');
     const all = targets.map(({ tid, iqn }) => `${tid} ${iqn}\n`).join('');
     await this.run(
@@ -121,21 +119,13 @@ export class Tgt {
   }
 
   kill(): void {
-    signalProcess(this.record, 'SIGKILL');
+    signalProcess(this.pidFile, 'SIGKILL');
   }
 
   async exited(): Promise<void> {
-    const untilMs = systemClock.monotonicMs() + exitMs;
-    while (this.isRunning) {
-      if (systemClock.monotonicMs() > untilMs)
-        throw new Failure(
-          'busy',
-          'tgtd-stuck',
-          'tgtd did not exit after SIGKILL. Check the machine for blocked I/O',
-        );
-      await systemClock.sleep(10);
-    }
-    fs.rmSync(this.record, { force: true });
+    if (await stopDaemon(this.pidFile, { clock: systemClock, killMs: exitMs })) return;
+    const message = 'tgtd did not exit after SIGKILL. Check the machine for blocked I/O';
+    throw new Failure('busy', 'tgtd-stuck', message);
   }
 
   private variables(values: object): Record<string, string> {

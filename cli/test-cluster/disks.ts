@@ -2,16 +2,15 @@
  * Disks of made-up machines: files with a file system of their own, mounted on the folders of devices. One can be full, turn read-only or be taken out
  * without its neighbours or this machine noticing.
  */
-import { spawnSync } from 'node:child_process';
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { Failure } from '#common';
+import { Failure, pollUntil, systemClock } from '#common';
+import { tryToolSync } from '#common/system/tools';
 import { isMounted, mountsOf } from '#membership/folder/mounts';
 
 const mebibyte = 1024 * 1024;
-const unmountTriesMax = 100;
-const stepMs = 20;
+const unmountMsMax = 10_000;
 /** What was written last is brought to the disk before the kernel lets go of it. */
 const heldMsMax = 60_000;
 
@@ -46,9 +45,9 @@ export function makeDisk({ file, place }: Disk, mebibytes: number): void {
 /** As a machine does when it starts: checked, then mounted. A disk that reports an error turns read-only. */
 export function mountDisk({ file, place }: Disk): void {
   if (isMounted(place)) return;
-  const checked = spawnSync('e2fsck', ['-p', file], { encoding: 'utf8' });
+  const checked = tryToolSync(['e2fsck', '-p', file], { timeoutMs: Infinity });
   // 1: errors were there and are corrected.
-  if (checked.status === null || checked.status > 1)
+  if (checked.status === undefined || checked.status > 1)
     throw new Failure('corrupt', 'disk-damaged', `${file}: ${checked.stdout}`);
   run('mount', '-o', 'loop,errors=remount-ro', file, place);
 }
@@ -59,15 +58,10 @@ export function mountDisk({ file, place }: Disk): void {
  */
 export async function unmountDisk({ file, place }: Disk): Promise<void> {
   if (isMounted(place)) await unmount(place);
-  for (let waitedMs = 0; isHeld(file); waitedMs += stepMs) {
-    if (waitedMs > heldMsMax)
-      throw new Failure(
-        'busy',
-        'disk-held',
-        `The disk image ${file} is still mounted. Stop the processes that use it, then retry`,
-      );
-    await sleep(stepMs);
-  }
+  const polling = { clock: systemClock, everyMs: 20, limitMs: heldMsMax };
+  if (await pollUntil(polling, () => !isHeld(file))) return;
+  const message = `The disk image ${file} is still mounted. Stop the processes that use it, then retry`;
+  throw new Failure('busy', 'disk-held', message);
 }
 
 /** Whether a loop device stands on it. */
@@ -91,11 +85,9 @@ const isNotThere = (error: unknown): boolean =>
 
 /** A process that has just ended may hold its files for a moment yet. */
 async function unmount(place: string): Promise<void> {
-  for (let tries = 0; tries < unmountTriesMax; tries++) {
-    if (spawnSync('umount', [place]).status === 0) return;
-    await sleep(100);
-  }
-  run('umount', place);
+  const polling = { clock: systemClock, everyMs: 100, limitMs: unmountMsMax };
+  const isUnmounted = () => tryToolSync(['umount', place], { timeoutMs: Infinity }).status === 0;
+  if (!(await pollUntil(polling, isUnmounted))) run('umount', place);
 }
 
 /** What the disk is to the kernel: `loop3`. */
@@ -114,9 +106,7 @@ export const diskOf = (folder: string, machine: string, device: string): Disk =>
   place: join(folder, machine, 'devices', device),
 });
 
-function run(program: string, ...args: string[]): void {
-  const { status, stderr, error } = spawnSync(program, args, { encoding: 'utf8' });
-  if (status === 0) return;
-  const why = error?.message ?? stderr.trim();
-  throw new Failure('denied', 'no-disks', `${program} ${args.join(' ')}: ${why}`);
+function run(...command: string[]): void {
+  const { failure } = tryToolSync(command, { timeoutMs: Infinity });
+  if (failure) throw new Failure('denied', 'no-disks', `${command.join(' ')}: ${failure.message}`);
 }

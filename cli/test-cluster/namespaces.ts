@@ -2,9 +2,10 @@
  * Machines that are network namespaces of this one, each with an address of its own on a bridge: for trying out what several machines do. The bridge's
  * own address is this machine's way to them.
  */
-import { spawnSync } from 'node:child_process';
+
 import { Failure } from '#common';
 import { installAdvice } from '#common/system/distribution';
+import { type ToolResult, tryToolSync } from '#common/system/tools';
 
 export interface Namespaces {
   /** Part of every name, so that several clusters can be on one machine. */
@@ -77,13 +78,9 @@ export function remove(...args: string[]): void {
   throw new Failure('denied', 'no-namespaces', `ip ${args.join(' ')}: ${stderr.trim()}`);
 }
 
-function run(args: readonly string[]): { status: number | null; stdout: string; stderr: string } {
-  const { status, stdout, stderr, error } = spawnSync('ip', args, { encoding: 'utf8' });
-  if (error !== undefined)
-    throw new Failure(
-      'missing',
-      'no-ip',
-      `The program ip is missing; ${installAdvice('namespaces')}`,
-    );
-  return { status, stdout, stderr };
+function run(args: readonly string[]): ToolResult {
+  const result = tryToolSync(['ip', ...args]);
+  if (result.failure?.facts.reason !== 'ENOENT') return result;
+  const message = `The program ip is missing; ${installAdvice('namespaces')}`;
+  throw new Failure('missing', 'no-ip', message);
 }

@@ -2,11 +2,12 @@
  * Regions of a simulated cluster: a bridge for each, and between each two a link that vde's `wirefilter` delays.
  * This machine reaches every region without delay. Ports between bridges are isolated, so no frame takes a second hop.
  */
-import { execFileSync, spawnSync } from 'node:child_process';
+
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ensurePackages } from '#common/system/packages';
+import { runToolSync, tryToolSync } from '#common/system/tools';
 import { bridgeOf, ip, type Namespaces, remove } from './namespaces.ts';
 
 export const regionBridge = ({ tag }: Namespaces, region: number): string => `pcr${tag}-${region}`;
@@ -41,14 +42,18 @@ function startFilter(taps: readonly string[], delayMs: number): void {
     // The option cannot hold a URL because of its colon, but it can name a file that does.
     for (const tap of taps) fs.writeFileSync(join(cwd, tap), `tap://${tap}\n`);
     const options = ['--vde-plug', taps.join(':'), '--delay', String(delayMs), '--daemon'];
-    execFileSync('wirefilter', options, { cwd, stdio: 'ignore' });
+    // The daemon must not inherit the pipes, whose end `runToolSync` waits for.
+    runToolSync(
+      ['sh', '-c', 'exec "$0" "$@" </dev/null >/dev/null 2>&1', 'wirefilter', ...options],
+      { cwd },
+    );
   } finally {
     fs.rmSync(cwd, { recursive: true });
   }
 }
 
 export function removeRegions(network: Namespaces, regions: number): void {
-  spawnSync('pkill', ['--full', `^wirefilter --vde-plug pcl${network.tag}-`]);
+  tryToolSync(['pkill', '--full', `^wirefilter --vde-plug pcl${network.tag}-`]);
   for (const region of numbers(regions)) {
     for (const other of [0, ...numbers(regions)])
       remove('link', 'del', linkEnd(network, region, other));

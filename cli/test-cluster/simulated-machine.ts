@@ -2,13 +2,13 @@
  * A simulated machine has its own network, host name, `/run` and `/dev/shm`, and loses all four when it is powered off.
  * Its processes are those of its UTS namespace, which one idle process keeps alive.
  */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { Failure, ifThere } from '#common';
-import { startTimeOf } from '#membership/folder/data-folder';
+import { Failure, pollUntil, systemClock } from '#common';
+import { findProcess, recordProcess, signalPid, statFieldsOf } from '#common/system/processes';
 import { addressAt, ip, type Namespaces, remove } from './namespaces.ts';
 
 export interface MachinePlan {
@@ -45,12 +45,12 @@ export class SimulatedMachine {
   }
 
   get isOn(): boolean {
-    return this.findHolder() !== undefined;
+    return findProcess(this.pidFile) !== undefined;
   }
 
   /** The arguments of `nsenter` that run a command on it. */
   get enter(): string[] {
-    const pid = this.findHolder();
+    const pid = findProcess(this.pidFile);
     if (pid !== undefined)
       return [`--target=${pid}`, '--net', '--mount', '--uts', '--ipc', `-W${this.plan.folder}`];
     const message = `The machine ${this.name} is off. Start it with pileus cluster start`;
@@ -76,7 +76,7 @@ export class SimulatedMachine {
     };
     await nextStep();
     const pid = Number(holder.pid);
-    fs.writeFileSync(this.pidFile, `${pid} ${startTimeOf(pid)}`);
+    recordProcess(this.pidFile, pid);
     const mac = `02:70:63:00:00:${place.toString(16).padStart(2, '0')}`;
     const peer = ['peer', 'name', 'eth0', 'address', mac, 'netns', String(pid)];
     ip('link', 'add', this.cable, 'type', 'veth', ...peer);
@@ -92,15 +92,16 @@ export class SimulatedMachine {
     this.signal('SIGSTOP');
     remove('link', 'del', this.cable);
     await this.kill();
-    const holder = this.findHolder();
-    if (holder !== undefined) process.kill(-holder, 'SIGKILL');
+    const holder = findProcess(this.pidFile);
+    if (holder !== undefined) signalPid(-holder, 'SIGKILL');
     fs.rmSync(this.pidFile, { force: true });
   }
 
   /** Kills its processes. Its kernel state stays, so it still answers ARP and refuses connections. */
   async kill(): Promise<void> {
     this.signal('SIGSTOP');
-    while (this.signal('SIGKILL') > 0) await sleep(20);
+    const polling = { clock: systemClock, everyMs: 20, limitMs: Infinity };
+    await pollUntil(polling, () => this.signal('SIGKILL') === 0);
   }
 
   /** Also reaches processes that are forked meanwhile. Returns how many there were. */
@@ -111,13 +112,13 @@ export class SimulatedMachine {
       if (rest.length === 0) return signalled.size;
       for (const pid of rest) {
         signalled.add(pid);
-        unlessGone(() => process.kill(pid, signal));
+        signalPid(pid, signal);
       }
     }
   }
 
   processes(): number[] {
-    const holder = this.findHolder();
+    const holder = findProcess(this.pidFile);
     const namespace = holder === undefined ? undefined : namespaceOf(holder);
     if (namespace === undefined || namespace === namespaceOf(process.pid)) return [];
     return fs
@@ -125,20 +126,12 @@ export class SimulatedMachine {
       .map(Number)
       .filter((pid) => pid > 0 && namespaceOf(pid) === namespace && groupOf(pid) !== holder);
   }
-
-  private findHolder(): number | undefined {
-    const [pid, started] = ifThere(() => fs.readFileSync(this.pidFile, 'utf8'))?.split(' ') ?? [];
-    return String(startTimeOf(Number(pid))) === started ? Number(pid) : undefined;
-  }
 }
 
 const namespaceOf = (pid: number): string | undefined =>
   unlessGone(() => fs.readlinkSync(`/proc/${pid}/ns/uts`));
 
-function groupOf(pid: number): number {
-  const stat = unlessGone(() => fs.readFileSync(`/proc/${pid}/stat`, 'utf8')) ?? '';
-  return Number(stat.slice(stat.lastIndexOf(')')).split(' ')[3]);
-}
+const groupOf = (pid: number): number => Number(statFieldsOf(pid)[2]);
 
 /** Undefined when the process has exited, for which `/proc` has three errors. */
 export function unlessGone<T>(act: () => T): T | undefined {

@@ -1,13 +1,14 @@
 /** A cluster of made-up machines on this one: started and stopped by one command, each machine by itself as well. */
+
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { Failure, systemRandom } from '#common';
+import { Failure, isFailure, pollUntil, retry, systemClock, systemRandom } from '#common';
+import { stopProcess } from '#common/system/processes';
 import { deviceName } from '#membership/device-ids';
-import { dataFolder, findRunning, startTimeOf, writePrivate } from '#membership/folder/data-folder';
+import { dataFolder, findRunning, writePrivate } from '#membership/folder/data-folder';
 import { prepareCluster } from '#membership/nodes/prepare';
 import { call } from '#server/operator/client';
 import { diskOf, makeDisk, mountDisk, shareMounts, unmountDisk, unshareMounts } from './disks.ts';
@@ -169,8 +170,8 @@ export async function startMachine(
   if (findRunning(data) !== undefined) return;
   fs.mkdirSync(data.root, { recursive: true, mode: 0o700 });
   for (const disk of disksOf(folder, machine)) mountDisk(disk);
-  const words = join(resolve(folder), `${machine.name}.log`);
-  const output = fs.openSync(words, 'w', 0o600);
+  const logFile = join(resolve(folder), `${machine.name}.log`);
+  const output = fs.openSync(logFile, 'w', 0o600);
   const { namespace, roles, config } = machine;
   const own = [process.execPath, ...process.execArgv, process.argv[1] ?? ''];
   const program = how.program ?? own;
@@ -186,28 +187,20 @@ export async function startMachine(
     ended = true;
   });
   child.unref();
-  for (let waitedMs = 0; !fs.readFileSync(words, 'utf8').includes('is ready'); waitedMs += 50) {
-    if (ended || waitedMs > startMsMax)
-      throw new Failure(
-        'closed',
-        'start-failed',
-        `${machine.name}: ${fs.readFileSync(words, 'utf8').slice(-1000)}`,
-      );
-    await sleep(50);
-  }
+  const isReady = () => fs.readFileSync(logFile, 'utf8').includes('is ready');
+  const polling = { clock: systemClock, everyMs: 50, limitMs: startMsMax };
+  await pollUntil(polling, () => ended || isReady());
+  if (isReady()) return;
+  const message = `${machine.name}: ${fs.readFileSync(logFile, 'utf8').slice(-1000)}`;
+  throw new Failure('closed', 'start-failed', message);
 }
 
 export async function stopMachine(folder: string, machine: Machine): Promise<void> {
   const data = dataOf(folder, machine);
   const pid = findRunning(data);
   if (pid === undefined) return;
-  const started = startTimeOf(pid);
-  process.kill(pid, 'SIGTERM');
-  // Until it is gone: it lets go of its folder a little before, and its disks may be unmounted next.
-  for (let waitedMs = 0; startTimeOf(pid) === started; waitedMs += 50) {
-    if (waitedMs > stopMsMax) process.kill(pid, 'SIGKILL');
-    await sleep(50);
-  }
+  // It unlocks its folder shortly before it exits, and its disks may be unmounted next.
+  await stopProcess(pid, { clock: systemClock, graceMs: stopMsMax, killMs: Infinity });
 }
 
 export async function startAll(folder: string): Promise<void> {
@@ -233,16 +226,11 @@ export async function restartAll(folder: string, say: (line: string) => void): P
 }
 
 export async function untilSpared(front: ReturnType<typeof dataOf>, name: string): Promise<void> {
-  for (let waitedMs = 0; ; waitedMs += 200) {
-    try {
-      await call(front, 'node-may-stop', { name });
-      return;
-    } catch (error) {
-      const isBusy = error instanceof Failure && error.kind === 'busy';
-      if (!isBusy || waitedMs > 10 * startMsMax) throw error;
-      await sleep(200);
-    }
-  }
+  const limits = { firstMs: 200, maxMs: 200, attemptsMax: (10 * startMsMax) / 200 };
+  const isRetryable = (error: unknown) => isFailure(error, 'busy');
+  await retry({ clock: systemClock, ...limits, isRetryable }, () =>
+    call(front, 'node-may-stop', { name }),
+  );
 }
 
 export async function removeCluster(folder: string): Promise<void> {

@@ -1,6 +1,7 @@
 /** Packages that Debian 12 has only in its backports. apt takes from that suite only what no other suite has. */
-import { execFileSync } from 'node:child_process';
+
 import * as fs from 'node:fs';
+import { runToolSync } from './tools.ts';
 
 /** Each with the dependencies that must come from there too. */
 const backported = new Map([['suricata', ['suricata', 'libhtp2']]]);
@@ -10,11 +11,8 @@ const sourcesFile = '/etc/apt/sources.list.d/pileus-backports.list';
 /** The arguments for `apt-get install`. Adds the suite, from the machine's own mirror, if one of the packages needs it. */
 export function withBackports(names: readonly string[]): readonly string[] {
   if (!names.some((name) => backported.has(name))) return names;
-  const sources = execFileSync(
-    'apt-get',
-    ['indextargets', '--no-release-info', '--format', '$(RELEASE) $(REPO_URI)'],
-    { encoding: 'utf8' },
-  );
+  const list = ['indextargets', '--no-release-info', '--format', '$(RELEASE) $(REPO_URI)'];
+  const sources = runToolSync(['apt-get', ...list], { inheritsEnvironment: true });
   const mirror = /^bookworm-updates (\S+)/m.exec(sources) ?? /^bookworm (\S+)/m.exec(sources);
   if (mirror === null) return names;
   if (!sources.includes(`${suite} `))

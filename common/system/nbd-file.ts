@@ -4,15 +4,17 @@
  *
  * Only child processes may touch the file: this process may be the NBD server, and would wait for itself.
  */
-import { spawn } from 'node:child_process';
+
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Clock } from '../clock.ts';
 import { Failure } from '../failure.ts';
-import { findProcess, recordProcess, signalProcess } from './processes.ts';
-import { runScript, toolEnvironment } from './tools.ts';
+import { pollUntil } from '../time/poll.ts';
+import { startDaemon } from './daemon.ts';
+import { findProcess, signalProcess } from './processes.ts';
+import { runScript } from './tools.ts';
 
 export interface NbdExport {
   readonly socketPath: string;
@@ -117,24 +119,22 @@ export class NbdFile {
   private async mount({ readOnly }: NbdExport): Promise<void> {
     const options = ['-C', '1', '-o', 'allow_other', '-P', 'ready', ...(readOnly ? ['-r'] : [])];
     await this.start('nbdfuse', [...options, this.path, '--unix', 'socket']);
-    while (!fs.existsSync(join(this.folder, 'ready'))) {
+    // The deadline in `open` kills nbdfuse, which ends this wait.
+    await pollUntil({ clock: this.clock, everyMs: 5, limitMs: Infinity }, () => {
+      if (fs.existsSync(join(this.folder, 'ready'))) return true;
       if (findProcess(join(this.folder, 'nbdfuse')) === undefined) throw this.failure();
-      await this.clock.sleep(5);
-    }
+      return false;
+    });
   }
 
   private async start(name: (typeof daemons)[number], args: readonly string[]) {
-    const log = fs.openSync(join(this.folder, 'log'), 'a', 0o600);
     const stream = name === 'nbdfuse' ? 'ignore' : 'pipe';
-    const child = spawn(name, args, {
+    const child = startDaemon([name, ...args], {
       cwd: this.folder,
-      env: toolEnvironment,
-      detached: true,
-      stdio: [stream, stream, log],
+      pidFile: join(this.folder, name),
+      logFile: join(this.folder, 'log'),
+      stdio: [stream, stream, 'log'],
     });
-    if (child.pid !== undefined) recordProcess(join(this.folder, name), child.pid);
-    fs.closeSync(log);
-    child.unref();
     await once(child, 'spawn');
     return child;
   }

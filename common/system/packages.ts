@@ -1,6 +1,5 @@
 /** Installs missing system packages when running as root on Debian or Ubuntu. Otherwise the error says what to install. */
 
-import { execFile, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { systemClock } from '../clock.ts';
 import { Failure } from '../failure.ts';
@@ -13,7 +12,8 @@ import {
   installCommand,
   isProvided,
 } from './distribution.ts';
-import { allowsInstalls, operatorEnvironment } from './environment.ts';
+import { allowsInstalls } from './environment.ts';
+import { type ToolOptions, type ToolResult, tryTool, tryToolSync } from './tools.ts';
 
 export const packagesFor = distribution.packages;
 
@@ -22,8 +22,8 @@ const leavesPackages = (): boolean => !allowsInstalls() || distribution.installe
 export const mayInstall = (): boolean => process.getuid?.() === 0 && !leavesPackages();
 
 export function isInstalled(name: string): boolean {
-  const answer = spawnSync('dpkg-query', ['--status', name], { encoding: 'utf8' });
-  return answer.stdout?.includes('\nStatus: install ok installed\n') === true;
+  const { stdout } = tryToolSync(['dpkg-query', '--status', name], { inheritsEnvironment: true });
+  return stdout.includes('\nStatus: install ok installed\n');
 }
 
 const missingAmong = (names: readonly string[]): string[] =>
@@ -43,11 +43,8 @@ export function ensurePackages(names: readonly string[], why: string): void {
   }
   process.stderr.write(`pileus: installing packages for ${why}: ${missing.join(' ')}\n`);
   const steps = installation(missing);
-  for (let step = steps.next(); !step.done; ) {
-    const [program, ...args] = step.value;
-    const { status, error, stdout, stderr } = spawnSync(program, args, commandOptions());
-    step = steps.next({ isOk: status === 0, output: error?.message ?? `${stdout}\n${stderr}` });
-  }
+  for (let step = steps.next(); !step.done; )
+    step = steps.next(outcomeOf(tryToolSync(step.value, { ...aptTool, timeoutMs: Infinity })));
 }
 
 /** These packages start services of their own names, which the cloud does not use: it runs its own daemons. */
@@ -114,16 +111,8 @@ export async function ensureFeature(feature: Feature, title: string): Promise<vo
 
 async function install(names: readonly string[], signal: AbortSignal | undefined): Promise<void> {
   const steps = installation(missingAmong(names));
-  for (let step = steps.next(); !step.done; ) {
-    const [program, ...args] = step.value;
-    const options = { ...commandOptions(), timeout: installMsMax, signal };
-    const outcome = await new Promise<Outcome>((resolve) =>
-      execFile(program, args, options, (error, stdout, stderr) =>
-        resolve({ isOk: error === null, output: `${stdout}\n${stderr || (error?.message ?? '')}` }),
-      ),
-    );
-    step = steps.next(outcome);
-  }
+  for (let step = steps.next(); !step.done; )
+    step = steps.next(outcomeOf(await tryTool(step.value, { ...aptTool, signal })));
 }
 
 type Command = readonly [program: string, ...args: string[]];
@@ -133,10 +122,18 @@ interface Outcome {
   readonly output: string;
 }
 
-const commandOptions = () => ({
-  env: { ...operatorEnvironment(), DEBIAN_FRONTEND: 'noninteractive', LC_ALL: 'C' },
-  encoding: 'utf8' as const,
-  maxBuffer: 64 * 1024 * 1024,
+const aptTool: ToolOptions = {
+  inheritsEnvironment: true,
+  env: { DEBIAN_FRONTEND: 'noninteractive', LC_ALL: 'C' },
+  outputBytesMax: 64 * 1024 * 1024,
+  timeoutMs: installMsMax,
+  // SIGKILL would leave dpkg's database half written.
+  killSignal: 'SIGTERM',
+};
+
+const outcomeOf = ({ stdout, stderr, failure }: ToolResult): Outcome => ({
+  isOk: failure === undefined,
+  output: `${stdout}\n${stderr || (failure?.message ?? '')}`,
 });
 
 /** Yields each command and receives its outcome, so that callers may run them blocking or not. */

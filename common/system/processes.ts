@@ -28,8 +28,8 @@ export const readProcessFile = (pid: number, name: string): string =>
 export const commandLineOf = (pid: number): string => readProcessFile(pid, 'cmdline');
 
 /** The fields of `/proc/PID/stat` from the third on. The name before them may contain spaces. */
-export function statFieldsOf(pid: number): string[] {
-  const stat = readProcessFile(pid, 'stat');
+export function statFieldsOf(pid: number, thread?: number): string[] {
+  const stat = readProcessFile(pid, thread === undefined ? 'stat' : `task/${thread}/stat`);
   return stat === '' ? [] : stat.slice(stat.lastIndexOf(')') + 2).split(' ');
 }
 

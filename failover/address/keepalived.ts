@@ -4,12 +4,14 @@
  * A killed or frozen keepalived would leave the address on its interface, and two machines would answer for it. Two leases prevent that:
  * the kernel drops the address unless `tick` renews its lifetime, and a guard process stops keepalived when the ticks stop.
  */
-import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from 'node:child_process';
+
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { systemPath } from '#common/system/distribution';
+import { runToolSync } from '#common/system/tools';
 import { keepalivedConfig, statesFifo, type VrrpPlan } from './vrrp-plan.ts';
 
 const leaseSeconds = 3;
@@ -93,7 +95,7 @@ export class Keepalived {
 
 /** Opened for writing too, so that it does not end when keepalived reloads. */
 function openFifo(path: string): Socket {
-  execFileSync('mkfifo', ['--mode=600', path]);
+  runToolSync(['mkfifo', '--mode=600', path]);
   const fd = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_NONBLOCK);
   return new Socket({ fd, readable: true, writable: false });
 }

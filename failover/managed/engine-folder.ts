@@ -4,12 +4,13 @@
  * PostgreSQL refuses to run as root, and the user `postgres` cannot enter root's data folder. Under root each daemon therefore gets a mount namespace,
  * in which this folder alone is visible at `mountPoint`.
  */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Failure, ifThere } from '#common';
+import { runTool } from '#common/system/tools';
 import { type DataFolder, syncFolder, writePrivate } from '#membership/folder/data-folder';
 import { portOffsets } from './plan.ts';
-import { run } from './programs.ts';
 
 const mountPoint = '/run/pileus-database';
 const socketBytesMax = 107;
@@ -60,7 +61,7 @@ export class EngineFolder {
       );
     fs.mkdirSync(this.path('db'), { recursive: true, mode: 0o700 });
     if (process.getuid?.() === 0) {
-      const idOf = async (flag: string) => Number((await run('id', [flag, 'postgres'])).stdout);
+      const idOf = async (flag: string) => Number(await runTool(['id', flag, 'postgres']));
       const [uid, gid] = [await idOf('-u'), await idOf('-g')];
       this.owner = { uid, gid };
       fs.mkdirSync(mountPoint, { recursive: true });
@@ -68,7 +69,7 @@ export class EngineFolder {
       fs.chownSync(this.root, 0, gid);
       fs.chmodSync(this.root, 0o750);
       if (fs.statSync(this.path('db')).uid !== uid)
-        await run('chown', ['-hR', `${uid}:${gid}`, this.path('db')]);
+        await runTool(['chown', '-hR', `${uid}:${gid}`, this.path('db')], { timeoutMs: Infinity });
     }
     if (this.generation !== generation) this.write('generation', generation);
     syncFolder(this.path('..'));

@@ -1,12 +1,13 @@
 /** Runs on this member the daemons that the plan gives it. */
+
 import { lookup } from 'node:dns/promises';
 import * as fs from 'node:fs';
 import { assert, ifReachable, ifThere, systemClock } from '#common';
-import { startTimeOf } from '#membership/folder/data-folder';
+import { ChildDaemon } from '#common/system/child-daemon';
+import { startTimeOf } from '#common/system/processes';
 import { issueCertificate } from '#wire';
 import type { FailoverMember } from '../failover-member.ts';
 import { waitFor } from '../wait-for.ts';
-import { ChildDaemon } from './child-daemon.ts';
 import { EngineClient } from './engine-client.ts';
 import {
   type ConfigParts,
@@ -43,10 +44,18 @@ export class Engines {
   constructor(member: FailoverMember) {
     this.member = member;
     const { folder, peers, context } = member;
-    const common = { folder, clock: systemClock, log: context.log };
+    const daemon = (name: string, graceMs: number) =>
+      new ChildDaemon({
+        name,
+        graceMs,
+        pidFile: folder.path('run', `${name}.pid`),
+        logFile: folder.path('log', `${name}.log`),
+        clock: systemClock,
+        log: context.log,
+      });
     this.files = new EngineFolder(folder, peers.self.portBase);
-    this.etcd = new ChildDaemon({ ...common, name: 'etcd', stopMsMax: 3_000 });
-    this.patroni = new ChildDaemon({ ...common, name: 'patroni', stopMsMax: 10_000 });
+    this.etcd = daemon('etcd', 3_000);
+    this.patroni = daemon('patroni', 10_000);
   }
 
   isPreparedFor({ generation }: Pick<Plan, 'generation'>): boolean {

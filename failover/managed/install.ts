@@ -2,10 +2,11 @@
 
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import { Failure, messageOf } from '#common/failure';
+import { Failure, isFailure, messageOf } from '#common/failure';
 import { distribution } from '#common/system/distribution';
-import { commandName, operatorEnvironment } from '#common/system/environment';
+import { commandName } from '#common/system/environment';
 import { installPackages, isInstalled, mayInstall, packagesFor } from '#common/system/packages';
+import { runTool, type ToolOptions } from '#common/system/tools';
 import {
   findPatroni,
   findPrograms,
@@ -13,7 +14,6 @@ import {
   type Programs,
   patroniMajorMin,
   python,
-  run,
   wheel,
   wheelFolder,
 } from './programs.ts';
@@ -33,6 +33,9 @@ const wheelPackages = [
 ].map((name) => `python3-${name}`);
 const services: Readonly<Record<string, string>> = { 'etcd-server': 'etcd', patroni: 'patroni' };
 const noMainCluster = '/etc/postgresql-common/createcluster.d/pileus.conf';
+
+const run = (command: readonly string[], options?: ToolOptions): Promise<string> =>
+  runTool(command, { inheritsEnvironment: true, timeoutMs: 300_000, ...options });
 
 export async function ensurePrograms(major?: number, signal?: AbortSignal): Promise<Programs> {
   let found = await findPrograms(major);
@@ -79,9 +82,7 @@ function lacks({ postgres, patroni, etcd }: Found, major?: number): string {
 }
 
 async function candidateMajor(name: string): Promise<number> {
-  const { stdout } = await run('apt-cache', ['policy', name], {
-    env: { ...operatorEnvironment(), LC_ALL: 'C' },
-  });
+  const stdout = await run(['apt-cache', 'policy', name], { env: { LC_ALL: 'C' } });
   return Number(/Candidate: (\d+)/.exec(stdout)?.[1] ?? 0);
 }
 
@@ -115,10 +116,10 @@ async function installStopped(
   const missing = packages.filter((name) => !isInstalled(name));
   if (missing.length > 0) await installPackages(missing, signal);
   for (const service of missing.flatMap((name) => services[name] ?? [])) {
-    if (fs.existsSync('/run/systemd/system')) await run('systemctl', ['disable', '--now', service]);
+    if (fs.existsSync('/run/systemd/system')) await run(['systemctl', 'disable', '--now', service]);
     else if (fs.existsSync(`/etc/init.d/${service}`)) {
-      await run('/usr/sbin/invoke-rc.d', [service, 'stop']);
-      await run('/usr/sbin/update-rc.d', [service, 'disable']);
+      await run(['/usr/sbin/invoke-rc.d', service, 'stop']);
+      await run(['/usr/sbin/update-rc.d', service, 'disable']);
     }
   }
 }
@@ -137,17 +138,17 @@ async function installWheel(signal: AbortSignal | undefined): Promise<void> {
       '--only-binary=:all:',
       '--retries=2',
     ];
-    await run(python, ['-m', 'pip', 'install', ...options, '--target', draft, '-r', requirements], {
+    await run([python, '-m', 'pip', 'install', ...options, '--target', draft, '-r', requirements], {
       cwd: '/',
-      timeout: 300_000,
       signal,
     });
-    await run('chmod', ['-R', 'a+rX', draft]);
-    await run('sync', ['--file-system', draft]);
+    await run(['chmod', '-R', 'a+rX', draft]);
+    await run(['sync', '--file-system', draft]);
     // Another member on this machine may have been faster.
     if (!fs.existsSync(wheelFolder)) fs.renameSync(draft, wheelFolder);
   } catch (error) {
-    const reason = messageOf(error).trim().split('\n').at(-1);
+    const output = (isFailure(error) && error.facts.stderr) || messageOf(error);
+    const reason = String(output).trim().split('\n').at(-1);
     throw new Failure(
       'unreachable',
       'packages-failed',

@@ -1,12 +1,11 @@
 /** Finds PostgreSQL, Patroni and etcd on this machine. */
 
-import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { delimiter, dirname } from 'node:path';
-import { promisify } from 'node:util';
 import { ifThere } from '#common/if-there';
 import { findProgram, systemPath } from '#common/system/distribution';
 import { operatorPath } from '#common/system/environment';
+import { tryTool } from '#common/system/tools';
 
 export interface Programs {
   readonly postgres: { readonly major: number; readonly bin: string };
@@ -25,19 +24,14 @@ export const wheel = {
 export const wheelFolder = `/usr/local/lib/pileus/patroni-${wheel.version}`;
 export const python = '/usr/bin/python3';
 
-export const run = promisify(execFile);
-
 /** Root's own PATH may lead where the user `postgres` cannot go. */
 const searchPath = (): string => (process.getuid?.() === 0 ? systemPath : operatorPath());
 
 /** 0 for a program that is missing or does not run. */
-async function majorOf([program = '', ...args]: readonly string[]): Promise<number> {
-  const [outcome] = await Promise.allSettled([
-    run(program, [...args, '--version'], { cwd: '/', timeout: 60_000 }),
-  ]);
-  return outcome.status === 'fulfilled'
-    ? Number(/ (\d+)\./.exec(outcome.value.stdout)?.[1] ?? 0)
-    : 0;
+async function majorOf(command: readonly string[]): Promise<number> {
+  const options = { cwd: '/', inheritsEnvironment: true };
+  const { stdout, status } = await tryTool([...command, '--version'], options);
+  return status === 0 ? Number(/ (\d+)\./.exec(stdout)?.[1] ?? 0) : 0;
 }
 
 /** The installed servers, newest first. */

@@ -15,6 +15,7 @@ import {
   type Logger,
   messageOf,
   type Net,
+  pollUntil,
   type Timer,
 } from '#common';
 import { probeColumns, VipWatch } from '../balancing/vip-watch.ts';
@@ -286,17 +287,13 @@ export class Backend {
   }
 
   private async untilSynced(): Promise<void> {
-    const { clock } = this.options;
-    const until = clock.monotonicMs() + syncMs;
-    while (!(this.northbound?.synced === true && this.southbound?.synced === true)) {
-      if (clock.monotonicMs() > until)
-        throw new Failure(
-          'unreachable',
-          'ovn-silent',
-          'The OVN databases are not responding: check the logs in run/net/c of the data folder',
-        );
-      await clock.sleep(20);
-    }
+    const polling = { clock: this.options.clock, everyMs: 20, limitMs: syncMs };
+    if (await pollUntil(polling, () => this.northbound?.synced && this.southbound?.synced)) return;
+    throw new Failure(
+      'unreachable',
+      'ovn-silent',
+      'The OVN databases are not responding: check the logs in run/net/c of the data folder',
+    );
   }
 
   private changed(): void {

@@ -1,7 +1,9 @@
 /** OVN's central part: its two databases, each with a server, and northd between them. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { Clock, Random } from '#common';
+import { commandLineOf } from '#common/system/processes';
 import { Daemon } from './daemon.ts';
 import { prepareDatabase } from './databases.ts';
 import { SouthAccess } from './south-access.ts';
@@ -88,8 +90,7 @@ export class Central {
   private async endJoint(): Promise<void> {
     const [north] = this.daemons;
     if (north?.pid === undefined) return;
-    const line = fs.readFileSync(`/proc/${north.pid}/cmdline`, 'utf8');
-    if (line.includes(join(this.folder, 'sb.db'))) await this.stop();
+    if (commandLineOf(north.pid).includes(join(this.folder, 'sb.db'))) await this.stop();
   }
 
   async stop(): Promise<void> {

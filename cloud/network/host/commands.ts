@@ -1,8 +1,8 @@
 /** Runs the host's own tools: short, bounded, in a namespace when told so; what they print on failure is the failure. */
-import { execFile } from 'node:child_process';
+
 import * as fs from 'node:fs';
 import { Failure, ifThere } from '#common';
-import { systemPath } from '#common/system/distribution';
+import { toolEnvironment, tryTool } from '#common/system/tools';
 
 const timeoutMs = 20_000;
 const outputBytesMax = 4 * 1024 * 1024;
@@ -25,14 +25,9 @@ export interface Launched {
   readonly failure?: string;
 }
 
-function launchChild(launch: Launch): Promise<Launched> {
-  const [file = '', ...args] = launch.command;
-  const options = { env: launch.env, timeout: launch.timeoutMs, maxBuffer: launch.outputBytesMax };
-  return new Promise((resolve) =>
-    execFile(file, args, options, (error, stdout, stderr) =>
-      resolve({ stdout, stderr, ...(error && { failure: error.message }) }),
-    ),
-  );
+async function launchChild({ command, ...options }: Launch): Promise<Launched> {
+  const { stdout, stderr, failure } = await tryTool(command, { ...options, killSignal: 'SIGTERM' });
+  return { stdout, stderr, ...(failure && { failure: failure.message }) };
 }
 
 let launcher = launchChild;
@@ -49,7 +44,7 @@ export async function run(
 ): Promise<string> {
   const enter = options.namespace === undefined ? [] : ['ip', 'netns', 'exec', options.namespace];
   const command = [...enter, program, ...args];
-  const env = { PATH: systemPath, LC_ALL: 'C', ...options.env };
+  const env = { ...toolEnvironment, ...options.env };
   const { stdout, stderr, failure } = await launcher({ command, env, timeoutMs, outputBytesMax });
   if (failure === undefined) return stdout;
   const said = stderr.trim().split('\n').slice(-3).join(' ');

@@ -5,9 +5,10 @@
  * One that guests cannot do without for a moment has a second process of its own program beside it (`--monitor` of Open vSwitch), which starts it
  * again when it crashes, also while this process is not there. It gives up after any other end; that is for `ensure`.
  */
-import * as fs from 'node:fs';
+
 import { join } from 'node:path';
 import { type Clock, Failure } from '#common';
+import { commandLineOf, findProcess, parentPidOf, stopProcess } from '#common/system/processes';
 import { run } from './commands.ts';
 
 export interface DaemonPlan {
@@ -22,7 +23,6 @@ export interface DaemonPlan {
 }
 
 const endMs = 5_000;
-const stepMs = 50;
 const comesBackMs = 2_000;
 
 export class Daemon {
@@ -43,14 +43,8 @@ export class Daemon {
 
   /** The running process, if it is ours. */
   get pid(): number | undefined {
-    try {
-      const pid = Number(fs.readFileSync(this.pidFile, 'utf8').trim());
-      const line = commandLine(pid);
-      return line.includes(this.plan.program) && line.includes(this.pidFile) ? pid : undefined;
-    } catch {
-      // There is no pid file.
-      return undefined;
-    }
+    const { pidFile, plan } = this;
+    return findProcess(pidFile, (line) => line.includes(plan.program) && line.includes(pidFile));
   }
 
   /** Starts it unless it runs; ready when this returns. Of several who ask at once, one is told that it was started. */
@@ -89,13 +83,13 @@ export class Daemon {
     if (monitor === undefined) return undefined;
     // One that was started by an earlier version has another parent.
     const title = `${this.plan.program}: monitoring`;
-    return commandLine(monitor).startsWith(title) ? monitor : undefined;
+    return commandLineOf(monitor).startsWith(title) ? monitor : undefined;
   }
 
   /** While there is a process to ask. */
   private noteMonitor(): void {
     const { pid } = this;
-    if (pid !== undefined) this.lastMonitor = parentOf(pid);
+    if (pid !== undefined) this.lastMonitor = parentPidOf(pid);
   }
 
   private async start(): Promise<void> {
@@ -121,59 +115,19 @@ export class Daemon {
     this.noteMonitor();
   }
 
-  /** Ends it, by a signal unless `end` knows a better way, and waits until it is gone. */
-  async stop(end?: () => Promise<unknown>): Promise<void> {
+  /** Waits until the process has exited. `terminate` replaces SIGTERM, unless it returns false. */
+  async stop(terminate?: () => Promise<unknown>): Promise<void> {
     await this.endMonitor();
-    const { pid } = this;
+    const { pid, clock } = this;
     if (pid === undefined) return;
-    if (end === undefined || (await end()) === false) process.kill(pid, 'SIGTERM');
-    // Its pid file goes first, the process and its devices later.
-    if (await this.gone(pid, endMs)) return;
-    process.kill(pid, 'SIGKILL');
-    if (!(await this.gone(pid, endMs)))
-      throw new Failure(
-        'busy',
-        'daemon-stays',
-        `${this.plan.program} did not exit after SIGKILL: check dmesg for a blocked process`,
-        {
-          facts: { pid },
-        },
-      );
+    if (await stopProcess(pid, { clock, terminate, graceMs: endMs, killMs: endMs })) return;
+    const message = `${this.plan.program} did not exit after SIGKILL: check dmesg for a blocked process`;
+    throw new Failure('busy', 'daemon-stays', message, { facts: { pid } });
   }
 
-  /** It might start another. It hears no other signal while it waits. */
+  /** The monitor could start another daemon, and ignores other signals while it waits. */
   private async endMonitor(): Promise<void> {
-    const { monitor } = this;
-    if (monitor === undefined) return;
-    process.kill(monitor, 'SIGKILL');
-    await this.gone(monitor, endMs);
-  }
-
-  private async gone(pid: number, withinMs: number): Promise<boolean> {
-    const until = this.clock.monotonicMs() + withinMs;
-    while (commandLine(pid) !== '') {
-      if (this.clock.monotonicMs() > until) return false;
-      await this.clock.sleep(stepMs);
-    }
-    return true;
-  }
-}
-
-/** Empty when there is no such process any more, and when it has ended and nobody has asked after it yet. */
-export function commandLine(pid: number): string {
-  try {
-    return fs.readFileSync(`/proc/${pid}/cmdline`, 'utf8');
-  } catch {
-    return '';
-  }
-}
-
-export function parentOf(pid: number): number | undefined {
-  try {
-    const [, parent] = /^PPid:\t(\d+)$/m.exec(fs.readFileSync(`/proc/${pid}/status`, 'utf8')) ?? [];
-    return parent === undefined ? undefined : Number(parent);
-  } catch {
-    // It ended just now.
-    return undefined;
+    const { monitor, clock } = this;
+    if (monitor !== undefined) await stopProcess(monitor, { clock, killMs: endMs });
   }
 }

@@ -10,7 +10,7 @@ import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { connect, type TLSSocket } from 'node:tls';
-import { type Clock, Failure, ifThere, type Random } from '#common';
+import { type Clock, Failure, ifThere, pollUntil, type Random } from '#common';
 import { type CertificateAndKey, createAuthority, issueCertificate } from '#wire';
 import { run } from './commands.ts';
 import { readCall } from './host-shapes.ts';
@@ -141,19 +141,17 @@ export class SouthAccess {
   /** Asks for the listener when there is none, and for its port, which is another after each start of the server. */
   private async listening(): Promise<number> {
     const { clock } = this.parts;
-    const until = clock.monotonicMs() + bindMs;
-    for (;;) {
-      const port = await this.boundPort();
-      if (port !== undefined) return port;
-      if (clock.monotonicMs() > until)
-        throw new Failure(
-          'unreachable',
-          'southbound-silent',
-          'The OVN southbound database is not accepting compute hosts yet: check `pileus network status`',
-        );
-      await this.ask();
-      await clock.sleep(50);
-    }
+    const port = await pollUntil({ clock, everyMs: 50, limitMs: bindMs }, async () => {
+      const bound = await this.boundPort();
+      if (bound === undefined) await this.ask();
+      return bound;
+    });
+    if (port !== undefined) return port;
+    throw new Failure(
+      'unreachable',
+      'southbound-silent',
+      'The OVN southbound database is not accepting compute hosts yet: check `pileus network status`',
+    );
   }
 
   private async boundPort(): Promise<number | undefined> {

@@ -1,5 +1,5 @@
 /** One bare-metal node as a hypervisor with room for one server. */
-import { Failure } from '#common';
+import { Failure, pollUntil } from '#common';
 import type { ComputeCore } from '../../core.ts';
 import { livingPorts } from '../../guests/living-ports.ts';
 import { disksOf, findServer } from '../../rows.ts';
@@ -107,7 +107,8 @@ export class NodeDriver extends PartialDriver implements Hypervisor {
   }
 
   async start({ id }: GuestSpec, signal: AbortSignal): Promise<void> {
-    while (!(await this.deploy(id))) await this.parts.core.clock.sleep(pollMs, signal);
+    const { clock } = this.parts.core;
+    await pollUntil({ clock, everyMs: pollMs, limitMs: Infinity, signal }, () => this.deploy(id));
     await this.setPower(id, 'power on', 0);
   }
 

@@ -5,12 +5,13 @@
  *  3. Ports and volumes are attached, and runc starts the command.
  *  4. The file `started` is written. A runtime directory without it is torn down.
  */
-import { spawn } from 'node:child_process';
+
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { type Clock, Failure, ifThere } from '#common';
+import { startDaemon } from '#common/system/daemon';
 import { findProgram } from '#common/system/distribution';
 import { recordProcess } from '#common/system/processes';
 import { runScript, runTool, toolEnvironment } from '#common/system/tools';
@@ -134,18 +135,13 @@ async function create(container: Container, { consoleBytesMax }: LaunchOptions):
     '--full-attach',
     '--no-sync-log',
   ];
-  const conmon = spawn(
-    'conmon',
-    [...flags, ...Object.entries(values).map(([key, value]) => `--${key}=${value}`)],
-    {
-      cwd: path(),
-      env: { ...toolEnvironment, _OCI_SYNCPIPE: '3' },
-      detached: true,
-      stdio: ['ignore', 'ignore', 'ignore', 'pipe'],
-    },
-  );
-  if (conmon.pid !== undefined) recordProcess(path('conmon'), conmon.pid);
-  conmon.unref();
+  const args = Object.entries(values).map(([key, value]) => `--${key}=${value}`);
+  const conmon = startDaemon(['conmon', ...flags, ...args], {
+    cwd: path(),
+    pidFile: path('conmon'),
+    env: { ...toolEnvironment, _OCI_SYNCPIPE: '3' },
+    stdio: ['ignore', 'ignore', 'ignore', 'pipe'],
+  });
   const report = conmon.stdio[3] as Readable;
   const [line] = await Promise.race([
     once(report, 'data', { signal: AbortSignal.timeout(createMs) }),

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { constants } from 'node:os';
 import type { Clock } from '#common';
-import { findProcess, readProcessFile, signalProcess } from '#common/system/processes';
+import { findProcess, readProcessFile, signalProcess, waitForExit } from '#common/system/processes';
 import { runScript } from '#common/system/tools';
 import { innerGroup, outerGroup, setFrozen } from './cgroups.ts';
 import { diskFiles } from './disks.ts';
@@ -25,12 +25,11 @@ export async function shutDown(container: Container, graceMs: number, clock: Clo
   const stopSignal = isSystemd ? undefined : findStarted(container)?.stopSignal;
   const caught = BigInt(`0x${/^SigCgt:\s*(\w+)/m.exec(readProcessFile(pid, 'status'))?.[1] ?? 0}`);
   const hasChildren = readProcessFile(pid, `task/${pid}/children`) !== '';
-  const isDeaf =
+  const isUnhandled =
     stopSignal !== undefined && !hasChildren && ((caught >> BigInt(stopSignal - 1)) & 1n) === 0n;
   setFrozen(innerGroup(container), false);
   signalProcess(init, stopSignal ?? (isSystemd ? systemdPowerOff : constants.signals.SIGPWR));
-  const untilMs = clock.monotonicMs() + (isDeaf ? Math.min(graceMs, unhandledGraceMs) : graceMs);
-  while (findProcess(init) !== undefined && clock.monotonicMs() < untilMs) await clock.sleep(20);
+  await waitForExit(pid, clock, isUnhandled ? Math.min(graceMs, unhandledGraceMs) : graceMs);
 }
 
 /**

@@ -1,5 +1,5 @@
 /** The life cycle of libvirt domains, by `virsh`. It touches only domains that have a directory in its folder. */
-import { execFile } from 'node:child_process';
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -8,10 +8,12 @@ import {
   isFailure,
   KeyedLocks,
   type Logger,
+  pollUntil,
   type RunningWorker,
   startWorker,
 } from '#common';
-import { installAdvice, systemPath } from '#common/system/distribution';
+import { installAdvice } from '#common/system/distribution';
+import { tryTool } from '#common/system/tools';
 import type { GuestPower, GuestSpec, GuestState, HostFacts, Hypervisor } from '../driver.ts';
 import { PartialDriver } from '../partial-driver.ts';
 import { guestsIn } from '../qemu/processes.ts';
@@ -125,11 +127,9 @@ export abstract class Libvirt<Options extends LibvirtOptions>
   }
 
   async stop(id: string, { graceMs }: { readonly graceMs: number }): Promise<void> {
-    const { clock } = this.options;
-    const untilMs = clock.monotonicMs() + graceMs;
+    const polling = { clock: this.options.clock, everyMs: 1_000, limitMs: graceMs };
     if (graceMs > 0 && (await this.power(id)) === 'running' && (await this.askShutdown(id)))
-      while (clock.monotonicMs() < untilMs && (await this.power(id)) !== 'off')
-        await clock.sleep(1_000);
+      await pollUntil(polling, async () => (await this.power(id)) === 'off');
     await this.locks.within(id, () => this.powerOff(id));
   }
 
@@ -226,46 +226,24 @@ export abstract class Libvirt<Options extends LibvirtOptions>
   }
 
   protected async virsh(command: string, ...args: string[]): Promise<string> {
-    const env = { PATH: systemPath, LC_ALL: 'C', LIBVIRT_DEBUG: 'error', ...this.environment() };
-    const timeout = command === 'save' || command === 'restore' ? memoryCommandMs : commandMs;
-    const all = [
-      '--quiet',
-      '--keepalive-interval=0',
-      `--connect=${this.options.uri}`,
-      command,
-      ...args,
-    ];
-    return new Promise((resolve, reject) => {
-      execFile('virsh', all, { env, timeout }, (error, stdout, stderr) => {
-        if (error === null) return resolve(stdout);
-        if (error.code === 'ENOENT')
-          return reject(
-            new Failure(
-              'unreachable',
-              'no-hypervisor',
-              `virsh is not installed; ${installAdvice('libvirt')}`,
-            ),
-          );
-        const said =
-          stderr
-            .replaceAll(/^error: /gm, '')
-            .trim()
-            .replaceAll('\n', ': ')
-            .slice(0, 500) || 'no answer';
-        reject(
-          error.killed || said.includes('failed to connect to the hypervisor')
-            ? new Failure(
-                'unreachable',
-                'no-hypervisor',
-                `libvirt is unreachable (${said}). Start libvirtd, or correct compute.libvirtUri`,
-              )
-            : new Failure(
-                'conflict',
-                'guest-failed',
-                `virsh ${command} failed (${said}). Correct the cause on the compute host and retry`,
-              ),
-        );
-      }).stdin?.end();
+    const flags = ['--quiet', '--keepalive-interval=0', `--connect=${this.options.uri}`];
+    const { stdout, stderr, failure } = await tryTool(['virsh', ...flags, command, ...args], {
+      env: { LIBVIRT_DEBUG: 'error', ...this.environment() },
+      timeoutMs: command === 'save' || command === 'restore' ? memoryCommandMs : commandMs,
     });
+    if (failure === undefined) return stdout;
+    if (failure.facts.reason === 'ENOENT') {
+      const message = `virsh is not installed; ${installAdvice('libvirt')}`;
+      throw new Failure('unreachable', 'no-hypervisor', message);
+    }
+    const lines = stderr.replaceAll(/^error: /gm, '').trim();
+    const cause = lines.replaceAll('\n', ': ').slice(0, 500) || 'no answer';
+    const isTimedOut = failure.facts.reason === 'SIGKILL';
+    if (isTimedOut || cause.includes('failed to connect to the hypervisor')) {
+      const message = `libvirt is unreachable (${cause}). Start libvirtd, or correct compute.libvirtUri`;
+      throw new Failure('unreachable', 'no-hypervisor', message);
+    }
+    const message = `virsh ${command} failed (${cause}). Correct the cause on the compute host and retry`;
+    throw new Failure('conflict', 'guest-failed', message);
   }
 }

@@ -1,7 +1,7 @@
 /** Domains on this machine, whose disks stay in their volumes. They are transient, so libvirt never starts one by itself. Xen needs no more than this. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { Failure } from '#common';
+import { Failure, pollUntil } from '#common';
 import type { GuestDisk, GuestPower, GuestSpec } from '../driver.ts';
 import { files } from '../qemu/arguments.ts';
 import { readConsole, trimConsole } from '../qemu/console-log.ts';
@@ -119,16 +119,13 @@ export class LocalLibvirt<Options extends LocalOptions = LocalOptions> extends L
     const { clock } = this.options;
     if (!(await this.hasDevice(id, deviceId))) return;
     await detach();
-    const untilMs = clock.monotonicMs() + unplugMs;
-    while (await this.hasDevice(id, deviceId)) {
-      if (clock.monotonicMs() > untilMs)
-        throw new Failure(
-          'busy',
-          'device-held',
-          'The guest did not release the device. Stop using it in the guest, or stop the server, and retry',
-        );
-      await clock.sleep(500, signal);
-    }
+    const polling = { clock, everyMs: 500, limitMs: unplugMs, signal };
+    if (await pollUntil(polling, async () => !(await this.hasDevice(id, deviceId)))) return;
+    throw new Failure(
+      'busy',
+      'device-held',
+      'The guest did not release the device. Stop using it in the guest, or stop the server, and retry',
+    );
   }
 
   protected pathsOf(id: string): DomainPaths {

@@ -9,11 +9,12 @@
  * Invariant: nothing in `run/` is believed. A process that was taken over may put there what it likes, so it is connected to only what is a socket of
  * its own user, looked at and connected to by one and the same handle.
  */
-import { spawn } from 'node:child_process';
+
 import * as fs from 'node:fs';
 import type { Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { Failure, type Net } from '#common';
+import { startDaemon } from '#common/system/daemon';
 import { ensureTunAccess } from '#common/system/tun-device';
 import type { GuestDisk } from '../driver.ts';
 import { guestUser } from '../guest-user.ts';
@@ -62,11 +63,12 @@ export function launch({ guestId, folder, enter, command, disks, accelerator }: 
   const sockets = fs.openSync(disks[0] === undefined ? folder : dirname(disks[0].socketPath), 'r');
   try {
     const dropped = isRoot() ? dropping(guestUser(guestId), accelerator) : [];
-    const [program = '', ...args] = [...enter, ...dropped, ...command];
-    return spawn(program, args, {
+    return startDaemon([...enter, ...dropped, ...command], {
+      pidFile: join(folder, files.pid),
+      // The lease's watchdog reads it with a shell.
+      isPidPlain: true,
       cwd: folder,
       env: environment,
-      detached: true,
       // In the order of `handed`.
       stdio: ['ignore', said, said, console, sockets],
     });

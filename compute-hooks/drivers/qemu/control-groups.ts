@@ -4,7 +4,7 @@
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { type Clock, systemCodeOf } from '#common';
+import { type Clock, ifThere, retry, systemCodeOf } from '#common';
 import type { GuestSpec } from '../driver.ts';
 
 const groupsRoot = '/sys/fs/cgroup';
@@ -75,15 +75,9 @@ export function limit(spec: GuestSpec, pid: number, root = groupsRoot): void {
 /** When its process has ended, of which the kernel may still be clearing away the last threads. */
 export async function dropLimits(guestId: string, clock: Clock, root = groupsRoot): Promise<void> {
   const untilMs = clock.monotonicMs() + emptyMs;
-  for (;;) {
-    try {
-      fs.rmdirSync(join(root, parent, guestId));
-      return;
-    } catch (error) {
-      const code = systemCodeOf(error);
-      if (code === 'ENOENT') return;
-      if (code !== 'EBUSY' || clock.monotonicMs() > untilMs) throw error;
-      await clock.sleep(10);
-    }
-  }
+  const isRetryable = (error: unknown) =>
+    systemCodeOf(error) === 'EBUSY' && clock.monotonicMs() <= untilMs;
+  await retry({ clock, firstMs: 10, maxMs: 10, attemptsMax: Infinity, isRetryable }, async () =>
+    ifThere(() => fs.rmdirSync(join(root, parent, guestId))),
+  );
 }

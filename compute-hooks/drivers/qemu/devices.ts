@@ -1,8 +1,8 @@
 /** A guest's devices, by its monitor: which there are, and how they come and go while it runs. */
-import { execFile } from 'node:child_process';
+
 import * as fs from 'node:fs';
-import { promisify } from 'node:util';
-import { type Clock, Failure, isFailure } from '#common';
+import { type Clock, Failure, isFailure, pollUntil, retry } from '#common';
+import { runTool } from '#common/system/tools';
 import type { GuestDisk, GuestPort, Places } from '../driver.ts';
 import { blockDevice, diskDevice, diskName, nodeOf, slotNames } from './arguments.ts';
 import { hasPaddedMemory } from './dirty-tracking.ts';
@@ -63,24 +63,25 @@ export async function unplug(
   clock: Clock,
   signal: AbortSignal,
 ): Promise<void> {
-  const untilMs = clock.monotonicMs() + unplugMs;
-  for (let round = 0; await hasDevice(monitor, name); round++) {
-    if (clock.monotonicMs() > untilMs || signal.aborted)
-      throw new Failure(
-        'busy',
-        'unplug-refused',
-        'The guest did not release the device. Stop using it in the guest, or stop the server, and detach it again',
-      );
-    // Refused while an earlier request is pending, which is as good.
-    if (round % 50 === 0) await whileRunning(() => monitor.run('device_del', { id: name }));
-    await clock.sleep(50);
-  }
+  let round = 0;
+  const outcome = await pollUntil({ clock, everyMs: 50, limitMs: unplugMs }, async () => {
+    if (!(await hasDevice(monitor, name))) return 'released';
+    if (signal.aborted) return 'aborted';
+    // QEMU refuses the request while an earlier one is pending, which is harmless.
+    if (round++ % 50 === 0) await whileRunning(() => monitor.run('device_del', { id: name }));
+    return false;
+  });
+  if (outcome === 'released') return;
+  throw new Failure(
+    'busy',
+    'unplug-refused',
+    'The guest did not release the device. Stop using it in the guest, or stop the server, and detach it again',
+  );
 }
 
 /** A guest that started without ports may be elsewhere than the taps, where QEMU would make one that leads nowhere. */
 export async function checkPlace(pid: number | undefined, { enter }: GuestPort): Promise<void> {
-  const [program = '', ...args] = [...enter, 'readlink', '/proc/self/ns/net'];
-  const { stdout } = await promisify(execFile)(program, args);
+  const stdout = await runTool([...enter, 'readlink', '/proc/self/ns/net']);
   if (stdout.trim() === fs.readlinkSync(`/proc/${pid}/ns/net`)) return;
   throw new Failure(
     'conflict',
@@ -105,15 +106,12 @@ export async function resizeDisk(
   const read = `qemu-io -d ${diskName(diskId)}/virtio-backend "aio_read -q 0 512"`;
   await monitor.run('human-monitor-command', { 'command-line': read });
   const untilMs = clock.monotonicMs() + resizeMs;
-  for (;;) {
-    try {
-      await monitor.run('block_resize', { 'node-name': node, size: sizeBytes });
-      return;
-    } catch (error) {
-      if (!isFailure(error, 'conflict') || clock.monotonicMs() > untilMs) throw error;
-      await clock.sleep(resizeEveryMs);
-    }
-  }
+  const isRetryable = (error: unknown) =>
+    isFailure(error, 'conflict') && clock.monotonicMs() <= untilMs;
+  const pause = { firstMs: resizeEveryMs, maxMs: resizeEveryMs };
+  await retry({ clock, ...pause, attemptsMax: Infinity, isRetryable }, () =>
+    monitor.run('block_resize', { 'node-name': node, size: sizeBytes }),
+  );
 }
 
 async function deviceNames(monitor: Monitor): Promise<string[]> {

@@ -1,6 +1,8 @@
 /** How a guest is doing: its processors' time, its memory, its disks' counters. */
+
 import * as fs from 'node:fs';
 import type { Clock } from '#common';
+import { readProcessFile, startTimeOf, statFieldsOf } from '#common/system/processes';
 import type { Diagnostics } from '../driver.ts';
 import type { Monitor } from './monitor.ts';
 
@@ -43,29 +45,19 @@ export async function diagnose(
 }
 
 function residentMib(pid: number | undefined): number {
-  const path = `/proc/${pid}/status`;
-  if (pid === undefined || !fs.existsSync(path)) return 0;
-  const kib = /^VmRSS:\s+(\d+) kB$/m.exec(fs.readFileSync(path, 'latin1'))?.[1] ?? 0;
+  if (pid === undefined) return 0;
+  const kib = /^VmRSS:\s+(\d+) kB$/m.exec(readProcessFile(pid, 'status'))?.[1] ?? 0;
   return Math.round(Number(kib) / 1_024);
 }
 
-/** Fields of proc(5)'s stat after the program's name, which may hold anything. */
-function fieldsOf(path: string): string[] {
-  const text = fs.readFileSync(path, 'latin1');
-  return text.slice(text.lastIndexOf(')') + 2).split(' ');
-}
-
 function threadNs(pid: number | undefined, thread: number): number {
-  const path = `/proc/${pid}/task/${thread}/stat`;
-  if (pid === undefined || !fs.existsSync(path)) return 0;
-  const fields = fieldsOf(path);
-  return (Number(fields[11]) + Number(fields[12])) * nsPerTick;
+  const fields = pid === undefined ? [] : statFieldsOf(pid, thread);
+  return (Number(fields[11] ?? 0) + Number(fields[12] ?? 0)) * nsPerTick;
 }
 
 function secondsUp(pid: number): number {
-  const path = `/proc/${pid}/stat`;
-  if (!fs.existsSync(path)) return 0;
-  const started = Number(fieldsOf(path)[19]) / 100;
+  const startTicks = startTimeOf(pid);
+  if (startTicks === undefined) return 0;
   const now = Number(fs.readFileSync('/proc/uptime', 'latin1').split(' ')[0]);
-  return Math.max(0, Math.floor(now - started));
+  return Math.max(0, Math.floor(now - Number(startTicks) / 100));
 }

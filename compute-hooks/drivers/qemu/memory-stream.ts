@@ -7,7 +7,15 @@ import { createServer, type Socket } from 'node:net';
 import { basename, dirname, join } from 'node:path';
 import type { Duplex, Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { type Clock, Failure, isFailure, listenPrivately, type Net, systemDisk } from '#common';
+import {
+  type Clock,
+  Failure,
+  isFailure,
+  listenPrivately,
+  type Net,
+  pollUntil,
+  systemDisk,
+} from '#common';
 import type { Sending } from '../driver.ts';
 import { files } from './arguments.ts';
 import { connectToGuest, letGuestIn } from './confinement.ts';
@@ -171,11 +179,10 @@ export async function awaitMemory(monitor: Monitor, folder: string, net: Net): P
 async function letGoOn(monitor: Monitor, clock: Clock, wasRunning: boolean): Promise<void> {
   try {
     await monitor.run('migrate_cancel');
-    for (;;) {
+    await pollUntil({ clock, everyMs, limitMs: Infinity }, async () => {
       const { status } = await migrationOf(monitor);
-      if (status !== 'cancelling' && status !== 'active' && status !== 'device') break;
-      await clock.sleep(everyMs);
-    }
+      return status !== 'cancelling' && status !== 'active' && status !== 'device';
+    });
     if (wasRunning) await monitor.run('cont');
   } catch (error) {
     if (!isFailure(error, 'closed')) throw error;
@@ -201,7 +208,7 @@ export async function untilMigrated(
   signal: AbortSignal,
   progress?: Sending['progress'],
 ): Promise<void> {
-  for (;;) {
+  await pollUntil({ clock, everyMs, limitMs: Infinity }, async () => {
     const { status, ram, 'error-desc': why } = await migrationOf(monitor);
     if (ram !== undefined)
       progress?.({
@@ -209,13 +216,13 @@ export async function untilMigrated(
         doneBytes: ram.transferred,
         leftBytes: ram.remaining,
       });
-    if (status === 'completed') return;
+    if (status === 'completed') return true;
     if (status === 'failed' || status === 'cancelled' || signal.aborted)
       throw new Failure(
         'conflict',
         'memory-failed',
         `The transfer of the server's memory failed: ${why ?? ''}. Check the host's free space and network, and retry`,
       );
-    await clock.sleep(everyMs);
-  }
+    return false;
+  });
 }

@@ -2,7 +2,7 @@
  * A disk's place taken by another while the guest runs: QEMU copies what there is and writes what comes to both, then lets go of the first.
  * A copy goes on while this program is away; who asks again finds it by its name.
  */
-import { type Clock, Failure } from '#common';
+import { type Clock, Failure, pollUntil } from '#common';
 import type { GuestDisk, Sending } from '../driver.ts';
 import { blockDevice, diskName, nodeOf, serialOf } from './arguments.ts';
 import { missingIsFine } from './devices.ts';
@@ -44,15 +44,14 @@ export async function mirrorDisk(
       'auto-dismiss': false,
     });
   }
-  for (;;) {
+  await pollUntil({ clock, everyMs: pollMs, limitMs: Infinity }, async () => {
     signal.throwIfAborted();
     const now = await findJob(monitor, job);
     if (now === undefined || now.status === 'concluded') throw await failed(monitor, job, now);
     const [doneBytes, totalBytes] = [now['current-progress'], now['total-progress']];
     progress({ doneBytes, totalBytes, leftBytes: Math.max(0, totalBytes - doneBytes) });
-    if (now.status === 'ready') return;
-    await clock.sleep(pollMs);
-  }
+    return now.status === 'ready';
+  });
 }
 
 export async function pivotDisk(monitor: Monitor, other: GuestDisk, clock: Clock): Promise<void> {
@@ -116,22 +115,14 @@ interface Nodes {
  * is about to close, and whatever QEMU next writes out (to pause, to suspend, to move) would wait an hour for it, the guest with it.
  */
 async function dropAllBut(used: string | undefined, { monitor, diskId, clock }: Nodes) {
-  const untilMs = clock.monotonicMs() + dropMs;
-  for (;;) {
-    const left = (await nodesOf(monitor, diskId)).filter((node) => node !== used);
-    if (left.length === 0) return;
-    if (clock.monotonicMs() > untilMs)
-      throw new Failure(
-        'busy',
-        'disk-in-use',
-        'QEMU did not release the volume. Retry, or stop the server first',
-        {
-          facts: { diskId },
-        },
-      );
-    for (const node of left) await dropNode(monitor, node);
-    await clock.sleep(dropEveryMs);
-  }
+  const isDropped = await pollUntil({ clock, everyMs: dropEveryMs, limitMs: dropMs }, async () => {
+    const unused = (await nodesOf(monitor, diskId)).filter((node) => node !== used);
+    for (const node of unused) await dropNode(monitor, node);
+    return unused.length === 0;
+  });
+  if (isDropped) return;
+  const message = 'QEMU did not release the volume. Retry, or stop the server first';
+  throw new Failure('busy', 'disk-in-use', message, { facts: { diskId } });
 }
 
 /** What the guest's device reads and writes now. */
@@ -166,11 +157,11 @@ async function findJob(monitor: Monitor, id: string): Promise<Job | undefined> {
 }
 
 async function untilConcluded(monitor: Monitor, id: string, clock: Clock) {
-  for (;;) {
+  const last = await pollUntil({ clock, everyMs: pollMs, limitMs: Infinity }, async () => {
     const job = await findJob(monitor, id);
-    if (job === undefined || job.status === 'concluded') return job;
-    await clock.sleep(pollMs);
-  }
+    return (job === undefined || job.status === 'concluded') && { job };
+  });
+  return last?.job;
 }
 
 /** The guest goes on with what it has; who asks again begins again. */

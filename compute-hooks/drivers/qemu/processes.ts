@@ -1,8 +1,10 @@
 /** QEMU's processes, by the number that was written down for them. */
-import { spawn } from 'node:child_process';
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { type Clock, Failure, ifThere, systemCodeOf } from '#common';
+import { type Clock, Failure, ifThere } from '#common';
+import { commandLineOf, findProcess, stopProcess } from '#common/system/processes';
+import { tryTool } from '#common/system/tools';
 import { files } from './arguments.ts';
 import { dropLimits } from './control-groups.ts';
 
@@ -16,13 +18,11 @@ export const guestsIn = (folder: string): string[] =>
 export const runningGuests = (folder: string): number[] =>
   [folder, join(folder, 'libvirt')].flatMap(processesIn);
 
-export function processesIn(folder: string): number[] {
-  return guestsIn(folder).flatMap((id) => {
-    const written = ifThere(() => fs.readFileSync(join(folder, id, files.pid), 'utf8'));
-    const pid = Number(written);
-    return written !== undefined && isRunning(pid, id) ? [pid] : [];
-  });
-}
+export const processesIn = (folder: string): number[] =>
+  guestsIn(folder).flatMap((id) => findGuestProcess(join(folder, id, files.pid), id) ?? []);
+
+export const findGuestProcess = (pidFile: string, guestId: string): number | undefined =>
+  findProcess(pidFile, (line) => line.includes(guestArgument(guestId)));
 
 /** For guests that no running cloud manages. */
 export async function powerOffQemu(folder: string, clock: Clock): Promise<void> {
@@ -31,59 +31,22 @@ export async function powerOffQemu(folder: string, clock: Clock): Promise<void> 
 }
 
 /** Whether the process of this number is still the guest's: numbers are reused. */
-export function isRunning(pid: number, guestId: string): boolean {
-  try {
-    const line = fs.readFileSync(`/proc/${pid}/cmdline`, 'latin1');
-    return line.includes(`guest=${guestId},`);
-  } catch (error) {
-    const code = systemCodeOf(error);
-    if (code === 'ENOENT' || code === 'ESRCH') return false;
-    throw error;
-  }
-}
+export const isRunning = (pid: number, guestId: string): boolean =>
+  commandLineOf(pid).includes(guestArgument(guestId));
 
-/** Takes its power away, and waits until nothing of it is left. */
+const guestArgument = (guestId: string): string => `guest=${guestId},`;
+
+/** Kills QEMU, which is a power cut for the guest, and waits until it has exited. */
 export async function endProcess(pid: number, clock: Clock): Promise<void> {
-  const untilMs = clock.monotonicMs() + endMs;
-  for (;;) {
-    if (!signal(pid)) return;
-    if (clock.monotonicMs() > untilMs)
-      throw new Failure(
-        'unreachable',
-        'guest-undying',
-        "The server's QEMU process did not exit after SIGKILL. Check the host for blocked I/O",
-        {
-          facts: { pid },
-        },
-      );
-    await clock.sleep(10);
-  }
-}
-
-/** False when there is none, or only what its parent has not yet heard of. */
-function signal(pid: number): boolean {
-  try {
-    process.kill(pid, 'SIGKILL');
-    return !/^\d+ \(.*\) Z/s.test(fs.readFileSync(`/proc/${pid}/stat`, 'latin1'));
-  } catch (error) {
-    const code = systemCodeOf(error);
-    if (code === 'ESRCH' || code === 'ENOENT') return false;
-    throw error;
-  }
+  if (await stopProcess(pid, { clock, killMs: endMs })) return;
+  const message =
+    "The server's QEMU process did not exit after SIGKILL. Check the host for blocked I/O";
+  throw new Failure('unreachable', 'guest-undying', message, { facts: { pid } });
 }
 
 /** `7.2.9` as 7002009; 0 when there is no such program. */
-export function programVersion(program: string): Promise<number> {
-  return new Promise((resolve) => {
-    const child = spawn(program, ['--version'], { stdio: ['ignore', 'pipe', 'ignore'] });
-    let said = '';
-    child.stdout.on('data', (chunk: Buffer) => {
-      said += chunk.toString('utf8');
-    });
-    child.once('error', () => resolve(0));
-    child.once('close', () => {
-      const [, major = 0, minor = 0, patch = 0] = /version (\d+)\.(\d+)\.(\d+)/.exec(said) ?? [];
-      resolve(Number(major) * 1_000_000 + Number(minor) * 1_000 + Number(patch));
-    });
-  });
+export async function programVersion(program: string): Promise<number> {
+  const { stdout } = await tryTool([program, '--version'], { inheritsEnvironment: true });
+  const [, major = 0, minor = 0, patch = 0] = /version (\d+)\.(\d+)\.(\d+)/.exec(stdout) ?? [];
+  return Number(major) * 1_000_000 + Number(minor) * 1_000 + Number(patch);
 }

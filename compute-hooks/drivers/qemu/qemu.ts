@@ -9,7 +9,16 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import { Failure, isFailure, type Logger, messageOf, type Net } from '#common';
+import {
+  Failure,
+  isFailure,
+  type Logger,
+  messageOf,
+  type Net,
+  pollUntil,
+  unlessLate,
+} from '#common';
+import { readPid } from '#common/system/processes';
 import { cpuMismatch, incompatibleHost, recordedCpu } from '../compatibility.ts';
 import type {
   Diagnostics,
@@ -64,7 +73,7 @@ import {
 } from './memory-stream.ts';
 import { currentNode, dropNodes, mirrorDisk, pivotDisk, unmirrorDisk } from './mirror.ts';
 import { Monitor } from './monitor.ts';
-import { endProcess, guestsIn, isRunning } from './processes.ts';
+import { endProcess, findGuestProcess, guestsIn } from './processes.ts';
 
 export interface QemuOptions extends QemuHostOptions {
   readonly consoleBytesMax: number;
@@ -140,7 +149,7 @@ export class Qemu implements Hypervisor {
         "The path of the data directory is too long for QEMU's Unix sockets. Move the directory to a shorter path",
       );
     // The process that a killed program started and never connected to: two must not have the same disks.
-    await this.endLeftover(spec.id);
+    await this.killProcess(spec.id);
     prepareFolder(folder, spec.id);
     if (spec.configDrive !== undefined)
       writeForGuest(join(folder, files.configDrive), spec.configDrive, spec.id);
@@ -161,9 +170,6 @@ export class Qemu implements Hypervisor {
     child.once('exit', () => {
       over = true;
     });
-    if (child.pid !== undefined)
-      fs.writeFileSync(join(folder, files.pid), String(child.pid), { mode: 0o600 });
-    child.unref();
     try {
       if (child.pid !== undefined) limit(spec, child.pid);
       await this.reach(spec.id, () => over, signal);
@@ -183,23 +189,20 @@ export class Qemu implements Hypervisor {
     if (reason !== undefined) throw incompatibleHost(id, reason);
   }
 
-  private async endLeftover(id: string): Promise<void> {
-    const pid = this.pidOf(id);
-    if (pid !== undefined && isRunning(pid, id)) await endProcess(pid, this.options.clock);
+  private async killProcess(id: string): Promise<void> {
+    const pid = findGuestProcess(this.path(id, files.pid), id);
+    if (pid !== undefined) await endProcess(pid, this.options.clock);
   }
 
   private pidOf(id: string): number | undefined {
-    const path = this.path(id, files.pid);
-    if (!fs.existsSync(path)) return undefined;
-    const pid = Number(fs.readFileSync(path, 'utf8'));
-    return Number.isSafeInteger(pid) && pid > 1 ? pid : undefined;
+    return readPid(this.path(id, files.pid));
   }
 
   /** Waits for the monitor of a process that is starting. */
   private async reach(id: string, isOver: () => boolean, signal: AbortSignal): Promise<void> {
     const { clock } = this.options;
-    const untilMs = clock.monotonicMs() + startMs;
-    while (clock.monotonicMs() < untilMs && !signal.aborted) {
+    const outcome = await pollUntil({ clock, everyMs: pollMs, limitMs: startMs }, async () => {
+      if (signal.aborted) return 'aborted';
       if (isOver()) {
         throw new Failure(
           'conflict',
@@ -207,9 +210,9 @@ export class Qemu implements Hypervisor {
           `QEMU exited: ${this.lastWords(id)}. Correct the cause on the compute host and retry`,
         );
       }
-      if ((await this.find(id)) !== undefined) return;
-      await clock.sleep(pollMs);
-    }
+      return (await this.find(id)) !== undefined && 'connected';
+    });
+    if (outcome === 'connected') return;
     throw new Failure(
       'unreachable',
       'guest-silent',
@@ -266,7 +269,7 @@ export class Qemu implements Hypervisor {
       // One that stands still cannot shut down.
       await this.resume(id);
       await whileRunning(() => monitor.run('system_powerdown'));
-      await Promise.race([monitor.ended, this.options.clock.sleep(graceMs)]);
+      await unlessLate(this.options.clock, graceMs, monitor.ended);
     }
     await this.end(id);
   }
@@ -274,8 +277,7 @@ export class Qemu implements Hypervisor {
   private async end(id: string): Promise<void> {
     const monitor = this.monitors.get(id);
     this.monitors.delete(id);
-    const pid = this.pidOf(id);
-    if (pid !== undefined && isRunning(pid, id)) await endProcess(pid, this.options.clock);
+    await this.killProcess(id);
     await dropLimits(id, this.options.clock);
     monitor?.close();
     fs.rmSync(this.path(id, files.pid), { force: true });

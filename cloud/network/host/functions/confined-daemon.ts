@@ -1,9 +1,10 @@
 /** A function's daemon: confined by bubblewrap, and restarted by a shell loop that also works while the cloud is down. */
+
 import * as fs from 'node:fs';
-import { type Clock, Failure, ifThere, systemCodeOf } from '#common';
+import { type Clock, Failure, ifThere, pollUntil } from '#common';
+import { findProcess, parentPidOf, signalPid } from '#common/system/processes';
 import { ensureTunAccess, tunDevice } from '#common/system/tun-device';
 import { ensureNamespace, hasNamespace, run } from '../commands.ts';
-import { commandLine, parentOf } from '../daemon.ts';
 import type { InstanceFolder } from './instance-folder.ts';
 import { configFolder, type FunctionKind, runFolder } from './kind.ts';
 
@@ -39,13 +40,13 @@ export class ConfinedDaemon {
   }
 
   get supervisorPid(): number | undefined {
-    const pid = Number(this.folder.read('supervisor.pid'));
-    return commandLine(pid).includes(`\0${this.folder.path()}\0`) ? pid : undefined;
+    const argument = `\0${this.folder.path()}\0`;
+    return findProcess(this.folder.path('supervisor.pid'), (line) => line.includes(argument));
   }
 
   get pid(): number | undefined {
     const pid = Number(/"child-pid": *(\d+)/.exec(this.folder.read('sandbox.json'))?.[1]);
-    const grandparent = parentOf(parentOf(pid) ?? 0);
+    const grandparent = parentPidOf(parentPidOf(pid) ?? 0);
     return grandparent !== undefined && grandparent === this.supervisorPid ? pid : undefined;
   }
 
@@ -74,7 +75,7 @@ export class ConfinedDaemon {
 
   signal(signal: NodeJS.Signals): void {
     const { pid } = this;
-    if (pid !== undefined) kill(pid, signal);
+    if (pid !== undefined) signalPid(pid, signal);
   }
 
   /** Kills every process in the instance's network namespace. */
@@ -82,21 +83,17 @@ export class ConfinedDaemon {
     const { supervisorPid, namespace, clock } = this;
     if (supervisorPid !== undefined) {
       await ensureNamespace(namespace, supervisorPid);
-      kill(-supervisorPid, 'SIGKILL');
+      signalPid(-supervisorPid, 'SIGKILL');
     }
-    const untilMs = clock.monotonicMs() + stopMs;
-    while (hasNamespace(namespace)) {
-      const pids = (await run('ip', ['netns', 'pids', namespace])).match(/\d+/g);
-      if (pids === null) return;
-      if (clock.monotonicMs() > untilMs)
-        throw new Failure(
-          'busy',
-          'daemon-stays',
-          `The processes in ${namespace} did not exit after SIGKILL: check dmesg`,
-        );
-      for (const pid of pids) kill(Number(pid), 'SIGKILL');
-      await clock.sleep(20);
-    }
+    const isEmpty = await pollUntil({ clock, everyMs: 20, limitMs: stopMs }, async () => {
+      if (!hasNamespace(namespace)) return true;
+      const pids = (await run('ip', ['netns', 'pids', namespace])).match(/\d+/g) ?? [];
+      for (const pid of pids) signalPid(Number(pid), 'SIGKILL');
+      return pids.length === 0;
+    });
+    if (isEmpty) return;
+    const message = `The processes in ${namespace} did not exit after SIGKILL: check dmesg`;
+    throw new Failure('busy', 'daemon-stays', message);
   }
 
   private enter({ env = {} }: FunctionKind, command: readonly string[]): Promise<string> {
@@ -131,12 +128,4 @@ function readOnly(path: string): string[] {
   if (stats.isSymbolicLink()) return ['--symlink', fs.readlinkSync(path), path];
   // Parents that bubblewrap creates by itself are private to root.
   return ['--dir', path.replace(/[^/]+$/, ''), '--ro-bind', path, path];
-}
-
-function kill(pid: number, signal: NodeJS.Signals): void {
-  try {
-    process.kill(pid, signal);
-  } catch (error) {
-    if (systemCodeOf(error) !== 'ESRCH') throw error;
-  }
 }

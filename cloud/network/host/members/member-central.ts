@@ -1,6 +1,6 @@
 /** OVN's central part as the controller of a cluster sees it. The daemons belong to the members' data planes, and outlive a failover. */
 import type { Duplex } from 'node:stream';
-import { Failure, type Random } from '#common';
+import { Failure, pollUntil, type Random } from '#common';
 import { Central } from '../central.ts';
 import { run } from '../commands.ts';
 import { RaftCluster, type RaftClusterParts } from './raft-cluster.ts';
@@ -32,13 +32,13 @@ export class MemberCentral {
 
   async start(isClosed: () => boolean): Promise<void> {
     const { clock, self } = this.parts;
-    const untilMs = clock.monotonicMs() + readyMs;
-    while (!isClosed()) {
+    const outcome = await pollUntil({ clock, everyMs: pollMs, limitMs: readyMs }, async () => {
+      if (isClosed()) return 'closed';
       await this.cluster.look();
-      if (this.cluster.isReady) return await this.upgradeSchemas();
-      if (clock.monotonicMs() > untilMs) throw notReady(this.cluster.problems.get(self));
-      await clock.sleep(pollMs);
-    }
+      return this.cluster.isReady && 'ready';
+    });
+    if (outcome === undefined) throw notReady(this.cluster.problems.get(self));
+    if (outcome === 'ready') await this.upgradeSchemas();
   }
 
   async ensure(): Promise<string[]> {

@@ -1,6 +1,6 @@
 /** Reloads HAProxy without closing its listening sockets, and reads its health checks and counters. */
 import { hash } from 'node:crypto';
-import { Failure } from '#common';
+import { Failure, pollUntil } from '#common';
 import { type FunctionDriver, type Observation, runFolder, type Sandbox } from '../kind.ts';
 import type { ProxySpec, ProxyState, ProxyTraffic } from './messages.ts';
 
@@ -56,16 +56,11 @@ export class ProxyDriver implements FunctionDriver<ProxySpec> {
     const { down } = await this.sample();
     await this.saveStates(down.length === 0 ? '' : await this.failedServers(spec, before));
     this.sandbox.signal('SIGUSR2');
-    const untilMs = clock.monotonicMs() + reloadMs;
-    do {
-      if (clock.monotonicMs() > untilMs)
-        throw new Failure(
-          'busy',
-          'proxy-reload',
-          'HAProxy has not loaded its new configuration; retrying',
-        );
-      await clock.sleep(reloadPollMs);
-    } while (!(await this.runs(spec)));
+    await clock.sleep(reloadPollMs);
+    const polling = { clock, everyMs: reloadPollMs, limitMs: reloadMs };
+    if (await pollUntil(polling, () => this.runs(spec))) return;
+    const message = 'HAProxy has not loaded its new configuration; retrying';
+    throw new Failure('busy', 'proxy-reload', message);
   }
 
   /** A new worker takes all servers for healthy. A saved state also overrides settings, so changed servers are left out. */
