@@ -13,9 +13,14 @@ const released: Record<string, string[]> = parse(
   fs.readFileSync(new URL('released-migrations.yaml', import.meta.url), 'utf8'),
 );
 
+const remedy =
+  'A released migration was changed or removed. Restore its SQL, and make the change in a new ' +
+  'migration with the next number: see "Migrations" in cloud/state/DESIGN.md';
+
 test.each(Object.entries(released))('the migrations of %s are unchanged', async (name, digests) => {
   const steps = allMigrations.find(({ room }) => room === name)?.steps ?? [];
-  expect(await Promise.all(steps.slice(0, digests.length).map(migrationDigest))).toEqual(digests);
+  const current = await Promise.all(steps.slice(0, digests.length).map(migrationDigest));
+  expect(current, remedy).toEqual(digests);
 });
 
 test('a digest changes with the SQL', async () => {
