@@ -1,6 +1,12 @@
-/** The tables of the journal. A published step never changes: later ones alter. */
+/** The tables of events and of the audit trail. */
 import { sql } from 'kysely';
-import { isPostgres, type ModuleMigrations } from '#cloud/state';
+import {
+  createIndex,
+  createTable,
+  isPostgres,
+  type MigrationDb,
+  type ModuleMigrations,
+} from '#cloud/state';
 import { adjustXidOffset } from './xid-offset.ts';
 
 export type EventRow = {
@@ -35,86 +41,51 @@ export type AuditRow = {
 
 export type JournalTables = { event: EventRow; audit: AuditRow };
 
-const eventTexts = ['resource_type', 'resource_id', 'project_id', 'user_id', 'request_id'];
-const auditTexts = ['service', 'action', 'method', 'path', 'address', 'request_id'];
-
 export const journalMigrations: ModuleMigrations = {
   room: 'journal',
   steps: [
-    {
-      number: 1,
-      name: 'events and audit',
-      apply: async (transaction) => {
-        const { schema } = transaction;
-        const postgres = isPostgres(transaction);
-        let events = schema
-          .createTable('event')
-          .addColumn('seq', postgres ? 'bigserial' : 'integer', (column) =>
-            postgres ? column.primaryKey() : column.primaryKey().autoIncrement(),
-          )
-          .addColumn('xid', 'bigint', (column) =>
-            column.notNull().defaultTo(postgres ? sql`(pg_current_xact_id()::text::bigint)` : 0),
-          )
-          .addColumn('id', 'text', (column) => column.notNull())
-          .addColumn('type', 'text', (column) => column.notNull());
-        for (const name of eventTexts) events = events.addColumn(name, 'text');
-        await events
-          .addColumn('at_us', 'bigint', (column) => column.notNull())
-          .addColumn('payload', 'text', (column) => column.notNull())
-          .execute();
-        let audit = schema
-          .createTable('audit')
-          .addColumn('id', 'text', (column) => column.primaryKey())
-          .addColumn('at_us', 'bigint', (column) => column.notNull())
-          .addColumn('status', 'integer', (column) => column.notNull());
-        for (const name of auditTexts)
-          audit = audit.addColumn(name, 'text', (column) => column.notNull());
-        for (const name of ['user_id', 'project_id', 'global_request_id'])
-          audit = audit.addColumn(name, 'text');
-        await audit.execute();
-        for (const [table, columns] of [
-          ['event', ['xid', 'seq']],
-          ['event', ['project_id', 'xid', 'seq']],
-          ['event', ['at_us']],
-          ['audit', ['at_us', 'id']],
-          ['audit', ['user_id', 'at_us']],
-          ['audit', ['project_id', 'at_us']],
-        ] as const)
-          await schema
-            .createIndex(`${table}_by_${columns.join('_')}`)
-            .on(table)
-            .columns([...columns])
-            .execute();
-      },
-    },
-    {
-      number: 2,
-      name: 'audit by request',
-      apply: async ({ schema }) => {
-        await schema.createIndex('audit_by_request_id').on('audit').column('request_id').execute();
-      },
-    },
-    {
-      number: 3,
-      name: 'signal secrets removed from the audit trail',
-      apply: async (transaction) => {
-        await transaction
-          .$extendTables<{ audit: { action: string; path: string } }>()
-          .updateTable('audit')
-          .set({ path: '/orchestration/v1/:project_id/signals/:token' })
-          .where('action', '=', 'POST /v1/:project_id/signals/:token')
-          .execute();
-      },
-    },
-    {
-      number: 4,
-      name: 'offset of transaction IDs',
-      apply: ({ schema }) =>
-        schema
-          .createTable('event_xid_offset')
-          .addColumn('amount', 'bigint', (column) => column.primaryKey())
-          .execute(),
-    },
+    { number: 1, name: 'events and audit', apply: createJournalTables },
+    { number: 2, name: 'audit by request', apply: indexAuditByRequest },
+    { number: 3, name: 'signal secrets removed from the audit trail', apply: removeSignalSecrets },
+    { number: 4, name: 'offset of transaction IDs', apply: createXidOffset },
   ],
   afterSteps: adjustXidOffset,
 };
+
+async function createJournalTables(db: MigrationDb): Promise<void> {
+  const postgres = isPostgres(db);
+  await createTable(db, 'event')
+    .add('seq', postgres ? 'bigserial' : 'integer', { primaryKey: true, autoIncrement: !postgres })
+    .bigint('xid', { default: postgres ? sql`(pg_current_xact_id()::text::bigint)` : 0 })
+    .text('id type resource_type? resource_id? project_id? user_id? request_id?')
+    .bigint('at_us')
+    .text('payload')
+    .execute();
+  await createTable(db, 'audit')
+    .text('id', { primaryKey: true })
+    .bigint('at_us')
+    .integer('status')
+    .text('service action method path address request_id user_id? project_id? global_request_id?')
+    .execute();
+  for (const columns of ['xid seq', 'project_id xid seq', 'at_us'])
+    await createIndex(db, 'event', columns);
+  for (const columns of ['at_us id', 'user_id at_us', 'project_id at_us'])
+    await createIndex(db, 'audit', columns);
+}
+
+async function indexAuditByRequest(db: MigrationDb): Promise<void> {
+  await createIndex(db, 'audit', 'request_id');
+}
+
+async function removeSignalSecrets(db: MigrationDb): Promise<void> {
+  await db
+    .$extendTables<{ audit: { action: string; path: string } }>()
+    .updateTable('audit')
+    .set({ path: '/orchestration/v1/:project_id/signals/:token' })
+    .where('action', '=', 'POST /v1/:project_id/signals/:token')
+    .execute();
+}
+
+async function createXidOffset(db: MigrationDb): Promise<void> {
+  await createTable(db, 'event_xid_offset').bigint('amount', { primaryKey: true }).execute();
+}

@@ -1,5 +1,5 @@
-/** The tables of quotas. A published step never changes: later ones alter. */
-import type { ModuleMigrations } from '#cloud/state';
+/** The tables of quotas. */
+import { createTable, type MigrationDb, type ModuleMigrations } from '#cloud/state';
 
 export type QuotaTables = {
   /** Limits that differ from what the services declare; `scope` '' for everybody without one of their own. */
@@ -11,39 +11,24 @@ export type QuotaTables = {
 
 export const quotaMigrations: ModuleMigrations = {
   room: 'quotas',
-  steps: [
-    {
-      number: 1,
-      name: 'quotas',
-      apply: async ({ schema }) => {
-        await schema
-          .createTable('quota_limit')
-          .addColumn('scope', 'text', (column) => column.notNull())
-          .addColumn('resource', 'text', (column) => column.notNull())
-          .addColumn('amount', 'bigint', (column) => column.notNull())
-          .addPrimaryKeyConstraint('quota_limit_pk', ['scope', 'resource'])
-          .execute();
-        await schema
-          .createTable('quota_usage')
-          .addColumn('scope', 'text', (column) => column.notNull())
-          .addColumn('resource', 'text', (column) => column.notNull())
-          .addColumn('used', 'bigint', (column) => column.notNull())
-          .addPrimaryKeyConstraint('quota_usage_pk', ['scope', 'resource'])
-          .execute();
-        await schema
-          .createTable('quota_reservation')
-          .addColumn('holder', 'text', (column) => column.notNull())
-          .addColumn('resource', 'text', (column) => column.notNull())
-          .addColumn('scope', 'text', (column) => column.notNull())
-          .addColumn('amount', 'bigint', (column) => column.notNull())
-          .addPrimaryKeyConstraint('quota_reservation_pk', ['holder', 'resource'])
-          .execute();
-        await schema
-          .createIndex('quota_reservation_by_scope')
-          .on('quota_reservation')
-          .columns(['scope', 'resource'])
-          .execute();
-      },
-    },
-  ],
+  steps: [{ number: 1, name: 'quotas', apply: createQuotaTables }],
 };
+
+async function createQuotaTables(db: MigrationDb): Promise<void> {
+  await createTable(db, 'quota_limit')
+    .text('scope resource')
+    .bigint('amount')
+    .primaryKey('scope resource')
+    .execute();
+  await createTable(db, 'quota_usage')
+    .text('scope resource')
+    .bigint('used')
+    .primaryKey('scope resource')
+    .execute();
+  await createTable(db, 'quota_reservation')
+    .text('holder resource scope')
+    .bigint('amount')
+    .primaryKey('holder resource')
+    .index('scope resource', { name: 'quota_reservation_by_scope' })
+    .execute();
+}

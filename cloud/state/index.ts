@@ -13,6 +13,7 @@ export {
   type TransactionOptions,
   tablesOf,
 } from './state.ts';
+export { addColumns, createIndex, createTable, type MigrationDb } from './table-builder.ts';
 export { type InsertedRow, unwitnessed, type Witness, witnessed } from './witness.ts';
 
 /** Only those who copy a database load PostgreSQL's client. */

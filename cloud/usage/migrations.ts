@@ -1,5 +1,5 @@
-/** The tables of usage. A published step never changes: later ones alter. */
-import type { ModuleMigrations } from '#cloud/state';
+/** The tables of usage records. */
+import { createIndex, createTable, type MigrationDb, type ModuleMigrations } from '#cloud/state';
 
 export type OpenSpanRow = {
   kind: string;
@@ -33,67 +33,36 @@ export type UsageTables = {
 export const usageMigrations: ModuleMigrations = {
   room: 'usage',
   steps: [
-    {
-      number: 1,
-      name: 'spans',
-      apply: async ({ schema }) => {
-        const span = (table: 'usage_open' | 'usage_span') =>
-          schema
-            .createTable(table)
-            .addColumn('kind', 'text', (column) => column.notNull())
-            .addColumn('resource_id', 'text', (column) => column.notNull())
-            .addColumn('project_id', 'text', (column) => column.notNull())
-            .addColumn('facts', 'text', (column) => column.notNull())
-            .addColumn('from_us', 'bigint', (column) => column.notNull());
-        await span('usage_open')
-          .addPrimaryKeyConstraint('usage_open_pk', ['kind', 'resource_id'])
-          .execute();
-        await span('usage_span')
-          .addColumn('to_us', 'bigint', (column) => column.notNull())
-          .addPrimaryKeyConstraint('usage_span_pk', ['kind', 'resource_id', 'from_us'])
-          .execute();
-        await schema
-          .createIndex('usage_open_by_project')
-          .on('usage_open')
-          .column('project_id')
-          .execute();
-        await schema
-          .createIndex('usage_span_by_project')
-          .on('usage_span')
-          .columns(['project_id', 'to_us'])
-          .execute();
-        await schema.createIndex('usage_span_by_end').on('usage_span').column('to_us').execute();
-        await schema
-          .createTable('usage_kind')
-          .addColumn('kind', 'text', (column) => column.primaryKey())
-          .addColumn('since_us', 'bigint', (column) => column.notNull())
-          .execute();
-      },
-    },
-    {
-      number: 2,
-      name: 'labels',
-      apply: async ({ schema }) => {
-        await schema
-          .createTable('usage_label')
-          .addColumn('kind', 'text', (column) => column.notNull())
-          .addColumn('resource_id', 'text', (column) => column.notNull())
-          .addColumn('project_id', 'text', (column) => column.notNull())
-          .addColumn('name', 'text', (column) => column.notNull())
-          .addColumn('value', 'text', (column) => column.notNull())
-          .addPrimaryKeyConstraint('usage_label_pk', ['kind', 'resource_id', 'name'])
-          .execute();
-        await schema
-          .createIndex('usage_label_by_project')
-          .on('usage_label')
-          .columns(['project_id', 'name'])
-          .execute();
-        await schema
-          .createIndex('usage_label_by_resource')
-          .on('usage_label')
-          .column('resource_id')
-          .execute();
-      },
-    },
+    { number: 1, name: 'spans', apply: createSpans },
+    { number: 2, name: 'labels', apply: createLabels },
   ],
 };
+
+async function createSpans(db: MigrationDb): Promise<void> {
+  await createTable(db, 'usage_open')
+    .text('kind resource_id project_id facts')
+    .bigint('from_us')
+    .primaryKey('kind resource_id')
+    .execute();
+  await createTable(db, 'usage_span')
+    .text('kind resource_id project_id facts')
+    .bigint('from_us to_us')
+    .primaryKey('kind resource_id from_us')
+    .execute();
+  await createIndex(db, 'usage_open', 'project_id', { name: 'usage_open_by_project' });
+  await createIndex(db, 'usage_span', 'project_id to_us', { name: 'usage_span_by_project' });
+  await createIndex(db, 'usage_span', 'to_us', { name: 'usage_span_by_end' });
+  await createTable(db, 'usage_kind')
+    .text('kind', { primaryKey: true })
+    .bigint('since_us')
+    .execute();
+}
+
+async function createLabels(db: MigrationDb): Promise<void> {
+  await createTable(db, 'usage_label')
+    .text('kind resource_id project_id name value')
+    .primaryKey('kind resource_id name')
+    .index('project_id name', { name: 'usage_label_by_project' })
+    .index('resource_id', { name: 'usage_label_by_resource' })
+    .execute();
+}

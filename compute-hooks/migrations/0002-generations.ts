@@ -1,15 +1,7 @@
-/** Hosts count the changes of what is given out there; numbers of moves are kept from meeting. */
-import type { Transaction } from 'kysely';
+/** A generation that counts changes to a host's allocations, and unique migration numbers. */
+import { addColumns, createIndex, type MigrationDb } from '#cloud/state';
 
-export async function addGenerations({ schema }: Transaction<unknown>): Promise<void> {
-  await schema
-    .alterTable('compute_host')
-    .addColumn('generation', 'bigint', (column) => column.notNull().defaultTo(0))
-    .execute();
-  await schema
-    .createIndex('compute_migration_by_number')
-    .on('compute_migration')
-    .column('number')
-    .unique()
-    .execute();
+export async function addGenerations(db: MigrationDb): Promise<void> {
+  await addColumns(db, 'compute_host').bigint('generation', { default: 0 }).execute();
+  await createIndex(db, 'compute_migration', 'number', { unique: true });
 }

@@ -1,12 +1,10 @@
-/** Hosts in other processes are known to every controller. */
-import type { Transaction } from 'kysely';
+/** Compute hosts in other processes, recorded so that every controller can reach them. */
+import { createTable, type MigrationDb } from '#cloud/state';
 
-export async function addMembers({ schema }: Transaction<unknown>): Promise<void> {
-  await schema
-    .createTable('compute_member')
-    .addColumn('name', 'text', (column) => column.primaryKey())
-    .addColumn('tunnel', 'text', (column) => column.notNull().unique())
-    .addColumn('fingerprint', 'text', (column) => column.notNull().unique())
-    .addColumn('created_at_us', 'bigint', (column) => column.notNull())
+export async function addMembers(db: MigrationDb): Promise<void> {
+  await createTable(db, 'compute_member')
+    .text('name', { primaryKey: true })
+    .text('tunnel fingerprint', { unique: true })
+    .bigint('created_at_us')
     .execute();
 }

@@ -1,6 +1,6 @@
-/** What a guest has told of its password. */
-import type { Transaction } from 'kysely';
+/** The encrypted password that a guest has posted to the metadata service. */
+import { addColumns, type MigrationDb } from '#cloud/state';
 
-export async function addPasswords({ schema }: Transaction<unknown>): Promise<void> {
-  await schema.alterTable('compute_server').addColumn('password', 'text').execute();
+export async function addPasswords(db: MigrationDb): Promise<void> {
+  await addColumns(db, 'compute_server').text('password?').execute();
 }

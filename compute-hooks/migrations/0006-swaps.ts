@@ -1,7 +1,8 @@
-/** A server's disk may change its volume, and has two of them meanwhile. */
-import type { Transaction } from 'kysely';
+/** During a volume swap, a server's disk has two volumes and two attachments. */
+import { addColumns, type MigrationDb } from '#cloud/state';
 
-export async function addSwaps({ schema }: Transaction<unknown>): Promise<void> {
-  for (const column of ['attachment_id', 'other_volume_id', 'other_attachment_id'])
-    await schema.alterTable('compute_disk').addColumn(column, 'text').execute();
+export async function addSwaps(db: MigrationDb): Promise<void> {
+  await addColumns(db, 'compute_disk')
+    .text('attachment_id? other_volume_id? other_attachment_id?')
+    .execute();
 }

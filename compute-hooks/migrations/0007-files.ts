@@ -1,6 +1,6 @@
-/** Files that a server was made with. */
-import type { Transaction } from 'kysely';
+/** The files injected into a server at creation. */
+import { addColumns, type MigrationDb } from '#cloud/state';
 
-export async function addFiles({ schema }: Transaction<unknown>): Promise<void> {
-  await schema.alterTable('compute_server').addColumn('files_json', 'text').execute();
+export async function addFiles(db: MigrationDb): Promise<void> {
+  await addColumns(db, 'compute_server').text('files_json?').execute();
 }

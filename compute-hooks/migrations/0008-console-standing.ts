@@ -1,6 +1,6 @@
-/** A console is its asker's for as long as that one may have it: what identity needs to tell. */
-import type { Transaction } from 'kysely';
+/** The authorization of a console's user, so that the console closes when it is revoked. */
+import { addColumns, type MigrationDb } from '#cloud/state';
 
-export async function addConsoleStanding({ schema }: Transaction<unknown>): Promise<void> {
-  await schema.alterTable('compute_console').addColumn('standing', 'text').execute();
+export async function addConsoleStanding(db: MigrationDb): Promise<void> {
+  await addColumns(db, 'compute_console').text('standing?').execute();
 }

@@ -1,6 +1,6 @@
-/** A server may be asked for before the volume of its image is made: its disk remembers of which image it is to be. */
-import type { Transaction } from 'kysely';
+/** A disk records its image, because a server can be requested before the image's volume exists. */
+import { addColumns, type MigrationDb } from '#cloud/state';
 
-export async function addDiskImages({ schema }: Transaction<unknown>): Promise<void> {
-  await schema.alterTable('compute_disk').addColumn('image_id', 'text').execute();
+export async function addDiskImages(db: MigrationDb): Promise<void> {
+  await addColumns(db, 'compute_disk').text('image_id?').execute();
 }

@@ -1,6 +1,6 @@
-/** A retired server has its own time until which it can be restored. */
-import type { Transaction } from 'kysely';
+/** The time until which a retired server can be restored. */
+import { addColumns, type MigrationDb } from '#cloud/state';
 
-export async function addRetirement({ schema }: Transaction<unknown>): Promise<void> {
-  await schema.alterTable('compute_server').addColumn('retired_until_us', 'bigint').execute();
+export async function addRetirement(db: MigrationDb): Promise<void> {
+  await addColumns(db, 'compute_server').bigint('retired_until_us?').execute();
 }

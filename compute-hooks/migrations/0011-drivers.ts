@@ -1,6 +1,6 @@
-/** The driver of a server that is not QEMU's. */
-import type { Transaction } from 'kysely';
+/** The driver of a server that does not run on QEMU. */
+import { addColumns, type MigrationDb } from '#cloud/state';
 
-export async function addDrivers({ schema }: Transaction<unknown>): Promise<void> {
-  await schema.alterTable('compute_server').addColumn('driver', 'text').execute();
+export async function addDrivers(db: MigrationDb): Promise<void> {
+  await addColumns(db, 'compute_server').text('driver?').execute();
 }

@@ -1,5 +1,5 @@
-/** The table of keyed requests. A published step never changes: later ones alter. */
-import type { ModuleMigrations } from '#cloud/state';
+/** The table of create requests that carry an idempotency key. */
+import { addColumns, createTable, type MigrationDb, type ModuleMigrations } from '#cloud/state';
 
 export type CreationTables = {
   api_creation: {
@@ -24,37 +24,23 @@ export type CreationTables = {
 export const apiMigrations: ModuleMigrations = {
   room: 'api',
   steps: [
-    {
-      number: 1,
-      name: 'creations',
-      apply: async ({ schema }) => {
-        await schema
-          .createTable('api_creation')
-          .addColumn('id', 'text', (column) => column.primaryKey())
-          .addColumn('request', 'text', (column) => column.notNull())
-          .addColumn('owner', 'text', (column) => column.notNull())
-          .addColumn('until_us', 'bigint', (column) => column.notNull())
-          .addColumn('epoch', 'integer', (column) => column.notNull())
-          .addColumn('inserted', 'text', (column) => column.notNull())
-          .addColumn('answer', 'text')
-          .addColumn('begun_at_us', 'bigint', (column) => column.notNull())
-          .execute();
-        await schema
-          .createIndex('api_creation_by_time')
-          .on('api_creation')
-          .column('begun_at_us')
-          .execute();
-      },
-    },
-    {
-      number: 2,
-      name: 'words',
-      apply: async ({ schema }) => {
-        await schema
-          .alterTable('api_creation')
-          .addColumn('word', 'text', (column) => column.notNull().defaultTo(''))
-          .execute();
-      },
-    },
+    { number: 1, name: 'creations', apply: createCreations },
+    { number: 2, name: 'words', apply: addKeySeed },
   ],
 };
+
+async function createCreations(db: MigrationDb): Promise<void> {
+  await createTable(db, 'api_creation')
+    .text('id', { primaryKey: true })
+    .text('request owner')
+    .bigint('until_us')
+    .integer('epoch')
+    .text('inserted answer?')
+    .bigint('begun_at_us')
+    .index('begun_at_us', { name: 'api_creation_by_time' })
+    .execute();
+}
+
+async function addKeySeed(db: MigrationDb): Promise<void> {
+  await addColumns(db, 'api_creation').text('word', { default: '' }).execute();
+}

@@ -1,10 +1,8 @@
-/** The first tables. A published step never changes: later ones alter. */
-import { sql, type Transaction } from 'kysely';
-import { index, table } from './columns.ts';
+/** Projects, users, groups, roles, the service catalog, credentials and tokens. */
+import { sql } from 'kysely';
+import { createTable, type MigrationDb } from '#cloud/state';
 
-type Db = Transaction<unknown>;
-
-export async function createIdentityTables(db: Db): Promise<void> {
+export async function createIdentityTables(db: MigrationDb): Promise<void> {
   await createActors(db);
   await createRoles(db);
   await createCatalog(db);
@@ -12,206 +10,124 @@ export async function createIdentityTables(db: Db): Promise<void> {
   await createTokens(db);
 }
 
-async function createActors(db: Db): Promise<void> {
-  await table(
-    db,
-    'identity_project',
-    ['id', 'domain_id?', 'parent_id?', 'name', 'description', 'tags', 'extra'],
-    ['enabled', 'is_domain'],
-  )
-    .addPrimaryKeyConstraint('identity_project_pk', ['id'])
-    .addForeignKeyConstraint('identity_project_domain', ['domain_id'], 'identity_project', ['id'])
-    .addForeignKeyConstraint('identity_project_parent', ['parent_id'], 'identity_project', ['id'])
-    .addUniqueConstraint('identity_project_name', ['domain_id', 'name'])
+async function createActors(db: MigrationDb): Promise<void> {
+  // A domain has no `domain_id`, and a unique constraint treats nulls as distinct, so domain
+  // names need an index of their own.
+  await createTable(db, 'identity_project')
+    .text('id domain_id? parent_id? name description tags extra')
+    .bigint('enabled is_domain')
+    .primaryKey('id')
+    .foreignKey('domain_id', 'identity_project')
+    .foreignKey('parent_id', 'identity_project')
+    .unique('domain_id name', { suffix: 'name' })
+    .index('name', {
+      name: 'identity_domain_name',
+      unique: true,
+      where: sql<boolean>`is_domain = 1`,
+    })
+    .index('parent_id')
     .execute();
-  // Two nulls are never equal to a unique constraint, so the names of domains need an index of their own.
-  await db.schema
-    .createIndex('identity_domain_name')
-    .unique()
-    .on('identity_project')
-    .column('name')
-    .where(sql<boolean>`is_domain = 1`)
+  await createTable(db, 'identity_user')
+    .text('id domain_id name default_project_id? options extra')
+    .bigint('enabled created_at_us failed_count failed_at_us?')
+    .primaryKey('id')
+    .foreignKey('domain_id', 'identity_project')
+    .unique('domain_id name', { suffix: 'name' })
     .execute();
-  await index(db, 'identity_project', ['parent_id']);
-  await table(
-    db,
-    'identity_user',
-    ['id', 'domain_id', 'name', 'default_project_id?', 'options', 'extra'],
-    ['enabled', 'created_at_us', 'failed_count', 'failed_at_us?'],
-  )
-    .addPrimaryKeyConstraint('identity_user_pk', ['id'])
-    .addForeignKeyConstraint('identity_user_domain', ['domain_id'], 'identity_project', ['id'])
-    .addUniqueConstraint('identity_user_name', ['domain_id', 'name'])
+  await createTable(db, 'identity_password')
+    .text('id user_id hash')
+    .bigint('created_at_us expires_at_us?')
+    .primaryKey('id')
+    .foreignKey('user_id', 'identity_user', { onDelete: 'cascade' })
+    .index('user_id')
     .execute();
-  await table(
-    db,
-    'identity_password',
-    ['id', 'user_id', 'hash'],
-    ['created_at_us', 'expires_at_us?'],
-  )
-    .addPrimaryKeyConstraint('identity_password_pk', ['id'])
-    .addForeignKeyConstraint('identity_password_user', ['user_id'], 'identity_user', ['id'], (on) =>
-      on.onDelete('cascade'),
-    )
+  await createTable(db, 'identity_group')
+    .text('id domain_id name description extra')
+    .primaryKey('id')
+    .foreignKey('domain_id', 'identity_project')
+    .unique('domain_id name', { suffix: 'name' })
     .execute();
-  await index(db, 'identity_password', ['user_id']);
-  await table(db, 'identity_group', ['id', 'domain_id', 'name', 'description', 'extra'])
-    .addPrimaryKeyConstraint('identity_group_pk', ['id'])
-    .addForeignKeyConstraint('identity_group_domain', ['domain_id'], 'identity_project', ['id'])
-    .addUniqueConstraint('identity_group_name', ['domain_id', 'name'])
-    .execute();
-  await table(db, 'identity_membership', ['user_id', 'group_id'])
-    .addPrimaryKeyConstraint('identity_membership_pk', ['user_id', 'group_id'])
-    .addForeignKeyConstraint(
-      'identity_membership_user',
-      ['user_id'],
-      'identity_user',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .addForeignKeyConstraint(
-      'identity_membership_group',
-      ['group_id'],
-      'identity_group',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .execute();
-  await index(db, 'identity_membership', ['group_id']);
-}
-
-async function createRoles(db: Db): Promise<void> {
-  await table(db, 'identity_role', ['id', 'domain_id', 'name', 'description?', 'options', 'extra'])
-    .addPrimaryKeyConstraint('identity_role_pk', ['id'])
-    .addUniqueConstraint('identity_role_name', ['domain_id', 'name'])
-    .execute();
-  await table(db, 'identity_implied_role', ['prior_role_id', 'implied_role_id'])
-    .addPrimaryKeyConstraint('identity_implied_role_pk', ['prior_role_id', 'implied_role_id'])
-    .addForeignKeyConstraint(
-      'identity_implied_role_prior',
-      ['prior_role_id'],
-      'identity_role',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .addForeignKeyConstraint(
-      'identity_implied_role_implied',
-      ['implied_role_id'],
-      'identity_role',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .execute();
-  // Actor and target are of two kinds each, so deleting one removes its assignments in the same transaction, in code.
-  const key = ['actor_type', 'actor_id', 'target_type', 'target_id', 'role_id', 'inherited'];
-  await table(db, 'identity_assignment', key.slice(0, 5), ['inherited'])
-    .addPrimaryKeyConstraint('identity_assignment_pk', key)
-    .addForeignKeyConstraint(
-      'identity_assignment_role',
-      ['role_id'],
-      'identity_role',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .execute();
-  await index(db, 'identity_assignment', ['target_type', 'target_id']);
-  await index(db, 'identity_assignment', ['role_id']);
-}
-
-async function createCatalog(db: Db): Promise<void> {
-  await table(db, 'identity_region', ['id', 'description', 'parent_region_id?', 'extra'])
-    .addPrimaryKeyConstraint('identity_region_pk', ['id'])
-    .addForeignKeyConstraint('identity_region_parent', ['parent_region_id'], 'identity_region', [
-      'id',
-    ])
-    .execute();
-  await table(db, 'identity_service', ['id', 'type', 'name', 'description?', 'extra'], ['enabled'])
-    .addPrimaryKeyConstraint('identity_service_pk', ['id'])
-    .execute();
-  await table(
-    db,
-    'identity_endpoint',
-    ['id', 'service_id', 'interface', 'region_id?', 'url', 'extra'],
-    ['enabled'],
-  )
-    .addPrimaryKeyConstraint('identity_endpoint_pk', ['id'])
-    .addForeignKeyConstraint(
-      'identity_endpoint_service',
-      ['service_id'],
-      'identity_service',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .addForeignKeyConstraint('identity_endpoint_region', ['region_id'], 'identity_region', ['id'])
-    .execute();
-  await index(db, 'identity_endpoint', ['service_id']);
-}
-
-async function createCredentials(db: Db): Promise<void> {
-  await table(db, 'identity_credential', [
-    'id',
-    'user_id',
-    'project_id?',
-    'type',
-    'sealed_blob',
-    'extra',
-  ])
-    .addPrimaryKeyConstraint('identity_credential_pk', ['id'])
-    .addForeignKeyConstraint(
-      'identity_credential_user',
-      ['user_id'],
-      'identity_user',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .execute();
-  await index(db, 'identity_credential', ['user_id']);
-  await index(db, 'identity_credential', ['project_id']);
-  await table(
-    db,
-    'identity_application_credential',
-    [
-      'id',
-      'user_id',
-      'project_id',
-      'name',
-      'description?',
-      'secret_hash',
-      'role_ids',
-      'access_rules?',
-    ],
-    ['expires_at_us?', 'unrestricted'],
-  )
-    .addPrimaryKeyConstraint('identity_application_credential_pk', ['id'])
-    .addForeignKeyConstraint(
-      'identity_application_credential_user',
-      ['user_id'],
-      'identity_user',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .addUniqueConstraint('identity_application_credential_name', ['user_id', 'name'])
+  await createTable(db, 'identity_membership')
+    .text('user_id group_id')
+    .primaryKey('user_id group_id')
+    .foreignKey('user_id', 'identity_user', { onDelete: 'cascade' })
+    .foreignKey('group_id', 'identity_group', { onDelete: 'cascade' })
+    .index('group_id')
     .execute();
 }
 
-async function createTokens(db: Db): Promise<void> {
-  await table(
-    db,
-    'identity_token_key',
-    ['kid', 'public_key', 'sealed_private_key'],
-    ['created_at_us', 'retired_at_us?'],
-  )
-    .addPrimaryKeyConstraint('identity_token_key_pk', ['kid'])
+async function createRoles(db: MigrationDb): Promise<void> {
+  await createTable(db, 'identity_role')
+    .text('id domain_id name description? options extra')
+    .primaryKey('id')
+    .unique('domain_id name', { suffix: 'name' })
     .execute();
-  await table(
-    db,
-    'identity_revocation',
-    ['id', 'audit_id?', 'audit_chain_id?', 'user_id?'],
-    ['issued_before_us?', 'forget_at_us'],
-  )
-    .addPrimaryKeyConstraint('identity_revocation_pk', ['id'])
+  await createTable(db, 'identity_implied_role')
+    .text('prior_role_id implied_role_id')
+    .primaryKey('prior_role_id implied_role_id')
+    .foreignKey('prior_role_id', 'identity_role', { suffix: 'prior', onDelete: 'cascade' })
+    .foreignKey('implied_role_id', 'identity_role', { suffix: 'implied', onDelete: 'cascade' })
     .execute();
-  await table(db, 'identity_epoch', [], ['id', 'epoch'])
-    .addPrimaryKeyConstraint('identity_epoch_pk', ['id'])
+  // Actors and targets have two possible tables each, so they have no foreign keys. The code
+  // deletes their assignments in the same transaction.
+  await createTable(db, 'identity_assignment')
+    .text('actor_type actor_id target_type target_id role_id')
+    .bigint('inherited')
+    .primaryKey('actor_type actor_id target_type target_id role_id inherited')
+    .foreignKey('role_id', 'identity_role', { onDelete: 'cascade' })
+    .index('target_type target_id')
+    .index('role_id')
     .execute();
+}
+
+async function createCatalog(db: MigrationDb): Promise<void> {
+  await createTable(db, 'identity_region')
+    .text('id description parent_region_id? extra')
+    .primaryKey('id')
+    .foreignKey('parent_region_id', 'identity_region', { suffix: 'parent' })
+    .execute();
+  await createTable(db, 'identity_service')
+    .text('id type name description? extra')
+    .bigint('enabled')
+    .primaryKey('id')
+    .execute();
+  await createTable(db, 'identity_endpoint')
+    .text('id service_id interface region_id? url extra')
+    .bigint('enabled')
+    .primaryKey('id')
+    .foreignKey('service_id', 'identity_service', { onDelete: 'cascade' })
+    .foreignKey('region_id', 'identity_region')
+    .index('service_id')
+    .execute();
+}
+
+async function createCredentials(db: MigrationDb): Promise<void> {
+  await createTable(db, 'identity_credential')
+    .text('id user_id project_id? type sealed_blob extra')
+    .primaryKey('id')
+    .foreignKey('user_id', 'identity_user', { onDelete: 'cascade' })
+    .index('user_id')
+    .index('project_id')
+    .execute();
+  await createTable(db, 'identity_application_credential')
+    .text('id user_id project_id name description? secret_hash role_ids access_rules?')
+    .bigint('expires_at_us? unrestricted')
+    .primaryKey('id')
+    .foreignKey('user_id', 'identity_user', { onDelete: 'cascade' })
+    .unique('user_id name', { suffix: 'name' })
+    .execute();
+}
+
+async function createTokens(db: MigrationDb): Promise<void> {
+  await createTable(db, 'identity_token_key')
+    .text('kid public_key sealed_private_key')
+    .bigint('created_at_us retired_at_us?')
+    .primaryKey('kid')
+    .execute();
+  await createTable(db, 'identity_revocation')
+    .text('id audit_id? audit_chain_id? user_id?')
+    .bigint('issued_before_us? forget_at_us')
+    .primaryKey('id')
+    .execute();
+  await createTable(db, 'identity_epoch').bigint('id epoch').primaryKey('id').execute();
 }

@@ -1,10 +1,10 @@
-/** Options, trusts, access rules, limits, policies, endpoint filters, domain configuration, OAuth consumers, federation. */
-import type { Transaction } from 'kysely';
-import { index, table } from './columns.ts';
+/**
+ * Options, trusts, access rules, limits, policies, endpoint filters, domain configuration, OAuth
+ * consumers and federation.
+ */
+import { addColumns, createIndex, createTable, type MigrationDb } from '#cloud/state';
 
-type Db = Transaction<unknown>;
-
-export async function createDelegationTables(db: Db): Promise<void> {
+export async function createDelegationTables(db: MigrationDb): Promise<void> {
   await alterFirstTables(db);
   await createTrusts(db);
   await createLimits(db);
@@ -14,21 +14,13 @@ export async function createDelegationTables(db: Db): Promise<void> {
   await createFederation(db);
 }
 
-async function alterFirstTables(db: Db): Promise<void> {
-  const addText = (to: string, column: string, value: string) =>
-    db.schema
-      .alterTable(to)
-      .addColumn(column, 'text', (definition) => definition.notNull().defaultTo(value))
-      .execute();
-  await addText('identity_project', 'options', '{}');
-  // Which password the user chose, rather than an administrator.
-  await db.schema
-    .alterTable('identity_password')
-    .addColumn('self_service', 'bigint', (definition) => definition.notNull().defaultTo(0))
-    .execute();
-  await db.schema.alterTable('identity_user').addColumn('last_active_at_us', 'bigint').execute();
-  // An EC2 credential is found by its access key, which may change while its id stays.
-  await db.schema.alterTable('identity_credential').addColumn('access_hash', 'text').execute();
+async function alterFirstTables(db: MigrationDb): Promise<void> {
+  await addColumns(db, 'identity_project').text('options', { default: '{}' }).execute();
+  // 1 if the user chose the password, 0 if an administrator did.
+  await addColumns(db, 'identity_password').bigint('self_service', { default: 0 }).execute();
+  await addColumns(db, 'identity_user').bigint('last_active_at_us?').execute();
+  // An EC2 credential is looked up by its access key, which can change while its ID stays.
+  await addColumns(db, 'identity_credential').text('access_hash?').execute();
   const credentials = db.$extendTables<{
     identity_credential: { id: string; type: string; access_hash: string | null };
   }>();
@@ -37,291 +29,135 @@ async function alterFirstTables(db: Db): Promise<void> {
     .set((set) => ({ access_hash: set.ref('id') }))
     .where('type', '=', 'ec2')
     .execute();
-  await db.schema
-    .createIndex('identity_credential_by_access_hash')
-    .unique()
-    .on('identity_credential')
-    .column('access_hash')
+  await createIndex(db, 'identity_credential', 'access_hash', { unique: true });
+}
+
+async function createTrusts(db: MigrationDb): Promise<void> {
+  await createTable(db, 'identity_trust')
+    .text('id trustor_user_id trustee_user_id project_id? redelegated_trust_id? role_ids extra')
+    .bigint('impersonation expires_at_us? remaining_uses? redelegation_count')
+    .primaryKey('id')
+    .foreignKey('trustor_user_id', 'identity_user', { suffix: 'trustor', onDelete: 'cascade' })
+    .foreignKey('trustee_user_id', 'identity_user', { suffix: 'trustee', onDelete: 'cascade' })
+    .foreignKey('redelegated_trust_id', 'identity_trust', {
+      suffix: 'redelegated',
+      onDelete: 'cascade',
+    })
+    .index('trustor_user_id')
+    .index('trustee_user_id')
+    .index('project_id')
+    .execute();
+  await createTable(db, 'identity_access_rule')
+    .text('id user_id service method path')
+    .primaryKey('id')
+    .foreignKey('user_id', 'identity_user', { onDelete: 'cascade' })
+    .unique('user_id service method path', { suffix: 'once' })
     .execute();
 }
 
-async function createTrusts(db: Db): Promise<void> {
-  await table(
-    db,
-    'identity_trust',
-    [
-      'id',
-      'trustor_user_id',
-      'trustee_user_id',
-      'project_id?',
-      'redelegated_trust_id?',
-      'role_ids',
-      'extra',
-    ],
-    ['impersonation', 'expires_at_us?', 'remaining_uses?', 'redelegation_count'],
-  )
-    .addPrimaryKeyConstraint('identity_trust_pk', ['id'])
-    .addForeignKeyConstraint(
-      'identity_trust_trustor',
-      ['trustor_user_id'],
-      'identity_user',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .addForeignKeyConstraint(
-      'identity_trust_trustee',
-      ['trustee_user_id'],
-      'identity_user',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .addForeignKeyConstraint(
-      'identity_trust_redelegated',
-      ['redelegated_trust_id'],
-      'identity_trust',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
+async function createLimits(db: MigrationDb): Promise<void> {
+  // An empty `region_id` means all regions. A null would escape the unique constraint.
+  await createTable(db, 'identity_registered_limit')
+    .text('id service_id region_id resource_name description?')
+    .bigint('default_limit')
+    .primaryKey('id')
+    .foreignKey('service_id', 'identity_service', { onDelete: 'cascade' })
+    .unique('service_id region_id resource_name', { suffix: 'once' })
     .execute();
-  await index(db, 'identity_trust', ['trustor_user_id']);
-  await index(db, 'identity_trust', ['trustee_user_id']);
-  await index(db, 'identity_trust', ['project_id']);
-  await table(db, 'identity_access_rule', ['id', 'user_id', 'service', 'method', 'path'])
-    .addPrimaryKeyConstraint('identity_access_rule_pk', ['id'])
-    .addForeignKeyConstraint(
-      'identity_access_rule_user',
-      ['user_id'],
-      'identity_user',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .addUniqueConstraint('identity_access_rule_once', ['user_id', 'service', 'method', 'path'])
+  await createTable(db, 'identity_limit')
+    .text('id registered_limit_id target_type target_id description?')
+    .bigint('resource_limit')
+    .primaryKey('id')
+    .foreignKey('registered_limit_id', 'identity_registered_limit', {
+      suffix: 'registered',
+      onDelete: 'cascade',
+    })
+    .foreignKey('target_id', 'identity_project', { onDelete: 'cascade' })
+    .unique('registered_limit_id target_id', { suffix: 'once' })
+    .index('target_id')
     .execute();
 }
 
-async function createLimits(db: Db): Promise<void> {
-  // `` for every region: unique limits need a value that equals itself.
-  await table(
-    db,
-    'identity_registered_limit',
-    ['id', 'service_id', 'region_id', 'resource_name', 'description?'],
-    ['default_limit'],
-  )
-    .addPrimaryKeyConstraint('identity_registered_limit_pk', ['id'])
-    .addForeignKeyConstraint(
-      'identity_registered_limit_service',
-      ['service_id'],
-      'identity_service',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .addUniqueConstraint('identity_registered_limit_once', [
-      'service_id',
-      'region_id',
-      'resource_name',
-    ])
-    .execute();
-  await table(
-    db,
-    'identity_limit',
-    ['id', 'registered_limit_id', 'target_type', 'target_id', 'description?'],
-    ['resource_limit'],
-  )
-    .addPrimaryKeyConstraint('identity_limit_pk', ['id'])
-    .addForeignKeyConstraint(
-      'identity_limit_registered',
-      ['registered_limit_id'],
-      'identity_registered_limit',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .addForeignKeyConstraint(
-      'identity_limit_target',
-      ['target_id'],
-      'identity_project',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .addUniqueConstraint('identity_limit_once', ['registered_limit_id', 'target_id'])
-    .execute();
-  await index(db, 'identity_limit', ['target_id']);
-}
-
-async function createPolicies(db: Db): Promise<void> {
-  await table(db, 'identity_policy', ['id', 'type', 'blob', 'extra'])
-    .addPrimaryKeyConstraint('identity_policy_pk', ['id'])
-    .execute();
-  // One policy for an endpoint, a service, or a service in a region; `` where the association names none.
-  const place = ['endpoint_id', 'service_id', 'region_id'];
-  await table(db, 'identity_policy_association', ['policy_id', ...place])
-    .addPrimaryKeyConstraint('identity_policy_association_pk', place)
-    .addForeignKeyConstraint(
-      'identity_policy_association_policy',
-      ['policy_id'],
-      'identity_policy',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
+async function createPolicies(db: MigrationDb): Promise<void> {
+  await createTable(db, 'identity_policy').text('id type blob extra').primaryKey('id').execute();
+  // An endpoint, a service, or a service in a region has one policy. Unused columns are empty.
+  await createTable(db, 'identity_policy_association')
+    .text('policy_id endpoint_id service_id region_id')
+    .primaryKey('endpoint_id service_id region_id')
+    .foreignKey('policy_id', 'identity_policy', { onDelete: 'cascade' })
     .execute();
 }
 
-async function createEndpointFilters(db: Db): Promise<void> {
-  await table(db, 'identity_endpoint_group', ['id', 'name', 'description?', 'filters'])
-    .addPrimaryKeyConstraint('identity_endpoint_group_pk', ['id'])
+async function createEndpointFilters(db: MigrationDb): Promise<void> {
+  await createTable(db, 'identity_endpoint_group')
+    .text('id name description? filters')
+    .primaryKey('id')
     .execute();
-  await table(db, 'identity_project_endpoint', ['endpoint_id', 'project_id'])
-    .addPrimaryKeyConstraint('identity_project_endpoint_pk', ['endpoint_id', 'project_id'])
-    .addForeignKeyConstraint(
-      'identity_project_endpoint_endpoint',
-      ['endpoint_id'],
-      'identity_endpoint',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .addForeignKeyConstraint(
-      'identity_project_endpoint_project',
-      ['project_id'],
-      'identity_project',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
+  await createTable(db, 'identity_project_endpoint')
+    .text('endpoint_id project_id')
+    .primaryKey('endpoint_id project_id')
+    .foreignKey('endpoint_id', 'identity_endpoint', { onDelete: 'cascade' })
+    .foreignKey('project_id', 'identity_project', { onDelete: 'cascade' })
     .execute();
-  await table(db, 'identity_project_endpoint_group', ['endpoint_group_id', 'project_id'])
-    .addPrimaryKeyConstraint('identity_project_endpoint_group_pk', [
-      'endpoint_group_id',
-      'project_id',
-    ])
-    .addForeignKeyConstraint(
-      'identity_project_endpoint_group_group',
-      ['endpoint_group_id'],
-      'identity_endpoint_group',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .addForeignKeyConstraint(
-      'identity_project_endpoint_group_project',
-      ['project_id'],
-      'identity_project',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
+  await createTable(db, 'identity_project_endpoint_group')
+    .text('endpoint_group_id project_id')
+    .primaryKey('endpoint_group_id project_id')
+    .foreignKey('endpoint_group_id', 'identity_endpoint_group', {
+      suffix: 'group',
+      onDelete: 'cascade',
+    })
+    .foreignKey('project_id', 'identity_project', { onDelete: 'cascade' })
     .execute();
 }
 
-async function createDomainConfig(db: Db): Promise<void> {
-  await table(
-    db,
-    'identity_domain_config',
-    ['domain_id', 'group_name', 'option_name', 'value'],
-    ['sensitive'],
-  )
-    .addPrimaryKeyConstraint('identity_domain_config_pk', [
-      'domain_id',
-      'group_name',
-      'option_name',
-    ])
-    .addForeignKeyConstraint(
-      'identity_domain_config_domain',
-      ['domain_id'],
-      'identity_project',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
+async function createDomainConfig(db: MigrationDb): Promise<void> {
+  await createTable(db, 'identity_domain_config')
+    .text('domain_id group_name option_name value')
+    .bigint('sensitive')
+    .primaryKey('domain_id group_name option_name')
+    .foreignKey('domain_id', 'identity_project', { onDelete: 'cascade' })
     .execute();
 }
 
-async function createFederation(db: Db): Promise<void> {
-  await table(db, 'identity_consumer', ['id', 'description?', 'sealed_secret', 'extra'])
-    .addPrimaryKeyConstraint('identity_consumer_pk', ['id'])
+async function createFederation(db: MigrationDb): Promise<void> {
+  await createTable(db, 'identity_consumer')
+    .text('id description? sealed_secret extra')
+    .primaryKey('id')
     .execute();
-  await table(
-    db,
-    'identity_provider',
-    ['id', 'domain_id', 'description?', 'remote_ids'],
-    ['enabled', 'authorization_ttl?'],
-  )
-    .addPrimaryKeyConstraint('identity_provider_pk', ['id'])
-    .addForeignKeyConstraint(
-      'identity_provider_domain',
-      ['domain_id'],
-      'identity_project',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
+  await createTable(db, 'identity_provider')
+    .text('id domain_id description? remote_ids')
+    .bigint('enabled authorization_ttl?')
+    .primaryKey('id')
+    .foreignKey('domain_id', 'identity_project', { onDelete: 'cascade' })
     .execute();
-  await table(db, 'identity_mapping', ['id', 'rules', 'schema_version'])
-    .addPrimaryKeyConstraint('identity_mapping_pk', ['id'])
+  await createTable(db, 'identity_mapping')
+    .text('id rules schema_version')
+    .primaryKey('id')
     .execute();
-  await table(db, 'identity_protocol', ['idp_id', 'id', 'mapping_id', 'remote_id_attribute?'])
-    .addPrimaryKeyConstraint('identity_protocol_pk', ['idp_id', 'id'])
-    .addForeignKeyConstraint(
-      'identity_protocol_provider',
-      ['idp_id'],
-      'identity_provider',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
+  await createTable(db, 'identity_protocol')
+    .text('idp_id id mapping_id remote_id_attribute?')
+    .primaryKey('idp_id id')
+    .foreignKey('idp_id', 'identity_provider', { suffix: 'provider', onDelete: 'cascade' })
     .execute();
-  await table(
-    db,
-    'identity_service_provider',
-    ['id', 'auth_url', 'sp_url', 'description?', 'relay_state_prefix'],
-    ['enabled'],
-  )
-    .addPrimaryKeyConstraint('identity_service_provider_pk', ['id'])
+  await createTable(db, 'identity_service_provider')
+    .text('id auth_url sp_url description? relay_state_prefix')
+    .bigint('enabled')
+    .primaryKey('id')
     .execute();
-  await table(db, 'identity_federated_user', [
-    'user_id',
-    'idp_id',
-    'protocol_id',
-    'unique_id',
-    'display_name?',
-  ])
-    .addPrimaryKeyConstraint('identity_federated_user_pk', ['idp_id', 'protocol_id', 'unique_id'])
-    .addForeignKeyConstraint(
-      'identity_federated_user_user',
-      ['user_id'],
-      'identity_user',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .addForeignKeyConstraint(
-      'identity_federated_user_provider',
-      ['idp_id'],
-      'identity_provider',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
+  await createTable(db, 'identity_federated_user')
+    .text('user_id idp_id protocol_id unique_id display_name?')
+    .primaryKey('idp_id protocol_id unique_id')
+    .foreignKey('user_id', 'identity_user', { onDelete: 'cascade' })
+    .foreignKey('idp_id', 'identity_provider', { suffix: 'provider', onDelete: 'cascade' })
+    .index('user_id')
     .execute();
-  await index(db, 'identity_federated_user', ['user_id']);
-  // Membership that a provider vouched for, until `authorization_ttl` after it last did.
-  await table(
-    db,
-    'identity_expiring_membership',
-    ['user_id', 'group_id', 'idp_id'],
-    ['verified_at_us', 'expires_at_us'],
-  )
-    .addPrimaryKeyConstraint('identity_expiring_membership_pk', ['user_id', 'group_id', 'idp_id'])
-    .addForeignKeyConstraint(
-      'identity_expiring_membership_user',
-      ['user_id'],
-      'identity_user',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .addForeignKeyConstraint(
-      'identity_expiring_membership_group',
-      ['group_id'],
-      'identity_group',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
-    .addForeignKeyConstraint(
-      'identity_expiring_membership_provider',
-      ['idp_id'],
-      'identity_provider',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
+  // Such a membership expires `authorization_ttl` after the provider last asserted it.
+  await createTable(db, 'identity_expiring_membership')
+    .text('user_id group_id idp_id')
+    .bigint('verified_at_us expires_at_us')
+    .primaryKey('user_id group_id idp_id')
+    .foreignKey('user_id', 'identity_user', { onDelete: 'cascade' })
+    .foreignKey('group_id', 'identity_group', { onDelete: 'cascade' })
+    .foreignKey('idp_id', 'identity_provider', { suffix: 'provider', onDelete: 'cascade' })
     .execute();
 }

@@ -1,16 +1,10 @@
-/** Users who are kept in a directory: what it knows them by. */
-import type { Transaction } from 'kysely';
-import { table } from './columns.ts';
+/** The external IDs of users from an LDAP directory. */
+import { createTable, type MigrationDb } from '#cloud/state';
 
-export async function createDirectoryUsers(db: Transaction<unknown>): Promise<void> {
-  await table(db, 'identity_directory_user', ['user_id', 'external_id'])
-    .addPrimaryKeyConstraint('identity_directory_user_pk', ['user_id'])
-    .addForeignKeyConstraint(
-      'identity_directory_user_user',
-      ['user_id'],
-      'identity_user',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
+export async function createDirectoryUsers(db: MigrationDb): Promise<void> {
+  await createTable(db, 'identity_directory_user')
+    .text('user_id external_id')
+    .primaryKey('user_id')
+    .foreignKey('user_id', 'identity_user', { onDelete: 'cascade' })
     .execute();
 }

@@ -1,9 +1,6 @@
-/** Access rules are listed as they were made. Rules from before this step have no place among themselves, and come first. */
-import type { Transaction } from 'kysely';
+/** Access rules are listed in order of creation. Existing rules get position 0 and come first. */
+import { addColumns, type MigrationDb } from '#cloud/state';
 
-export async function addOrderOfRules(db: Transaction<unknown>): Promise<void> {
-  await db.schema
-    .alterTable('identity_access_rule')
-    .addColumn('place', 'bigint', (definition) => definition.notNull().defaultTo(0))
-    .execute();
+export async function addOrderOfRules(db: MigrationDb): Promise<void> {
+  await addColumns(db, 'identity_access_rule').bigint('place', { default: 0 }).execute();
 }

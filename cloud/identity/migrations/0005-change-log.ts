@@ -5,11 +5,8 @@
  * A change raises the epoch with its last statement, so its triggers write the stored epoch plus one. Two changes
  * cannot both commit with one number: they update the same row of `identity_epoch`.
  */
-import { sql, type Transaction } from 'kysely';
-import { isPostgres } from '#cloud/state';
-import { index, table } from './columns.ts';
-
-type Db = Transaction<unknown>;
+import { sql } from 'kysely';
+import { createIndex, createTable, isPostgres, type MigrationDb } from '#cloud/state';
 
 /** Kind, key column, and for tables that a log-in writes to, the columns whose updates count. */
 const watched: readonly (readonly [kind: string, key: string, columns?: string])[] = [
@@ -34,10 +31,13 @@ const watched: readonly (readonly [kind: string, key: string, columns?: string])
   ['revocation', 'id'],
 ];
 
-export async function createChangeLog(db: Db): Promise<void> {
-  await table(db, 'identity_change', ['kind', 'row_key'], ['epoch']).execute();
-  await index(db, 'identity_change', ['epoch']);
-  await index(db, 'identity_assignment', ['actor_id']);
+export async function createChangeLog(db: MigrationDb): Promise<void> {
+  await createTable(db, 'identity_change')
+    .text('kind row_key')
+    .bigint('epoch')
+    .index('epoch')
+    .execute();
+  await createIndex(db, 'identity_assignment', 'actor_id');
   for (const [kind, key, columns] of watched) {
     const note = (row: string) =>
       `insert into identity_change (kind, row_key, epoch)

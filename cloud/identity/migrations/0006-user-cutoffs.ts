@@ -2,19 +2,15 @@
  * The last time at which all tokens of a user were revoked. Revocations are deleted when the tokens that they cover
  * have expired, but delegations do not expire. Where the revocation is gone already, the password's age stands in.
  */
-import { sql, type Transaction } from 'kysely';
-import { table } from './columns.ts';
+import { sql } from 'kysely';
+import { createTable, type MigrationDb } from '#cloud/state';
 
-export async function createUserCutoffs(db: Transaction<unknown>): Promise<void> {
-  await table(db, 'identity_user_cutoff', ['user_id'], ['issued_before_us'])
-    .addPrimaryKeyConstraint('identity_user_cutoff_pk', ['user_id'])
-    .addForeignKeyConstraint(
-      'identity_user_cutoff_user',
-      ['user_id'],
-      'identity_user',
-      ['id'],
-      (on) => on.onDelete('cascade'),
-    )
+export async function createUserCutoffs(db: MigrationDb): Promise<void> {
+  await createTable(db, 'identity_user_cutoff')
+    .text('user_id')
+    .bigint('issued_before_us')
+    .primaryKey('user_id')
+    .foreignKey('user_id', 'identity_user', { onDelete: 'cascade' })
     .execute();
   await sql`
     insert into identity_user_cutoff (user_id, issued_before_us)

@@ -1,12 +1,14 @@
-/** Tables of a joined region. They stay empty in a cloud that has joined none; `regions/journal.ts` adds the triggers. */
-import type { Transaction } from 'kysely';
-import { table } from './columns.ts';
+/** Tables that stay empty until the cloud joins a region. `regions/journal.ts` adds the triggers. */
+import { createTable, type MigrationDb } from '#cloud/state';
 
-export async function createRegionTables(db: Transaction<unknown>): Promise<void> {
-  await table(db, 'identity_former_name', ['kind', 'name', 'id', 'new_name'])
-    .addPrimaryKeyConstraint('identity_former_name_pk', ['kind', 'name'])
+export async function createRegionTables(db: MigrationDb): Promise<void> {
+  await createTable(db, 'identity_former_name')
+    .text('kind name id new_name')
+    .primaryKey('kind name')
     .execute();
-  await table(db, 'identity_journal', ['kind', 'row_key'], ['epoch'])
-    .addPrimaryKeyConstraint('identity_journal_pk', ['kind', 'row_key'])
+  await createTable(db, 'identity_journal')
+    .text('kind row_key')
+    .bigint('epoch')
+    .primaryKey('kind row_key')
     .execute();
 }

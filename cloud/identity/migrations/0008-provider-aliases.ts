@@ -1,16 +1,10 @@
-/** What a region join renamed, for each identity provider that the joining region brought along. */
-import type { Transaction } from 'kysely';
-import { table } from './columns.ts';
+/** The names that a region join changed, for each identity provider of the joining region. */
+import { createTable, type MigrationDb } from '#cloud/state';
 
-export async function createProviderAliases(db: Transaction<unknown>): Promise<void> {
-  await table(db, 'identity_provider_alias', ['idp_id', 'kind', 'name', 'new_name'])
-    .addPrimaryKeyConstraint('identity_provider_alias_pk', ['idp_id', 'kind', 'name'])
-    .addForeignKeyConstraint(
-      'identity_provider_alias_fk',
-      ['idp_id'],
-      'identity_provider',
-      ['id'],
-      (key) => key.onDelete('cascade'),
-    )
+export async function createProviderAliases(db: MigrationDb): Promise<void> {
+  await createTable(db, 'identity_provider_alias')
+    .text('idp_id kind name new_name')
+    .primaryKey('idp_id kind name')
+    .foreignKey('idp_id', 'identity_provider', { suffix: 'fk', onDelete: 'cascade' })
     .execute();
 }

@@ -1,9 +1,9 @@
-/** The first tables, and what is in them from the start: the archive policies and resource types that programs expect. A published step never changes. */
-import type { Transaction } from 'kysely';
+/** The metering tables, with the archive policies and resource types that clients expect. */
+import { createTable, type MigrationDb } from '#cloud/state';
 import type { MeteringTables } from '../tables.ts';
 
-export async function createMeteringTables(db: Transaction<unknown>): Promise<void> {
-  await createSettled(db);
+export async function createMeteringTables(db: MigrationDb): Promise<void> {
+  await createDefinitions(db);
   await createResources(db);
   const tables = db.$extendTables<MeteringTables>();
   for (const [name, [definition, methods, backWindow = 0]] of Object.entries(policies))
@@ -28,83 +28,45 @@ export async function createMeteringTables(db: Transaction<unknown>): Promise<vo
       .execute();
 }
 
-async function createSettled(db: Transaction<unknown>): Promise<void> {
-  await db.schema
-    .createTable('metering_archive_policy')
-    .addColumn('name', 'text', (column) => column.primaryKey())
-    .addColumn('back_window', 'bigint', (column) => column.notNull())
-    .addColumn('definition', 'text', (column) => column.notNull())
-    .addColumn('methods', 'text', (column) => column.notNull())
+async function createDefinitions(db: MigrationDb): Promise<void> {
+  await createTable(db, 'metering_archive_policy')
+    .text('name', { primaryKey: true })
+    .bigint('back_window')
+    .text('definition methods')
     .execute();
-  await db.schema
-    .createTable('metering_archive_rule')
-    .addColumn('name', 'text', (column) => column.primaryKey())
-    .addColumn('archive_policy_name', 'text', (column) =>
-      column.notNull().references('metering_archive_policy.name'),
-    )
-    .addColumn('metric_pattern', 'text', (column) => column.notNull())
+  await createTable(db, 'metering_archive_rule')
+    .text('name', { primaryKey: true })
+    .text('archive_policy_name', { references: 'metering_archive_policy.name' })
+    .text('metric_pattern')
     .execute();
-  await db.schema
-    .createTable('metering_resource_type')
-    .addColumn('name', 'text', (column) => column.primaryKey())
-    .addColumn('attributes', 'text', (column) => column.notNull())
+  await createTable(db, 'metering_resource_type')
+    .text('name', { primaryKey: true })
+    .text('attributes')
     .execute();
-  await db.schema
-    .createTable('metering_forgotten')
-    .addColumn('series_group', 'text', (column) => column.primaryKey())
-    .execute();
+  await createTable(db, 'metering_forgotten').text('series_group', { primaryKey: true }).execute();
 }
 
-async function createResources(db: Transaction<unknown>): Promise<void> {
-  await db.schema
-    .createTable('metering_resource')
-    .addColumn('id', 'text', (column) => column.notNull())
-    .addColumn('revision', 'integer', (column) => column.notNull())
-    .addColumn('type', 'text', (column) =>
-      column.notNull().references('metering_resource_type.name'),
-    )
-    .addColumn('original_id', 'text', (column) => column.notNull())
-    .addColumn('creator_user_id', 'text', (column) => column.notNull())
-    .addColumn('creator_project_id', 'text', (column) => column.notNull())
-    .addColumn('user_id', 'text')
-    .addColumn('project_id', 'text')
-    .addColumn('started_at_us', 'bigint', (column) => column.notNull())
-    .addColumn('ended_at_us', 'bigint')
-    .addColumn('revision_start_us', 'bigint', (column) => column.notNull())
-    .addColumn('revision_end_us', 'bigint')
-    .addColumn('attributes', 'text', (column) => column.notNull())
-    .addPrimaryKeyConstraint('metering_resource_pk', ['id', 'revision'])
+async function createResources(db: MigrationDb): Promise<void> {
+  await createTable(db, 'metering_resource')
+    .text('id')
+    .integer('revision')
+    .text('type', { references: 'metering_resource_type.name' })
+    .text('original_id creator_user_id creator_project_id user_id? project_id?')
+    .bigint('started_at_us ended_at_us? revision_start_us revision_end_us?')
+    .text('attributes')
+    .primaryKey('id revision')
+    .index('type revision project_id', { name: 'metering_resource_by_type' })
     .execute();
-  await db.schema
-    .createIndex('metering_resource_by_type')
-    .on('metering_resource')
-    .columns(['type', 'revision', 'project_id'])
-    .execute();
-  await db.schema
-    .createTable('metering_metric')
-    .addColumn('id', 'text', (column) => column.primaryKey())
-    .addColumn('creator_user_id', 'text', (column) => column.notNull())
-    .addColumn('creator_project_id', 'text', (column) => column.notNull())
-    .addColumn('resource_id', 'text')
-    .addColumn('name', 'text')
-    .addColumn('unit', 'text')
-    .addColumn('archive_policy_name', 'text', (column) =>
-      column.notNull().references('metering_archive_policy.name'),
-    )
-    .addColumn('series_group', 'text', (column) => column.notNull())
-    .addColumn('series', 'integer', (column) => column.notNull())
-    .addColumn('created_at_us', 'bigint', (column) => column.notNull())
-    .addUniqueConstraint('metering_metric_named', ['resource_id', 'name'])
-    .execute();
-  await db.schema
-    .createIndex('metering_metric_by_creator')
-    .on('metering_metric')
-    .column('creator_project_id')
-    .execute();
-  await db.schema
-    .createIndex('metering_metric_by_policy')
-    .on('metering_metric')
-    .column('archive_policy_name')
+  await createTable(db, 'metering_metric')
+    .text('id', { primaryKey: true })
+    .text('creator_user_id creator_project_id resource_id? name? unit?')
+    .text('archive_policy_name', { references: 'metering_archive_policy.name' })
+    .text('series_group')
+    .integer('series')
+    .bigint('created_at_us')
+    .unique('resource_id name', { suffix: 'named' })
+    .index('creator_project_id', { name: 'metering_metric_by_creator' })
+    .index('archive_policy_name', { name: 'metering_metric_by_policy' })
     .execute();
 }
 

@@ -1,14 +1,14 @@
-/** Resources that stand for the labels of series written by Prometheus. A published step never changes. */
-import type { Transaction } from 'kysely';
+/** The resource type for the label sets of series that Prometheus writes. */
+import type { MigrationDb } from '#cloud/state';
 import type { MeteringTables } from '../tables.ts';
 
-export async function addLabelledType(db: Transaction<unknown>): Promise<void> {
+export async function addLabelledType(db: MigrationDb): Promise<void> {
   const labels = { type: 'string', required: true, min_length: 0, max_length: 4_096 };
   await db
     .$extendTables<MeteringTables>()
     .insertInto('metering_resource_type')
     .values({ name: 'prometheus', attributes: JSON.stringify({ labels }) })
-    // Whoever made one of this name keeps it.
+    // A user-defined type of this name is left as it is.
     .onConflict((conflict) => conflict.column('name').doNothing())
     .execute();
 }

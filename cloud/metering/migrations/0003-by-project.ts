@@ -1,15 +1,11 @@
-/** Queries of projects read their own resources, not those of the whole cloud. A published step never changes. */
-import type { Transaction } from 'kysely';
+/** Indexes that let a project's queries read only its own resources. */
+import { createIndex, type MigrationDb } from '#cloud/state';
 
-export async function indexByProject(db: Transaction<unknown>): Promise<void> {
-  await db.schema
-    .createIndex('metering_resource_by_project')
-    .on('metering_resource')
-    .columns(['project_id', 'revision'])
-    .execute();
-  await db.schema
-    .createIndex('metering_resource_by_creator')
-    .on('metering_resource')
-    .columns(['creator_project_id', 'revision'])
-    .execute();
+export async function indexByProject(db: MigrationDb): Promise<void> {
+  await createIndex(db, 'metering_resource', 'project_id revision', {
+    name: 'metering_resource_by_project',
+  });
+  await createIndex(db, 'metering_resource', 'creator_project_id revision', {
+    name: 'metering_resource_by_creator',
+  });
 }

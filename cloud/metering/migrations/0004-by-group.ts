@@ -1,10 +1,6 @@
-/** Retention and deletion look for the metrics that share a group. A published step never changes. */
-import type { Transaction } from 'kysely';
+/** An index for retention and deletion, which look up the metrics of a series group. */
+import { createIndex, type MigrationDb } from '#cloud/state';
 
-export async function indexByGroup(db: Transaction<unknown>): Promise<void> {
-  await db.schema
-    .createIndex('metering_metric_by_group')
-    .on('metering_metric')
-    .column('series_group')
-    .execute();
+export async function indexByGroup(db: MigrationDb): Promise<void> {
+  await createIndex(db, 'metering_metric', 'series_group', { name: 'metering_metric_by_group' });
 }

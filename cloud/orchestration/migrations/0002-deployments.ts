@@ -1,26 +1,13 @@
-/** What configurations servers are set up with, and what came of it. */
-import type { Transaction } from 'kysely';
+/** Software deployments: the configurations applied to servers, and their results. */
+import { createIndex, createTable, type MigrationDb } from '#cloud/state';
 
-export async function createDeployments(db: Transaction<unknown>): Promise<void> {
-  const texts = ['project_id', 'server_id', 'config_id', 'action', 'status', 'reason', 'content'];
-  let table = db.schema
-    .createTable('stack_deployment')
-    .addColumn('id', 'text', (column) => column.notNull());
-  for (const name of texts) table = table.addColumn(name, 'text', (column) => column.notNull());
-  await table
-    .addColumn('created_at_us', 'bigint', (column) => column.notNull())
-    .addColumn('updated_at_us', 'bigint')
-    .addPrimaryKeyConstraint('stack_deployment_pk', ['id'])
+export async function createDeployments(db: MigrationDb): Promise<void> {
+  await createTable(db, 'stack_deployment')
+    .text('id project_id server_id config_id action status reason content')
+    .bigint('created_at_us updated_at_us?')
+    .primaryKey('id')
+    .index('project_id server_id', { name: 'stack_deployment_by_server' })
     .execute();
-  await db.schema
-    .createIndex('stack_deployment_by_server')
-    .on('stack_deployment')
-    .columns(['project_id', 'server_id'])
-    .execute();
-  // Guests ask by what their server is called outside.
-  await db.schema
-    .createIndex('stack_resource_by_physical_id')
-    .on('stack_resource')
-    .columns(['physical_id'])
-    .execute();
+  // Guests request their deployments by their server's ID.
+  await createIndex(db, 'stack_resource', 'physical_id');
 }

@@ -1,11 +1,11 @@
-/** A stack commits to a revision before it deletes what that revision replaces; a nested stack may have to wait for that. */
-import { sql, type Transaction } from 'kysely';
+/**
+ * A stack commits to a revision before it deletes the resources that the revision replaces. A
+ * nested stack may have to wait for that commit.
+ */
+import { sql } from 'kysely';
+import { addColumns, type MigrationDb } from '#cloud/state';
 
-export async function addCommits(db: Transaction<unknown>): Promise<void> {
-  for (const name of ['committed', 'has_leftovers'])
-    await db.schema
-      .alterTable('stack')
-      .addColumn(name, 'bigint', (column) => column.notNull().defaultTo(0))
-      .execute();
+export async function addCommits(db: MigrationDb): Promise<void> {
+  await addColumns(db, 'stack').bigint('committed has_leftovers', { default: 0 }).execute();
   await sql`update stack set committed = settled`.execute(db);
 }

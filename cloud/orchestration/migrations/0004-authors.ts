@@ -3,6 +3,7 @@
  * inferred. A delegation keeps all its roles only if it is the creator's, and the creator made the last change or the stack was never updated.
  */
 import type { Transaction } from 'kysely';
+import { addColumns, type MigrationDb } from '#cloud/state';
 
 type Tables = {
   stack: {
@@ -29,9 +30,9 @@ type Stack = Pick<Tables['stack'], 'id' | 'parent_id' | 'user_id' | 'action' | '
 
 const mark = 'unproven:';
 
-export async function addAuthors(untyped: Transaction<unknown>): Promise<void> {
-  await untyped.schema.alterTable('stack').addColumn('inherited_author', 'text').execute();
-  await untyped.schema.alterTable('stack_resource').addColumn('adopted_by', 'text').execute();
+export async function addAuthors(untyped: MigrationDb): Promise<void> {
+  await addColumns(untyped, 'stack').text('inherited_author?').execute();
+  await addColumns(untyped, 'stack_resource').text('adopted_by?').execute();
   const db = untyped.$extendTables<Tables>() as Db;
   const stacks = await db
     .selectFrom('stack')

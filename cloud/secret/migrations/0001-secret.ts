@@ -1,105 +1,55 @@
-/** The first tables. A published step never changes: later ones alter. */
-import type { CreateTableBuilder, Transaction } from 'kysely';
+/** Secrets, their metadata, ACLs and consumers, containers, orders and secret stores. */
+import { createTable, type MigrationDb } from '#cloud/state';
 
-type Db = Transaction<unknown>;
-type Table = CreateTableBuilder<string, string>;
-
-const times = ['created_at_us', 'updated_at_us'];
-const owned = ['id', 'project_id', 'creator_id'];
-
-/** Text columns, then numbers; they must have a value unless marked `?`. */
-function table(db: Db, name: string, texts: readonly string[], numbers: readonly string[] = []) {
-  let made: Table = db.schema.createTable(name);
-  const add = (column: string, type: 'text' | 'bigint') => {
-    made = column.endsWith('?')
-      ? made.addColumn(column.slice(0, -1), type)
-      : made.addColumn(column, type, (definition) => definition.notNull());
-  };
-  for (const column of texts) add(column, 'text');
-  for (const column of numbers) add(column, 'bigint');
-  return made;
-}
-
-async function index(db: Db, on: string, ...names: string[]): Promise<void> {
-  await db.schema
-    .createIndex(`${on}_by_${names.join('_')}`)
-    .on(on)
-    .columns(names)
+export async function createSecretTables(db: MigrationDb): Promise<void> {
+  await createTable(db, 'secret')
+    .text('id project_id creator_id name? secret_type algorithm? mode? content_type? payload?')
+    .text('sealed_key?')
+    .bigint('bit_length? expires_at_us? created_at_us updated_at_us')
+    .primaryKey('id')
+    .index('project_id created_at_us')
     .execute();
-}
-
-export async function createSecretTables(db: Db): Promise<void> {
-  await createSecrets(db);
-  await createContainers(db);
-  await table(
-    db,
-    'secret_order',
-    [...owned, 'type', 'meta_json', 'secret_id?', 'container_id?', 'failure?'],
-    times,
-  )
-    .addPrimaryKeyConstraint('secret_order_pk', ['id'])
+  await createTable(db, 'secret_metadatum')
+    .text('secret_id name value')
+    .primaryKey('secret_id name')
+    .foreignKey('secret_id', 'secret', { onDelete: 'cascade' })
     .execute();
-  await index(db, 'secret_order', 'project_id', 'created_at_us');
-  await table(db, 'secret_store', ['id', 'name'], ['created_at_us'])
-    .addPrimaryKeyConstraint('secret_store_pk', ['id'])
-    .addUniqueConstraint('secret_store_name', ['name'])
+  await createTable(db, 'secret_acl')
+    .text('owner_id operation users_json')
+    .bigint('project_access created_at_us updated_at_us')
+    .primaryKey('owner_id operation')
     .execute();
-  await table(db, 'secret_preferred_store', ['project_id', 'store_id'])
-    .addPrimaryKeyConstraint('secret_preferred_store_pk', ['project_id'])
+  await createTable(db, 'secret_consumer')
+    .text('id owner_id project_id name kind target')
+    .bigint('created_at_us updated_at_us')
+    .primaryKey('id')
+    .unique('owner_id name kind target', { suffix: 'once' })
     .execute();
-}
-
-async function createSecrets(db: Db): Promise<void> {
-  await table(
-    db,
-    'secret',
-    [
-      ...[...owned, 'name?', 'secret_type', 'algorithm?', 'mode?'],
-      ...['content_type?', 'payload?', 'sealed_key?'],
-    ],
-    ['bit_length?', 'expires_at_us?', ...times],
-  )
-    .addPrimaryKeyConstraint('secret_pk', ['id'])
+  await createTable(db, 'secret_container')
+    .text('id project_id creator_id name? type')
+    .bigint('created_at_us updated_at_us')
+    .primaryKey('id')
+    .index('project_id created_at_us')
     .execute();
-  await index(db, 'secret', 'project_id', 'created_at_us');
-  await table(db, 'secret_metadatum', ['secret_id', 'name', 'value'])
-    .addPrimaryKeyConstraint('secret_metadatum_pk', ['secret_id', 'name'])
-    .addForeignKeyConstraint('secret_metadatum_secret', ['secret_id'], 'secret', ['id'], (key) =>
-      key.onDelete('cascade'),
-    )
+  await createTable(db, 'secret_container_member')
+    .text('container_id secret_id name')
+    .primaryKey('container_id secret_id name')
+    .foreignKey('container_id', 'secret_container', { onDelete: 'cascade' })
     .execute();
-  await table(
-    db,
-    'secret_acl',
-    ['owner_id', 'operation', 'users_json'],
-    ['project_access', ...times],
-  )
-    .addPrimaryKeyConstraint('secret_acl_pk', ['owner_id', 'operation'])
+  await createTable(db, 'secret_order')
+    .text('id project_id creator_id type meta_json secret_id? container_id? failure?')
+    .bigint('created_at_us updated_at_us')
+    .primaryKey('id')
+    .index('project_id created_at_us')
     .execute();
-  await table(
-    db,
-    'secret_consumer',
-    ['id', 'owner_id', 'project_id', 'name', 'kind', 'target'],
-    times,
-  )
-    .addPrimaryKeyConstraint('secret_consumer_pk', ['id'])
-    .addUniqueConstraint('secret_consumer_once', ['owner_id', 'name', 'kind', 'target'])
+  await createTable(db, 'secret_store')
+    .text('id name')
+    .bigint('created_at_us')
+    .primaryKey('id')
+    .unique('name', { suffix: 'name' })
     .execute();
-}
-
-async function createContainers(db: Db): Promise<void> {
-  await table(db, 'secret_container', [...owned, 'name?', 'type'], times)
-    .addPrimaryKeyConstraint('secret_container_pk', ['id'])
-    .execute();
-  await index(db, 'secret_container', 'project_id', 'created_at_us');
-  await table(db, 'secret_container_member', ['container_id', 'secret_id', 'name'])
-    .addPrimaryKeyConstraint('secret_container_member_pk', ['container_id', 'secret_id', 'name'])
-    .addForeignKeyConstraint(
-      'secret_container_member_container',
-      ['container_id'],
-      'secret_container',
-      ['id'],
-      (key) => key.onDelete('cascade'),
-    )
+  await createTable(db, 'secret_preferred_store')
+    .text('project_id store_id')
+    .primaryKey('project_id')
     .execute();
 }

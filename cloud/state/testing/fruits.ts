@@ -1,5 +1,5 @@
 /** A small module of its own, for tests of the state. */
-import type { ModuleMigrations } from '../index.ts';
+import { createTable, type ModuleMigrations } from '../index.ts';
 
 export type Tables = {
   fruit: { id: string; name: string; amount: number; basket: string | null };
@@ -11,15 +11,13 @@ export const fruits: ModuleMigrations = {
     {
       number: 1,
       name: 'fruit',
-      apply: async (transaction) => {
-        await transaction.schema
-          .createTable('fruit')
-          .addColumn('id', 'text', (column) => column.primaryKey())
-          .addColumn('name', 'text', (column) => column.notNull().unique())
-          .addColumn('amount', 'integer', (column) => column.notNull())
-          .addColumn('basket', 'text', (column) => column.references('fruit.id'))
-          .execute();
-      },
+      apply: (db) =>
+        createTable(db, 'fruit')
+          .text('id', { primaryKey: true })
+          .text('name', { unique: true })
+          .integer('amount')
+          .text('basket?', { references: 'fruit.id' })
+          .execute(),
     },
   ],
 };

@@ -1,6 +1,6 @@
-/** Backups of encrypted volumes say which key opens them. */
-import type { Transaction } from 'kysely';
+/** The key with which a backup of an encrypted volume is decrypted. */
+import { addColumns, type MigrationDb } from '#cloud/state';
 
-export async function addBackupKeys({ schema }: Transaction<unknown>): Promise<void> {
-  await schema.alterTable('volume_backup').addColumn('encryption_key_id', 'text').execute();
+export async function addBackupKeys(db: MigrationDb): Promise<void> {
+  await addColumns(db, 'volume_backup').text('encryption_key_id?').execute();
 }

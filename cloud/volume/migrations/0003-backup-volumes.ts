@@ -1,9 +1,6 @@
-/** Backups keep what was known of their volume beside its bytes. */
-import type { Transaction } from 'kysely';
+/** A backup records its volume's attributes. */
+import { addColumns, type MigrationDb } from '#cloud/state';
 
-export async function addBackupVolumes({ schema }: Transaction<unknown>): Promise<void> {
-  await schema
-    .alterTable('volume_backup')
-    .addColumn('volume_json', 'text', (column) => column.notNull().defaultTo('{}'))
-    .execute();
+export async function addBackupVolumes(db: MigrationDb): Promise<void> {
+  await addColumns(db, 'volume_backup').text('volume_json', { default: '{}' }).execute();
 }

@@ -1,5 +1,5 @@
-/** What an administrator says that a row's status is, until something happens to it. */
-import type { Transaction } from 'kysely';
+/** A status that an administrator has set. It overrides the derived one until the next change. */
+import { addColumns, type MigrationDb } from '#cloud/state';
 
 const tables = [
   'volume',
@@ -9,8 +9,7 @@ const tables = [
   'volume_group_snapshot',
 ];
 
-export async function addSaidStatuses({ schema }: Transaction<unknown>): Promise<void> {
-  for (const table of tables)
-    await schema.alterTable(table).addColumn('said_status', 'text').execute();
-  await schema.alterTable('volume_snapshot').addColumn('said_progress', 'text').execute();
+export async function addSaidStatuses(db: MigrationDb): Promise<void> {
+  for (const table of tables) await addColumns(db, table).text('said_status?').execute();
+  await addColumns(db, 'volume_snapshot').text('said_progress?').execute();
 }

@@ -1,6 +1,6 @@
-/** A backup that an administrator imported may lie among the objects of another project. */
-import type { Transaction } from 'kysely';
+/** A backup that an administrator imported may be stored in another project's account. */
+import { addColumns, type MigrationDb } from '#cloud/state';
 
-export async function addBackupPlaces({ schema }: Transaction<unknown>): Promise<void> {
-  await schema.alterTable('volume_backup').addColumn('place_project_id', 'text').execute();
+export async function addBackupPlaces(db: MigrationDb): Promise<void> {
+  await addColumns(db, 'volume_backup').text('place_project_id?').execute();
 }
