@@ -38,8 +38,8 @@ export function nodesForServers(core: BareMetalCore) {
           isOn: node.power_state === 'power on',
         }),
       ),
-    deploy: (wanted: Deployment): Promise<boolean> =>
-      core.change((transaction) => deploy(core, transaction, wanted)),
+    deploy: (deployment: Deployment): Promise<boolean> =>
+      core.change((transaction) => deploy(core, transaction, deployment)),
     setPower: async (change: PowerChange): Promise<void> => {
       const { operation_id: running } = await getNode(core.db, change.nodeId);
       if (running !== null) await operations.outcome(running);
@@ -69,23 +69,27 @@ export function nodesForServers(core: BareMetalCore) {
   };
 }
 
-async function deploy(core: BareMetalCore, transaction: Tx, wanted: Deployment): Promise<boolean> {
-  const node = await getNode(transaction, wanted.nodeId);
-  const isOwn = serverOf(node) === wanted.serverId;
+async function deploy(
+  core: BareMetalCore,
+  transaction: Tx,
+  deployment: Deployment,
+): Promise<boolean> {
+  const node = await getNode(transaction, deployment.nodeId);
+  const isOwn = serverOf(node) === deployment.serverId;
   if (!isOwn && !isFree(node))
     throw conflict(`Node ${labelOf(node)} is no longer available. Create the server again.`);
   if (node.operation_id !== null) return false;
-  if (isOwn && node.root_disk === wanted.rootDisk) {
+  if (isOwn && node.root_disk === deployment.rootDisk) {
     if (node.provision_state === 'active') return true;
     throw conflict(
       node.last_error ?? `The deployment of node ${labelOf(node)} failed. Rebuild the server.`,
     );
   }
-  if (!isOwn) await assignPorts(transaction, node, wanted.portIds);
-  const instance_info = { image_source: wanted.imageId, display_name: wanted.name };
+  if (!isOwn) await assignPorts(transaction, node, deployment.portIds);
+  const instance_info = { image_source: deployment.imageId, display_name: deployment.name };
   const changes = {
-    ...columnsOf({ ...fieldsOf(node), instance_uuid: wanted.serverId, instance_info }),
-    root_disk: wanted.rootDisk,
+    ...columnsOf({ ...fieldsOf(node), instance_uuid: deployment.serverId, instance_info }),
+    root_disk: deployment.rootDisk,
   };
   await core.update(transaction, node.uuid, changes);
   await beginTransition(core, transaction, {

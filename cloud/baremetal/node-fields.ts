@@ -94,11 +94,11 @@ const documentBytesMax = 65_536;
 export function parseFields<S extends TSchema>(
   schema: S,
   defaults: object,
-  given: object,
+  input: object,
 ): Static<S> {
   const fields = {
     ...defaults,
-    ...Object.fromEntries(Object.entries(given).filter(([, value]) => value !== null)),
+    ...Object.fromEntries(Object.entries(input).filter(([, value]) => value !== null)),
   };
   if (JSON.stringify(fields).length > documentBytesMax)
     throw invalid(`The fields exceed ${documentBytesMax} bytes. Shorten extra or properties.`);
@@ -109,11 +109,11 @@ export function parseFields<S extends TSchema>(
     .find(Array.isArray)
     ?.join(', ')
     .slice(0, 255);
-  const place = error?.instancePath.slice(1, 255) || 'the request';
+  const location = error?.instancePath.slice(1, 255) || 'the request';
   throw invalid(
     error?.keyword === 'additionalProperties'
-      ? `Unsupported or read-only fields in ${place}: ${names}. Remove them.`
-      : `Invalid value for ${place}: it ${error?.message}${error?.keyword === 'enum' ? ` (${names})` : ''}.`,
+      ? `Unsupported or read-only fields in ${location}: ${names}. Remove them.`
+      : `Invalid value for ${location}: it ${error?.message}${error?.keyword === 'enum' ? ` (${names})` : ''}.`,
   );
 }
 

@@ -51,13 +51,13 @@ export class Bmc {
     return state === 'Off' ? 'power off' : 'power on';
   }
 
-  async setPower(wanted: PowerState): Promise<void> {
-    if ((await this.power()) === wanted) return;
-    await this.reset(wanted === 'power on' ? 'On' : 'ForceOff');
-    if (!(await this.reaches(wanted, powerChangeMs)))
+  async setPower(state: PowerState): Promise<void> {
+    if ((await this.power()) === state) return;
+    await this.reset(state === 'power on' ? 'On' : 'ForceOff');
+    if (!(await this.reaches(state, powerChangeMs)))
       throw fail(
         'bmc-unreachable',
-        `Node ${labelOf(this.node)} did not ${wanted} in time. Check its BMC.`,
+        `Node ${labelOf(this.node)} did not ${state} in time. Check its BMC.`,
       );
   }
 
@@ -73,11 +73,11 @@ export class Bmc {
 
   async bootDevice(): Promise<{ boot_device: string | null; persistent: boolean }> {
     const { Boot = {} } = await this.system();
-    const found = Object.entries(bootTargets).find(
+    const entry = Object.entries(bootTargets).find(
       ([, target]) => target === Boot.BootSourceOverrideTarget,
     );
     return {
-      boot_device: found?.[0] ?? null,
+      boot_device: entry?.[0] ?? null,
       persistent: Boot.BootSourceOverrideEnabled === 'Continuous',
     };
   }
@@ -111,10 +111,10 @@ export class Bmc {
     throw this.refusal('has no virtual CD drive');
   }
 
-  private async reaches(wanted: PowerState, timeoutMs: number): Promise<boolean> {
+  private async reaches(state: PowerState, timeoutMs: number): Promise<boolean> {
     const { clock } = this.core;
     const untilMs = clock.monotonicMs() + timeoutMs;
-    while ((await this.power()) !== wanted) {
+    while ((await this.power()) !== state) {
       if (clock.monotonicMs() > untilMs) return false;
       await clock.sleep(1_000, this.signal);
     }
@@ -194,8 +194,8 @@ export class Bmc {
       if (status < 300) return { text, etag: response.headers.etag };
       if (status === 401 || status === 403)
         throw this.refusal('rejected the user name or password');
-      const said = text.replaceAll(credentials, masked).replaceAll(password || masked, masked);
-      const answer = `answered ${status} to ${method} ${path.slice(0, 255)} (${/"message":\s*"([^"]{1,200})/i.exec(said)?.[1] ?? 'no message'})`;
+      const redacted = text.replaceAll(credentials, masked).replaceAll(password || masked, masked);
+      const answer = `answered ${status} to ${method} ${path.slice(0, 255)} (${/"message":\s*"([^"]{1,200})/i.exec(redacted)?.[1] ?? 'no message'})`;
       throw status >= 500 || status === 409 ? new Error(`it ${answer}`) : this.refusal(answer);
     } catch (error) {
       if (isFailure(error)) throw error;

@@ -133,19 +133,19 @@ export async function validate(db: Db, node: NodeRow) {
 export async function beginTransition(
   core: BareMetalCore,
   transaction: Tx,
-  wanted: {
+  request: {
     readonly node: NodeRow;
     readonly verb: Verb;
     readonly action?: Action | undefined;
     readonly requester?: Requester;
   },
 ): Promise<void> {
-  const { node, verb } = wanted;
+  const { node, verb } = request;
   const { from, working, done, action: usual } = transitions[verb];
   if (!from.includes(node.provision_state)) throw wrongState(node, verb);
   if (verb === 'deleted' || verb === 'rebuild') requireUnprotected(node);
   const skipsCleaning = done === 'available' && !isTrue(fieldsOf(node).automated_clean ?? true);
-  const action = skipsCleaning ? 'none' : (wanted.action ?? usual);
+  const action = skipsCleaning ? 'none' : (request.action ?? usual);
   // Undeploying is always accepted, and preempts the running operation.
   if (verb !== 'deleted') {
     requireUnlocked(node);
@@ -155,7 +155,7 @@ export async function beginTransition(
   }
   const operation = await core.parts.operations.start(
     {
-      ...wanted.requester,
+      ...request.requester,
       workflow: 'node.provision',
       input: { nodeId: node.uuid, verb, action, preempted: node.operation_id },
       resource: { type: 'baremetal-node', id: node.uuid },

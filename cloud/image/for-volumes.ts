@@ -53,7 +53,7 @@ export interface ImagesForVolumes {
   /** The read-only volume that holds its bytes as a guest sees them; undefined while it is being made. `conflict` when there will be none. */
   volumeOf(
     imageId: string,
-    wanted?: { readonly isContainer: boolean },
+    options?: { readonly isContainer: boolean },
   ): Promise<string | undefined>;
   /** A queued image of the token's project, raw or in a format that disks can be converted to. Returns its id. */
   create(image: NewVolumeImage, token: string): Promise<string>;
@@ -99,31 +99,31 @@ export function imagesForVolumes(
   return {
     look: async (imageId, token) => {
       const image = await visible(imageId, token);
-      return factsOf(image, await contentOf(core, image));
+      return imageSourceOf(image, await contentOf(core, image));
     },
     find: async (imageId, token) => {
       const image = await visible(imageId, token);
       const content = await contentOf(core, image);
       return {
-        ...factsOf(image, content),
+        ...imageSourceOf(image, content),
         volumeId: content.volume_id ?? undefined,
         isContainer: content.format === 'container',
       };
     },
-    create: async (wanted, token) => {
+    create: async (spec, token) => {
       const { projectId, credentials } = await callerOf(token, 'POST', '/v2/images');
-      const target = { project_id: projectId, owner: projectId, visibility: wanted.visibility };
-      for (const rule of rulesToCreate(wanted.visibility))
+      const target = { project_id: projectId, owner: projectId, visibility: spec.visibility };
+      for (const rule of rulesToCreate(spec.visibility))
         if (!policy.allows(rule, credentials, target))
           throw imageFailure('forbidden-action', { action: rule });
-      return await createQueued(core, wanted, projectId);
+      return await createQueued(core, spec, projectId);
     },
-    volumeOf: async (imageId, wanted) => {
+    volumeOf: async (imageId, options) => {
       const image = await findImage(core, imageId, { projectId: undefined });
       if (image === undefined) throw imageMissing(imageId);
       const content = await contentOf(core, image);
       // The ID may have been reused for a raw image while the server waited.
-      if (wanted?.isContainer === true && content.format !== 'container')
+      if (options?.isContainer === true && content.format !== 'container')
         throw refused(
           'image-replaced',
           `Image ${imageId} is no longer a container image. Create the server again`,
@@ -155,7 +155,7 @@ async function contentOf(core: ImageCore, image: ImageRecord): Promise<ContentRo
   return content;
 }
 
-function factsOf(image: ImageRecord, content: ContentRow): ImageWithDisk {
+function imageSourceOf(image: ImageRecord, content: ContentRow): ImageWithDisk {
   return {
     id: image.id,
     name: image.name ?? '',
@@ -179,15 +179,15 @@ const rulesToCreate = (visibility: string): readonly string[] => {
 
 async function createQueued(
   core: ImageCore,
-  wanted: NewVolumeImage,
+  spec: NewVolumeImage,
   owner: string | undefined,
 ): Promise<string> {
-  if (wanted.containerFormat !== 'bare')
+  if (spec.containerFormat !== 'bare')
     throw imageFailure('invalid', {
       why: 'An image of a volume must have the container format bare.',
     });
   const formats = ['raw', ...Object.keys(tools)];
-  if (!formats.includes(wanted.diskFormat))
+  if (!formats.includes(spec.diskFormat))
     throw imageFailure('invalid', {
       why: `An image of a volume must have one of these disk formats: ${formats.join(', ')}.`,
     });
@@ -196,16 +196,16 @@ async function createQueued(
       why: 'An image must belong to a project. Use a project-scoped token.',
     });
   const id = core.newId();
-  const parts = { tags: [], properties: new Map(Object.entries(wanted.properties)) };
+  const parts = { tags: [], properties: new Map(Object.entries(spec.properties)) };
   checkCounts(parts, core.settings);
   await core.change(async (tx) => {
     await reserve(core, tx, { id, owner }, { count_total: 1 });
     await insertImage(core, tx, id, {
-      name: wanted.name,
+      name: spec.name,
       owner,
-      visibility: wanted.visibility,
-      protected: wanted.protected ? 1 : 0,
-      disk_format: wanted.diskFormat,
+      visibility: spec.visibility,
+      protected: spec.protected ? 1 : 0,
+      disk_format: spec.diskFormat,
       container_format: 'bare',
     });
     await writeParts(tx, id, parts);

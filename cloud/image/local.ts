@@ -103,7 +103,7 @@ export function localImages(core: ImageCore): LocalImages {
 const refused = (kind: FailureKind, why: string) => new Failure(kind, 'no-image-volume', why);
 
 async function volumeOf(core: ImageCore, idOrName: string): Promise<ImageVolume> {
-  const found = await core.db
+  const matches = await core.db
     .selectFrom('image_image')
     .innerJoin('image_content', 'image_content.id', 'image_image.content_id')
     .select(['volume_state', 'volume_id', 'volume_reason', 'image_content.virtual_size'])
@@ -112,7 +112,7 @@ async function volumeOf(core: ImageCore, idOrName: string): Promise<ImageVolume>
     )
     .limit(2)
     .execute();
-  const [image, another] = found;
+  const [image, another] = matches;
   if (image === undefined)
     throw refused(
       'missing',
@@ -175,10 +175,10 @@ const declaredAs = (format: ContentFormat) =>
 
 async function createLocal(
   core: ImageCore,
-  wanted: NewLocalImage,
+  spec: NewLocalImage,
   received: { readonly body: AsyncIterable<Uint8Array>; readonly lengthBytes: number | undefined },
 ): Promise<LocalImage> {
-  const image = await ensureImage(core, wanted, null);
+  const image = await ensureImage(core, spec, null);
   if (image.content_id !== null) return viewOf(image);
   const transfer = await beginTransfer(core, image, 'saving', { again: true });
   const { body, lengthBytes } = received;

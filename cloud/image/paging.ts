@@ -32,7 +32,7 @@ export function orderOf(query: URLSearchParams, columns: Record<string, SortColu
   const pairs =
     parts?.map((part) => part.split(':')) ??
     keys.map((key, at) => [key, directions[at] ?? directions[0]]);
-  const asked = pairs.map(([name = '', direction]): Sort => {
+  const requested = pairs.map(([name = '', direction]): Sort => {
     const key = name.trim();
     const column = Object.hasOwn(columns, key) ? columns[key] : undefined;
     if (column !== undefined) return [column, directionOf(direction?.trim() || 'desc')];
@@ -40,10 +40,10 @@ export function orderOf(query: URLSearchParams, columns: Record<string, SortColu
       `Invalid sort key: ${key.slice(0, 64)}. It must be one of the following: ${Object.keys(columns).join(', ')}.`,
     );
   });
-  if (asked.length > sortKeysMax)
+  if (requested.length > sortKeysMax)
     throw invalid('The image listing has too many sort keys. Remove some of them.');
-  const ties = (asked.length === 1 && asked[0]?.[1]) || 'desc';
-  return [...asked, ['created_at_us', ties], ['id', ties]];
+  const ties = (requested.length === 1 && requested[0]?.[1]) || 'desc';
+  return [...requested, ['created_at_us', ties], ['id', ties]];
 }
 
 /** `first`, `schema` and `next` of the listing at `/v2/COLLECTION`. */

@@ -5,11 +5,11 @@ import type { ImageTables } from './tables.ts';
 
 /** Call it after the image got its content or another owner, or was deleted. */
 export async function follow(core: ImageCore, tx: Tx, id: string): Promise<void> {
-  const [found] = await stored(tx).where('id', '=', id).execute();
+  const [row] = await stored(tx).where('id', '=', id).execute();
   const atUs = core.nowUs();
-  if (found === undefined) await endUsage(tx, { kind: 'image', id }, atUs);
+  if (row === undefined) await endUsage(tx, { kind: 'image', id }, atUs);
   else {
-    const { facts, ...image } = usedOf(found);
+    const { facts, ...image } = usedOf(row);
     await setUsage(tx, { kind: 'image', ...image }, facts, atUs);
   }
 }

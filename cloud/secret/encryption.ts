@@ -8,7 +8,7 @@ import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, gcmTagBytes, type Rando
 /** Master keys in versions; what was encrypted by an older one still opens. */
 export interface MasterKeys {
   makeKey(name: string): Promise<{ readonly key: Buffer; readonly sealed: string }>;
-  openKey(name: string, sealed: string): Promise<Buffer>;
+  openKey(name: string, wrapped: string): Promise<Buffer>;
 }
 
 export interface EncryptedPayload {
@@ -36,9 +36,9 @@ export class PayloadCipher {
     return { payload: text.toString('base64'), sealed_key: sealed };
   }
 
-  async open(secretId: string, sealed: EncryptedPayload): Promise<Buffer> {
-    const key = await this.keys.openKey(masterKeyName, sealed.sealed_key);
-    return decryptPayload(key, secretId, Buffer.from(sealed.payload, 'base64'));
+  async open(secretId: string, encrypted: EncryptedPayload): Promise<Buffer> {
+    const key = await this.keys.openKey(masterKeyName, encrypted.sealed_key);
+    return decryptPayload(key, secretId, Buffer.from(encrypted.payload, 'base64'));
   }
 }
 

@@ -33,9 +33,9 @@ export interface WantedKey extends NewOwner {
 
 export interface KeysForVolumes {
   /** Makes a key of this id when there is none; `denied` when it is another project's. */
-  ensure(wanted: WantedKey): Promise<void>;
+  ensure(spec: WantedKey): Promise<void>;
   /** Makes the store's copy of a key a secret again, if it is none. False when neither database nor store has the key. */
-  recover(wanted: WantedKey): Promise<boolean>;
+  recover(spec: WantedKey): Promise<boolean>;
   hasCopy(id: string): Promise<boolean>;
   /** Whether only the store has the key. */
   isLost(id: string): Promise<boolean>;
@@ -59,15 +59,15 @@ const service = 'volume';
 
 export function keysForVolumes(core: SecretCore): KeysForVolumes {
   return {
-    ensure: (wanted) => ensureKey(core, wanted),
+    ensure: (spec) => ensureKey(core, spec),
     find: async (id) => {
       const row = await findSecret(core, core.db, id);
       return row === undefined ? (await findLostKey(core, id))?.key : await openKey(core, row);
     },
-    recover: async (wanted) => {
-      if ((await findSecret(core, core.db, wanted.id)) !== undefined) return true;
-      const lost = await findLostKey(core, wanted.id);
-      if (lost !== undefined) await insertKey(core, wanted, lost.key);
+    recover: async (spec) => {
+      if ((await findSecret(core, core.db, spec.id)) !== undefined) return true;
+      const lost = await findLostKey(core, spec.id);
+      if (lost !== undefined) await insertKey(core, spec, lost.key);
       return lost !== undefined;
     },
     hasCopy: async (id) => (await core.keyCopies.find(id)) !== undefined,
@@ -97,30 +97,30 @@ const isOf = (row: ConsumerRow, { kind, id }: KeyHolder) =>
 
 const fieldsOf = ({ kind, id }: KeyHolder) => ({ name: service, kind, target: id });
 
-async function ensureKey(core: SecretCore, wanted: WantedKey): Promise<void> {
-  const present = await findSecret(core, core.db, wanted.id);
-  if (present?.project_id === wanted.projectId) return;
+async function ensureKey(core: SecretCore, spec: WantedKey): Promise<void> {
+  const present = await findSecret(core, core.db, spec.id);
+  if (present?.project_id === spec.projectId) return;
   // An operation that runs again after a restore must get the key that its first run used.
-  const lost = await findLostKey(core, wanted.id);
-  if (present !== undefined || (lost !== undefined && lost.projectId !== wanted.projectId))
+  const lost = await findLostKey(core, spec.id);
+  if (present !== undefined || (lost !== undefined && lost.projectId !== spec.projectId))
     throw new Failure(
       'denied',
       'key-of-others',
       "The encryption key belongs to another project. Use a key of the volume's project",
       {
-        facts: { id: wanted.id },
+        facts: { id: spec.id },
       },
     );
-  await insertKey(core, wanted, lost?.key ?? core.random.bytes(keyBits / 8));
+  await insertKey(core, spec, lost?.key ?? core.random.bytes(keyBits / 8));
 }
 
-async function insertKey(core: SecretCore, wanted: WantedKey, bytes: Buffer): Promise<void> {
+async function insertKey(core: SecretCore, spec: WantedKey, bytes: Buffer): Promise<void> {
   try {
     await insertSecret(core, {
-      id: wanted.id,
-      projectId: wanted.projectId,
-      creatorId: wanted.userId,
-      name: wanted.name,
+      id: spec.id,
+      projectId: spec.projectId,
+      creatorId: spec.userId,
+      name: spec.name,
       secretType: 'symmetric',
       algorithm: 'aes',
       bitLength: keyBits,
@@ -130,7 +130,7 @@ async function insertKey(core: SecretCore, wanted: WantedKey, bytes: Buffer): Pr
     });
   } catch (error) {
     // Another attempt of the same step was first.
-    if (!isFailure(error, 'conflict') || (await findSecret(core, core.db, wanted.id)) === undefined)
+    if (!isFailure(error, 'conflict') || (await findSecret(core, core.db, spec.id)) === undefined)
       throw error;
   }
 }

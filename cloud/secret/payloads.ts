@@ -7,8 +7,8 @@ const binary = ['application/octet-stream', 'application/pkcs8'];
 const supported = [text, `${text};charset=utf-8`, `${text}; charset=utf-8`, ...binary];
 
 /** `text/plain; charset=utf-8` is text; undefined for what is not taken. */
-export function normalizedType(given: string): string | undefined {
-  const [type = '', ...parameters] = given.split(';').map((part) => part.trim().toLowerCase());
+export function normalizedType(input: string): string | undefined {
+  const [type = '', ...parameters] = input.split(';').map((part) => part.trim().toLowerCase());
   if (type === text && parameters.every((parameter) => parameter === 'charset=utf-8')) return text;
   return parameters.length === 0 && binary.includes(type) ? type : undefined;
 }
@@ -27,9 +27,9 @@ export interface Payload {
 const mismatch = (why: string) => invalid(`Provided object does not match schema 'Secret': ${why}`);
 
 /** What a JSON body brings; undefined when the payload is to follow by PUT. */
-export function payloadOfBody(given: GivenPayload, bytesMax: number): Payload | undefined {
-  const { payload_content_type: type, payload_content_encoding: encoding } = given;
-  if (given.payload === undefined) {
+export function payloadOfBody(input: GivenPayload, bytesMax: number): Payload | undefined {
+  const { payload_content_type: type, payload_content_encoding: encoding } = input;
+  if (input.payload === undefined) {
     if (type !== undefined)
       throw mismatch(
         "payload must be provided when payload_content_type is specified. Invalid property: 'payload'",
@@ -49,8 +49,8 @@ export function payloadOfBody(given: GivenPayload, bytesMax: number): Payload | 
     throw mismatch(
       `payload_content_encoding is not one of ${contentType === text ? 'None' : 'base64'}. Invalid property: 'payload_content_encoding'`,
     );
-  refuseLarge(Buffer.byteLength(given.payload), bytesMax);
-  const trimmed = given.payload.trim();
+  refuseLarge(Buffer.byteLength(input.payload), bytesMax);
+  const trimmed = input.payload.trim();
   if (trimmed === '')
     throw mismatch("If 'payload' specified, must be non empty. Invalid property: 'payload'");
   if (contentType === text) return { bytes: Buffer.from(trimmed), contentType };
@@ -85,8 +85,8 @@ export function refuseLarge(bytes: number, bytesMax: number): void {
 
 const base64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
-function fromBase64(given: string): Buffer {
-  const packed = given.replaceAll(/\s/g, '');
+function fromBase64(input: string): Buffer {
+  const packed = input.replaceAll(/\s/g, '');
   if (packed === '' || !base64.test(packed))
     throw mismatch("Invalid payload for payload_content_encoding. Invalid property: 'payload'");
   return Buffer.from(packed, 'base64');
@@ -99,9 +99,9 @@ export function answerType(
 ): string {
   if (accept === undefined || accept === '') return 'application/octet-stream';
   if (accept === '*/*') return stored.contentType;
-  const wanted = normalizedType(accept);
-  if (wanted === undefined) throw notAcceptable();
-  if (wanted === text && !isUtf8(stored.bytes)) throw notAcceptable();
+  const accepted = normalizedType(accept);
+  if (accepted === undefined) throw notAcceptable();
+  if (accepted === text && !isUtf8(stored.bytes)) throw notAcceptable();
   return accept;
 }
 

@@ -137,6 +137,6 @@ export async function orderOf(
 
 /** The id at the end of a reference; whose host is named in it is not for us to judge behind proxies. */
 export function idOfRef(ref: string, collection: string): string | undefined {
-  const found = new RegExp(`(?:^|/)${collection}/([0-9a-fA-F-]{36})/?$`).exec(ref)?.[1];
-  return found !== undefined && isUuid(found) ? found.toLowerCase() : undefined;
+  const match = new RegExp(`(?:^|/)${collection}/([0-9a-fA-F-]{36})/?$`).exec(ref)?.[1];
+  return match !== undefined && isUuid(match) ? match.toLowerCase() : undefined;
 }

@@ -18,32 +18,32 @@ export interface NewSecretRow {
   readonly payload: Payload | undefined;
 }
 
-export async function insertSecret(core: SecretCore, wanted: NewSecretRow): Promise<SecretRow> {
-  const row = await encryptedRow(core, wanted);
-  await core.changeOf(wanted.projectId, (tx) => insertRow(core, tx, row));
+export async function insertSecret(core: SecretCore, spec: NewSecretRow): Promise<SecretRow> {
+  const row = await encryptedRow(core, spec);
+  await core.changeOf(spec.projectId, (tx) => insertRow(core, tx, row));
   return row;
 }
 
 /** Encryption asks the key store, so it is done before a transaction begins. */
-export async function encryptedRow(core: SecretCore, wanted: NewSecretRow): Promise<SecretRow> {
-  const { id, payload } = wanted;
+export async function encryptedRow(core: SecretCore, spec: NewSecretRow): Promise<SecretRow> {
+  const { id, payload } = spec;
   const now = core.nowUs();
-  const sealed =
+  const encrypted =
     payload === undefined
       ? { payload: null, sealed_key: null }
       : await core.sealing.seal(id, payload.bytes);
   return {
     id,
-    project_id: wanted.projectId,
-    creator_id: wanted.creatorId,
-    name: wanted.name,
-    secret_type: wanted.secretType,
-    algorithm: wanted.algorithm,
-    bit_length: wanted.bitLength,
-    mode: wanted.mode,
+    project_id: spec.projectId,
+    creator_id: spec.creatorId,
+    name: spec.name,
+    secret_type: spec.secretType,
+    algorithm: spec.algorithm,
+    bit_length: spec.bitLength,
+    mode: spec.mode,
     content_type: payload?.contentType ?? null,
-    ...sealed,
-    expires_at_us: wanted.expiresUs,
+    ...encrypted,
+    expires_at_us: spec.expiresUs,
     created_at_us: now,
     updated_at_us: now,
   };
@@ -60,10 +60,10 @@ export async function storePayload(
   secretId: string,
   payload: Payload,
 ): Promise<boolean> {
-  const sealed = await core.sealing.seal(secretId, payload.bytes);
+  const encrypted = await core.sealing.seal(secretId, payload.bytes);
   const { numUpdatedRows } = await core.db
     .updateTable('secret')
-    .set({ ...sealed, content_type: payload.contentType, updated_at_us: core.nowUs() })
+    .set({ ...encrypted, content_type: payload.contentType, updated_at_us: core.nowUs() })
     .where('id', '=', secretId)
     .where('payload', 'is', null)
     .executeTakeFirst();

@@ -75,10 +75,10 @@ export function containerView(
 }
 
 export function orderView(at: At, row: OrderRow) {
-  const made = row.secret_id !== null || row.container_id !== null;
+  const hasResult = row.secret_id !== null || row.container_id !== null;
   return {
     ...timesOf(row),
-    status: made ? 'ACTIVE' : row.failure === null ? 'PENDING' : 'ERROR',
+    status: hasResult ? 'ACTIVE' : row.failure === null ? 'PENDING' : 'ERROR',
     type: row.type,
     meta: JSON.parse(row.meta_json) as unknown,
     ...(row.secret_id === null ? {} : { secret_ref: refOf(at, 'secrets', row.secret_id) }),

@@ -30,10 +30,10 @@ type MigrationTables = {
 /** Brings the database up to the program; refuses one that a newer program has written, before changing anything. */
 export async function migrate(
   db: Kysely<unknown>,
-  rooms: readonly ModuleMigrations[],
+  modules: readonly ModuleMigrations[],
   clock: Clock,
 ): Promise<void> {
-  for (const room of rooms) checkNumbers(room);
+  for (const module of modules) checkNumbers(module);
   await db.schema
     .createTable('state_migration')
     .ifNotExists()
@@ -44,18 +44,18 @@ export async function migrate(
     .addPrimaryKeyConstraint('state_migration_pk', ['room', 'number'])
     .execute();
   const applied = await appliedSteps(db);
-  refuseNewer(applied, rooms);
-  for (const room of rooms) {
-    for (const step of room.steps.slice(applied.get(room.room) ?? 0))
-      await applyOnce(db, room.room, step, clock);
-    await room.afterSteps?.(db);
+  refuseNewer(applied, modules);
+  for (const module of modules) {
+    for (const step of module.steps.slice(applied.get(module.room) ?? 0))
+      await applyOnce(db, module.room, step, clock);
+    await module.afterSteps?.(db);
   }
 }
 
-function checkNumbers(room: ModuleMigrations): void {
-  room.steps.forEach((step, index) => {
+function checkNumbers(module: ModuleMigrations): void {
+  module.steps.forEach((step, index) => {
     if (step.number !== index + 1) {
-      const facts = { room: room.room, number: step.number, expected: index + 1 };
+      const facts = { room: module.room, number: step.number, expected: index + 1 };
       throw new Failure(
         'bug',
         'bad-migrations',
@@ -79,10 +79,10 @@ async function appliedSteps(db: Kysely<unknown>): Promise<Map<string, number>> {
 
 function refuseNewer(
   applied: ReadonlyMap<string, number>,
-  rooms: readonly ModuleMigrations[],
+  modules: readonly ModuleMigrations[],
 ): void {
   for (const [room, newest] of applied) {
-    const known = rooms.find((other) => other.room === room)?.steps.length ?? 0;
+    const known = modules.find((other) => other.room === room)?.steps.length ?? 0;
     if (newest > known) {
       throw new Failure(
         'invalid',

@@ -36,7 +36,7 @@ export async function reserve(
   core: VolumeCore,
   transaction: Tx,
   volume: VolumeRow,
-  wanted: Reservation,
+  reservation: Reservation,
 ): Promise<AttachmentRow> {
   refuseMirror(volume);
   const { status, attachments } = await factsOf(transaction, volume);
@@ -48,20 +48,21 @@ export async function reserve(
       why: `Volume ${volume.id} status must be available or downloading to reserve, but the current status is ${status}.`,
     });
   const mine =
-    wanted.serverId !== null && attachments.some((each) => each.server_id === wanted.serverId);
+    reservation.serverId !== null &&
+    attachments.some((each) => each.server_id === reservation.serverId);
   if (mine)
     throw volumeFailure('invalid-volume', {
-      why: `Volume ${volume.id} is already attached to server ${wanted.serverId}. Use the existing attachment, or delete it first.`,
+      why: `Volume ${volume.id} is already attached to server ${reservation.serverId}. Use the existing attachment, or delete it first.`,
     });
   const row: AttachmentRow = {
-    id: wanted.id ?? core.newId(),
+    id: reservation.id ?? core.newId(),
     volume_id: volume.id,
     project_id: volume.project_id,
-    server_id: wanted.serverId,
+    server_id: reservation.serverId,
     host: null,
     mountpoint: null,
-    mode: volume.readonly === 1 ? 'ro' : wanted.mode,
-    stage: wanted.stage ?? 'reserved',
+    mode: volume.readonly === 1 ? 'ro' : reservation.mode,
+    stage: reservation.stage ?? 'reserved',
     connector_json: '{}',
     connected: 0,
     created_at_us: core.clock.nowUs(),

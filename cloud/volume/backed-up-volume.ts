@@ -21,14 +21,14 @@ export const backedUpVolume = closedObject({
 type BackedUp = Static<typeof backedUpVolume>;
 
 export function keptOf(volume: VolumeRow): string {
-  const kept: BackedUp = {
+  const attributes: BackedUp = {
     name: volume.name,
     description: volume.description,
     bootable: volume.bootable === 1,
     metadata: fields.parseMap(volume.metadata_json),
     imageMetadata: fields.parseMap(volume.image_metadata_json),
   };
-  return JSON.stringify(kept);
+  return JSON.stringify(attributes);
 }
 
 /** Columns of a volume that is restored from it; of backups that kept nothing, none. */

@@ -115,6 +115,6 @@ export function isVisible(request: Request, row: Owned): boolean {
 
 /** A flag as clients write them, in bodies and queries alike. */
 export const flagOf = (value: unknown, name: string, absent = false): boolean =>
-  readFlag(value, absent, (word) =>
-    volumeFailure('invalid-input', { why: `${name}=${word} is not a boolean` }),
+  readFlag(value, absent, (text) =>
+    volumeFailure('invalid-input', { why: `${name}=${text} is not a boolean` }),
   );

@@ -123,7 +123,7 @@ export interface VolumeEngine {
     project: string,
     page: { readonly marker?: string },
   ): Promise<{ readonly entries: readonly EngineListed[]; readonly next: string | undefined }>;
-  create(wanted: {
+  create(spec: {
     readonly id: string;
     readonly name: string;
     readonly project: string;
@@ -162,10 +162,10 @@ export interface VolumeEngine {
   rekey(id: string, keyId: string): Promise<EngineVolume>;
   snapshot(
     volume: string,
-    wanted: { readonly id?: string; readonly name?: string; readonly atMs?: number },
+    spec: { readonly id?: string; readonly name?: string; readonly atMs?: number },
   ): Promise<EngineSnapshot>;
   /** Of several volumes as they are at one instant, by volume the id of its snapshot; all or none. */
-  snapshotTogether(wanted: ReadonlyMap<string, string>): Promise<readonly EngineSnapshot[]>;
+  snapshotTogether(snapshotIds: ReadonlyMap<string, string>): Promise<readonly EngineSnapshot[]>;
   listSnapshots(volume: string): Promise<readonly EngineSnapshot[]>;
   deleteSnapshot(volume: string, snapshot: string): Promise<void>;
   /** The bytes of a snapshot, for a volume that is to share nothing with it. */

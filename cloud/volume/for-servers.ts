@@ -126,7 +126,7 @@ async function releaseAndDelete(core: VolumeCore, ending: Termination): Promise<
   const { attachmentId, volumeId } = ending;
   const attachment = await findRow(core.db, 'volume_attachment', attachmentId);
   if (attachment !== undefined) await endConnection(core, attachment, { force: true });
-  const whyKept = await core.change(async (transaction) => {
+  const reasonToKeep = await core.change(async (transaction) => {
     const { numDeletedRows } = await transaction
       .deleteFrom('volume_attachment')
       .where('id', '=', attachmentId)
@@ -139,8 +139,8 @@ async function releaseAndDelete(core: VolumeCore, ending: Termination): Promise<
     if (why === undefined) await beginDelete(core, transaction, row);
     return why;
   });
-  if (whyKept !== undefined)
-    core.log.warn({ volume: volumeId }, `kept a volume of a deleted server: ${whyKept}`);
+  if (reasonToKeep !== undefined)
+    core.log.warn({ volume: volumeId }, `kept a volume of a deleted server: ${reasonToKeep}`);
 }
 
 function isUnused(row: VolumeRow, { projectId, unusedSinceUs }: Termination): boolean {

@@ -28,7 +28,7 @@ export async function findObject(
   uri: string,
 ): Promise<ObjectSource> {
   const { token, projectId } = callerOf(request);
-  const source = await core.objects.find(uri, { token, projectId }).catch(sayMissing);
+  const source = await core.objects.find(uri, { token, projectId }).catch(rethrowMissing);
   if (source === undefined)
     throw volumeFailure('invalid-input', {
       why: `${fromObjectName} must be the URL of an object of this cloud, or swift://CONTAINER/OBJECT, or s3://BUCKET/KEY.`,
@@ -45,7 +45,7 @@ export async function findObject(
 }
 
 /** Not there, or not for the caller to read: which of them is not told. A 404 would say that the volume is not. */
-function sayMissing(error: unknown): never {
+function rethrowMissing(error: unknown): never {
   if (!isFailure(error) || error.kind === 'bug' || error.kind === 'unreachable') throw error;
   throw volumeFailure('invalid-input', { why: `${error.message}.` }, error);
 }

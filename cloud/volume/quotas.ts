@@ -63,7 +63,7 @@ export async function hold(
   holder: string,
   amounts: Amounts,
 ): Promise<void> {
-  await worded(
+  await withCinderMessage(
     core.quotas.reserve(transaction, { scope: projectId, holder }, declared(core, amounts)),
   );
 }
@@ -81,9 +81,9 @@ function declared(core: VolumeCore, amounts: Amounts): Amounts {
 
 /** Counts a retired volume again. */
 export const holdAgain = (core: VolumeCore, transaction: Tx, holder: string): Promise<void> =>
-  worded(core.quotas.reinstate(transaction, holder));
+  withCinderMessage(core.quotas.reinstate(transaction, holder));
 
-async function worded(reserving: Promise<void>): Promise<void> {
+async function withCinderMessage(reserving: Promise<void>): Promise<void> {
   try {
     await reserving;
   } catch (error) {

@@ -23,7 +23,7 @@ interface Owned {
   readonly volume_group_snapshot: GroupSnapshotRow;
 }
 
-const words: Readonly<Record<keyof Owned, string>> = {
+const labels: Readonly<Record<keyof Owned, string>> = {
   volume: 'Volume',
   volume_snapshot: 'Snapshot',
   volume_backup: 'Backup',
@@ -54,7 +54,7 @@ export async function visibleRow<T extends keyof Owned>(
   id: string,
 ): Promise<Owned[T]> {
   const row = await findRow(db, table, id);
-  if (row === undefined || !isVisible(request, row)) throw notFound(words[table], id);
+  if (row === undefined || !isVisible(request, row)) throw notFound(labels[table], id);
   return row;
 }
 

@@ -106,12 +106,12 @@ export const capabilities: Readonly<Record<string, string>> = {
 
 /** The first extra spec that the back end does not meet. With a region to replicate to, it meets the replication specs either way. */
 export function unfitSpec(specsJson: string, canReplicate = false): string | undefined {
-  for (const [name, wanted] of Object.entries(parseMap(specsJson))) {
+  for (const [name, requirement] of Object.entries(parseMap(specsJson))) {
     const key = name.startsWith('capabilities:') ? name.slice('capabilities:'.length) : name;
     if (key.includes(':') || !Object.hasOwn(capabilities, key)) continue;
-    const word = wanted.replace(/^(<is>|s==|==|=)\s*/i, '').trim();
-    if (canReplicate && key.endsWith('replication_enabled') && isTrue(wanted)) continue;
-    if (word.toLowerCase() !== capabilities[key]?.toLowerCase()) return name;
+    const operand = requirement.replace(/^(<is>|s==|==|=)\s*/i, '').trim();
+    if (canReplicate && key.endsWith('replication_enabled') && isTrue(requirement)) continue;
+    if (operand.toLowerCase() !== capabilities[key]?.toLowerCase()) return name;
   }
   return undefined;
 }

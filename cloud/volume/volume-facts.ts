@@ -40,11 +40,11 @@ export async function volumeFacts(
     groupIds.length === 0 ? [] : consistentAmong(db, groupIds),
   ]);
   const consistent = new Set(groups.map(({ id }) => id));
-  const given = new Set(transfers.map((transfer) => transfer.volume_id));
+  const inTransfer = new Set(transfers.map((transfer) => transfer.volume_id));
   const attachmentsOf = Map.groupBy(attachments, ({ volume_id }) => volume_id);
   return rows.map((row) => {
     const own = attachmentsOf.get(row.id) ?? [];
-    const transferring = given.has(row.id);
+    const transferring = inTransfer.has(row.id);
     return {
       row,
       attachments: own,
@@ -66,7 +66,7 @@ const consistentAmong = (db: Db | Tx, groupIds: readonly string[]) =>
     .execute();
 
 export async function factsOf(db: Db | Tx, row: VolumeRow): Promise<VolumeFacts> {
-  const [facts] = await volumeFacts(db, [row]);
-  if (facts === undefined) throw new Error('every volume row has a status');
-  return facts;
+  const [details] = await volumeFacts(db, [row]);
+  if (details === undefined) throw new Error('every volume row has a status');
+  return details;
 }

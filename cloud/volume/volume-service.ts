@@ -30,7 +30,7 @@ export interface BlockStorage {
   readonly forServers: VolumesForServers;
   readonly recovery: VolumeRecovery;
   /** Calls for each volume that has grown, before its growing counts as done. */
-  onGrown(tell: OnGrown): void;
+  onGrown(listener: OnGrown): void;
   /** Starts the mirrors at its first call. Fails in a cloud that has joined no region. */
   mirrors(): Promise<VolumeMirrors>;
   close(): Promise<void>;
@@ -68,7 +68,7 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
     service: volumeService(core, options.authenticate),
     forServers: volumesForServers(core),
     recovery: volumeRecovery(core),
-    onGrown: (tell) => core.onGrown.push(tell),
+    onGrown: (listener) => core.onGrown.push(listener),
     mirrors: core.mirrors,
     close: async () => (await mirrors)?.close(),
   };

@@ -177,8 +177,8 @@ function deletable(node: NodeRow): NodeRow {
   );
 }
 
-async function enroll(core: BareMetalCore, { uuid: given, ...fields }: View): Promise<NodeRow> {
-  const uuid = given ?? core.newId();
+async function enroll(core: BareMetalCore, { uuid: input, ...fields }: View): Promise<NodeRow> {
+  const uuid = input ?? core.newId();
   if (typeof uuid !== 'string' || !uuidPattern.test(uuid))
     throw invalid('Invalid value for uuid. Use a UUID in lower case.');
   const columns = await readColumns(core, { uuid, password: null }, fields);
@@ -204,12 +204,12 @@ async function enroll(core: BareMetalCore, { uuid: given, ...fields }: View): Pr
 async function readColumns(
   core: BareMetalCore,
   before: Pick<NodeRow, 'uuid' | 'password'>,
-  given: View,
+  input: View,
 ) {
   const fields = parseFields(
     NodeFields,
     { driver_info: {}, properties: {}, instance_info: {}, extra: {} },
-    given,
+    input,
   );
   const plain = fields.driver_info.redfish_password;
   if (plain === undefined) return { ...columnsOf(fields), password: null };

@@ -161,11 +161,11 @@ async function portOf(db: Db, request: Request): Promise<PortRow> {
   return port;
 }
 
-function readColumns(given: View) {
+function readColumns(input: View) {
   const fields = parseFields(
     PortFields,
     { pxe_enabled: true, extra: {}, local_link_connection: {} },
-    given,
+    input,
   );
   const { switch_info = null, port_id = null, switch_id = null } = fields.local_link_connection;
   if ((switch_info === null) !== (port_id === null))
@@ -192,7 +192,7 @@ async function requireUnused(transaction: Tx, port: PortRow): Promise<void> {
 async function checkPort(transaction: Tx, port: PortRow): Promise<void> {
   const { address, link_host, link_device } = port;
   requireUnlocked(await getNode(transaction, port.node_uuid));
-  const isOther = (found: PortRow | undefined) => found !== undefined && found.uuid !== port.uuid;
+  const isOther = (other: PortRow | undefined) => other !== undefined && other.uuid !== port.uuid;
   if ((await portsOf(transaction, port.node_uuid)).filter(isOther).length >= portsMax)
     throw invalid(`A node can have at most ${portsMax} ports. Delete one first.`);
   if (isOther(await findRow(transaction, 'baremetal_port', { address })))

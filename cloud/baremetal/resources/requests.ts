@@ -46,7 +46,7 @@ export const linksTo = (request: Request, path: string) => [
 ];
 
 export const flagOf = (value: unknown): boolean =>
-  readFlag(value, false, (word) => invalid(`Invalid boolean ${word}. Use true or false.`));
+  readFlag(value, false, (text) => invalid(`Invalid boolean ${text}. Use true or false.`));
 
 export function selectFields(request: Request, view: View, byDefault?: readonly string[]): View {
   const names = request.query.get('fields')?.split(',') ?? byDefault;

@@ -181,24 +181,24 @@ async function wait(context: Context): Result {
     throw conflict(
       `Timeout while waiting for the ramdisk of node ${labelOf(node)}. Check the machine's console, and the address and local_link_connection of its port.`,
     );
-  const again = askAgain(operation, core.clock);
+  const pollAgain = askAgain(operation, core.clock);
   // Firmware asks for the boot script only once, and the controller may have been down then.
   if (node.heartbeat_at_us === null && bootedUs < core.startedUs) {
     await boot(context);
-    return again;
+    return pollAgain;
   }
-  if (core.nowUs() - Number(memory.checkedUs) < checkUs) return again;
+  if (core.nowUs() - Number(memory.checkedUs) < checkUs) return pollAgain;
   let isOff = false;
   await logFailure(context, async () => {
     await wire(core, node.uuid, 'provisioning');
     isOff = (await bmc.power()) === 'power off';
   });
-  if (!isOff) return { ...again, remember: { checkedUs: core.nowUs() } };
+  if (!isOff) return { ...pollAgain, remember: { checkedUs: core.nowUs() } };
   const restarts = Number(memory.restarts ?? 0) + 1;
   if (restarts > restartsMax)
     throw conflict(`Node ${labelOf(node)} lost power ${restarts} times. Check its hardware.`);
   await boot(context);
-  return { ...again, remember: { restarts } };
+  return { ...pollAgain, remember: { restarts } };
 }
 
 async function finish({ core, node, bmc, input, write }: Context): Result {

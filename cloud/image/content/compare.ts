@@ -101,16 +101,16 @@ async function* unknownContent(
     await core.store.delete(id);
   };
   const adopt = async ({ projectId }: Adoption) => {
-    const wanted = {
+    const spec = {
       id,
       name: `recovered-${id}`,
       owner: projectId ?? defaultOwner,
       visibility: 'shared',
     } as const;
     const { sizeBytes } = content;
-    const image = await localImages(core).create(wanted, content.read(0, sizeBytes), sizeBytes);
+    const image = await localImages(core).create(spec, content.read(0, sizeBytes), sizeBytes);
     await remove();
-    return `it is now image ${image.id} of project ${wanted.owner}`;
+    return `it is now image ${image.id} of project ${spec.owner}`;
   };
   const what = isUnfinished
     ? 'were being uploaded at the time of the backup'

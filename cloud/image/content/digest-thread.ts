@@ -8,8 +8,8 @@ export function digest({ algorithms, port }: Task): Promise<Found | undefined> {
   return new Promise((resolve) => {
     port.on('message', (order: { readonly bytes: Bytes; readonly length: number } | 'finish') => {
       if (order === 'finish') {
-        const found = hashes.map(([name, hash]) => [name, hash.digest('hex')]);
-        resolve(Object.fromEntries(found) as Found);
+        const digests = hashes.map(([name, hash]) => [name, hash.digest('hex')]);
+        resolve(Object.fromEntries(digests) as Found);
         port.close();
         return;
       }

@@ -30,7 +30,7 @@ export class Digests {
   async *of(
     bytes: AsyncIterable<Buffer>,
     algorithms: readonly Algorithm[],
-    told: (found: Found) => void,
+    onResult: (digests: Found) => void,
   ): AsyncGenerator<Buffer> {
     const digest = new Digest(algorithms, (port) => this.begin({ algorithms, port }));
     try {
@@ -38,7 +38,7 @@ export class Digests {
         await digest.update(chunk);
         yield chunk;
       }
-      told(await digest.finish());
+      onResult(await digest.finish());
     } finally {
       digest.close();
     }
@@ -64,12 +64,12 @@ class Digest {
   private readonly begin: (port: MessagePort) => Promise<Found | undefined>;
   private port: MessagePort | undefined;
   private readonly free: Bytes[] = [];
-  private made = 0;
+  private allocated = 0;
   private filling: Bytes | undefined;
   private filled = 0;
-  private found: Found | undefined;
+  private digests: Found | undefined;
   private failure: Failure | undefined;
-  private heard: (() => void) | undefined;
+  private onReply: (() => void) | undefined;
 
   constructor(
     algorithms: readonly Algorithm[],
@@ -100,8 +100,8 @@ class Digest {
       ) as Found;
     if (this.filling !== undefined) this.flush(this.filling);
     this.port.postMessage('finish');
-    while (this.found === undefined) await this.news();
-    return this.found;
+    while (this.digests === undefined) await this.news();
+    return this.digests;
   }
 
   /** The thread drops what is not finished. */
@@ -120,12 +120,12 @@ class Digest {
     const { port1: own, port2: theirs } = new MessageChannel();
     own.on('message', (bytes: Bytes) => {
       this.free.push(bytes);
-      this.heard?.();
+      this.onReply?.();
     });
     this.begin(theirs).then(
-      (found) => {
-        this.found = found;
-        this.heard?.();
+      (digests) => {
+        this.digests = digests;
+        this.onReply?.();
       },
       (cause: unknown) => {
         const options = { cause };
@@ -135,7 +135,7 @@ class Digest {
           'The thread that computes image checksums stopped. Retry the request',
           options,
         );
-        this.heard?.();
+        this.onReply?.();
       },
     );
     return own;
@@ -145,8 +145,8 @@ class Digest {
     for (;;) {
       const free = this.free.pop();
       if (free !== undefined) return free;
-      if (this.made < buffersMax) {
-        this.made++;
+      if (this.allocated < buffersMax) {
+        this.allocated++;
         return new Uint8Array(bufferBytes);
       }
       await this.news();
@@ -156,7 +156,7 @@ class Digest {
   private async news(): Promise<void> {
     if (this.failure === undefined)
       await new Promise<void>((resolve) => {
-        this.heard = resolve;
+        this.onReply = resolve;
       });
     if (this.failure !== undefined) throw this.failure;
   }

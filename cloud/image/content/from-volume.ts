@@ -107,8 +107,8 @@ async function hashesOf(
   renew: () => Promise<void>,
 ): Promise<Found | undefined> {
   let hashes: Found | undefined;
-  const hashed = core.digests.of(withoutHoles(runs), ['md5', 'sha512'], (found) => {
-    hashes = found;
+  const hashed = core.digests.of(withoutHoles(runs), ['md5', 'sha512'], (digests) => {
+    hashes = digests;
   });
   for await (const _ of hashed) await renew();
   return hashes;

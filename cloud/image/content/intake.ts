@@ -73,8 +73,8 @@ export async function lookOver(
   let size = 0;
   let hashes = { md5: '', sha512: '' };
   const read = stored.read(0, stored.sizeBytes);
-  const hashed = core.digests.of(read, ['md5', 'sha512'], (found) => {
-    hashes = found;
+  const hashed = core.digests.of(read, ['md5', 'sha512'], (digests) => {
+    hashes = digests;
   });
   for await (const chunk of hashed) {
     size += chunk.length;

@@ -62,7 +62,7 @@ export interface Converter {
 }
 
 /** Whoever the child is when this process could make it anybody. */
-const nobody = 65_534;
+const nobodyId = 65_534;
 
 export function qemuImgConverter(folder: string, settings: ConverterSettings): Converter {
   const through = async <T>(conversion: Conversion, way: Way, use: Use<T, string>): Promise<T> => {
@@ -183,7 +183,7 @@ async function run({ source, target, conversion, settings, way }: Run): Promise<
     output = await open(target, constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC, 0o600);
     await output.truncate(way.outBytes ?? 0);
     // The child opens them again through its descriptors, as whoever it is then.
-    if (root) for (const file of [input, output]) await file.chown(nobody, nobody);
+    if (root) for (const file of [input, output]) await file.chown(nobodyId, nobodyId);
     const [program, ...args] = await jailed(settings, root, [
       ...['/usr/bin/qemu-img', 'convert', ...way.options, '/dev/fd/3', '/dev/fd/4'],
     ]);
@@ -218,7 +218,7 @@ async function jailed(
     ...command,
   ];
   const drop = root
-    ? [`--reuid=${nobody}`, `--regid=${nobody}`, '--clear-groups', '--bounding-set=-all']
+    ? [`--reuid=${nobodyId}`, `--regid=${nobodyId}`, '--clear-groups', '--bounding-set=-all']
     : [];
   const unprivileged = ['/usr/bin/setpriv', ...drop, '--no-new-privs', ...limits];
   const apart = root ? ['--net', '--ipc'] : ['--user', '--net', '--ipc'];

@@ -81,7 +81,7 @@ export function renewal(core: ImageCore, transfer: Transfer): () => Promise<void
       .set({ lease_until_us: leaseEnd(core) })
       .where('content_id', '=', transfer.contentId)
       .executeTakeFirst();
-    if (numUpdatedRows === 0n) throw goneMeanwhile(transfer.imageId);
+    if (numUpdatedRows === 0n) throw deletedMeanwhile(transfer.imageId);
   };
 }
 
@@ -179,7 +179,7 @@ export async function abandon(
 
 /** The transfer is whole; fails when the image was deleted, or another process took it for dead, meanwhile. */
 export async function settleTransfer(core: ImageCore, tx: Tx, transfer: Transfer): Promise<void> {
-  if (!(await removeTransfer(core, tx, transfer))) throw goneMeanwhile(transfer.imageId);
+  if (!(await removeTransfer(core, tx, transfer))) throw deletedMeanwhile(transfer.imageId);
 }
 
 async function removeTransfer(
@@ -202,7 +202,7 @@ async function removeTransfer(
   return true;
 }
 
-function goneMeanwhile(id: string) {
+function deletedMeanwhile(id: string) {
   return imageFailure('gone', {
     why: `Image ${id} could not be found after upload. The image may have been deleted during the upload, cleaning up the chunks uploaded.`,
   });
@@ -228,15 +228,15 @@ export async function settle(tx: Tx, contentId: string, taken: TakenContent): Pr
 export async function activate(
   core: ImageCore,
   tx: Tx,
-  given: {
+  input: {
     readonly imageId: string;
     readonly contentId: string;
     readonly taken: TakenContent;
     readonly volume?: VolumeTiming;
   },
 ): Promise<void> {
-  const contentId = await settle(tx, given.contentId, given.taken);
-  await refer(core, tx, given.imageId, contentId, given.volume);
+  const contentId = await settle(tx, input.contentId, input.taken);
+  await refer(core, tx, input.imageId, contentId, input.volume);
 }
 
 /** When a volume is made of the content: at once, so that servers start without waiting for it, or when one is asked for. */
@@ -258,7 +258,7 @@ export async function refer(
     .returningAll()
     .executeTakeFirstOrThrow();
   const image = await findRow(tx, 'image_image', { id: imageId }, ['owner', 'size', 'staged_id']);
-  if (image === undefined) throw goneMeanwhile(imageId);
+  if (image === undefined) throw deletedMeanwhile(imageId);
   const held = { size_total: content.size ?? 0, stage_total: 0 };
   await reserve(core, tx, { id: imageId, owner: image.owner }, held);
   const columns: Partial<ImageRow> = {

@@ -18,17 +18,19 @@ const allowed: Readonly<Record<string, readonly ContentFormat[]>> = {
 /** Why the content does not fit the declaration, or nothing. */
 export function mismatch(
   declared: { readonly diskFormat: string; readonly containerFormat: string },
-  found: Inspection,
+  inspection: Inspection,
 ): string | undefined {
   const { diskFormat, containerFormat } = declared;
   // A compressed file or an archive is opaque; what is in it is looked at when it is taken out.
   if (containerFormat === 'docker' || containerFormat === 'compressed') return undefined;
-  const isArchive = found.format === 'ova' || found.format === 'ovf';
-  if (isArchive && found.format === containerFormat) return undefined;
+  const isArchive = inspection.format === 'ova' || inspection.format === 'ovf';
+  if (isArchive && inspection.format === containerFormat) return undefined;
   if (containerFormat === 'ova')
-    return `The image is declared an OVA but its content is ${found.format}. Create it with the container format bare.`;
+    return `The image is declared an OVA but its content is ${inspection.format}. Create it with the container format bare.`;
   const formats = Object.hasOwn(allowed, diskFormat) ? allowed[diskFormat] : undefined;
-  if (formats === undefined || formats.includes(found.format)) return undefined;
-  const advice = isArchive ? `container_format ${found.format}` : `disk_format ${found.format}`;
-  return `The image is declared ${diskFormat} but its content is ${found.format}: create it with ${advice}.`;
+  if (formats === undefined || formats.includes(inspection.format)) return undefined;
+  const advice = isArchive
+    ? `container_format ${inspection.format}`
+    : `disk_format ${inspection.format}`;
+  return `The image is declared ${diskFormat} but its content is ${inspection.format}: create it with ${advice}.`;
 }

@@ -81,29 +81,29 @@ export class ImageInspector {
 /** Formats whose signs are in the head. A fixed VHD has none there; see `rawChecker`. */
 export function formatsOf(head: Buffer): ContentFormat[] {
   const starts = (text: string, at = 0) => head.toString('latin1', at, at + text.length) === text;
-  const word = (at: number) => (head.length >= at + 4 ? head.readUInt32BE(at) : 0);
-  const found: ContentFormat[] = [];
-  if (word(0) === qcow2Magic) found.push('qcow2');
+  const uint32At = (at: number) => (head.length >= at + 4 ? head.readUInt32BE(at) : 0);
+  const formats: ContentFormat[] = [];
+  if (uint32At(0) === qcow2Magic) formats.push('qcow2');
   if (
     starts(vmdkMagic) ||
     head.toString('latin1', 0, vmdkText.length).toLowerCase() === vmdkText.toLowerCase()
   )
-    found.push('vmdk');
-  if (starts(vhdxSignature)) found.push('vhdx');
-  if (starts(vhdCookie)) found.push('vhd');
-  if (head.length >= 0x44 && head.readUInt32LE(0x40) === vdiSignature) found.push('vdi');
-  if (starts('LUKS\xba\xbe')) found.push('luks');
-  if (starts(isoMagic, descriptorAt + 1)) found.push('iso');
-  if (isOva(head)) found.push('ova');
+    formats.push('vmdk');
+  if (starts(vhdxSignature)) formats.push('vhdx');
+  if (starts(vhdCookie)) formats.push('vhd');
+  if (head.length >= 0x44 && head.readUInt32LE(0x40) === vdiSignature) formats.push('vdi');
+  if (starts('LUKS\xba\xbe')) formats.push('luks');
+  if (starts(isoMagic, descriptorAt + 1)) formats.push('iso');
+  if (isOva(head)) formats.push('ova');
   else if (
     /^\uFEFF?\s*(<\?xml[^>]*>\s*)?(<!--.*?-->\s*)*<(\w+:)?Envelope[\s>]/s.test(
       head.toString('utf8', 0, 4096),
     )
   )
-    found.push('ovf');
+    formats.push('ovf');
   // QEMU's other formats may name files too; nobody stores them as images.
   if (starts('QED\0')) throw refuse('file', 'QED images are not supported');
-  return found;
+  return formats;
 }
 
 /** A tar whose first member is called like an OVF description; other tars are bytes like any others. */
@@ -149,15 +149,15 @@ function checkerOf(format: ContentFormat | undefined, limits: InspectionLimits):
 }
 
 function ovfChecker(limits: InspectionLimits): Checker {
-  const kept: Buffer[] = [];
+  const retained: Buffer[] = [];
   let length = 0;
   return {
     feed: (chunk) => {
       length += chunk.length;
       if (length > ovfBytesMax) throw refuse('ovf', 'its OVF descriptor is too large');
-      kept.push(Buffer.from(chunk));
+      retained.push(Buffer.from(chunk));
     },
-    finish: () => inspectOvf(Buffer.concat(kept), limits),
+    finish: () => inspectOvf(Buffer.concat(retained), limits),
   };
 }
 

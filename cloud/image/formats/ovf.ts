@@ -43,8 +43,8 @@ export function readOvf(bytes: Buffer, format: ContentFormat, limits: Inspection
     if (file === undefined) throw refuse(format, 'a disk names a file that is not listed');
     return [{ file, virtualBytes: checkedSize(format, capacityOf(disk, format), limits) }];
   });
-  const kept = disks.reduce((sum, { virtualBytes }) => sum + virtualBytes, 0);
-  checkedSize(format, BigInt(Math.max(kept, 1)), limits);
+  const totalBytes = disks.reduce((sum, { virtualBytes }) => sum + virtualBytes, 0);
+  checkedSize(format, BigInt(Math.max(totalBytes, 1)), limits);
   return disks;
 }
 
@@ -108,8 +108,8 @@ const isNode = (value: unknown): value is Node =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
 function children(node: Node | undefined, name: string): Node[] {
-  const found = node?.[name];
-  return (Array.isArray(found) ? found : [found]).filter(isNode);
+  const child = node?.[name];
+  return (Array.isArray(child) ? child : [child]).filter(isNode);
 }
 
 function child(node: unknown, name: string): Node | undefined {

@@ -32,8 +32,8 @@ export function qcow2Checker(limits: InspectionLimits): Checker {
       if (head === undefined) throw refuse('qcow2', 'its header is truncated');
       const header = checkHeader(head, totalBytes, limits);
       checkExtensions(regions.soFar('extensions'), header);
-      const found: Inspection = { format: 'qcow2', virtualBytes: header.virtualBytes };
-      return found;
+      const inspection: Inspection = { format: 'qcow2', virtualBytes: header.virtualBytes };
+      return inspection;
     },
   };
 }

@@ -16,20 +16,20 @@ const allowedTypes = ['monolithicSparse', 'streamOptimized'];
 export function vmdkChecker(limits: InspectionLimits): Checker {
   const regions = new Regions();
   regions.want('head', 0, sector);
-  let kept: Buffer | undefined;
+  let retained: Buffer | undefined;
   return {
     feed: (chunk) => {
       // The descriptor follows the header closely: what has passed of the first chunk still holds its start.
-      kept ??= chunk;
+      retained ??= chunk;
       regions.feed(chunk);
       if (isText(regions.soFar('head')))
         throw refuse('vmdk', 'it is only a descriptor, and its extents are other files');
       const head = regions.find('head');
       if (head === undefined || regions.has('descriptor')) return;
       const { at, length } = descriptorOf(head);
-      if (at < regions.position && kept.length < regions.position)
+      if (at < regions.position && retained.length < regions.position)
         throw refuse('vmdk', 'its descriptor has an invalid offset');
-      regions.want('descriptor', at, length, kept);
+      regions.want('descriptor', at, length, retained);
     },
     finish: (_totalBytes, tail) => {
       const head = regions.find('head');

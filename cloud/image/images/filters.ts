@@ -65,12 +65,12 @@ function visibilityFilter(value: string): Condition | undefined {
 }
 
 function flagFilter(name: string, value: string): Condition {
-  const word = name === 'os_hidden' ? value.toLowerCase() : value;
-  if (word !== 'true' && word !== 'false')
+  const literal = name === 'os_hidden' ? value.toLowerCase() : value;
+  if (literal !== 'true' && literal !== 'false')
     throw invalid(
       `Invalid value '${value.slice(0, 64)}' for '${name}' filter. Valid values are 'true' or 'false'.`,
     );
-  return sql<boolean>`${sql.ref(`image_image.${name}`)} = ${word === 'true' ? 1 : 0}`;
+  return sql<boolean>`${sql.ref(`image_image.${name}`)} = ${literal === 'true' ? 1 : 0}`;
 }
 
 function textFilter(name: string, text: string, nowUs: number): Condition {

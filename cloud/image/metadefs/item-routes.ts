@@ -41,7 +41,7 @@ function routesOf(core: ImageCore, of: Kind): Route<ImageCaller>[] {
       policy: 'any-token',
       handle: (request) => listItems(core, request, of),
     }),
-    ...(kind === 'tag' ? tagMakers(core, all, one) : [maker(core, kind, all)]),
+    ...(kind === 'tag' ? tagMakers(core, all, one) : [createRoute(core, kind, all)]),
     route.delete(all, {
       policy: 'any-token',
       handle: async (request) => {
@@ -94,7 +94,11 @@ async function listItems(core: ImageCore, request: Request, { kind, plural }: Ki
   return { body: { [plural]: views, first, schema: `/v2/schemas/metadefs/${plural}` } };
 }
 
-function maker(core: ImageCore, kind: 'object' | 'property', path: string): Route<ImageCaller> {
+function createRoute(
+  core: ImageCore,
+  kind: 'object' | 'property',
+  path: string,
+): Route<ImageCaller> {
   return route.post(path, {
     policy: 'any-token',
     body: bodies[kind],

@@ -89,15 +89,15 @@ async function updateNamespace(core: ImageCore, request: Request<Body>) {
   refuseReadOnly(request.body);
   const after = await core.change(async (tx) => {
     const before = await getNamespace(request, 'modify_metadef_namespace', tx);
-    const wanted = rowOf(core, request.body, before.owner);
+    const updated = rowOf(core, request.body, before.owner);
     const { id, created_at_us } = before;
-    if (wanted.namespace !== before.namespace) {
-      const other = await findRow(tx, 'image_metadef_namespace', { namespace: wanted.namespace }, [
+    if (updated.namespace !== before.namespace) {
+      const other = await findRow(tx, 'image_metadef_namespace', { namespace: updated.namespace }, [
         'id',
       ]);
-      if (other !== undefined) throw taken(wanted.namespace);
+      if (other !== undefined) throw taken(updated.namespace);
     }
-    const row = { ...wanted, id, created_at_us };
+    const row = { ...updated, id, created_at_us };
     await updateRows(tx, 'image_metadef_namespace', { id }, row);
     return row;
   });

@@ -111,19 +111,19 @@ export async function listNamespaces(core: ImageCore, request: Request) {
   const visibility = query.get('visibility');
   if (visibility !== null && visibility !== 'public' && visibility !== 'private')
     throw invalid(`Invalid visibility value: ${visibility.slice(0, 64)}`);
-  let found = core.db.selectFrom('image_metadef_namespace').selectAll();
-  if (visibility !== null) found = found.where('visibility', '=', visibility);
+  let selection = core.db.selectFrom('image_metadef_namespace').selectAll();
+  if (visibility !== null) selection = selection.where('visibility', '=', visibility);
   if (!isAdmin(request))
-    found = found.where((where) =>
+    selection = selection.where((where) =>
       where.or([where('visibility', '=', 'public'), where('owner', '=', projectId)]),
     );
   const types = query.get('resource_types')?.split(',') ?? [];
   if (types.length > 0)
-    found = found.where(
+    selection = selection.where(
       sql<boolean>`exists (select 1 from image_metadef_item where namespace_id = image_metadef_namespace.id
         and kind = 'resource_type' and image_metadef_item.name in (${sql.join(types)}))`,
     );
-  return await readPage(found, {
+  return await readPage(selection, {
     query,
     order: ['created_at_us', 'namespace'].map((column) => [column, direction]),
     limit: limitOf(core, query),

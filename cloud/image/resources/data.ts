@@ -108,8 +108,8 @@ function rangeOf(request: Request, size: number) {
   const older = /^bytes (\d{1,15})-(\d{1,15})\/(\d{1,15}|\*)$/.exec(
     String(request.headers['content-range'] ?? ''),
   );
-  const asked = range ?? (older === null ? undefined : `bytes=${older[1]}-${older[2]}`);
-  const parsed = parseSingleRange(asked, size);
+  const requested = range ?? (older === null ? undefined : `bytes=${older[1]}-${older[2]}`);
+  const parsed = parseSingleRange(requested, size);
   if (parsed === 'unsatisfiable') throw imageFailure('range-invalid', {});
   if (parsed === 'whole') return { offset: 0, length: size, partial: false };
   return { ...parsed, partial: true };

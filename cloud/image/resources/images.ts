@@ -97,11 +97,11 @@ async function createImage(core: ImageCore, request: Request<Document>) {
     await writeParts(tx, id, draft);
     await core.tell(tx, 'create', { id, owner }, request);
   });
-  const made = await findImage(core, id, { projectId: callerOf(request).projectId });
-  if (made === undefined) throw imageMissing(id);
+  const created = await findImage(core, id, { projectId: callerOf(request).projectId });
+  if (created === undefined) throw imageMissing(id);
   return {
     status: 201,
-    body: imageView(made),
+    body: imageView(created),
     headers: {
       Location: `${request.baseUrl}/v2/images/${id}`,
       'OpenStack-image-import-methods': importMethods.join(','),

@@ -32,7 +32,7 @@ const importBody = Type.Object(
   { additionalProperties: true },
 );
 
-interface Asked {
+interface ImportRequest {
   readonly method: string;
   readonly uri: string | undefined;
 }
@@ -43,20 +43,20 @@ export function importRoutes(core: ImageCore): Route<ImageCaller>[] {
       policy: 'any-token',
       body: importBody,
       handle: async (request) => {
-        const asked = askedFor(request.body);
+        const parsed = parseImportRequest(request.body);
         const image = await getImage(
           core,
           request,
-          asked.method === 'copy-image' ? 'copy_image' : 'modify_image',
+          parsed.method === 'copy-image' ? 'copy_image' : 'modify_image',
         );
-        checkState(image, asked);
-        checkStores(request, asked);
-        const source = await sourceOf(core, request, asked);
-        if (asked.method !== 'copy-image') await quotaLeft(core, image.owner, 'size_total');
+        checkState(image, parsed);
+        checkStores(request, parsed);
+        const source = await sourceOf(core, request, parsed);
+        if (parsed.method !== 'copy-image') await quotaLeft(core, image.owner, 'size_total');
         await core.change(async (tx) => {
           const now = await getImage(core, request, 'get_image', tx);
-          checkState(now, asked);
-          if (asked.method !== 'copy-image') await inject(core, tx, request, now);
+          checkState(now, parsed);
+          if (parsed.method !== 'copy-image') await inject(core, tx, request, now);
           await startTask(core, tx, {
             type: 'api_image_import',
             owner: projectOf(request),
@@ -91,7 +91,7 @@ export function importRoutes(core: ImageCore): Route<ImageCaller>[] {
 async function sourceOf(
   core: ImageCore,
   request: Request,
-  { method, uri = '' }: Asked,
+  { method, uri = '' }: ImportRequest,
 ): Promise<ImportSource> {
   if (method !== 'web-download') return { method };
   if (isRegistryUri(uri)) {
@@ -104,11 +104,11 @@ async function sourceOf(
   return { method, uri };
 }
 
-function askedFor(body: {
+function parseImportRequest(body: {
   readonly method?: { readonly name?: string; readonly uri?: string };
   readonly all_stores?: unknown;
   readonly all_stores_must_succeed?: unknown;
-}): Asked {
+}): ImportRequest {
   const { method } = body;
   if (method === undefined) throw invalid("Import request requires a 'method' field.");
   if (method.name === undefined) throw invalid("Import request requires a 'name' field.");
@@ -120,7 +120,7 @@ function askedFor(body: {
   return { method: method.name, uri: method.uri };
 }
 
-function checkState(image: ImageRecord, { method, uri = '' }: Asked): void {
+function checkState(image: ImageRecord, { method, uri = '' }: ImportRequest): void {
   if (isRegistryUri(uri) && image.container_format !== 'docker')
     throw conflict("'container_format' needs to be 'docker' to import from a registry");
   if (image.status === 'importing') throw conflict('Image has active task');
@@ -139,7 +139,7 @@ function checkState(image: ImageRecord, { method, uri = '' }: Asked): void {
 
 function checkStores(
   request: Request<{ readonly stores?: readonly string[]; readonly all_stores?: unknown }>,
-  { method }: Asked,
+  { method }: ImportRequest,
 ): void {
   const { stores = [], all_stores } = request.body;
   const header = request.headers['x-image-meta-store'];

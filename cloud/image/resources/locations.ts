@@ -54,10 +54,10 @@ async function addLocation(
   core: ImageCore,
   request: Request<{ readonly url: string; readonly validation_data?: ValidationData }>,
 ): Promise<void> {
-  const { url, validation_data: wanted } = request.body;
+  const { url, validation_data: validation } = request.body;
   const image = await getImage(core, request, 'add_image_location');
   checkState(image);
-  const sha512 = hashOf(wanted);
+  const sha512 = hashOf(validation);
   const object = await objectAt(core, request, url);
   if (object === undefined)
     throw invalid(
@@ -72,7 +72,7 @@ async function addLocation(
       imageId: image.id,
       userId: callerOf(request).userId,
       requestId: request.requestId,
-      input: { image_id: image.id, loc_url: url, validation_data: wanted ?? {} },
+      input: { image_id: image.id, loc_url: url, validation_data: validation ?? {} },
       source: { method: 'location', uri: url, object, ...(sha512 === undefined ? {} : { sha512 }) },
     });
   });
@@ -88,9 +88,10 @@ function checkState(image: ImageRecord): void {
       throw conflict(`The image has no '${name}'. Set it before adding a location`);
 }
 
-function hashOf(wanted: ValidationData | undefined): string | undefined {
-  if (wanted?.os_hash_algo === undefined && wanted?.os_hash_value === undefined) return undefined;
-  const { os_hash_algo: algorithm, os_hash_value: value } = wanted;
+function hashOf(validation: ValidationData | undefined): string | undefined {
+  if (validation?.os_hash_algo === undefined && validation?.os_hash_value === undefined)
+    return undefined;
+  const { os_hash_algo: algorithm, os_hash_value: value } = validation;
   if (algorithm !== hashAlgorithm)
     throw invalid(`validation_data: 'os_hash_algo' must be ${hashAlgorithm}`);
   if (value === undefined || !/^[0-9a-fA-F]{128}$/.test(value))

@@ -89,13 +89,13 @@ export function taskRoutes(core: ImageCore): Route<ImageCaller>[] {
 
 async function listTasks(core: ImageCore, request: Request) {
   const { query } = request;
-  let found = core.db.selectFrom('image_task').selectAll();
+  let selection = core.db.selectFrom('image_task').selectAll();
   for (const name of ['status', 'type', 'owner'] as const) {
     const value = query.get(name);
-    if (value !== null) found = found.where(name, '=', value as never);
+    if (value !== null) selection = selection.where(name, '=', value as never);
   }
   const direction = query.get('sort_dir') === 'asc' ? 'asc' : 'desc';
-  const { rows, next } = await readPage(found, {
+  const { rows, next } = await readPage(selection, {
     query,
     order: ['created_at_us', 'id'].map((column) => [column, direction]),
     limit: limitOf(core, query),

@@ -7,18 +7,18 @@ import type { ImageRecord } from '../images/records.ts';
 import { baseNames, reserved } from '../images/schema.ts';
 import type { ImageSettings } from '../settings.ts';
 
-const words = (text: string) =>
+const splitList = (text: string) =>
   text
     .split(',')
-    .map((word) => word.trim())
-    .filter((word) => word !== '');
+    .map((item) => item.trim())
+    .filter((item) => item !== '');
 
 /** `name=value,name=value`; fails `invalid` when a name is none that users may set. */
 export function injectedProperties({
   injectProperties,
 }: Pick<ImageSettings, 'injectProperties'>): ReadonlyMap<string, string> {
   const properties = new Map<string, string>();
-  for (const pair of words(injectProperties)) {
+  for (const pair of splitList(injectProperties)) {
     const cut = pair.indexOf('=');
     const name = pair.slice(0, Math.max(cut, 0)).trim();
     if (name === '' || name.length > 255 || baseNames.has(name) || reserved(name))
@@ -39,11 +39,11 @@ export async function inject(
   request: Request,
   image: ImageRecord,
 ): Promise<void> {
-  const given = injectedProperties(core.settings);
+  const injected = injectedProperties(core.settings);
   const { roles } = request.caller?.credentials ?? {};
-  const exempt = words(core.settings.injectExemptRoles);
+  const exempt = splitList(core.settings.injectExemptRoles);
   const isExempt = Array.isArray(roles) && roles.some((role) => exempt.includes(String(role)));
-  if (given.size === 0 || isExempt) return;
-  const properties = new Map([...image.properties, ...given]);
+  if (injected.size === 0 || isExempt) return;
+  const properties = new Map([...image.properties, ...injected]);
   await writeParts(tx, image.id, { tags: image.tags, properties });
 }

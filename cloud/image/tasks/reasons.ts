@@ -7,11 +7,11 @@ export async function plainFailure<T>(work: () => Promise<T>): Promise<T> {
     return await work();
   } catch (error) {
     if (!isFailure(error)) throw error;
-    throw new Failure(error.kind, error.code, wordsOf(error), { cause: error });
+    throw new Failure(error.kind, error.code, userMessageOf(error), { cause: error });
   }
 }
 
-function wordsOf({ code, facts, message }: Failure): string {
+function userMessageOf({ code, facts, message }: Failure): string {
   const entry = Object.entries(imageFailures).find(([known]) => known === code)?.[1];
   if (entry !== undefined) return entry.say(facts);
   return typeof facts.reason === 'string' ? facts.reason : message;

@@ -49,11 +49,14 @@ export function volumeWorkflow(core: ImageCore, converter: Converter): Workflow 
         retriesMax: 3,
         run: ({ input, signal, progress }) =>
           plainFailure(async () => {
-            const made = await makeVolume(core, converter, input.contentId, { signal, progress });
-            if (made === undefined) return undefined;
+            const created = await makeVolume(core, converter, input.contentId, {
+              signal,
+              progress,
+            });
+            if (created === undefined) return undefined;
             return {
               commit: (transaction) =>
-                recordVolume(tablesOf<ImageTables>(transaction), input.contentId, made),
+                recordVolume(tablesOf<ImageTables>(transaction), input.contentId, created),
             };
           }),
         undo: async ({ input }) => {
@@ -75,7 +78,7 @@ export function volumeWorkflow(core: ImageCore, converter: Converter): Workflow 
     pointOfNoReturn: 'release',
     ended: async (transaction, { state, error }, { contentId }) => {
       const tx = tablesOf<ImageTables>(transaction);
-      if (state === 'succeeded') return await forgetWish(tx, contentId);
+      if (state === 'succeeded') return await clearVolumeRequest(tx, contentId);
       await tx
         .updateTable('image_content')
         .set({
@@ -97,9 +100,9 @@ async function isSpare(core: ImageCore, contentId: string): Promise<boolean> {
   return row.volume_state === 'wanted' && (await hasObject(core, contentId));
 }
 
-async function recordVolume(tx: Tx, contentId: string, made: MadeVolume): Promise<void> {
-  if (made.virtualBytes !== undefined) {
-    const size = { virtual_size: made.virtualBytes };
+async function recordVolume(tx: Tx, contentId: string, created: MadeVolume): Promise<void> {
+  if (created.virtualBytes !== undefined) {
+    const size = { virtual_size: created.virtualBytes };
     await updateRows(tx, 'image_content', { id: contentId }, size);
     await updateRows(tx, 'image_image', { content_id: contentId }, size);
   }
@@ -107,15 +110,15 @@ async function recordVolume(tx: Tx, contentId: string, made: MadeVolume): Promis
     .updateTable('image_content')
     .set({
       volume_state: 'made',
-      volume_id: made.volumeId,
-      ...(made.holdsBytes ? { source: JSON.stringify({ kind: 'volume' }) } : {}),
+      volume_id: created.volumeId,
+      ...(created.holdsBytes ? { source: JSON.stringify({ kind: 'volume' }) } : {}),
     })
     .where('id', '=', contentId)
     .execute();
 }
 
 /** The content went while its turn came: there is no volume, and none is wanted. */
-async function forgetWish(tx: Tx, contentId: string): Promise<void> {
+async function clearVolumeRequest(tx: Tx, contentId: string): Promise<void> {
   await tx
     .updateTable('image_content')
     .set({ volume_state: 'none' })

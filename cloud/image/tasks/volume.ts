@@ -75,8 +75,8 @@ async function holds(core: ImageCore, content: ContentRow): Promise<boolean> {
   if (content.format !== 'raw' && content.format !== 'iso') return false;
   const volume = await volumesOf(core).open(content.id);
   let sha512 = '';
-  const read = core.digests.of(volume.read(0, content.size ?? 0), ['sha512'], (found) => {
-    sha512 = found.sha512;
+  const read = core.digests.of(volume.read(0, content.size ?? 0), ['sha512'], (digests) => {
+    sha512 = digests.sha512;
   });
   // Hashed as it is read.
   for await (const _ of read);
@@ -123,15 +123,15 @@ async function diskInside(core: ImageCore, stored: StoredContent): Promise<Disk>
     throw imageFailure('image-refused', { format: 'ova', reason: 'its disk is missing' });
   const inspector = new ImageInspector(limits);
   for await (const chunk of stored.read(member.offset, member.bytes)) inspector.feed(chunk);
-  const found = inspector.finish();
-  if (found.virtualBytes > promised.virtualBytes)
+  const inspection = inspector.finish();
+  if (inspection.virtualBytes > promised.virtualBytes)
     throw imageFailure('image-refused', {
       format: 'ova',
       reason: 'its disk is larger than its OVF descriptor declares',
     });
   return {
-    format: found.format,
-    sizeBytes: found.virtualBytes,
+    format: inspection.format,
+    sizeBytes: inspection.virtualBytes,
     offset: member.offset,
     bytes: member.bytes,
   };

@@ -61,9 +61,9 @@ export async function newImage(
   data?: Buffer,
 ): Promise<string> {
   const body = { disk_format: 'raw', container_format: 'bare', ...fields };
-  const made = await world.call(token, 'POST', '/v2/images', { body });
-  if (made.status !== 201) throw new Error(`create answered ${made.status} ${made.bytes}`);
-  const id = textOf(made.json.id);
+  const created = await world.call(token, 'POST', '/v2/images', { body });
+  if (created.status !== 201) throw new Error(`create answered ${created.status} ${created.bytes}`);
+  const id = textOf(created.json.id);
   if (data === undefined) return id;
   const put = await world.call(token, 'PUT', `/v2/images/${id}/file`, { raw: data });
   if (put.status !== 204) throw new Error(`upload answered ${put.status} ${put.bytes}`);

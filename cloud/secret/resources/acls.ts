@@ -16,7 +16,7 @@ const body = closedObject({
     }),
   ),
 });
-type Given = Static<typeof body>;
+type AclBody = Static<typeof body>;
 
 interface Owner {
   readonly collection: 'secrets' | 'containers';
@@ -47,7 +47,7 @@ export function aclRoutes(core: SecretCore): Route<SecretCaller>[] {
 
 function routesOf(core: SecretCore, owner: Owner): Route<SecretCaller>[] {
   const { path, rules, target } = owner;
-  const write = (replace: boolean) => (request: Request<Given>) =>
+  const write = (replace: boolean) => (request: Request<AclBody>) =>
     writeAcl(core, owner, request, replace);
   return [
     route.get(path, {
@@ -92,7 +92,7 @@ const aclView = (acl: AclRow) => ({
 async function writeAcl(
   core: SecretCore,
   owner: Owner,
-  request: Request<Given>,
+  request: Request<AclBody>,
   replace: boolean,
 ): Promise<ApiReply> {
   const { read } = request.body;

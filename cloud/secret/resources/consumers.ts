@@ -148,9 +148,9 @@ function readRoutes(core: SecretCore, owner: Owner): Route<SecretCaller>[] {
         const id = parameter(request, 'consumer_id');
         if (!isUuid(id)) throw missing('Not Found. Provided consumer id is invalid.');
         const { id: ownerId } = await owner.row(request);
-        const found = (await consumersOf(core.db, ownerId)).find((row) => row.id === id);
-        if (found === undefined) throw noConsumer();
-        return { body: owner.view(found) };
+        const consumer = (await consumersOf(core.db, ownerId)).find((row) => row.id === id);
+        if (consumer === undefined) throw noConsumer();
+        return { body: owner.view(consumer) };
       },
     }),
   ];
@@ -214,14 +214,14 @@ async function removeConsumer(
   const { id, project_id: ownerProject } = await owner.row(request);
   const caller = callerOf(request);
   await core.change(async (tx) => {
-    const found = (await consumersOf(tx, id)).find((row) => isSame(row, fields));
-    if (found === undefined) throw noConsumer();
-    if (found.project_id !== caller.projectId && ownerProject !== caller.projectId)
+    const consumer = (await consumersOf(tx, id)).find((row) => isSame(row, fields));
+    if (consumer === undefined) throw noConsumer();
+    if (consumer.project_id !== caller.projectId && ownerProject !== caller.projectId)
       throw secretFailure('forbidden', {
         why: 'Not Allowed. Sorry, only the creator of a consumer can delete it.',
       });
-    await deleteRows(tx, 'secret_consumer', { id: found.id });
-    await core.quotas.release(tx, found.id);
+    await deleteRows(tx, 'secret_consumer', { id: consumer.id });
+    await core.quotas.release(tx, consumer.id);
   });
   return { body: await owner.whole(request) };
 }

@@ -32,12 +32,12 @@ const refuse = (why: string) =>
 
 export function checkedMembers(
   type: string,
-  given: readonly { readonly name?: string | null; readonly secret_ref: string }[],
+  input: readonly { readonly name?: string | null; readonly secret_ref: string }[],
   most: number,
 ): Member[] {
-  if (given.length === 0) return [];
-  if (given.length > most) throw refuse(`at most ${most} secrets`);
-  const members = given.map(({ name, secret_ref }) => {
+  if (input.length === 0) return [];
+  if (input.length > most) throw refuse(`at most ${most} secrets`);
+  const members = input.map(({ name, secret_ref }) => {
     const secretId = idOfRef(secret_ref, 'secrets');
     if (secretId === undefined) throw invalid('Provided field value is not supported');
     return { name: name ?? '', secretId };
@@ -46,16 +46,16 @@ export function checkedMembers(
   if (names.size !== members.length) throw refuse('Duplicate reference names are not allowed');
   if (new Set(members.map(({ secretId }) => secretId)).size !== members.length)
     throw refuse('Duplicate secret ids are not allowed');
-  const wanted = namesOf[type];
-  if (wanted === undefined) return members;
-  const allowed = [...wanted.required, ...wanted.optional];
+  const expected = namesOf[type];
+  if (expected === undefined) return members;
+  const allowed = [...expected.required, ...expected.optional];
   if ([...names].some((name) => !allowed.includes(name)))
     throw refuse(
       `only ${allowed.map((name) => `'${name}'`).join(', ')} reference names are allowed for ${type} type`,
     );
-  if (wanted.required.some((name) => !names.has(name)))
+  if (expected.required.some((name) => !names.has(name)))
     throw refuse(
-      `The minimum required reference names are ${wanted.required.map((name) => `'${name}'`).join(' and ')} for ${type} type`,
+      `The minimum required reference names are ${expected.required.map((name) => `'${name}'`).join(' and ')} for ${type} type`,
     );
   return members;
 }
@@ -95,19 +95,19 @@ export function containerMemberRoutes(core: SecretCore): Route<SecretCaller>[] {
   ];
 }
 
-interface Given {
+interface MemberBody {
   readonly name?: string;
   readonly secret_ref: string;
 }
 
-async function addMember(core: SecretCore, request: Request, given: Given): Promise<string> {
+async function addMember(core: SecretCore, request: Request, input: MemberBody): Promise<string> {
   return await core.change(async (tx) => {
     const container = await containerOf(core, request, tx);
     if (container.type !== 'generic') throw invalid("Only 'generic' containers can be modified.");
-    const secretId = idOfRef(given.secret_ref, 'secrets');
+    const secretId = idOfRef(input.secret_ref, 'secrets');
     const secret = secretId === undefined ? undefined : await findSecret(core, tx, secretId);
     if (secret?.project_id !== projectOf(request)) throw missing("Secret provided doesn't exist.");
-    const name = given.name ?? '';
+    const name = input.name ?? '';
     const members = await membersOf(tx, container.id);
     if (members.some((one) => one.secret_id === secret.id && one.name === name))
       throw conflict(
@@ -126,15 +126,15 @@ async function addMember(core: SecretCore, request: Request, given: Given): Prom
   });
 }
 
-async function removeMember(core: SecretCore, request: Request, given: Given): Promise<void> {
+async function removeMember(core: SecretCore, request: Request, input: MemberBody): Promise<void> {
   await core.change(async (tx) => {
     const container = await containerOf(core, request, tx);
-    const name = given.name ?? '';
-    const secretId = idOfRef(given.secret_ref, 'secrets');
+    const name = input.name ?? '';
+    const secretId = idOfRef(input.secret_ref, 'secrets');
     const secret = secretId === undefined ? undefined : await findSecret(core, tx, secretId);
     if (secret?.project_id !== projectOf(request))
       throw missing(
-        `Secret '${name}' with reference '${given.secret_ref.slice(0, 255)}' doesn't exist.`,
+        `Secret '${name}' with reference '${input.secret_ref.slice(0, 255)}' doesn't exist.`,
       );
     const { numDeletedRows } = await tx
       .deleteFrom('secret_container_member')

@@ -74,17 +74,17 @@ async function viewOf(core: SecretCore, request: Request, row: ContainerRow) {
 async function createContainer(
   core: SecretCore,
   request: Request,
-  given: Static<typeof body>,
+  input: Static<typeof body>,
 ): Promise<ContainerRow> {
   const projectId = projectOf(request);
-  const members = checkedMembers(given.type, given.secret_refs ?? [], core.settings.membersMax);
+  const members = checkedMembers(input.type, input.secret_refs ?? [], core.settings.membersMax);
   const now = core.nowUs();
   const row: ContainerRow = {
     id: core.newId(),
     project_id: projectId,
     creator_id: callerOf(request).userId,
-    name: given.name?.trim() ?? null,
-    type: given.type,
+    name: input.name?.trim() ?? null,
+    type: input.type,
     created_at_us: now,
     updated_at_us: now,
   };

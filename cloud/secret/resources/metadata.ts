@@ -35,10 +35,10 @@ export function metadataRoutes(core: SecretCore): Route<SecretCaller>[] {
       body: Type.Object({ metadata: Type.Record(Type.String(), Type.Unknown()) }),
       handle: async (request) => {
         const { id } = await secretOf(core, request);
-        const wanted = checkedAll(core, request.body.metadata);
+        const entries = checkedAll(core, request.body.metadata);
         await core.change(async (tx) => {
           await deleteRows(tx, 'secret_metadatum', { secret_id: id });
-          for (const [name, value] of Object.entries(wanted))
+          for (const [name, value] of Object.entries(entries))
             await insertRows(tx, 'secret_metadatum', { secret_id: id, name, value });
         });
         return { status: 201, body: { metadata_ref: refTo(request, id) } };
@@ -123,11 +123,11 @@ function checkedKey(key: string): string {
 
 function checkedAll(
   core: SecretCore,
-  given: Readonly<Record<string, unknown>>,
+  input: Readonly<Record<string, unknown>>,
 ): Record<string, string> {
-  refuseMany(core, Object.keys(given).length);
+  refuseMany(core, Object.keys(input).length);
   const checked: Record<string, string> = {};
-  for (const [key, value] of Object.entries(given)) {
+  for (const [key, value] of Object.entries(input)) {
     const name = checkedKey(key);
     if (typeof value !== 'string')
       throw invalid('Invalid Metadata. Keys and Values must be Strings.');

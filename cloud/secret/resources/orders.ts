@@ -25,7 +25,7 @@ const body = Type.Object({
     passphrase: Type.Optional(Type.Union([Type.String({ maxLength: 1024 }), Type.Null()])),
   }),
 });
-type Given = Static<typeof body>;
+type OrderBody = Static<typeof body>;
 
 export function orderRoutes(core: SecretCore): Route<SecretCaller>[] {
   const target = orderTarget(core);
@@ -69,7 +69,7 @@ const refuse = (why: string, property = 'meta') =>
   invalid(`Provided object does not match schema 'Order': ${why}. Invalid property: '${property}'`);
 
 /** What a passphrase would protect is encrypted already, and orders are shown: none is kept in one. */
-function checkedMeta(core: SecretCore, type: string, meta: Given['meta']) {
+function checkedMeta(core: SecretCore, type: string, meta: OrderBody['meta']) {
   if (type === 'certificate')
     throw secretFailure('not-implemented', {
       why: 'Certificate orders are not implemented. Get the certificate from your CA and store it as a secret.',
@@ -99,10 +99,14 @@ function checkedMeta(core: SecretCore, type: string, meta: Given['meta']) {
   return { ...meta, bit_length: bitLength };
 }
 
-async function createOrder(core: SecretCore, request: Request, given: Given): Promise<OrderRow> {
+async function createOrder(
+  core: SecretCore,
+  request: Request,
+  input: OrderBody,
+): Promise<OrderRow> {
   const projectId = projectOf(request);
-  const type = given.type.toLowerCase();
-  const meta = checkedMeta(core, type, given.meta);
+  const type = input.type.toLowerCase();
+  const meta = checkedMeta(core, type, input.meta);
   const now = core.nowUs();
   const row: OrderRow = {
     id: core.newId(),

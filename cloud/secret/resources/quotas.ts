@@ -40,9 +40,9 @@ export function quotaRoutes(core: SecretCore): Route<SecretCaller>[] {
     route.get(path, {
       policy: 'project_quotas:get',
       handle: async (request) => {
-        const found = await quotasOf(core, parameter(request, 'project_id'));
-        if (found === undefined) throw missing('Project quotas not found.');
-        return { body: { project_quotas: found } };
+        const quotas = await quotasOf(core, parameter(request, 'project_id'));
+        if (quotas === undefined) throw missing('Project quotas not found.');
+        return { body: { project_quotas: quotas } };
       },
     }),
     route.put(path, {
@@ -50,14 +50,14 @@ export function quotaRoutes(core: SecretCore): Route<SecretCaller>[] {
       mediaTypes: json,
       body,
       handle: async (request) => {
-        const { cas, ...wanted } = request.body.project_quotas;
+        const { cas, ...requested } = request.body.project_quotas;
         if (cas !== undefined && cas >= 0)
           throw invalid('CA quotas are not implemented. Set cas to -1.');
         // What is not named goes back to the default.
         // As in Barbican, any negative value means unlimited.
         const limits = names.map((name) => [
           resourceOf(name),
-          wanted[name] && Math.max(-1, wanted[name]),
+          requested[name] && Math.max(-1, requested[name]),
         ]);
         await core.quotas.setLimits(parameter(request, 'project_id'), Object.fromEntries(limits));
         return { status: 204 };

@@ -56,16 +56,18 @@ function equalities(query: URLSearchParams) {
     ['mode', 'mode'],
     ['secret_type', 'secret_type'],
   ] as const;
-  const found: ['name' | 'algorithm' | 'mode' | 'secret_type' | 'bit_length', string | number][] =
-    [];
+  const conditions: [
+    'name' | 'algorithm' | 'mode' | 'secret_type' | 'bit_length',
+    string | number,
+  ][] = [];
   for (const [parameter, column] of named) {
     const value = query.get(parameter);
-    if (value !== null && value !== '') found.push([column, value]);
+    if (value !== null && value !== '') conditions.push([column, value]);
   }
   // What is no number counts as not given, as upstream has it.
   const bits = query.get('bits') ?? '';
-  if (/^[1-9]\d{0,5}$/.test(bits)) found.push(['bit_length', Number(bits)]);
-  return found;
+  if (/^[1-9]\d{0,5}$/.test(bits)) conditions.push(['bit_length', Number(bits)]);
+  return conditions;
 }
 
 /** Beside upstream's filters, as Cinder's: `name~=web` for a part of the name, whatever its case. */
@@ -79,10 +81,10 @@ function partOfName(query: URLSearchParams) {
 /** `created=gt:2026-01-01T00:00:00,lt:…`. */
 function timeConditions(query: URLSearchParams) {
   return Object.entries(timeColumns).flatMap(([parameter, column]) => {
-    const given = query.get(parameter);
-    if (given === null || given === '') return [];
+    const input = query.get(parameter);
+    if (input === null || input === '') return [];
     const seen = new Set<string>();
-    return given.split(',').map((filter) => {
+    return input.split(',').map((filter) => {
       const [, name = 'eq', text = ''] = /^(?:(gte|gt|lte|lt):)?(.*)$/.exec(filter) ?? [];
       const us = parseIsoTime(text);
       if (us === undefined || seen.has(name.slice(0, 2))) throw badQuery();
@@ -92,10 +94,10 @@ function timeConditions(query: URLSearchParams) {
   });
 }
 
-function sortOf(given: string | null) {
-  if (given === null || given === '') return [];
+function sortOf(input: string | null) {
+  if (input === null || input === '') return [];
   const seen = new Set<string>();
-  return given.split(',').flatMap((part) => {
+  return input.split(',').flatMap((part) => {
     const [key = '', direction = 'asc', ...rest] = part.split(':');
     const known = Object.hasOwn(sortColumns, key) || key === 'status';
     if (!known || seen.has(key) || rest.length > 0) throw badQuery();

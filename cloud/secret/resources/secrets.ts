@@ -119,25 +119,25 @@ interface NewSecret {
 async function createSecret(
   core: SecretCore,
   request: Request,
-  given: NewSecret,
+  input: NewSecret,
 ): Promise<SecretRow> {
   const projectId = projectOf(request);
   const now = core.nowUs();
-  const expiresUs = expirationOf(given.expiration, now);
-  const payload = payloadOfBody(given, core.settings.payloadBytesMax);
-  if (given.transport_key_needed === 'true')
+  const expiresUs = expirationOf(input.expiration, now);
+  const payload = payloadOfBody(input, core.settings.payloadBytesMax);
+  if (input.transport_key_needed === 'true')
     throw invalid('Secret creation issue seen - Secret store supported plugin not found..');
-  if (given.transport_key_id !== undefined)
+  if (input.transport_key_id !== undefined)
     throw invalid('Secret creation issue seen - Provided transport key was not found..');
   return await insertSecret(core, {
     id: core.newId(),
     projectId,
     creatorId: callerOf(request).userId,
-    name: given.name?.trim() ?? null,
-    secretType: given.secret_type ?? 'opaque',
-    algorithm: given.algorithm ?? null,
-    bitLength: given.bit_length ?? null,
-    mode: given.mode ?? null,
+    name: input.name?.trim() ?? null,
+    secretType: input.secret_type ?? 'opaque',
+    algorithm: input.algorithm ?? null,
+    bitLength: input.bit_length ?? null,
+    mode: input.mode ?? null,
     expiresUs,
     payload,
   });
@@ -164,8 +164,8 @@ async function putPayload(
 async function payloadReply(core: SecretCore, request: Request, row: SecretRow): Promise<ApiReply> {
   if (row.payload === null || row.sealed_key === null || row.content_type === null)
     throw missing('Not Found. Sorry but your secret has no payload.');
-  const sealed = { payload: row.payload, sealed_key: row.sealed_key };
-  const bytes = await core.sealing.open(row.id, sealed);
+  const encrypted = { payload: row.payload, sealed_key: row.sealed_key };
+  const bytes = await core.sealing.open(row.id, encrypted);
   const type = answerType(request.headers.accept, { contentType: row.content_type, bytes });
   return {
     headers: { 'Content-Type': type, 'Content-Length': String(bytes.length) },

@@ -4,8 +4,8 @@ import { parseIsoTime } from '#common';
 import { invalid } from '../failures.ts';
 
 /** When a new secret is to expire; null for never. */
-export function expirationOf(given: string | null | undefined, nowUs: number): number | null {
-  const text = given?.trim() ?? '';
+export function expirationOf(input: string | null | undefined, nowUs: number): number | null {
+  const text = input?.trim() ?? '';
   if (text === '') return null;
   const refuse = (why: string) =>
     invalid(

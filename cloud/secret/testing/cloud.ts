@@ -60,11 +60,11 @@ export async function startSecretCloud(
   };
 }
 
-export function memoryCopies(kept = new Map<string, KeyCopy>()): KeyCopies {
+export function memoryCopies(copies = new Map<string, KeyCopy>()): KeyCopies {
   return {
-    find: async (id) => kept.get(id),
-    put: async (id, copy) => void kept.set(id, copy),
-    delete: async (id) => void kept.delete(id),
+    find: async (id) => copies.get(id),
+    put: async (id, copy) => void copies.set(id, copy),
+    delete: async (id) => void copies.delete(id),
   };
 }
 
@@ -73,11 +73,11 @@ export function memoryKeys(): MasterKeys {
   return {
     makeKey: async () => {
       const key = systemRandom.bytes(32);
-      const sealed = `1.${keys.size}`;
-      keys.set(sealed, key);
-      return { key, sealed };
+      const wrapped = `1.${keys.size}`;
+      keys.set(wrapped, key);
+      return { key, sealed: wrapped };
     },
-    openKey: async (_, sealed) => keys.get(sealed) ?? Buffer.alloc(32),
+    openKey: async (_, wrapped) => keys.get(wrapped) ?? Buffer.alloc(32),
   };
 }
 

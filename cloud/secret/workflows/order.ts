@@ -65,7 +65,7 @@ async function keyOf(core: SecretCore, order: OrderRow): Promise<Fill> {
   });
   return async (tx) => {
     await insertRow(core, tx, secret);
-    await nameMade(core, tx, order, { secret_id: secret.id });
+    await recordResult(core, tx, order, { secret_id: secret.id });
   };
 }
 
@@ -81,14 +81,14 @@ async function pairOf(core: SecretCore, order: OrderRow): Promise<Fill> {
     await insertRow(core, tx, privateKey);
     await insertRow(core, tx, publicKey);
     const containerId = await insertPair(core, tx, order, { privateKey, publicKey });
-    await nameMade(core, tx, order, { container_id: containerId });
+    await recordResult(core, tx, order, { container_id: containerId });
   };
 }
 
 async function rowOf(
   core: SecretCore,
   order: OrderRow,
-  made: {
+  generated: {
     readonly secretType: string;
     readonly name: string | null;
     readonly bytes: Buffer;
@@ -100,14 +100,14 @@ async function rowOf(
     id: core.newId(),
     projectId: order.project_id,
     creatorId: order.creator_id,
-    name: made.name,
-    secretType: made.secretType,
+    name: generated.name,
+    secretType: generated.secretType,
     algorithm: meta.algorithm,
     bitLength: meta.bit_length,
     mode: meta.mode ?? null,
     // Checked when it was ordered; measured from then, so that a late repetition does not refuse it.
     expiresUs: expirationOf(meta.expiration, order.created_at_us),
-    payload: { bytes: made.bytes, contentType: made.contentType },
+    payload: { bytes: generated.bytes, contentType: generated.contentType },
   });
 }
 
@@ -141,13 +141,18 @@ async function insertPair(
 
 const isRsa = (order: OrderRow) => metaOf(order).algorithm.toLowerCase() === 'rsa';
 
-async function nameMade(
+async function recordResult(
   core: SecretCore,
   tx: Tx,
   order: OrderRow,
-  made: { readonly secret_id: string } | { readonly container_id: string },
+  result: { readonly secret_id: string } | { readonly container_id: string },
 ): Promise<void> {
-  await updateRows(tx, 'secret_order', { id: order.id }, { ...made, updated_at_us: core.nowUs() });
+  await updateRows(
+    tx,
+    'secret_order',
+    { id: order.id },
+    { ...result, updated_at_us: core.nowUs() },
+  );
 }
 
 function metaOf(order: OrderRow): Meta {

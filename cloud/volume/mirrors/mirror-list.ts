@@ -19,7 +19,7 @@ export interface ListedMirror {
 
 /** The oldest volume first. */
 export async function listMirrors({ db }: VolumeCore): Promise<ListedMirror[]> {
-  const found = await db
+  const joined = await db
     .selectFrom('volume_mirror')
     .leftJoin('volume', 'volume.id', 'volume_mirror.id')
     .leftJoin('volume_type', 'volume_type.id', 'volume.type_id')
@@ -30,7 +30,7 @@ export async function listMirrors({ db }: VolumeCore): Promise<ListedMirror[]> {
     .orderBy('volume.created_at_us')
     .orderBy('volume_mirror.id')
     .execute();
-  return found.map(({ typeId, groupId, createdUs, specs_json, replication, ...row }) => {
+  return joined.map(({ typeId, groupId, createdUs, specs_json, replication, ...row }) => {
     // A failover must not end the mirror because this region's type of that name has other specs.
     const keepsType = typeId === row.type_id || isReplicated({ specs_json: specs_json ?? '{}' });
     return {

@@ -27,8 +27,8 @@ export function targetOf(
   type: Pick<TypeRow, 'specs_json'>,
   targets: readonly string[],
 ): string | undefined {
-  const wanted = parseMap(type.specs_json)[regionSpec];
-  return targets.find((name) => wanted === undefined || name === wanted);
+  const region = parseMap(type.specs_json)[regionSpec];
+  return targets.find((name) => region === undefined || name === region);
 }
 
 export async function refuseWithoutTarget(core: VolumeCore, type: TypeRow): Promise<void> {

@@ -90,9 +90,10 @@ export class MirrorStore {
     });
   }
 
-  async dropPins(id: string, kept: readonly (string | null)[]): Promise<void> {
+  async dropPins(id: string, retained: readonly (string | null)[]): Promise<void> {
     for (const pin of await storedPins(this.core, id))
-      if (!kept.includes(pin)) await missingIsDone(() => this.core.engine.deleteSnapshot(id, pin));
+      if (!retained.includes(pin))
+        await missingIsDone(() => this.core.engine.deleteSnapshot(id, pin));
   }
 
   /** The gateway enforces it for new connections, including those that this service has no attachment for. */

@@ -82,8 +82,8 @@ async function ensureType(
   transaction: Tx,
   { from, offered: { type, qos, row } }: { readonly from: string; readonly offered: OfferedVolume },
 ): Promise<string> {
-  const found = await findRow(transaction, 'volume_type', { name: type.name }, ['id']);
-  if (found !== undefined) return found.id;
+  const existing = await findRow(transaction, 'volume_type', { name: type.name }, ['id']);
+  if (existing !== undefined) return existing.id;
   let qosId: string | null = null;
   if (qos !== undefined) {
     const known = await findRow(transaction, 'volume_qos', { name: qos.name }, ['id']);
@@ -118,18 +118,18 @@ async function ensureGroup(
   }: { offered: OfferedVolume; typeId: string; before: VolumeRow | undefined },
 ): Promise<string | null> {
   const id = group?.row.id ?? before?.group_id ?? null;
-  const found = id === null ? undefined : await findRow(transaction, 'volume_group', { id });
+  const existing = id === null ? undefined : await findRow(transaction, 'volume_group', { id });
   if (group === undefined)
-    return found === undefined || found.replication != null ? null : found.id;
+    return existing === undefined || existing.replication != null ? null : existing.id;
   const { name, description, project_id } = group.row;
   const type_ids_json = JSON.stringify([
-    ...new Set([...parseList(found?.type_ids_json ?? '[]'), typeId]),
+    ...new Set([...parseList(existing?.type_ids_json ?? '[]'), typeId]),
   ]);
-  if (found !== undefined) {
+  if (existing !== undefined) {
     await updateRows(
       transaction,
       'volume_group',
-      { id: found.id },
+      { id: existing.id },
       { name, description, type_ids_json, replication: 'enabled' },
     );
     return id;

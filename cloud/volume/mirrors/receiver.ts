@@ -42,8 +42,8 @@ export class Receiver {
   begin(pin: string, offered: OfferedVolume): Promise<Wanted> {
     const { store } = this;
     const { id } = offered.row;
-    return store.locked([id], async ([found]) => {
-      const mirror = await this.becomeSecondary(found, pin, offered);
+    return store.locked([id], async ([existing]) => {
+      const mirror = await this.becomeSecondary(existing, pin, offered);
       if (mirror.pin === pin) return { since: pin, fromOffset: 0 };
       const since = mirror.pin === offered.base ? offered.base : undefined;
       if (mirror.next_pin === pin) return { since, fromOffset: mirror.next_offset };
@@ -111,7 +111,7 @@ export class Receiver {
   }
 
   private async becomeSecondary(
-    found: MirrorRow | undefined,
+    existing: MirrorRow | undefined,
     pin: string,
     offered: OfferedVolume,
   ): Promise<MirrorRow> {
@@ -119,7 +119,7 @@ export class Receiver {
     const { core } = store;
     const { id, project_id: project, type_id } = offered.row;
     const before = await findRow(core.db, 'volume', { id });
-    if (found !== undefined) await this.refuseUnlessNewer(found, offered);
+    if (existing !== undefined) await this.refuseUnlessNewer(existing, offered);
     const link = { peer: from, term: offered.term, is_origin: Number(!offered.isOrigin) };
     const empty: MirrorRow = {
       ...noTransfer,
@@ -135,7 +135,10 @@ export class Receiver {
     let mirror =
       before === undefined || !isStored
         ? empty
-        : await this.keepOwnWrites(before, found ?? { ...empty, role: 'ended' }, { pin, offered });
+        : await this.keepOwnWrites(before, existing ?? { ...empty, role: 'ended' }, {
+            pin,
+            offered,
+          });
     if (before !== undefined && isEncrypted(before) !== isEncrypted(offered.row)) {
       if (await this.isNeeded(id))
         throw refusal(

@@ -48,8 +48,8 @@ export class Sender {
         Promise.all(ids.map((id) => this.store.cutClients(id))),
       );
     const atUs = core.clock.nowUs();
-    const found = await Promise.all(ids.map((id) => link.engine.findContentTag(id)));
-    const tags = found.includes(undefined) ? undefined : found.join(' ');
+    const contents = await Promise.all(ids.map((id) => link.engine.findContentTag(id)));
+    const tags = contents.includes(undefined) ? undefined : contents.join(' ');
     const { settled } = this;
     const isIdle =
       settled !== undefined &&
@@ -107,14 +107,14 @@ export class Sender {
     const peer = store.link.peer(rows[0]?.peer ?? '', true);
     const offer = async (row: MirrorRow) => {
       const snapshots = await store.core.engine.listSnapshots(row.id);
-      const wanted = await peer.begin(pin, {
+      const resumePoints = await peer.begin(pin, {
         ...(await describeVolume(store.core, row.id)),
         sizeBytes: snapshots.find(({ id }) => id === pin)?.sizeBytes ?? 0,
         base: snapshots.find(({ id }) => id === row.pin)?.id,
         term: row.term,
         isOrigin: row.is_origin === 1,
       });
-      return { row, wanted };
+      return { row, wanted: resumePoints };
     };
     const current = await this.whileUnchanged(rows, async (found) => found);
     for (const { row, wanted } of await Promise.all(current.map(offer)))
@@ -131,12 +131,12 @@ export class Sender {
   private async transfer(
     { id, peer: region }: MirrorRow,
     pin: string,
-    wanted: Wanted,
+    resumePoint: Wanted,
   ): Promise<void> {
     const { link } = this.store;
     const peer = link.peer(region, false);
     const inFlight: Promise<{ end: number; remainingBytes: number }>[] = [];
-    let doneOffset = wanted.fromOffset;
+    let doneOffset = resumePoint.fromOffset;
     const acknowledge = async (count: number) => {
       for (const oldest of inFlight.splice(0, count)) {
         const { end, remainingBytes } = await oldest;
@@ -145,7 +145,7 @@ export class Sender {
       }
     };
     for await (const { extents, data, ...progress } of link.engine.changes(id, {
-      ...wanted,
+      ...resumePoint,
       snapshot: pin,
     })) {
       this.signal.throwIfAborted();

@@ -45,8 +45,8 @@ export async function* compareVolumes(comparison: Comparison): Differences {
 async function* compareVolume(comparison: Comparison, id: string): Differences {
   const { core, store } = comparison;
   const before = await findRow(core.db, 'volume', id);
-  const found = await unlessMissing(store.get(id));
-  const stored = found?.state === 'ready' ? found : undefined;
+  const current = await unlessMissing(store.get(id));
+  const stored = current?.state === 'ready' ? current : undefined;
   const row = await findRow(core.db, 'volume', id);
   if (row === undefined) return;
   // A volume that an operation works on is compared when that has ended. Its attachments cannot wait: they protect it.

@@ -29,7 +29,7 @@ export interface VolumeStore {
 
 export interface RecoveredKeys {
   /** Makes the store's copy of a key a secret again, if it is none. False when neither database nor store has the key. */
-  recover(wanted: {
+  recover(spec: {
     readonly id: string;
     readonly name: string;
     readonly projectId: string;

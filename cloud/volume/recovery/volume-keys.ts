@@ -34,10 +34,10 @@ export async function typeFor(
     (one) => (one.encryption_json === null) === (keyId === null),
   );
   if (type !== undefined) return type;
-  const wanted = keyId === null ? 'unencrypted' : 'encrypted';
+  const required = keyId === null ? 'unencrypted' : 'encrypted';
   throw new Failure(
     'conflict',
     'no-fitting-type',
-    `There is no ${wanted} volume type: create one first`,
+    `There is no ${required} volume type: create one first`,
   );
 }

@@ -90,8 +90,8 @@ function encryptionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       target,
       handle: async (request) => {
         const key = parameter(request, 'key');
-        const found = await encryption(request);
-        return { body: { [key]: found[key] ?? null } };
+        const view = await encryption(request);
+        return { body: { [key]: view[key] ?? null } };
       },
     }),
   ];

@@ -83,19 +83,18 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       versions,
       body: createBody,
       handle: async (request) => {
-        const wanted = request.body.attachment;
-        const mode =
-          (request.version.minor >= 54 ? wanted.mode : undefined) ?? wanted.connector?.mode;
+        const spec = request.body.attachment;
+        const mode = (request.version.minor >= 54 ? spec.mode : undefined) ?? spec.connector?.mode;
         const row = await core.change(async (transaction) => {
-          const volume = await visibleRow(transaction, request, 'volume', wanted.volume_uuid);
+          const volume = await visibleRow(transaction, request, 'volume', spec.volume_uuid);
           if (volume.multiattach === 1 && volume.bootable === 1) refuseSharedBoot(request, volume);
           return await reserve(core, transaction, volume, {
-            serverId: wanted.instance_uuid ?? null,
+            serverId: spec.instance_uuid ?? null,
             mode: mode ?? 'rw',
           });
         });
         // Clients that only reserve send an empty connector as well as none.
-        const from = Object.keys(wanted.connector ?? {}).length > 0 ? wanted.connector : null;
+        const from = Object.keys(spec.connector ?? {}).length > 0 ? spec.connector : null;
         const after = from ? await connect(core, row, connectorOf(from)) : row;
         return { body: { attachment: await detail(request, after) } };
       },
@@ -107,12 +106,12 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       body: closedObject({ attachment: closedObject({ connector }) }),
       handle: async (request) => {
         const row = await theAttachment(request);
-        const wanted = request.body.attachment.connector;
-        if (row.connected === 1 && row.host !== null && wanted.host && wanted.host !== row.host)
+        const spec = request.body.attachment.connector;
+        if (row.connected === 1 && row.host !== null && spec.host && spec.host !== row.host)
           throw volumeFailure('refused', {
             why: `Invalid attachment: ${row.id} is already connected to host ${row.host}. Create a new attachment for another host.`,
           });
-        const after = await connect(core, row, connectorOf(wanted));
+        const after = await connect(core, row, connectorOf(spec));
         return { body: { attachment: await detail(request, after) } };
       },
     }),
@@ -148,15 +147,15 @@ function flat({ data, ...kind }: ConnectionInfo): View {
   return { ...data, ...kind };
 }
 
-export function connectorOf(wanted: {
+export function connectorOf(spec: {
   readonly host?: string | null;
   readonly mountpoint?: string | null;
   readonly mode?: 'rw' | 'ro' | null;
 }) {
   return {
-    ...wanted,
-    host: wanted.host ?? undefined,
-    mountpoint: wanted.mountpoint ?? undefined,
+    ...spec,
+    host: spec.host ?? undefined,
+    mountpoint: spec.mountpoint ?? undefined,
   };
 }
 
@@ -167,7 +166,7 @@ function refuseSharedBoot(request: Request, volume: { readonly project_id: strin
 }
 
 /** Old stages under the names that clients know. */
-const stageWords: Readonly<Record<string, string>> = {
+const statusOfStage: Readonly<Record<string, string>> = {
   reserved: 'reserved',
   attaching: 'attaching',
   attached: 'attached',
@@ -177,7 +176,7 @@ const stageWords: Readonly<Record<string, string>> = {
 function attachmentSummary(row: AttachmentRow): View {
   return {
     id: row.id,
-    status: stageWords[row.stage] ?? row.stage,
+    status: statusOfStage[row.stage] ?? row.stage,
     instance: row.server_id,
     volume_id: row.volume_id,
   };

@@ -53,7 +53,7 @@ const createBody = closedObject({
   volume: Type.Object(volumeFields),
   'OS-SCH-HNT:scheduler_hints': fields.optional(hints),
 });
-type Wanted = Static<typeof createBody>['volume'];
+type VolumeSpec = Static<typeof createBody>['volume'];
 
 /** Where the content comes from, looked up and found fit. */
 interface Source {
@@ -71,18 +71,18 @@ export function createVolumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     policy: 'volume:create',
     body: createBody,
     handle: async (request) => {
-      const wanted = request.body.volume;
-      refuseUnknown(request, wanted);
+      const spec = request.body.volume;
+      refuseUnknown(request, spec);
       const projectId = projectOf(request);
-      const given = request.body['OS-SCH-HNT:scheduler_hints'] ?? {};
-      const source = await sourceOf(core, request, wanted, given);
-      const type = await typeOf(core, request, wanted, source, projectId);
+      const schedulerHints = request.body['OS-SCH-HNT:scheduler_hints'] ?? {};
+      const source = await sourceOf(core, request, spec, schedulerHints);
+      const type = await typeOf(core, request, spec, source, projectId);
       const groupId =
-        (request.version.minor >= 13 ? wanted.group_id || null : null) ??
-        wanted.consistencygroup_id ??
+        (request.version.minor >= 13 ? spec.group_id || null : null) ??
+        spec.consistencygroup_id ??
         null;
       const row: VolumeRow = {
-        ...rowOf(core, request, wanted, source, type),
+        ...rowOf(core, request, spec, source, type),
         group_id: groupId === null ? null : await groupFor(core, request, groupId, type),
       };
       await refuseDisabled(core);
@@ -101,10 +101,10 @@ export function createVolumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           projectId,
         });
       });
-      const made = await visibleRow(core.db, request, 'volume', row.id);
+      const created = await visibleRow(core.db, request, 'volume', row.id);
       return {
         status: 202,
-        body: { volume: volumeView(request, await factsOf(core.db, made)) },
+        body: { volume: volumeView(request, await factsOf(core.db, created)) },
       };
     },
   });
@@ -132,14 +132,14 @@ async function refuseLeaving(
   }
 }
 
-function refuseUnknown(request: Request, wanted: Wanted): void {
+function refuseUnknown(request: Request, spec: VolumeSpec): void {
   const known = new Set(Object.keys(volumeFields));
-  const other = Object.keys(wanted).find((name) => !known.has(name));
+  const other = Object.keys(spec).find((name) => !known.has(name));
   if (other !== undefined && request.version.minor >= 53)
     throw volumeFailure('schema-invalid', {
       detail: `Additional properties are not allowed ('${other}' was unexpected)`,
     });
-  if (flagOf(wanted.multiattach, 'multiattach'))
+  if (flagOf(spec.multiattach, 'multiattach'))
     throw volumeFailure('refused', {
       why: 'multiattach parameter has been removed. The default behavior is to use multiattach enabled volume types. Contact your administrator to create a multiattach enabled volume type and use it to create multiattach volumes.',
     });
@@ -148,20 +148,20 @@ function refuseUnknown(request: Request, wanted: Wanted): void {
 async function sourceOf(
   core: VolumeCore,
   request: Request,
-  wanted: Wanted,
-  given: Hints,
+  spec: VolumeSpec,
+  schedulerHints: Hints,
 ): Promise<Source> {
-  const image = wanted.imageRef ?? wanted.image_id;
-  const backupId = request.version.minor >= 47 ? wanted.backup_id : undefined;
-  const object = given[fromObjectName];
-  const asOf = given[asOfName];
-  const named = [wanted.snapshot_id, wanted.source_volid, image, backupId, object].filter(Boolean);
+  const image = spec.imageRef ?? spec.image_id;
+  const backupId = request.version.minor >= 47 ? spec.backup_id : undefined;
+  const object = schedulerHints[fromObjectName];
+  const asOf = schedulerHints[asOfName];
+  const named = [spec.snapshot_id, spec.source_volid, image, backupId, object].filter(Boolean);
   if (named.length > 1)
     throw volumeFailure('refused', {
       why: 'May specify only one of snapshot, source volume, image or backup!',
     });
-  if (wanted.snapshot_id) return fromSnapshot(core, request, wanted.snapshot_id);
-  if (wanted.source_volid) return fromVolume(core, request, wanted.source_volid, asOf);
+  if (spec.snapshot_id) return fromSnapshot(core, request, spec.snapshot_id);
+  if (spec.source_volid) return fromVolume(core, request, spec.source_volid, asOf);
   if (asOf !== undefined)
     throw volumeFailure('invalid-input', {
       why: `The scheduler hint ${asOfName} needs a source volume. Set source_volid.`,
@@ -280,12 +280,12 @@ async function fromBackup(core: VolumeCore, request: Request, id: string): Promi
 async function typeOf(
   core: VolumeCore,
   request: Request,
-  wanted: Wanted,
+  spec: VolumeSpec,
   source: Source,
   projectId: string,
 ): Promise<TypeRow> {
-  const asked = wanted.volume_type;
-  if (asked) return await visibleType(core.db, request, asked);
+  const requested = spec.volume_type;
+  if (requested) return await visibleType(core.db, request, requested);
   if (source.typeId !== undefined) {
     const same = await findType(core.db, source.typeId);
     if (same !== undefined) return same;
@@ -296,12 +296,12 @@ async function typeOf(
 function rowOf(
   core: VolumeCore,
   request: Request,
-  wanted: Wanted,
+  spec: VolumeSpec,
   source: Source,
   type: TypeRow,
 ): VolumeRow {
-  const sizeGib = sizeOf(wanted, source);
-  const zone = wanted.availability_zone ?? core.settings.zone;
+  const sizeGib = sizeOf(spec, source);
+  const zone = spec.availability_zone ?? core.settings.zone;
   if (zone !== core.settings.zone && zone !== '')
     throw volumeFailure('invalid-input', { why: `Availability zone '${zone}' is invalid.` });
   const encrypted = encryptionOf(type) !== undefined || Boolean(source.row.encryption_key_id);
@@ -311,15 +311,15 @@ function rowOf(
     id,
     project_id: projectOf(request),
     user_id: callerOf(request).userId,
-    name: fields.trimmed(wanted.name ?? wanted.display_name),
-    description: fields.trimmed(wanted.description ?? wanted.display_description),
+    name: fields.trimmed(spec.name ?? spec.display_name),
+    description: fields.trimmed(spec.description ?? spec.display_description),
     size_gib: sizeGib,
     type_id: type.id,
     zone: core.settings.zone,
     bootable: 0,
     multiattach: typeAllowsMultiattach(type) ? 1 : 0,
     readonly: 0,
-    metadata_json: JSON.stringify(wanted.metadata ?? {}),
+    metadata_json: JSON.stringify(spec.metadata ?? {}),
     image_metadata_json: '{}',
     snapshot_id: null,
     source_volid: null,
@@ -332,7 +332,7 @@ function rowOf(
     failure: null,
     ...source.row,
     // What was asked for goes before what the source says.
-    ...(wanted.metadata ? { metadata_json: JSON.stringify(wanted.metadata) } : {}),
+    ...(spec.metadata ? { metadata_json: JSON.stringify(spec.metadata) } : {}),
     // A backup is encrypted with its own volume's key, and so is what is restored from it.
     encryption_key_id:
       source.input.kind === 'backup'
@@ -343,21 +343,21 @@ function rowOf(
   };
 }
 
-function sizeOf(wanted: Wanted, source: Source): number {
-  const asked =
-    wanted.size === undefined || wanted.size === null ? undefined : fields.gibOf(wanted.size);
-  if (asked === undefined) {
+function sizeOf(spec: VolumeSpec, source: Source): number {
+  const requested =
+    spec.size === undefined || spec.size === null ? undefined : fields.gibOf(spec.size);
+  if (requested === undefined) {
     if (source.gib !== undefined && source.image === undefined) return source.gib;
     throw volumeFailure('invalid-input', {
       why: 'Invalid volume size provided for create request: None (size argument must be an integer (or string representation of an integer) and greater than zero).',
     });
   }
-  if (source.gib === undefined || asked >= source.gib) return asked;
+  if (source.gib === undefined || requested >= source.gib) return requested;
   if (source.image !== undefined)
     throw volumeFailure('invalid-input', {
-      why: `Size of specified image ${source.gib}GB is larger than volume size ${asked}GB.`,
+      why: `Size of specified image ${source.gib}GB is larger than volume size ${requested}GB.`,
     });
   throw volumeFailure('invalid-input', {
-    why: `Volume size '${asked}GB' cannot be smaller than the source's size ${source.gib}GB. They must be >= original size.`,
+    why: `Volume size '${requested}GB' cannot be smaller than the source's size ${source.gib}GB. They must be >= original size.`,
   });
 }

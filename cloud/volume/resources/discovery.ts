@@ -48,9 +48,9 @@ export function discoveryRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       versions: { from: '3.33' },
       policy: 'any-token',
       handle: (request) => {
-        const asked = request.query.get('resource');
+        const requested = request.query.get('resource');
         const named = Object.entries(resourceFilters).filter(
-          ([resource]) => asked === null || resource === asked,
+          ([resource]) => requested === null || resource === requested,
         );
         return {
           body: {

@@ -70,7 +70,7 @@ export function quotaRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         if (!(await core.projects.exists(id)))
           throw volumeFailure('refused', { why: `Project ID ${id} is not a valid project.` });
         await declareTypes(core);
-        await quotas.setLimits(id, await wantedLimits(core, id, request.body.quota_set));
+        await quotas.setLimits(id, await parseLimits(core, id, request.body.quota_set));
         return { body: { quota_set: await limitsOf(id) } };
       },
     }),
@@ -100,16 +100,16 @@ export function quotaRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           });
         const { id: _id, class_name: _name, ...limits } = request.body.quota_class_set;
         await declareTypes(core);
-        await quotas.setLimits('', await wantedLimits(core, undefined, limits));
+        await quotas.setLimits('', await parseLimits(core, undefined, limits));
         return { body: { quota_class_set: await limitsOf('') } };
       },
     }),
     ...scoped.get('/limits', {
       policy: 'limits_extension:used_limits',
       handle: async (request) => {
-        const asked = request.query.get('project_id') ?? request.query.get('tenant_id');
+        const requested = request.query.get('project_id') ?? request.query.get('tenant_id');
         const caller = callerOf(request);
-        const other = caller.isAdmin && request.version.minor >= 39 ? asked : null;
+        const other = caller.isAdmin && request.version.minor >= 39 ? requested : null;
         return {
           body: {
             limits: { rate: [], absolute: await absolute(core, other ?? caller.projectId ?? '') },
@@ -148,14 +148,14 @@ async function declareTypes(core: VolumeCore): Promise<void> {
 const noQuotas = new Set(['tenant_id', 'id', 'force', 'skip_validation']);
 
 /** Limits that exist, and are not below what is used already. */
-async function wantedLimits(
+async function parseLimits(
   core: VolumeCore,
   projectId: string | undefined,
-  wanted: Readonly<Record<string, unknown>>,
+  input: Readonly<Record<string, unknown>>,
 ): Promise<Record<string, number>> {
   const usage = await core.quotas.usage(projectId ?? '', service);
   const limits: Record<string, number> = {};
-  for (const [name, value] of Object.entries(wanted)) {
+  for (const [name, value] of Object.entries(input)) {
     if (noQuotas.has(name)) continue;
     const resource = resourceOf(name);
     const present = Object.hasOwn(usage, resource) ? usage[resource] : undefined;

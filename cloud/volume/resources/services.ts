@@ -38,8 +38,8 @@ export function serviceRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       policy: 'scheduler_extension:scheduler_stats:get_pools',
       handle: async (request) => {
         const name = poolOf(core);
-        const asked = request.version.minor >= 28 ? request.query.get('name') : null;
-        if (asked !== null && asked !== name) return { body: { pools: [] } };
+        const requested = request.version.minor >= 28 ? request.query.get('name') : null;
+        if (requested !== null && requested !== name) return { body: { pools: [] } };
         const detail = /^(true|1|yes)$/i.test(request.query.get('detail') ?? '');
         const capabilities = detail ? { capabilities: await capabilitiesOf(core) } : {};
         return { body: { pools: [{ name, ...capabilities }] } };
@@ -97,12 +97,12 @@ async function listServices(core: VolumeCore, request: Request): Promise<ApiRepl
         : {}),
     };
   });
-  const wanted = services.filter(
+  const matching = services.filter(
     ({ binary, host }) =>
       (query.get('binary') ?? binary) === binary &&
       [host, core.host].includes(query.get('host') ?? host),
   );
-  return { body: { services: wanted } };
+  return { body: { services: matching } };
 }
 
 async function changeService(

@@ -51,18 +51,18 @@ async function run(core: VolumeCore, request: Request<object>, name: string): Pr
     if (name === 'os-unmanage') return unmanageSnapshot(core, transaction, row);
     if (name === 'os-force_delete')
       return beginSnapshotDelete(core, transaction, request, row, true);
-    const said: unknown = Reflect.get(Reflect.get(request.body, name) ?? {}, 'status');
+    const input: unknown = Reflect.get(Reflect.get(request.body, name) ?? {}, 'status');
     const isUpdate = name === 'os-update_snapshot_status';
-    if (isUpdate) checkTransition(row, said);
-    await sayStatus(transaction, 'volume_snapshot', id, said);
-    if (isUpdate) await sayProgress(transaction, id, Reflect.get(request.body, name));
+    if (isUpdate) checkTransition(row, input);
+    await sayStatus(transaction, 'volume_snapshot', id, input);
+    if (isUpdate) await setProgress(transaction, id, Reflect.get(request.body, name));
   });
 }
 
-async function sayProgress(transaction: Tx, id: string, given: unknown): Promise<void> {
-  if (!Value.Check(progressed, given))
+async function setProgress(transaction: Tx, id: string, input: unknown): Promise<void> {
+  if (!Value.Check(progressed, input))
     throw volumeFailure('invalid-input', { why: 'progress must be a percentage, 0% to 100%.' });
-  const { progress } = given;
+  const { progress } = input;
   if (progress === undefined) return;
   await updateRows(transaction, 'volume_snapshot', { id }, { said_progress: progress });
 }
@@ -77,15 +77,15 @@ const transitions: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** For snapshots that a hypervisor makes: what it may say after what. */
-function checkTransition(row: SnapshotRow, said: unknown): void {
+function checkTransition(row: SnapshotRow, input: unknown): void {
   const current = snapshotStatus(row);
   const allowed = Object.hasOwn(transitions, current) ? transitions[current] : undefined;
   if (row.operation_id !== null || allowed === undefined)
     throw volumeFailure('refused', {
       why: `Snapshot status ${current} not allowed for update_snapshot_status`,
     });
-  if (allowed.includes(String(said))) return;
+  if (allowed.includes(String(input))) return;
   throw volumeFailure('refused', {
-    why: `Provided snapshot status ${String(said).slice(0, 64)} not allowed for snapshot with status ${current}.`,
+    why: `Provided snapshot status ${String(input).slice(0, 64)} not allowed for snapshot with status ${current}.`,
   });
 }

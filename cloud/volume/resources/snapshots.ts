@@ -67,20 +67,15 @@ export function snapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       policy: 'volume:create_snapshot',
       body: createBody,
       handle: async (request) => {
-        const wanted = request.body.snapshot;
+        const spec = request.body.snapshot;
         const row = await core.change(async (transaction) => {
-          const volume = await visibleRow(
-            transaction,
-            request,
-            'volume',
-            wanted.volume_id ?? 'None',
-          );
-          await refuseBusy(transaction, request, volume, wanted.force);
-          const asOf = wanted.metadata?.[asOfName];
+          const volume = await visibleRow(transaction, request, 'volume', spec.volume_id ?? 'None');
+          await refuseBusy(transaction, request, volume, spec.force);
+          const asOf = spec.metadata?.[asOfName];
           const atMs = asOf === undefined ? undefined : await keptInstant(core, volume.id, asOf);
           const names = {
-            ...namesOf(wanted),
-            metadata_json: JSON.stringify(wanted.metadata ?? {}),
+            ...namesOf(spec),
+            metadata_json: JSON.stringify(spec.metadata ?? {}),
             group_snapshot_id: null,
           };
           return await beginSnapshot(core, transaction, request, volume, names, atMs);
@@ -101,13 +96,13 @@ export function snapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       body: updateBody,
       handle: async (request) => {
         const row = await theSnapshot(request);
-        const wanted = namesOf(request.body.snapshot);
+        const spec = namesOf(request.body.snapshot);
         const named = new Set(
           Object.keys(request.body.snapshot).map((name) => name.replace('display_', '')),
         );
         const after = {
-          ...(named.has('name') ? { name: wanted.name } : {}),
-          ...(named.has('description') ? { description: wanted.description } : {}),
+          ...(named.has('name') ? { name: spec.name } : {}),
+          ...(named.has('description') ? { description: spec.description } : {}),
           updated_at_us: core.clock.nowUs(),
         };
         await db.updateTable('volume_snapshot').set(after).where('id', '=', row.id).execute();
@@ -127,9 +122,9 @@ export function snapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   ];
 }
 
-const namesOf = (wanted: Described) => ({
-  name: fields.trimmed(wanted.name ?? wanted.display_name),
-  description: fields.trimmed(wanted.description ?? wanted.display_description),
+const namesOf = (spec: Described) => ({
+  name: fields.trimmed(spec.name ?? spec.display_name),
+  description: fields.trimmed(spec.description ?? spec.display_description),
 });
 
 async function refuseBusy(
@@ -151,7 +146,7 @@ async function refuseBusy(
   });
 }
 
-type SnapshotWords = Pick<
+type SnapshotFields = Pick<
   SnapshotRow,
   'name' | 'description' | 'metadata_json' | 'group_snapshot_id'
 >;
@@ -162,7 +157,7 @@ async function beginSnapshot(
   transaction: Tx,
   request: Request,
   volume: VolumeRow,
-  more: SnapshotWords,
+  more: SnapshotFields,
   atMs?: number,
 ): Promise<SnapshotRow> {
   const row = await writeSnapshot(core, transaction, request, volume, more);
@@ -184,7 +179,7 @@ export async function writeSnapshot(
   transaction: Tx,
   request: Request,
   volume: VolumeRow,
-  more: SnapshotWords,
+  more: SnapshotFields,
 ): Promise<SnapshotRow> {
   await refuseFrozen(core, transaction);
   refuseMirror(volume);
@@ -242,7 +237,7 @@ async function listSnapshots(core: VolumeCore, request: Request): Promise<Page<S
   const { query } = request;
   const status = query.get('status');
   const metadata = request.version.minor >= 22 ? query.get('metadata') : null;
-  const wanted = metadata === null ? [] : Object.entries(fields.parseDictionary(metadata));
+  const pairs = metadata === null ? [] : Object.entries(fields.parseDictionary(metadata));
   const none = request.version.minor >= 65 && !flagOf(query.get('consumes_quota'), '', true);
   return listRows(core, request, 'volume_snapshot', {
     filters: ['id', 'name', 'volume_id', 'display_name'],
@@ -252,7 +247,7 @@ async function listSnapshots(core: VolumeCore, request: Request): Promise<Page<S
       batch.filter((row) => {
         if (status !== null && snapshotStatus(row) !== status) return false;
         const present = fields.parseMap(row.metadata_json);
-        return wanted.every(([key, value]) => present[key] === value);
+        return pairs.every(([key, value]) => present[key] === value);
       }),
   });
 }

@@ -77,9 +77,9 @@ function routesOf(core: VolumeCore, path: string): Route<VolumeCaller>[] {
       ...versions,
       body: createBody,
       handle: async (request) => {
-        const wanted = request.body.transfer;
-        const noSnapshots = newer && flagOf(wanted.no_snapshots, 'no_snapshots');
-        const { row, key } = await offer(core, request, wanted.volume_id, wanted.name ?? null, {
+        const spec = request.body.transfer;
+        const noSnapshots = newer && flagOf(spec.no_snapshots, 'no_snapshots');
+        const { row, key } = await offer(core, request, spec.volume_id, spec.name ?? null, {
           noSnapshots,
           newer,
         });
@@ -171,7 +171,7 @@ async function offer(
       throw volumeFailure('invalid-volume', {
         why: 'transferring encrypted volume is not supported',
       });
-    const made: TransferRow = {
+    const created: TransferRow = {
       id: core.newId(),
       volume_id: volumeId,
       name: fields.trimmed(name),
@@ -181,8 +181,8 @@ async function offer(
       source_project_id: volume.project_id,
       created_at_us: core.clock.nowUs(),
     };
-    await insertRows(transaction, 'volume_transfer', made);
-    return made;
+    await insertRows(transaction, 'volume_transfer', created);
+    return created;
   });
   return { row, key };
 }
@@ -198,8 +198,8 @@ async function accept(
   const accepted = await core.changeOf(projectId, async (transaction) => {
     const row = await findTransfer(transaction, transferId);
     if (row === undefined) throw notFound('Transfer', transferId);
-    const given = Buffer.from(hashOf(row.salt, key));
-    if (!timingSafeEqual(given, Buffer.from(row.key_hash)))
+    const presented = Buffer.from(hashOf(row.salt, key));
+    if (!timingSafeEqual(presented, Buffer.from(row.key_hash)))
       throw volumeFailure('refused', {
         why: `Invalid auth key: Attempt to transfer ${transferId} with invalid auth key.`,
       });

@@ -39,10 +39,10 @@ export function volumeActionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       const volume = await visibleRow(core.db, request, 'volume', parameter(request, 'volume_id'));
       if (!request.may(action.policy, { project_id: volume.project_id }))
         throw volumeFailure('forbidden-action', { action: action.policy });
-      const wanted: unknown = Reflect.get(request.body, name);
-      const problem = action.check(wanted ?? {});
+      const input: unknown = Reflect.get(request.body, name);
+      const problem = action.check(input ?? {});
       if (problem !== undefined) throw volumeFailure('schema-invalid', { detail: problem });
-      return await action.run(request, volume, wanted ?? {});
+      return await action.run(request, volume, input ?? {});
     },
   });
 }

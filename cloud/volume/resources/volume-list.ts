@@ -29,24 +29,24 @@ export function listVolumes(core: VolumeCore, request: Request): Promise<Page<Vo
 /** What SQL can tell: flags and times. */
 function columnFilters(request: Request): RawBuilder<boolean>[] {
   const { query } = request;
-  const found: RawBuilder<boolean>[] = [];
+  const conditions: RawBuilder<boolean>[] = [];
   const bootable = query.get('bootable');
   if (bootable !== null) {
     const flag =
       request.version.minor >= 2 ? flagOf(bootable, 'bootable') : !/^(false)$/i.test(bootable);
-    found.push(sql<boolean>`bootable = ${flag ? 1 : 0}`);
+    conditions.push(sql<boolean>`bootable = ${flag ? 1 : 0}`);
   }
   if (query.has('multiattach'))
-    found.push(
+    conditions.push(
       sql<boolean>`multiattach = ${flagOf(query.get('multiattach'), 'multiattach') ? 1 : 0}`,
     );
   if (request.version.minor >= 60) {
     for (const name of ['created_at', 'updated_at'])
-      found.push(...timeFilters(`${name}_us`, query.get(name), name));
+      conditions.push(...timeFilters(`${name}_us`, query.get(name), name));
   }
   if (request.version.minor >= 65 && !flagOf(query.get('consumes_quota'), 'consumes_quota', true))
-    found.push(sql<boolean>`1 = 0`);
-  return found;
+    conditions.push(sql<boolean>`1 = 0`);
+  return conditions;
 }
 
 const operators: Readonly<Record<string, string>> = {
@@ -79,13 +79,13 @@ export function timeFilters(
 }
 
 /** What is computed: status, type, metadata, host. */
-function computedFilter(request: Request): (facts: VolumeFacts) => boolean {
+function computedFilter(request: Request): (details: VolumeFacts) => boolean {
   const { query } = request;
-  const tests: ((facts: VolumeFacts) => boolean)[] = [];
+  const tests: ((details: VolumeFacts) => boolean)[] = [];
   const status = query.get('status');
-  if (status !== null) tests.push((facts) => facts.status === status);
+  if (status !== null) tests.push((details) => details.status === status);
   // Those that can be restored are seen by who asks for them.
-  else tests.push((facts) => facts.status !== 'deleted');
+  else tests.push((details) => details.status !== 'deleted');
   const type = query.get('volume_type') ?? query.get('volume_type_id');
   if (type !== null) tests.push(({ row, type: of }) => row.type_id === type || of?.name === type);
   for (const [name, column] of [
@@ -95,10 +95,10 @@ function computedFilter(request: Request): (facts: VolumeFacts) => boolean {
     const text = query.get(name);
     if (text === null || (name !== 'metadata' && !atLeast(request, 'imageMetadataFilter')))
       continue;
-    const wanted = Object.entries(fields.parseDictionary(text));
+    const pairs = Object.entries(fields.parseDictionary(text));
     tests.push(({ row }) => {
       const present = fields.parseMap(row[column]);
-      return wanted.every(([key, value]) => present[key] === value);
+      return pairs.every(([key, value]) => present[key] === value);
     });
   }
   const encrypted = query.get('encrypted');
@@ -106,5 +106,5 @@ function computedFilter(request: Request): (facts: VolumeFacts) => boolean {
     const flag = flagOf(encrypted, 'encrypted');
     tests.push(({ row }) => (row.encryption_key_id !== null) === flag);
   }
-  return (facts) => tests.every((test) => test(facts));
+  return (details) => tests.every((test) => test(details));
 }

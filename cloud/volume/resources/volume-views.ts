@@ -13,9 +13,9 @@ export function volumeSummary(request: Request, { row }: VolumeFacts): View {
 }
 
 /** What creating and changing answer: `volumeDetail` adds what administrators and tenants see of a volume that is asked for. */
-export function volumeView(request: Request, facts: VolumeFacts): View {
-  const { row, type } = facts;
-  const used = facts.attachments.filter(
+export function volumeView(request: Request, details: VolumeFacts): View {
+  const { row, type } = details;
+  const used = details.attachments.filter(
     ({ stage }) => stage === 'attached' || stage === 'detaching',
   );
   const metadata = fields.parseMap(row.metadata_json);
@@ -23,7 +23,7 @@ export function volumeView(request: Request, facts: VolumeFacts): View {
     id: row.id,
     name: row.name,
     description: row.description,
-    status: facts.status,
+    status: details.status,
     size: row.size_gib,
     availability_zone: row.zone,
     created_at: fields.timeOf(row.created_at_us),
@@ -42,7 +42,7 @@ export function volumeView(request: Request, facts: VolumeFacts): View {
     bootable: String(row.bootable === 1),
     encrypted: row.encryption_key_id !== null,
     replication_status: row.replication_status ?? (isReplicated(type) ? 'enabling' : null),
-    consistencygroup_id: facts.consistent ? row.group_id : null,
+    consistencygroup_id: details.consistent ? row.group_id : null,
     multiattach: row.multiattach === 1,
     migration_status: null,
     ...(atLeast(request, 'groupVolume') ? { group_id: row.group_id } : {}),
@@ -61,11 +61,11 @@ export function volumeView(request: Request, facts: VolumeFacts): View {
   };
 }
 
-export function volumeDetail(core: VolumeCore, request: Request, facts: VolumeFacts): View {
-  const { row } = facts;
+export function volumeDetail(core: VolumeCore, request: Request, details: VolumeFacts): View {
+  const { row } = details;
   const imageMetadata = fields.parseMap(row.image_metadata_json);
   return {
-    ...volumeView(request, facts),
+    ...volumeView(request, details),
     'os-vol-tenant-attr:tenant_id': row.project_id,
     ...(Object.keys(imageMetadata).length > 0 ? { volume_image_metadata: imageMetadata } : {}),
     ...administratorView(core, request),

@@ -31,8 +31,8 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const theVolume = (request: Request, from: typeof db | Tx = db) =>
     visibleRow(from, request, 'volume', parameter(request, 'volume_id'));
   const shown = async (row: VolumeRow): Promise<VolumeFacts> => {
-    const facts = await factsOf(db, row);
-    return (await withConnections(core, [facts]))[0] ?? facts;
+    const details = await factsOf(db, row);
+    return (await withConnections(core, [details]))[0] ?? details;
   };
   const detail = async (request: Request, row: VolumeRow): Promise<ApiReply> => ({
     body: { volume: volumeDetail(core, request, await shown(row)) },
@@ -41,15 +41,15 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     ...scoped.get('/volumes', {
       policy: 'volume:get_all',
       handle: async (request) =>
-        pageReply(request, 'volumes', await listVolumes(core, request), (facts) =>
-          volumeSummary(request, facts),
+        pageReply(request, 'volumes', await listVolumes(core, request), (details) =>
+          volumeSummary(request, details),
         ),
     }),
     ...scoped.get('/volumes/detail', {
       policy: 'volume:get_all',
       handle: async (request) =>
-        pageReply(request, 'volumes', await listVolumes(core, request), (facts) =>
-          volumeDetail(core, request, facts),
+        pageReply(request, 'volumes', await listVolumes(core, request), (details) =>
+          volumeDetail(core, request, details),
         ),
     }),
     ...scoped.get('/volumes/summary', {
@@ -85,8 +85,8 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           await updateRows(tx, 'volume', { id: row.id }, after);
           if (volume.metadata) await relabel(tx, 'volume', row.id);
         });
-        const facts = await shown({ ...row, ...after });
-        return { body: { volume: volumeView(request, facts) } };
+        const details = await shown({ ...row, ...after });
+        return { body: { volume: volumeView(request, details) } };
       },
     }),
     ...scoped.delete('/volumes/:volume_id', {
@@ -97,22 +97,23 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         const force = request.version.minor >= 23 && flagOf(request.query.get('force'), 'force');
         if (force && !request.may('volume:force_delete', await target(request)))
           throw volumeFailure('forbidden-action', { action: 'volume:force_delete' });
-        const asked = flagOf(request.query.get('restorable'), 'restorable');
+        const requested = flagOf(request.query.get('restorable'), 'restorable');
         const retiredMs = retirementMs(request.query, (why) => volumeFailure('refused', { why }));
-        const isRestorable = retiredMs !== undefined || (asked && core.settings.restorableMs > 0);
+        const isRestorable =
+          retiredMs !== undefined || (requested && core.settings.restorableMs > 0);
         if (!force) await refuseConnected(core, [(await theVolume(request)).id]);
-        const kept = await core.change(async (transaction) => {
+        const retained = await core.change(async (transaction) => {
           const row = await theVolume(request, transaction);
-          const found = await releaseKept(transaction, row);
-          await beginDelete(core, transaction, request, found.row, {
+          const retainedVolume = await releaseKept(transaction, row);
+          await beginDelete(core, transaction, request, retainedVolume.row, {
             cascade,
             force,
             isRestorable,
             retiredMs,
           });
-          return found.operationId;
+          return retainedVolume.operationId;
         });
-        if (kept !== undefined) await endKeeping(core, kept);
+        if (retained !== undefined) await endKeeping(core, retained);
         return { status: 202 };
       },
     }),
@@ -145,8 +146,8 @@ export async function beginDelete(
 ): Promise<void> {
   await refuseFrozen(core, transaction);
   refuseMirror(row);
-  const facts = await factsOf(transaction, row);
-  refuseUnlessDeletable(facts, how);
+  const details = await factsOf(transaction, row);
+  refuseUnlessDeletable(details, how);
   await refuseCopied(transaction, 'source_volid', row.id);
   const snapshots = await findRows(transaction, 'volume_snapshot', { volume_id: row.id }, [
     'id',
@@ -201,15 +202,15 @@ export async function refuseCopied(
 }
 
 function refuseUnlessDeletable(
-  facts: VolumeFacts,
+  details: VolumeFacts,
   how: { readonly force: boolean; readonly withGroup?: boolean },
 ): void {
-  const { row, status } = facts;
+  const { row, status } = details;
   if (row.group_id !== null && how.withGroup !== true)
     throw volumeFailure('invalid-volume', {
       why: `Volume cannot be deleted while in group ${row.group_id}. Remove it from the group first.`,
     });
-  if (facts.attachments.length > 0 && !how.force)
+  if (details.attachments.length > 0 && !how.force)
     throw volumeFailure('invalid-volume', {
       why: `Volume ${row.id} is still attached, detach volume first.`,
     });

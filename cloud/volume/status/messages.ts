@@ -15,18 +15,18 @@ export interface Told {
 
 const dayUs = 86_400_000_000;
 
-export async function tell(core: VolumeCore, transaction: Tx, told: Told): Promise<void> {
+export async function tell(core: VolumeCore, transaction: Tx, message: Told): Promise<void> {
   const now = core.clock.nowUs();
   await transaction.deleteFrom('volume_message').where('forget_at_us', '<', now).execute();
   await insertRows(transaction, 'volume_message', {
     id: randomUuid(core.random),
-    project_id: told.projectId,
-    event_id: told.event,
-    resource_type: told.resource.type,
-    resource_id: told.resource.id,
+    project_id: message.projectId,
+    event_id: message.event,
+    resource_type: message.resource.type,
+    resource_id: message.resource.id,
     level: 'ERROR',
-    text: told.text.slice(0, 1024),
-    request_id: told.requestId,
+    text: message.text.slice(0, 1024),
+    request_id: message.requestId,
     created_at_us: now,
     forget_at_us: now + core.settings.messageDays * dayUs,
   });

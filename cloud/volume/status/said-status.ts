@@ -29,7 +29,7 @@ const statuses: Readonly<Record<WorkedTable, readonly string[]>> = {
   volume_group_snapshot: [...forAll, 'deleted', 'updating'],
 };
 
-const words: Readonly<Record<WorkedTable, string>> = {
+const labels: Readonly<Record<WorkedTable, string>> = {
   volume: 'Volume',
   volume_snapshot: 'Snapshot',
   volume_backup: 'Backup',
@@ -38,11 +38,11 @@ const words: Readonly<Record<WorkedTable, string>> = {
 };
 
 /** The status as it is kept; refused when there is no such one. */
-export function statusSaid(table: WorkedTable, given: unknown): string {
-  const status = typeof given === 'string' ? given.trim().toLowerCase() : '';
+export function statusSaid(table: WorkedTable, input: unknown): string {
+  const status = typeof input === 'string' ? input.trim().toLowerCase() : '';
   if (statuses[table].includes(status)) return status;
   throw volumeFailure('invalid-input', {
-    why: `${words[table]} status: ${String(given).slice(0, 64)} is invalid, valid statuses are: ${statuses[table].join(', ')}.`,
+    why: `${labels[table]} status: ${String(input).slice(0, 64)} is invalid, valid statuses are: ${statuses[table].join(', ')}.`,
   });
 }
 
@@ -50,10 +50,10 @@ export async function sayStatus(
   transaction: Tx,
   table: WorkedTable,
   id: string,
-  given: unknown,
+  input: unknown,
 ): Promise<void> {
-  const status = statusSaid(table, given);
-  const said =
+  const status = statusSaid(table, input);
+  const override =
     status === 'available' ? { failure: null, said_status: null } : { said_status: status };
-  await setWorked(transaction, table, id, said);
+  await setWorked(transaction, table, id, override);
 }

@@ -82,11 +82,11 @@ function simpleStatus(
   ready: string,
   kinds: Readonly<Record<string, readonly [working: string, failed: string]>>,
 ): string {
-  const words = kinds[row.operation_kind ?? ''] ?? ['creating', 'error'];
-  if (row.operation_id !== null) return words[0];
+  const statuses = kinds[row.operation_kind ?? ''] ?? ['creating', 'error'];
+  if (row.operation_id !== null) return statuses[0];
   if (row.said_status) return row.said_status;
   if (row.made === 0) return 'error';
-  return row.failure === null ? ready : words[1];
+  return row.failure === null ? ready : statuses[1];
 }
 
 function kindOf(kinds: Readonly<Record<string, string>>, kind: string | null): string | undefined {
@@ -99,7 +99,7 @@ export function groupSnapshotStatus(row: Worked, snapshots: readonly Worked[]): 
   if (row.operation_id !== null) return making ? 'creating' : 'deleting';
   if (row.said_status) return row.said_status;
   if (row.failure !== null) return making ? 'error' : 'error_deleting';
-  const words = snapshots.map(snapshotStatus);
-  if (words.some((word) => word.startsWith('error'))) return 'error';
-  return words.includes('creating') ? 'creating' : 'available';
+  const statuses = snapshots.map(snapshotStatus);
+  if (statuses.some((status) => status.startsWith('error'))) return 'error';
+  return statuses.includes('creating') ? 'creating' : 'available';
 }

@@ -23,16 +23,16 @@ export async function follow(
   id: string,
 ): Promise<void> {
   const atUs = core.clock.nowUs();
-  const [found] = await usedRows(transaction, kind, { id });
-  if (found === undefined) return await endUsage(transaction, { kind, id }, atUs);
-  await setUsage(transaction, { kind, ...found }, found.facts, atUs);
-  await labelUsage(transaction, { kind, ...found }, found.labels);
+  const [row] = await usedRows(transaction, kind, { id });
+  if (row === undefined) return await endUsage(transaction, { kind, id }, atUs);
+  await setUsage(transaction, { kind, ...row }, row.facts, atUs);
+  await labelUsage(transaction, { kind, ...row }, row.labels);
 }
 
 /** Call it after its metadata was changed, by which costs are told apart. */
 export async function relabel(transaction: Tx, kind: Followed, id: string): Promise<void> {
-  const [found] = await usedRows(transaction, kind, { id });
-  if (found !== undefined) await relabelUsage(transaction, { kind, ...found }, found.labels);
+  const [row] = await usedRows(transaction, kind, { id });
+  if (row !== undefined) await relabelUsage(transaction, { kind, ...row }, row.labels);
 }
 
 /** For the first start of a program that writes usage down. */

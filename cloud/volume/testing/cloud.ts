@@ -93,8 +93,8 @@ export async function startVolumeCloud(
         regions: life.regions,
         engine: life.gateway ?? engine,
         images: {
-          find: async (id) => found(images.get(id), id),
-          volumeOf: async (id) => found(imageVolumes.get(id), id),
+          find: async (id) => required(images.get(id), id),
+          volumeOf: async (id) => required(imageVolumes.get(id), id),
           create: async (image) => newImage(image),
           fill: async (id, source) => {
             filled.set(id, source);
@@ -113,10 +113,10 @@ export async function startVolumeCloud(
           find: async (uri) => {
             const body = objects.get(uri);
             if (body === undefined) return undefined;
-            const place = { account: 'a', container: 'c', object: uri };
-            return { ...place, etag: 'e', sizeBytes: body.length };
+            const location = { account: 'a', container: 'c', object: uri };
+            return { ...location, etag: 'e', sizeBytes: body.length };
           },
-          head: async ({ object }) => found(objects.get(object), object),
+          head: async ({ object }) => required(objects.get(object), object),
           bytes: ({ sizeBytes }) => ({
             sizeBytes,
             hold: async () => undefined,
@@ -132,7 +132,7 @@ export async function startVolumeCloud(
             put: async (name, chunks) => {
               objects.set(`${project}/${container}/${name}`, Buffer.concat(chunks));
             },
-            get: async (name) => found(objects.get(`${project}/${container}/${name}`), name),
+            get: async (name) => required(objects.get(`${project}/${container}/${name}`), name),
             has: async (name) => objects.has(`${project}/${container}/${name}`),
             delete: async (name) => {
               objects.delete(`${project}/${container}/${name}`);
@@ -178,7 +178,7 @@ export async function startVolumeCloud(
   };
 }
 
-function found<T>(value: T | undefined, id: string): T {
+function required<T>(value: T | undefined, id: string): T {
   if (value !== undefined) return value;
   throw new Failure('missing', 'not-there', 'There is no such thing', { facts: { id } });
 }

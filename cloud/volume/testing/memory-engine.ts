@@ -2,7 +2,7 @@
 import { Failure } from '#common';
 import type { EngineCredentials, EngineSource, VolumeEngine } from '../engine.ts';
 
-interface Kept {
+interface MemoryVolume {
   readonly id: string;
   readonly name: string;
   readonly state: string;
@@ -17,18 +17,18 @@ interface Kept {
 }
 
 export interface MemoryEngine extends VolumeEngine {
-  readonly kept: ReadonlyMap<string, Kept>;
+  readonly kept: ReadonlyMap<string, MemoryVolume>;
   /** The next calls of this name fail so. */
   failing: { readonly call: string; readonly failure: Failure } | undefined;
 }
 
 export function memoryEngine(): MemoryEngine {
-  const kept = new Map<string, Kept>();
+  const kept = new Map<string, MemoryVolume>();
   /** By the id of a replacement that is not settled: the content that it swapped out. */
-  const replaced = new Map<string, Kept | undefined>();
-  const the = (id: string): Kept => {
-    const found = kept.get(id);
-    if (found !== undefined) return found;
+  const replaced = new Map<string, MemoryVolume | undefined>();
+  const the = (id: string): MemoryVolume => {
+    const volume = kept.get(id);
+    if (volume !== undefined) return volume;
     throw new Failure('missing', 'volume-missing', 'There is no such volume', { facts: { id } });
   };
   const engine: MemoryEngine = {
@@ -56,7 +56,7 @@ export function memoryEngine(): MemoryEngine {
         replaced.set(replace.id, kept.get(id));
         kept.delete(id);
       }
-      const made: Kept = kept.get(id) ?? {
+      const created: MemoryVolume = kept.get(id) ?? {
         id,
         name,
         state: 'ready',
@@ -69,8 +69,8 @@ export function memoryEngine(): MemoryEngine {
         qos: qos ?? {},
         keyId: encryption?.keyId,
       };
-      kept.set(id, made);
-      return made;
+      kept.set(id, created);
+      return created;
     },
     settleReplacement: async (volume, replacement, keep) => {
       const old = replaced.get(replacement);
@@ -109,8 +109,8 @@ export function memoryEngine(): MemoryEngine {
       the(volume).snapshots.set(id, the(volume).sizeBytes);
       return { id, name: '', sizeBytes: the(volume).sizeBytes };
     },
-    snapshotTogether: (wanted) =>
-      Promise.all([...wanted].map(([volume, id]) => engine.snapshot(volume, { id }))),
+    snapshotTogether: (spec) =>
+      Promise.all([...spec].map(([volume, id]) => engine.snapshot(volume, { id }))),
     listSnapshots: async (volume) =>
       [...the(volume).snapshots].map(([id, sizeBytes]) => ({ id, name: '', sizeBytes })),
     deleteSnapshot: async (volume, snapshot) => {
@@ -119,13 +119,13 @@ export function memoryEngine(): MemoryEngine {
     revert: async (volume) => the(volume),
     attach: async ({ id = '', volume, mode = 'rw' }) => {
       const secret = `${volume}/${id}`;
-      const made = { id, volume, mode, exportName: secret, pskIdentity: id, pskKey: '00' };
-      the(volume).attachments.set(id, made);
-      return made;
+      const created = { id, volume, mode, exportName: secret, pskIdentity: id, pskKey: '00' };
+      the(volume).attachments.set(id, created);
+      return created;
     },
     credentials: async (volume, attachment) => {
-      const found = the(volume).attachments.get(attachment);
-      if (found !== undefined) return found;
+      const credentials = the(volume).attachments.get(attachment);
+      if (credentials !== undefined) return credentials;
       throw new Failure('missing', 'attachment-missing', 'There is no such attachment');
     },
     detach: async (volume, attachment) => {
@@ -149,9 +149,9 @@ export function memoryEngine(): MemoryEngine {
     },
     checkBackup: async ({ record, store }) => void (await store.get(`${record.prefix}/manifest`)),
     deleteBackup: async ({ record, store }) => store.delete(`${record.prefix}/manifest`),
-    restore: async ({ record, store, id = '', sizeBytes = record.sizeBytes, ...wanted }) => {
+    restore: async ({ record, store, id = '', sizeBytes = record.sizeBytes, ...spec }) => {
       await store.get(`${record.prefix}/manifest`);
-      return engine.create({ ...wanted, id, sizeBytes });
+      return engine.create({ ...spec, id, sizeBytes });
     },
   };
   function check(call: string): void {

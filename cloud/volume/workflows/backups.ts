@@ -118,15 +118,15 @@ async function recordFull(
   await updateRows(transaction, 'volume_backup', { id: row.id }, { parent_id: null });
   await follow(core, transaction, 'backup', row.id);
   const text = `Backup ${row.id} is a full backup, because it could not build on backup ${row.parent_id}: ${reason}`;
-  await tellOf(core, transaction, { row, operation, text });
+  await addBackupMessage(core, transaction, { row, operation, text });
 }
 
-async function tellOf(
+async function addBackupMessage(
   core: VolumeCore,
   transaction: Tx,
-  told: { readonly row: BackupRow; readonly operation: Operation; readonly text: string },
+  details: { readonly row: BackupRow; readonly operation: Operation; readonly text: string },
 ): Promise<void> {
-  const { row, operation, text } = told;
+  const { row, operation, text } = details;
   await tell(core, transaction, {
     projectId: row.project_id,
     resource: { type: 'BACKUP', id: row.id },
@@ -160,7 +160,8 @@ function deleteWorkflow(core: VolumeCore): Workflow {
             if (force !== true || !isFailure(error)) throw error;
             const text = `The objects of backup ${backupId} remain in ${row.container} under ${prefixOf(row)}: ${error.message}`;
             return {
-              commit: (untyped) => tellOf(core, tablesOf(untyped), { row, operation, text }),
+              commit: (untyped) =>
+                addBackupMessage(core, tablesOf(untyped), { row, operation, text }),
             };
           }
         },

@@ -28,7 +28,7 @@ function extendWorkflow(core: VolumeCore): Workflow {
         retriesMax: 5,
         run: async ({ input: { volumeId, toGib } }) => {
           await core.engine.extend(volumeId, toGib * 2 ** 30);
-          for (const tell of core.onGrown) await tell(volumeId, toGib);
+          for (const listener of core.onGrown) await listener(volumeId, toGib);
           return {
             commit: async (untyped) => {
               const transaction = tablesOf<VolumeTables>(untyped);

@@ -53,7 +53,7 @@ export function convertWorkflow(core: VolumeCore): Workflow {
         },
       },
       fillStep<Static<typeof input>>(core, {
-        columns: async (wanted) => migratedColumns(wanted),
+        columns: async (input) => migratedColumns(input),
         fill: async (row, replace, { input: { copyId } }) => {
           const terms = await termsOf(core, row.type_id);
           const from = { volume: copyId };
@@ -70,6 +70,6 @@ export function convertWorkflow(core: VolumeCore): Workflow {
         },
       },
     ],
-    ended: (transaction, operation, wanted) => settleType(core, transaction, operation, wanted),
+    ended: (transaction, operation, input) => settleType(core, transaction, operation, input),
   });
 }

@@ -57,11 +57,11 @@ export function createVolumeWorkflow(core: VolumeCore): Workflow {
         name: 'make',
         timeoutMs: shipTimeoutMs,
         retriesMax: 5,
-        run: async ({ input: wanted, operation, progress, signal }) => {
-          const row = await theRow(core, wanted.volumeId);
+        run: async ({ input, operation, progress, signal }) => {
+          const row = await theRow(core, input.volumeId);
           await refuseUnfit(core, row.type_id);
-          const made = await makeVolume(core, row, wanted.source, { signal, progress });
-          if (!made) return askAgain(operation, core.clock);
+          const created = await makeVolume(core, row, input.source, { signal, progress });
+          if (!created) return askAgain(operation, core.clock);
           return {
             commit: (transaction) =>
               setWorked(

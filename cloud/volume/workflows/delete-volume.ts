@@ -121,8 +121,8 @@ function discardWorkflow(core: VolumeCore): Workflow {
         retriesMax: 10,
         run: async ({ input, operation }) => {
           const { volumeId, retiredMs } = input;
-          const keptMs = (core.clock.nowUs() - operation.createdAtUs) / 1000;
-          const leftMs = Math.ceil((retiredMs ?? core.settings.restorableMs) - keptMs);
+          const retainedMs = (core.clock.nowUs() - operation.createdAtUs) / 1000;
+          const leftMs = Math.ceil((retiredMs ?? core.settings.restorableMs) - retainedMs);
           if (leftMs > 0) return { againAfterMs: leftMs };
           if (await isBeingCopied(core, volumeId)) return askAgain(operation, core.clock);
           if (input.force !== true) await refuseConnected(core, [volumeId]);
@@ -163,8 +163,8 @@ async function isBeingCopied({ db }: VolumeCore, volumeId: string): Promise<bool
 }
 
 /** Snapshots that the API does not know, such as those of `pileus volume snapshot`, are deleted only with `cascade`. */
-export async function refuseOtherSnapshots(core: VolumeCore, wanted: Deletion): Promise<void> {
-  const { volumeId, cascade } = wanted;
+export async function refuseOtherSnapshots(core: VolumeCore, input: Deletion): Promise<void> {
+  const { volumeId, cascade } = input;
   if (cascade === true) return;
   const known = new Set(await snapshotsOf(core, volumeId));
   await missingIsDone(async () => {
@@ -179,16 +179,16 @@ export async function refuseOtherSnapshots(core: VolumeCore, wanted: Deletion): 
 }
 
 /** Deletes the volume with its snapshots, then its key. Unless forced, a connected client makes it fail `volume-in-use`. Backups themselves stay where they were shipped to. */
-export async function removeData(core: VolumeCore, wanted: Deletion): Promise<void> {
-  const { volumeId } = wanted;
+export async function removeData(core: VolumeCore, input: Deletion): Promise<void> {
+  const { volumeId } = input;
   // A mirror may be taking a pin just now.
-  const cascade = wanted.cascade === true || (await mirrorPinsOf(core, volumeId)).length > 0;
+  const cascade = input.cascade === true || (await mirrorPinsOf(core, volumeId)).length > 0;
   // With `cascade` the gateway deletes the snapshots itself, after it has checked for clients.
   const pins = cascade ? [] : await snapshotsOf(core, volumeId);
   for (const id of pins) await missingIsDone(() => core.engine.deleteSnapshot(volumeId, id));
   if (pins.length > 0) await core.change((transaction) => forgetPins(transaction, volumeId));
   // `force` passes over what is left of guests, whose attachments are gone by now.
-  const how = { force: true, unlessConnected: wanted.force !== true, cascade };
+  const how = { force: true, unlessConnected: input.force !== true, cascade };
   await missingIsDone(() => core.engine.delete(volumeId, how));
   const row = await findRow(core.db, 'volume', volumeId);
   await releaseKey(core, row?.encryption_key_id, { kind: 'volumes', id: volumeId });

@@ -83,7 +83,7 @@ function migrateWorkflow(core: VolumeCore): Workflow {
         },
       },
       {
-        columns: async (wanted) => migratedColumns(wanted),
+        columns: async (input) => migratedColumns(input),
         fill: async (row, replace, { operation: { id: snapshot }, progress }) => {
           await ensureVolumeKey(core, row);
           await core.engine.create({
@@ -96,7 +96,7 @@ function migrateWorkflow(core: VolumeCore): Workflow {
         },
       },
     ),
-    ended: (transaction, operation, wanted) => settleType(core, transaction, operation, wanted),
+    ended: (transaction, operation, input) => settleType(core, transaction, operation, input),
   });
 }
 

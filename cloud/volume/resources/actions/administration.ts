@@ -12,25 +12,30 @@ import { beginDelete } from '../volumes.ts';
 import { type Action, accepted, action } from './action.ts';
 
 const actions = 'volume_extension:volume_admin_actions';
-const word = fields.optional(Type.String({ maxLength: 64 }));
+const statusField = fields.optional(Type.String({ maxLength: 64 }));
 
 export function adminActions(core: VolumeCore): readonly Action[] {
   return [
     action({
       name: 'os-reset_status',
       policy: `${actions}:reset_status`,
-      body: Type.Object({ status: word, attach_status: word, migration_status: word }),
-      run: async (_request, volume, wanted) => {
-        const { status } = wanted;
-        if (!status && !wanted.attach_status && !wanted.migration_status)
+      body: Type.Object({
+        status: statusField,
+        attach_status: statusField,
+        migration_status: statusField,
+      }),
+      run: async (_request, volume, input) => {
+        const { status } = input;
+        if (!status && !input.attach_status && !input.migration_status)
           throw volumeFailure('invalid-input', {
             why: "Must specify 'status', 'attach_status' or 'migration_status' for update.",
           });
         // The other two follow from attachments, and nothing migrates.
         if (!status) return accepted;
-        const said = statusSaid('volume', status);
-        if (said === 'available') await lookAgain(core, volume.id);
-        else await core.change((transaction) => sayStatus(transaction, 'volume', volume.id, said));
+        const override = statusSaid('volume', status);
+        if (override === 'available') await recheckVolume(core, volume.id);
+        else
+          await core.change((transaction) => sayStatus(transaction, 'volume', volume.id, override));
         return accepted;
       },
     }),
@@ -65,13 +70,13 @@ export function adminActions(core: VolumeCore): readonly Action[] {
         lock_volume: Type.Optional(fields.flag),
       }),
       run: async (_request, volume, { host, cluster }) => {
-        const wanted = host ?? cluster ?? '';
+        const destination = host ?? cluster ?? '';
         // There is one pool, and data moves between devices by the ring, not volume by volume.
-        if (wanted === poolOf(core) || wanted === core.host)
+        if (destination === poolOf(core) || destination === core.host)
           throw volumeFailure('invalid-input', {
             why: `Destination host must be different than the current host of volume ${volume.id}.`,
           });
-        throw volumeFailure('refused', { why: `No available service named ${wanted}.` });
+        throw volumeFailure('refused', { why: `No available service named ${destination}.` });
       },
     }),
     action({
@@ -89,7 +94,7 @@ export function adminActions(core: VolumeCore): readonly Action[] {
  * What an administrator says is forgotten, and the facts are looked at again: a volume that the engine has is there, whatever failed
  * before; one that it has not is not.
  */
-async function lookAgain(core: VolumeCore, id: string): Promise<void> {
+async function recheckVolume(core: VolumeCore, id: string): Promise<void> {
   const there = await isThere(core, id);
   await core.change((transaction) =>
     setWorked(transaction, 'volume', id, {

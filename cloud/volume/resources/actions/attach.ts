@@ -62,9 +62,9 @@ export function attachActions(core: VolumeCore): readonly Action[] {
       name: 'os-initialize_connection',
       policy: `${actions}:initialize_connection`,
       body: Type.Object({ connector }),
-      run: async (_request, volume, { connector: wanted }) => {
+      run: async (_request, volume, { connector: input }) => {
         const row = (await own(volume)).at(-1) ?? (await take(volume));
-        const connected = await connect(core, row, connectorOf(wanted));
+        const connected = await connect(core, row, connectorOf(input));
         return { body: { connection_info: await connectionInfo(core, connected) } };
       },
     }),
@@ -72,8 +72,8 @@ export function attachActions(core: VolumeCore): readonly Action[] {
       name: 'os-terminate_connection',
       policy: `${actions}:terminate_connection`,
       body: Type.Object({ connector: fields.nullable(connector) }),
-      run: async (_request, volume, { connector: wanted }) => {
-        const rows = (await own(volume)).filter((row) => !wanted?.host || row.host === wanted.host);
+      run: async (_request, volume, { connector: input }) => {
+        const rows = (await own(volume)).filter((row) => !input?.host || row.host === input.host);
         for (const row of rows) {
           const isAttached = row.stage === 'attached' || row.stage === 'detaching';
           // Of what was never said to be attached, nobody says that it is detached.
@@ -91,8 +91,8 @@ export function attachActions(core: VolumeCore): readonly Action[] {
         mountpoint: Type.String({ minLength: 1, maxLength: 255 }),
         mode: Type.Optional(Type.Union([Type.Literal('rw'), Type.Literal('ro')])),
       }),
-      run: async (_request, volume, wanted) => {
-        if (wanted.mode === 'rw' && volume.readonly === 1)
+      run: async (_request, volume, input) => {
+        if (input.mode === 'rw' && volume.readonly === 1)
           throw volumeFailure('invalid-volume', {
             why: `Invalid attaching mode 'rw' for volume ${volume.id}.`,
           });
@@ -100,10 +100,10 @@ export function attachActions(core: VolumeCore): readonly Action[] {
           row.stage === 'reserved' || row.stage === 'attaching';
         const row = (await own(volume)).find(waiting) ?? (await take(volume));
         await setStage(core, row, 'attached', {
-          server_id: wanted.instance_uuid ?? null,
-          host: wanted.host_name ?? row.host,
-          mountpoint: wanted.mountpoint,
-          mode: wanted.mode ?? row.mode,
+          server_id: input.instance_uuid ?? null,
+          host: input.host_name ?? row.host,
+          mountpoint: input.mountpoint,
+          mode: input.mode ?? row.mode,
           attached_at_us: core.clock.nowUs(),
         });
         return accepted;

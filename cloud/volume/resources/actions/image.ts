@@ -20,7 +20,7 @@ const uploadBody = Type.Object({
   disk_format: fields.optional(fields.text),
   container_format: fields.optional(fields.text),
   visibility: Type.Optional(
-    Type.Union(['community', 'public', 'private', 'shared'].map((word) => Type.Literal(word))),
+    Type.Union(['community', 'public', 'private', 'shared'].map((value) => Type.Literal(value))),
   ),
   protected: Type.Optional(fields.flag),
 });
@@ -38,17 +38,17 @@ export function imageActions(core: VolumeCore): readonly Action[] {
       name: 'os-volume_upload_image',
       policy: 'volume_extension:volume_actions:upload_image',
       body: uploadBody,
-      run: async (request, volume, wanted) => {
+      run: async (request, volume, input) => {
         const newer = request.version.minor >= 1;
         const image: NewImage = {
-          name: wanted.image_name,
-          containerFormat: wanted.container_format ?? 'bare',
-          diskFormat: wanted.disk_format ?? 'raw',
-          visibility: (newer ? wanted.visibility : undefined) ?? 'private',
-          protected: newer && flagOf(wanted.protected, 'protected'),
+          name: input.image_name,
+          containerFormat: input.container_format ?? 'bare',
+          diskFormat: input.disk_format ?? 'raw',
+          visibility: (newer ? input.visibility : undefined) ?? 'private',
+          protected: newer && flagOf(input.protected, 'protected'),
           properties: propertiesOf(volume),
         };
-        return await upload(core, request, volume, image, flagOf(wanted.force, 'force'));
+        return await upload(core, request, volume, image, flagOf(input.force, 'force'));
       },
     }),
     action({
@@ -56,9 +56,9 @@ export function imageActions(core: VolumeCore): readonly Action[] {
       policy: 'volume:reimage',
       since: 68,
       body: Type.Object({ image_id: fields.uuid, reimage_reserved: Type.Optional(fields.flag) }),
-      run: async (request, volume, wanted) => {
-        const reserved = flagOf(wanted.reimage_reserved, 'reimage_reserved');
-        await beginReimage(core, request, volume.id, wanted.image_id, reserved);
+      run: async (request, volume, input) => {
+        const reserved = flagOf(input.reimage_reserved, 'reimage_reserved');
+        await beginReimage(core, request, volume.id, input.image_id, reserved);
         return accepted;
       },
     }),

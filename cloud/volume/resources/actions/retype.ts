@@ -50,9 +50,9 @@ async function beginRetype(
   core: VolumeCore,
   request: Request,
   volumeId: string,
-  wanted: { readonly name: string; readonly mayCopy: boolean },
+  input: { readonly name: string; readonly mayCopy: boolean },
 ): Promise<void> {
-  const type = await visibleType(core.db, request, wanted.name);
+  const type = await visibleType(core.db, request, input.name);
   await refuseWithoutTarget(core, type);
   await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', volumeId);
@@ -69,7 +69,7 @@ async function beginRetype(
       });
     const encrypted = encryptionOf(type) !== undefined;
     const converts = encrypted !== (volume.encryption_key_id !== null);
-    if (converts) await refuseUnlessCopied(transaction, volume, status, wanted.mayCopy);
+    if (converts) await refuseUnlessCopied(transaction, volume, status, input.mayCopy);
     // Until it is decided the volume counts towards both types.
     const amounts = volumeAmounts(type.name, volume.size_gib);
     await hold(core, transaction, volume.project_id, volumeId, amounts);

@@ -120,13 +120,13 @@ export function backupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       }),
       handle: async (request) => {
         const row = await theBackup(request);
-        const wanted = request.body.backup;
-        const metadata = atLeast(request, 'backupMetadata') ? wanted.metadata : undefined;
+        const spec = request.body.backup;
+        const metadata = atLeast(request, 'backupMetadata') ? spec.metadata : undefined;
         const after = {
-          ...(wanted.name === undefined ? {} : { name: fields.trimmed(wanted.name) }),
-          ...(wanted.description === undefined
+          ...(spec.name === undefined ? {} : { name: fields.trimmed(spec.name) }),
+          ...(spec.description === undefined
             ? {}
-            : { description: fields.trimmed(wanted.description) }),
+            : { description: fields.trimmed(spec.description) }),
           ...(metadata ? { metadata_json: JSON.stringify(metadata) } : {}),
           updated_at_us: core.clock.nowUs(),
         };
@@ -237,10 +237,10 @@ async function backupAction(
   if (!request.may(rule)) throw volumeFailure('forbidden-action', { action: rule });
   await core.change(async (transaction) => {
     const row = await theBackup(request, transaction);
-    const said: unknown = Reflect.get(Reflect.get(request.body, name) ?? {}, 'status');
+    const input: unknown = Reflect.get(Reflect.get(request.body, name) ?? {}, 'status');
     if (name === 'os-force_delete')
       return beginBackupDelete(core, transaction, request, row, { force: true });
-    await sayStatus(transaction, 'volume_backup', row.id, said);
+    await sayStatus(transaction, 'volume_backup', row.id, input);
     // A backup is there when its record is.
     const made = row.record_json === null ? 0 : 1;
     await setWorked(transaction, 'volume_backup', row.id, { made });
@@ -276,15 +276,15 @@ function exportRecord(row: BackupRow): { backup_service: string; backup_url: str
 async function importRecord(
   core: VolumeCore,
   request: Request,
-  given: { readonly backup_service: string; readonly backup_url: string },
+  input: { readonly backup_service: string; readonly backup_url: string },
 ): Promise<BackupRow> {
-  if (!services.includes(given.backup_service))
+  if (!services.includes(input.backup_service))
     throw volumeFailure('invalid-backup', {
-      why: `backup service ${given.backup_service.slice(0, 64)} is unknown. Use the backup_service of the exported record.`,
+      why: `backup service ${input.backup_service.slice(0, 64)} is unknown. Use the backup_service of the exported record.`,
     });
-  const document = parseExported(given.backup_url);
+  const document = parseExported(input.backup_url);
   const projectId = projectOf(request);
-  const [container, place] = await placeOf(core, request, document);
+  const [container, location] = await locationOf(core, request, document);
   const keyId = document.encryption_key_id ?? null;
   if (keyId !== null && !(await core.keys.owned(keyId, projectId)))
     throw volumeFailure('invalid-backup', {
@@ -300,7 +300,7 @@ async function importRecord(
     description: document.description,
     size_gib: document.size,
     container,
-    place_project_id: place === projectId ? null : place,
+    place_project_id: location === projectId ? null : location,
     parent_id: null,
     snapshot_id: null,
     // Nothing of this cloud goes when it is deleted, whatever snapshot the record names.
@@ -334,17 +334,17 @@ async function importRecord(
  * Where the backup is stored, seen from here: under the name it was made with, or, on the system that it was shipped to as `TARGET:BUCKET`,
  * in the project's container of that name. The record names objects; the whole chain must be there before anybody relies on it.
  */
-async function placeOf(
+async function locationOf(
   core: VolumeCore,
   request: Request,
   document: Static<typeof exported>,
 ): Promise<readonly [container: string, project: string]> {
   const own = projectOf(request);
-  const { project_id: maker = own } = document;
+  const { project_id: creator = own } = document;
   // An administrator may have the record of anybody, whose objects it names.
-  const places = callerOf(request).isAdmin ? new Set([own, maker]) : [own];
+  const projectIds = callerOf(request).isAdmin ? new Set([own, creator]) : [own];
   let refusal: unknown;
-  for (const project of places) {
+  for (const project of projectIds) {
     try {
       return [await containerOf(core, project, document), project];
     } catch (error) {
@@ -395,7 +395,7 @@ function listBackups(core: VolumeCore, request: Request): Promise<Page<BackupRow
   const { query } = request;
   const status = query.get('status');
   const metadata = query.get('metadata');
-  const wanted = metadata === null ? [] : Object.entries(fields.parseDictionary(metadata));
+  const pairs = metadata === null ? [] : Object.entries(fields.parseDictionary(metadata));
   const incremental = query.get('is_incremental');
   return listRows(core, request, 'volume_backup', {
     filters: ['id', 'name', 'volume_id', 'snapshot_id', 'container'],
@@ -410,7 +410,7 @@ function listBackups(core: VolumeCore, request: Request): Promise<Page<BackupRow
         )
           return false;
         const present = fields.parseMap(row.metadata_json);
-        return wanted.every(([key, value]) => present[key] === value);
+        return pairs.every(([key, value]) => present[key] === value);
       }),
   });
 }

@@ -29,31 +29,31 @@ export const createBackupBody = closedObject({
     availability_zone: fields.optional(fields.text),
   }),
 });
-type Wanted = Static<typeof createBackupBody>['backup'];
+type BackupSpec = Static<typeof createBackupBody>['backup'];
 
 export async function beginBackup(
   core: VolumeCore,
   request: Request,
-  wanted: Wanted,
+  spec: BackupSpec,
 ): Promise<BackupRow> {
-  const force = flagOf(wanted.force, 'force');
-  const first = await visibleRow(core.db, request, 'volume', wanted.volume_id);
-  if (wanted.container) checkPlace(core, first.project_id, wanted.container);
+  const force = flagOf(spec.force, 'force');
+  const first = await visibleRow(core.db, request, 'volume', spec.volume_id);
+  if (spec.container) checkPlace(core, first.project_id, spec.container);
   return await core.changeOf(first.project_id, async (transaction) => {
-    const volume = await visibleRow(transaction, request, 'volume', wanted.volume_id);
+    const volume = await visibleRow(transaction, request, 'volume', spec.volume_id);
     const { status } = await factsOf(transaction, volume);
-    const fromSnapshot = wanted.snapshot_id !== undefined && wanted.snapshot_id !== null;
+    const fromSnapshot = spec.snapshot_id !== undefined && spec.snapshot_id !== null;
     if (status !== 'available' && !(status === 'in-use' && (force || fromSnapshot)))
       throw volumeFailure('invalid-volume', {
         why: `Backing up an in-use volume must use the force flag. Volume ${volume.id} is ${status}.`,
       });
-    const snapshot = await snapshotOf(transaction, request, volume.id, wanted.snapshot_id);
-    const parent = flagOf(wanted.incremental, 'incremental')
+    const snapshot = await snapshotOf(transaction, request, volume.id, spec.snapshot_id);
+    const parent = flagOf(spec.incremental, 'incremental')
       ? await parentOf(transaction, volume.id, volume.project_id)
       : undefined;
     // An incremental one goes where the one before it is stored, and nowhere else.
-    const container = wanted.container || (parent?.container ?? core.settings.backupContainer);
-    if (!wanted.container) checkPlace(core, volume.project_id, container);
+    const container = spec.container || (parent?.container ?? core.settings.backupContainer);
+    if (!spec.container) checkPlace(core, volume.project_id, container);
     const now = core.clock.nowUs();
     const id = core.newId();
     const row: BackupRow = {
@@ -61,15 +61,15 @@ export async function beginBackup(
       volume_id: volume.id,
       project_id: volume.project_id,
       user_id: callerOf(request).userId,
-      name: fields.trimmed(wanted.name),
-      description: fields.trimmed(wanted.description),
+      name: fields.trimmed(spec.name),
+      description: fields.trimmed(spec.description),
       size_gib: snapshot?.size_gib ?? volume.size_gib,
       container,
       parent_id: parent?.id ?? null,
       snapshot_id: snapshot?.id ?? null,
       pin_id: id,
       metadata_json: JSON.stringify(
-        (atLeast(request, 'backupMetadata') ? wanted.metadata : null) ?? {},
+        (atLeast(request, 'backupMetadata') ? spec.metadata : null) ?? {},
       ),
       record_json: null,
       encryption_key_id: volume.encryption_key_id,

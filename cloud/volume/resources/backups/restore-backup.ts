@@ -18,12 +18,12 @@ export async function beginRestore(
   core: VolumeCore,
   request: Request,
   backup: BackupRow,
-  wanted: { readonly name?: string | null; readonly volume_id?: string | null },
+  spec: { readonly name?: string | null; readonly volume_id?: string | null },
 ): Promise<VolumeRow> {
   if (backup.record_json === null || backup.operation_id !== null)
     throw volumeFailure('invalid-backup', { why: 'Backup status must be available' });
   const projectId = projectOf(request);
-  if (wanted.volume_id) return await overwrite(core, request, backup, wanted.volume_id);
+  if (spec.volume_id) return await overwrite(core, request, backup, spec.volume_id);
   const type = await defaultType(core, projectId);
   await refuseTooLarge(core, projectId, backup.size_gib);
   const now = core.clock.nowUs();
@@ -31,7 +31,7 @@ export async function beginRestore(
     id: core.newId(),
     project_id: projectId,
     user_id: callerOf(request).userId,
-    name: wanted.name || `restore_backup_${backup.id}`,
+    name: spec.name || `restore_backup_${backup.id}`,
     description: null,
     size_gib: backup.size_gib,
     type_id: type.id,
@@ -52,7 +52,7 @@ export async function beginRestore(
     operation_kind: null,
     failure: null,
     ...restoredColumns(backup.volume_json),
-    ...(wanted.name ? {} : restoredNames(backup.volume_json)),
+    ...(spec.name ? {} : restoredNames(backup.volume_json)),
   };
   await core.changeOf(projectId, async (transaction) => {
     await hold(core, transaction, projectId, row.id, volumeAmounts(type.name, row.size_gib));

@@ -89,13 +89,13 @@ export function consistencyGroupRoutes(core: VolumeCore): Route<VolumeCaller>[] 
     target,
     body: changeBody,
     handle: async (request: Request<Type.Static<typeof changeBody>>) => {
-      const wanted = request.body.consistencygroup;
-      if (![wanted.name, wanted.description, wanted.add_volumes, wanted.remove_volumes].some(given))
+      const spec = request.body.consistencygroup;
+      if (![spec.name, spec.description, spec.add_volumes, spec.remove_volumes].some(isSet))
         throw volumeFailure('refused', {
           why: 'Name, description, add_volumes, and remove_volumes can not be all empty in the request body.',
         });
       await core.change(async (transaction) =>
-        changeGroup(transaction, request, await theGroup(request, transaction), wanted),
+        changeGroup(transaction, request, await theGroup(request, transaction), spec),
       );
       return { status: 202 };
     },
@@ -110,9 +110,9 @@ export function consistencyGroupRoutes(core: VolumeCore): Route<VolumeCaller>[] 
       policy: 'group:create',
       body: createBody,
       handle: async (request) => {
-        const { volume_types: types, ...wanted } = request.body.consistencygroup;
+        const { volume_types: types, ...spec } = request.body.consistencygroup;
         const row = await createGroup(core, request, {
-          ...wanted,
+          ...spec,
           group_type: consistentType,
           volume_types: types.split(',').filter((name) => name !== ''),
         });
@@ -126,11 +126,11 @@ export function consistencyGroupRoutes(core: VolumeCore): Route<VolumeCaller>[] 
         const {
           cgsnapshot_id: snapshot,
           source_cgid: source,
-          ...wanted
+          ...spec
         } = request.body['consistencygroup-from-src'];
         if (source) await visibleConsistencyGroup(db, request, source);
         const row = await copyVolumes(core, request, {
-          ...wanted,
+          ...spec,
           ...(snapshot ? { group_snapshot_id: snapshot } : {}),
           ...(source ? { source_group_id: source } : {}),
         });
@@ -161,7 +161,7 @@ export function consistencyGroupRoutes(core: VolumeCore): Route<VolumeCaller>[] 
   ];
 }
 
-const given = (value: string | null | undefined) => value !== undefined && value !== null;
+const isSet = (value: string | null | undefined) => value !== undefined && value !== null;
 
 async function listGroups(core: VolumeCore, request: Request) {
   const typeId = await consistentTypeId(core.db);

@@ -59,9 +59,9 @@ export function consistencySnapshotRoutes(core: VolumeCore): Route<VolumeCaller>
       policy: 'group:create_group_snapshot',
       body: createBody,
       handle: async (request) => {
-        const { consistencygroup_id: groupId, ...wanted } = request.body.cgsnapshot;
+        const { consistencygroup_id: groupId, ...spec } = request.body.cgsnapshot;
         await visibleConsistencyGroup(db, request, groupId);
-        const row = await createGroupSnapshot(core, request, { ...wanted, group_id: groupId });
+        const row = await createGroupSnapshot(core, request, { ...spec, group_id: groupId });
         return { status: 202, body: { cgsnapshot: summary(row) } };
       },
     }),

@@ -16,7 +16,7 @@ import { typeNameOf } from '../../workflows/change-volume.ts';
 import type { CreateInput } from '../../workflows/create-volume.ts';
 import { newGroup, volumesOf } from './group-changes.ts';
 
-interface Wanted {
+interface GroupSource {
   readonly name?: string | null;
   readonly description?: string | null;
   readonly group_snapshot_id?: string | null;
@@ -32,16 +32,16 @@ interface Copy {
 export async function copyVolumes(
   core: VolumeCore,
   request: Request,
-  wanted: Wanted,
+  spec: GroupSource,
 ): Promise<GroupRow> {
-  const { group, copies } = await sourceOf(core, request, wanted);
+  const { group, copies } = await sourceOf(core, request, spec);
   const row = newGroup(core, request, {
-    name: fields.trimmed(wanted.name),
-    description: fields.trimmed(wanted.description),
+    name: fields.trimmed(spec.name),
+    description: fields.trimmed(spec.description),
     group_type_id: group.group_type_id,
     type_ids_json: group.type_ids_json,
-    group_snapshot_id: wanted.group_snapshot_id ?? null,
-    source_group_id: wanted.source_group_id ?? null,
+    group_snapshot_id: spec.group_snapshot_id ?? null,
+    source_group_id: spec.source_group_id ?? null,
   });
   await core.changeOf(row.project_id, async (transaction) => {
     await hold(core, transaction, row.project_id, row.id, { groups: 1 });
@@ -54,9 +54,9 @@ export async function copyVolumes(
 async function sourceOf(
   core: VolumeCore,
   request: Request,
-  wanted: Wanted,
+  spec: GroupSource,
 ): Promise<{ group: GroupRow; copies: readonly Copy[] }> {
-  const { group_snapshot_id: snapshotId, source_group_id: groupId } = wanted;
+  const { group_snapshot_id: snapshotId, source_group_id: groupId } = spec;
   if ((snapshotId ? 1 : 0) + (groupId ? 1 : 0) !== 1)
     throw volumeFailure('refused', {
       why: "Either 'group_snapshot_id' or 'source_group_id' must be provided to create group from source, and not both.",

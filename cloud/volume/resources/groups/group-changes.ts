@@ -34,19 +34,19 @@ export interface GroupChanges {
 export async function createGroup(
   core: VolumeCore,
   request: Request,
-  wanted: NewGroup,
+  spec: NewGroup,
 ): Promise<GroupRow> {
-  const groupType = await visibleGroupType(core.db, request, wanted.group_type);
+  const groupType = await visibleGroupType(core.db, request, spec.group_type);
   const unfit = unfitSpec(groupType.specs_json, core.regions?.isJoined());
   if (unfit !== undefined)
     throw volumeFailure('refused', {
       why: `No valid backend was found: the group type requires ${unfit}, which is not supported. Remove that group spec.`,
     });
   const types = [];
-  for (const name of wanted.volume_types) types.push(await visibleType(core.db, request, name));
+  for (const name of spec.volume_types) types.push(await visibleType(core.db, request, name));
   const row = newGroup(core, request, {
-    name: fields.trimmed(wanted.name),
-    description: fields.trimmed(wanted.description),
+    name: fields.trimmed(spec.name),
+    description: fields.trimmed(spec.description),
     group_type_id: groupType.id,
     type_ids_json: JSON.stringify([...new Set(types.map(({ id }) => id))]),
   });
@@ -60,7 +60,7 @@ export async function createGroup(
 export function newGroup(
   core: VolumeCore,
   request: Request,
-  given: Pick<GroupRow, 'name' | 'description' | 'group_type_id' | 'type_ids_json'> &
+  input: Pick<GroupRow, 'name' | 'description' | 'group_type_id' | 'type_ids_json'> &
     Partial<Pick<GroupRow, 'group_snapshot_id' | 'source_group_id'>>,
 ): GroupRow {
   return {
@@ -70,7 +70,7 @@ export function newGroup(
     zone: core.settings.zone,
     group_snapshot_id: null,
     source_group_id: null,
-    ...given,
+    ...input,
     created_at_us: core.clock.nowUs(),
     // A group is a row and nothing else: it is there at once.
     made: 1,
@@ -84,18 +84,16 @@ export async function changeGroup(
   transaction: Tx,
   request: Request,
   group: GroupRow,
-  wanted: GroupChanges,
+  spec: GroupChanges,
 ): Promise<void> {
   const change = {
-    ...(wanted.name === undefined ? {} : { name: fields.trimmed(wanted.name) }),
-    ...(wanted.description === undefined
-      ? {}
-      : { description: fields.trimmed(wanted.description) }),
+    ...(spec.name === undefined ? {} : { name: fields.trimmed(spec.name) }),
+    ...(spec.description === undefined ? {} : { description: fields.trimmed(spec.description) }),
   };
   if (Object.keys(change).length > 0)
     await updateRows(transaction, 'volume_group', { id: group.id }, change);
-  for (const id of idsOf(wanted.add_volumes)) await join(transaction, request, group, id);
-  for (const id of idsOf(wanted.remove_volumes)) await leave(transaction, group, id);
+  for (const id of idsOf(spec.add_volumes)) await join(transaction, request, group, id);
+  for (const id of idsOf(spec.remove_volumes)) await leave(transaction, group, id);
 }
 
 const idsOf = (text: string | null | undefined) =>
@@ -159,7 +157,7 @@ export async function beginGroupDelete(
     throw volumeFailure('refused', {
       why: `Group ${group.id} still contains volumes. The delete-volumes flag is required to delete it.`,
     });
-  for (const volume of volumes) await refuseKept(transaction, volume);
+  for (const volume of volumes) await refuseUndeletable(transaction, volume);
   const operationId = await begin(core, transaction, request, {
     table: 'volume_group',
     id: group.id,
@@ -171,7 +169,7 @@ export async function beginGroupDelete(
   for (const { id } of volumes) await take(transaction, 'volume', id, operationId, 'volume.delete');
 }
 
-async function refuseKept(transaction: Tx, volume: VolumeRow): Promise<void> {
+async function refuseUndeletable(transaction: Tx, volume: VolumeRow): Promise<void> {
   const { status } = await factsOf(transaction, volume);
   const snapshot = await transaction
     .selectFrom('volume_snapshot')

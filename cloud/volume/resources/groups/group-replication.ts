@@ -52,10 +52,10 @@ export async function replicationAction(
 
 export async function groupReplicationStatus(core: VolumeCore, group: GroupRow): Promise<string> {
   if (group.replication !== 'enabled') return 'disabled';
-  const found = (await volumesOf(core.db, group.id)).map(
+  const memberStates = (await volumesOf(core.db, group.id)).map(
     (volume) => volume.replication_status ?? 'enabling',
   );
-  return statuses.find((status) => found.includes(status)) ?? 'enabled';
+  return statuses.find((status) => memberStates.includes(status)) ?? 'enabled';
 }
 
 async function setReplication(

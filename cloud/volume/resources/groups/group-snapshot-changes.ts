@@ -24,11 +24,11 @@ export interface NewGroupSnapshot {
 export async function createGroupSnapshot(
   core: VolumeCore,
   request: Request,
-  wanted: NewGroupSnapshot,
+  spec: NewGroupSnapshot,
 ): Promise<GroupSnapshotRow> {
-  const first = await visibleRow(core.db, request, 'volume_group', wanted.group_id);
+  const first = await visibleRow(core.db, request, 'volume_group', spec.group_id);
   return await core.changeOf(first.project_id, async (transaction) => {
-    const group = await visibleRow(transaction, request, 'volume_group', wanted.group_id);
+    const group = await visibleRow(transaction, request, 'volume_group', spec.group_id);
     const volumes = await volumesOf(transaction, group.id);
     if (group.operation_id !== null || volumes.length === 0)
       throw volumeFailure('refused', {
@@ -40,8 +40,8 @@ export async function createGroupSnapshot(
       group_type_id: group.group_type_id,
       project_id: group.project_id,
       user_id: callerOf(request).userId,
-      name: fields.trimmed(wanted.name),
-      description: fields.trimmed(wanted.description),
+      name: fields.trimmed(spec.name),
+      description: fields.trimmed(spec.description),
       created_at_us: core.clock.nowUs(),
       made: 1,
       operation_id: null,
@@ -104,17 +104,17 @@ export async function listGroupSnapshots(
 ): Promise<{ page: Page<GroupSnapshotRow>; words: ReadonlyMap<string, string> }> {
   const { query } = request;
   const status = query.get('status');
-  const words = new Map<string, string>();
+  const statuses = new Map<string, string>();
   const page = await listRows(core, request, 'volume_group_snapshot', {
     filters: ['id', 'name', 'group_id', 'consistencygroup_id'],
     sortKeys: ['name', 'group_id'],
     where,
     keep: async (batch) => {
-      for (const row of batch) words.set(row.id, await statusOf(core, row));
-      return batch.filter((row) => status === null || words.get(row.id) === status);
+      for (const row of batch) statuses.set(row.id, await statusOf(core, row));
+      return batch.filter((row) => status === null || statuses.get(row.id) === status);
     },
   });
-  return { page, words };
+  return { page, words: statuses };
 }
 
 export async function statusOf(core: VolumeCore, row: GroupSnapshotRow): Promise<string> {

@@ -68,30 +68,30 @@ export function groupTypeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     views: (request, rows) => rows.map((row) => typeView(request, row)),
     list: async (request) => {
       const { isAdmin } = callerOf(request);
-      const asked = request.query.get('is_public');
-      const every = isAdmin && asked !== null && /^none$/i.test(asked);
-      const wanted = isAdmin ? flagOf(every ? null : asked, 'is_public', true) : true;
+      const requested = request.query.get('is_public');
+      const every = isAdmin && requested !== null && /^none$/i.test(requested);
+      const publicFilter = isAdmin ? flagOf(every ? null : requested, 'is_public', true) : true;
       const page = await listRows(core, request, 'volume_group_type', {
         sortKeys: ['name'],
         undated: true,
         global: true,
-        keep: (batch) => batch.filter((row) => every || (row.is_public === 1) === wanted),
+        keep: (batch) => batch.filter((row) => every || (row.is_public === 1) === publicFilter),
       });
       return { rows: page.rows, links: pageLinks(request, 'group_types', page) };
     },
     create: {
       body,
       status: 202,
-      run: async ({ body: { group_type: wanted } }) => {
-        const name = fields.trimmed(wanted.name) ?? '';
+      run: async ({ body: { group_type: spec } }) => {
+        const name = fields.trimmed(spec.name) ?? '';
         if (name === '')
           throw volumeFailure('refused', { why: 'Group type name can not be empty.' });
         const row: GroupTypeRow = {
           id: core.newId(),
           name,
-          description: wanted.description ?? null,
-          is_public: flagOf(wanted.is_public, 'is_public', true) ? 1 : 0,
-          specs_json: JSON.stringify(wanted.group_specs ?? {}),
+          description: spec.description ?? null,
+          is_public: flagOf(spec.is_public, 'is_public', true) ? 1 : 0,
+          specs_json: JSON.stringify(spec.group_specs ?? {}),
         };
         await onDuplicate(
           () => volumeFailure('refused-conflict', { why: `Group Type ${name} already exists.` }),
@@ -102,12 +102,12 @@ export function groupTypeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     },
     update: {
       body,
-      run: async ({ body: { group_type: wanted } }, before) => {
+      run: async ({ body: { group_type: spec } }, before) => {
         const after: GroupTypeRow = {
           ...before,
-          name: fields.trimmed(wanted.name) || before.name,
-          description: wanted.description ?? before.description,
-          is_public: flagOf(wanted.is_public, 'is_public', before.is_public === 1) ? 1 : 0,
+          name: fields.trimmed(spec.name) || before.name,
+          description: spec.description ?? before.description,
+          is_public: flagOf(spec.is_public, 'is_public', before.is_public === 1) ? 1 : 0,
         };
         await save(after);
         return after;

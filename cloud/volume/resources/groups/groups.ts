@@ -159,15 +159,15 @@ async function groupAction(
   if (!request.may(rule, { project_id: group.project_id }))
     throw volumeFailure('forbidden-action', { action: rule });
   if (name === 'delete') {
-    const given = Reflect.get(request.body, name) as Static<typeof actionBody> | null;
-    const withVolumes = flagOf(given?.['delete-volumes'], 'delete-volumes');
+    const input = Reflect.get(request.body, name) as Static<typeof actionBody> | null;
+    const withVolumes = flagOf(input?.['delete-volumes'], 'delete-volumes');
     if (withVolumes) await refuseConnectedMembers(core, group);
     await core.change((transaction) =>
       beginGroupDelete(core, transaction, request, group, withVolumes),
     );
   } else if (name === 'reset_status') {
-    const said: unknown = Reflect.get(Reflect.get(request.body, name) ?? {}, 'status');
-    await core.change((transaction) => sayStatus(transaction, 'volume_group', group.id, said));
+    const input: unknown = Reflect.get(Reflect.get(request.body, name) ?? {}, 'status');
+    await core.change((transaction) => sayStatus(transaction, 'volume_group', group.id, input));
   } else return replicationAction(core, group, { name, body: Reflect.get(request.body, name) });
   return { status: 202 };
 }

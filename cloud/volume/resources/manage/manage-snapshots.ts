@@ -26,7 +26,7 @@ const body = closedObject({
     metadata: fields.optional(fields.metadata),
   }),
 });
-type Wanted = Static<typeof body>['snapshot'];
+type SnapshotSpec = Static<typeof body>['snapshot'];
 
 export function manageSnapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   return manageableRoutes(core, {
@@ -45,18 +45,22 @@ export function manageSnapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   });
 }
 
-async function manage(core: VolumeCore, request: Request, wanted: Wanted): Promise<SnapshotRow> {
-  const volume = await visibleRow(core.db, request, 'volume', wanted.volume_id);
-  const found = byReference(await snapshotsOf(core, volume.id), wanted.ref);
+async function manage(
+  core: VolumeCore,
+  request: Request,
+  spec: SnapshotSpec,
+): Promise<SnapshotRow> {
+  const volume = await visibleRow(core.db, request, 'volume', spec.volume_id);
+  const candidate = byReference(await snapshotsOf(core, volume.id), spec.ref);
   const row: SnapshotRow = {
-    id: found.id,
+    id: candidate.id,
     volume_id: volume.id,
     project_id: volume.project_id,
     user_id: callerOf(request).userId,
-    name: fields.trimmed(wanted.name),
-    description: fields.trimmed(wanted.description),
-    size_gib: found.sizeGib,
-    metadata_json: JSON.stringify(wanted.metadata ?? {}),
+    name: fields.trimmed(spec.name),
+    description: fields.trimmed(spec.description),
+    size_gib: candidate.sizeGib,
+    metadata_json: JSON.stringify(spec.metadata ?? {}),
     group_snapshot_id: null,
     ...adopted(core),
   };

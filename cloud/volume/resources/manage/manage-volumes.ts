@@ -36,7 +36,7 @@ const body = closedObject({
     bootable: Type.Optional(fields.flagOrNull),
   }),
 });
-type Wanted = Static<typeof body>['volume'];
+type VolumeSpec = Static<typeof body>['volume'];
 
 export function manageVolumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   return manageableRoutes(core, {
@@ -50,39 +50,39 @@ export function manageVolumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     list: (request) => manageableVolumes(core, request),
     manage: async (request) => {
       const row = await manage(core, request, request.body.volume);
-      const facts = await factsOf(core.db, row);
-      return { status: 202, body: { volume: volumeDetail(core, request, facts) } };
+      const details = await factsOf(core.db, row);
+      return { status: 202, body: { volume: volumeDetail(core, request, details) } };
     },
   });
 }
 
-async function manage(core: VolumeCore, request: Request, wanted: Wanted): Promise<VolumeRow> {
-  checkHost(core, wanted.host);
+async function manage(core: VolumeCore, request: Request, spec: VolumeSpec): Promise<VolumeRow> {
+  checkHost(core, spec.host);
   const projectId = projectOf(request);
-  const type = wanted.volume_type
-    ? await visibleType(core.db, request, wanted.volume_type)
+  const type = spec.volume_type
+    ? await visibleType(core.db, request, spec.volume_type)
     : await defaultType(core, projectId);
   if (encryptionOf(type) !== undefined)
     throw volumeFailure('refused', {
       why: 'Invalid volume type: Managing to an encrypted volume type is not supported.',
     });
-  const zone = wanted.availability_zone || core.settings.zone;
+  const zone = spec.availability_zone || core.settings.zone;
   if (zone !== core.settings.zone)
     throw volumeFailure('invalid-input', { why: `Availability zone '${zone}' is invalid.` });
-  const found = byReference(await manageableVolumes(core, request), wanted.ref);
+  const candidate = byReference(await manageableVolumes(core, request), spec.ref);
   const row: VolumeRow = {
-    id: found.id,
+    id: candidate.id,
     project_id: projectId,
     user_id: callerOf(request).userId,
-    name: fields.trimmed(wanted.name),
-    description: fields.trimmed(wanted.description),
-    size_gib: found.sizeGib,
+    name: fields.trimmed(spec.name),
+    description: fields.trimmed(spec.description),
+    size_gib: candidate.sizeGib,
     type_id: type.id,
     zone,
-    bootable: bootableOf(wanted.bootable),
+    bootable: bootableOf(spec.bootable),
     multiattach: typeAllowsMultiattach(type) ? 1 : 0,
     readonly: 0,
-    metadata_json: JSON.stringify(wanted.metadata ?? {}),
+    metadata_json: JSON.stringify(spec.metadata ?? {}),
     image_metadata_json: '{}',
     snapshot_id: null,
     source_volid: null,

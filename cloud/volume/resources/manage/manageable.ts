@@ -27,22 +27,23 @@ export interface Manageable {
 }
 
 /** Volumes and snapshots of the engine that are looked at for one listing. */
-const lookedAtMax = 10_000;
+const scannedMax = 10_000;
 const gib = 2 ** 30;
 const uuid = new RegExp(fields.uuidPattern);
 
 /** Every volume of the engine that the caller's project has. */
 export async function manageableVolumes(core: VolumeCore, request: Request): Promise<Manageable[]> {
   const listed: EngineListed[] = [];
-  for (let marker: string | undefined; listed.length < lookedAtMax; ) {
+  for (let marker: string | undefined; listed.length < scannedMax; ) {
     const page = await core.engine.list(projectOf(request), marker === undefined ? {} : { marker });
     listed.push(...page.entries);
     marker = page.next;
     if (marker === undefined) break;
   }
-  const found: Manageable[] = [];
-  for (const { id } of listed) found.push(await manageableVolume(core, await core.engine.get(id)));
-  return found;
+  const candidates: Manageable[] = [];
+  for (const { id } of listed)
+    candidates.push(await manageableVolume(core, await core.engine.get(id)));
+  return candidates;
 }
 
 export async function manageableVolume(
@@ -76,12 +77,12 @@ export async function manageableSnapshots(
     .select(['id', 'project_id'])
     .where('made', '=', 1)
     .orderBy('id')
-    .limit(lookedAtMax)
+    .limit(scannedMax)
     .execute();
-  const found: Manageable[] = [];
+  const candidates: Manageable[] = [];
   for (const volume of volumes)
-    if (isVisible(request, volume)) found.push(...(await snapshotsOf(core, volume.id)));
-  return found;
+    if (isVisible(request, volume)) candidates.push(...(await snapshotsOf(core, volume.id)));
+  return candidates;
 }
 
 export async function snapshotsOf(core: VolumeCore, volumeId: string): Promise<Manageable[]> {
@@ -124,19 +125,22 @@ export function byReference(all: readonly Manageable[], reference: unknown): Man
     throw volumeFailure('invalid-input', {
       why: 'Reference must contain source-id or source-name element.',
     });
-  const wanted = 'source-id' in reference ? reference['source-id'] : reference['source-name'];
+  const idOrName = 'source-id' in reference ? reference['source-id'] : reference['source-name'];
   // As back ends call what Cinder has given up.
-  const bare = wanted.replace(/^(volume-|_?snapshot-)/, '');
-  const byId = all.filter(({ id }) => id === wanted || id === bare);
-  const found =
+  const bare = idOrName.replace(/^(volume-|_?snapshot-)/, '');
+  const byId = all.filter(({ id }) => id === idOrName || id === bare);
+  const matches =
     byId.length > 0 || 'source-id' in reference
       ? byId
-      : all.filter(({ name, managed }) => name === wanted && !managed);
-  const [one, ...more] = found;
+      : all.filter(({ name, managed }) => name === idOrName && !managed);
+  const [one, ...more] = matches;
   if (one === undefined)
-    throw refused(wanted, 'it was not found in this project; choose one from the manageable list');
-  if (more.length > 0) throw refused(wanted, 'the name is ambiguous; use source-id');
-  if (one.unsafe !== undefined) throw refused(wanted, one.unsafe);
+    throw refused(
+      idOrName,
+      'it was not found in this project; choose one from the manageable list',
+    );
+  if (more.length > 0) throw refused(idOrName, 'the name is ambiguous; use source-id');
+  if (one.unsafe !== undefined) throw refused(idOrName, one.unsafe);
   return one;
 }
 

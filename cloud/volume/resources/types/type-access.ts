@@ -121,12 +121,12 @@ async function grant(core: VolumeCore, typeId: string, projectId: string): Promi
 }
 
 async function revoke(core: VolumeCore, typeId: string, projectId: string): Promise<void> {
-  const gone = await core.db
+  const deleted = await core.db
     .deleteFrom('volume_type_access')
     .where('type_id', '=', typeId)
     .where('project_id', '=', projectId)
     .executeTakeFirst();
-  if (gone.numDeletedRows === 0n)
+  if (deleted.numDeletedRows === 0n)
     throw notFound('Volume type access', `${typeId} / ${projectId} combination`);
 }
 

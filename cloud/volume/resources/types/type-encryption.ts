@@ -68,10 +68,10 @@ export function typeEncryptionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           throw volumeFailure('refused', {
             why: `Volume type encryption for type ${row.id} already exists.`,
           });
-        const wanted = checked(request.body.encryption);
+        const spec = checked(request.body.encryption);
         const encryption = {
           control_location: 'front-end' as const,
-          ...wanted,
+          ...spec,
           encryption_id: core.newId(),
         };
         await save(row, encryption);
@@ -86,9 +86,9 @@ export function typeEncryptionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         const present = encryptionOf(row);
         if (present === undefined) throw notFound('Volume type encryption for type', row.id);
         await refuseInUse(core, row, 'update');
-        const wanted = checked(request.body.encryption);
-        await save(row, { ...present, ...wanted });
-        return { body: { encryption: wanted } };
+        const spec = checked(request.body.encryption);
+        await save(row, { ...present, ...spec });
+        return { body: { encryption: spec } };
       },
     }),
     ...scoped.delete(`${path}/:key`, {

@@ -32,11 +32,11 @@ export function typeSpecRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       const all = request.may('volume_extension:types_extra_specs:read_sensitive');
       return Object.fromEntries(specs.filter(([name]) => all || visibleSpecs.includes(name)));
     },
-    change: async (request, after, given) => {
+    change: async (request, after, input) => {
       const row = await theType(request);
       const specs = after(fields.parseMap(row.specs_json));
       await refuseInUse(core, row);
-      refuseBadSpecs(given);
+      refuseBadSpecs(input);
       if (isTrue(specs.multiattach ?? undefined) && isTrue(specs.cacheable ?? undefined))
         throw volumeFailure('refused', { why: 'cacheable cannot be set with multiattach.' });
       await core.db

@@ -60,9 +60,9 @@ export async function defaultType(core: VolumeCore, projectId: string): Promise<
     .selectAll('volume_type')
     .where('volume_default_type.project_id', '=', projectId)
     .executeTakeFirst();
-  const found = row ?? (await findType(core.db, core.settings.defaultType));
-  if (found === undefined) throw notFound('Default volume type', core.settings.defaultType);
-  return found;
+  const type = row ?? (await findType(core.db, core.settings.defaultType));
+  if (type === undefined) throw notFound('Default volume type', core.settings.defaultType);
+  return type;
 }
 
 export function typeView(request: Request, row: TypeRow): View {
@@ -136,15 +136,15 @@ export function typeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       body: typeBody,
       status: 200,
       run: (request) => {
-        const wanted = request.body.volume_type;
-        refuseBadSpecs(wanted.extra_specs ?? {});
+        const spec = request.body.volume_type;
+        refuseBadSpecs(spec.extra_specs ?? {});
         const now = core.clock.nowUs();
         const row: TypeRow = {
           id: core.newId(),
-          name: wanted.name.trim(),
-          description: wanted.description ?? null,
-          is_public: flagOf(wanted[accessKey], accessKey, true) ? 1 : 0,
-          specs_json: JSON.stringify(wanted.extra_specs ?? {}),
+          name: spec.name.trim(),
+          description: spec.description ?? null,
+          is_public: flagOf(spec[accessKey], accessKey, true) ? 1 : 0,
+          specs_json: JSON.stringify(spec.extra_specs ?? {}),
           qos_id: null,
           encryption_json: null,
           created_at_us: now,
@@ -161,18 +161,18 @@ export function typeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           is_public: Type.Optional(fields.flagOrNull),
         }),
       }),
-      run: ({ body: { volume_type: wanted } }, before) => {
-        if (wanted.name !== undefined && wanted.name !== null && wanted.name.trim() === '')
+      run: ({ body: { volume_type: spec } }, before) => {
+        if (spec.name !== undefined && spec.name !== null && spec.name.trim() === '')
           throw volumeFailure('refused', { why: 'Volume type name can not be empty.' });
-        if ((wanted.name ?? wanted.description ?? wanted.is_public ?? null) === null)
+        if ((spec.name ?? spec.description ?? spec.is_public ?? null) === null)
           throw volumeFailure('refused', {
             why: 'Specify volume type name, description, is_public or a combination thereof.',
           });
         const after: TypeRow = {
           ...before,
-          name: wanted.name?.trim() ?? before.name,
-          description: wanted.description ?? before.description,
-          is_public: flagOf(wanted.is_public, 'is_public', before.is_public === 1) ? 1 : 0,
+          name: spec.name?.trim() ?? before.name,
+          description: spec.description ?? before.description,
+          is_public: flagOf(spec.is_public, 'is_public', before.is_public === 1) ? 1 : 0,
           updated_at_us: core.clock.nowUs(),
         };
         return unique(after, db.updateTable('volume_type').set(after).where('id', '=', before.id));
@@ -203,23 +203,23 @@ export function typeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
 /** Administrators see public types unless they ask for others; everybody else what is public or granted. */
 function visibility(request: Request) {
   const caller = callerOf(request);
-  const asked = request.query.get('is_public');
+  const requested = request.query.get('is_public');
   if (caller.isAdmin) {
-    if (asked !== null && /^none$/i.test(asked)) return sql<boolean>`1 = 1`;
-    return sql<boolean>`is_public = ${flagOf(asked, 'is_public', true) ? 1 : 0}`;
+    if (requested !== null && /^none$/i.test(requested)) return sql<boolean>`1 = 1`;
+    return sql<boolean>`is_public = ${flagOf(requested, 'is_public', true) ? 1 : 0}`;
   }
   return sql<boolean>`(is_public = 1 or id in (select type_id from volume_type_access where project_id = ${caller.projectId ?? ''}))`;
 }
 
 /** `extra_specs={'multiattach': '<is> True'}`, since 3.52. */
 function hasSpecs(request: Request): (row: TypeRow) => boolean {
-  const asked = request.query.get('extra_specs');
-  if (asked === null) return () => true;
-  const wanted = fields.parseDictionary(asked);
+  const requested = request.query.get('extra_specs');
+  if (requested === null) return () => true;
+  const pairs = fields.parseDictionary(requested);
   const sensitive = request.may('volume_extension:types_extra_specs:read_sensitive');
   return (row) => {
     const specs = fields.parseMap(row.specs_json);
-    return Object.entries(wanted).every(
+    return Object.entries(pairs).every(
       ([name, value]) => (sensitive || visibleSpecs.includes(name)) && specs[name] === value,
     );
   };
