@@ -2,7 +2,7 @@
 import Type, { type Static } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Dispatcher } from 'undici';
-import { dispatcherFor, isFailure, messageOf } from '#common';
+import { dispatcherFor, isFailure, messageOf, pollUntil } from '#common';
 import { type BareMetalCore, labelOf } from './core.ts';
 import { fail } from './failures.ts';
 import { fieldsOf, isTrue, masked } from './node-fields.ts';
@@ -112,13 +112,13 @@ export class Bmc {
   }
 
   private async reaches(state: PowerState, timeoutMs: number): Promise<boolean> {
-    const { clock } = this.core;
-    const untilMs = clock.monotonicMs() + timeoutMs;
-    while ((await this.power()) !== state) {
-      if (clock.monotonicMs() > untilMs) return false;
-      await clock.sleep(1_000, this.signal);
-    }
-    return true;
+    const polling = {
+      clock: this.core.clock,
+      everyMs: 1_000,
+      limitMs: timeoutMs,
+      signal: this.signal,
+    };
+    return (await pollUntil(polling, async () => (await this.power()) === state)) ?? false;
   }
 
   private async system(): Promise<Resource> {

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import Type from 'typebox';
 import { Value } from 'typebox/value';
-import { isFailure } from '#common';
+import { isFailure, unlessLate } from '#common';
 import { runTool, toolEnvironment } from '#common/system/tools';
 import type { Download } from '../content/web-download.ts';
 import type { ImageCore } from '../core.ts';
@@ -124,11 +124,7 @@ export async function pull(core: ImageCore, uri: string, signal: AbortSignal): P
     const chunks: AsyncIterator<Buffer> = output[Symbol.asyncIterator]();
     for (let next = chunks.next(); ; ) {
       // skopeo is silent while it downloads a layer. Empty chunks let the reader renew its lease.
-      const idle = Promise.withResolvers<undefined>();
-      const timer = core.clock.after(core.settings.transferLeaseMs / 4, () =>
-        idle.resolve(undefined),
-      );
-      const result = await Promise.race([next, idle.promise]).finally(() => timer.cancel());
+      const result = await unlessLate(core.clock, core.settings.transferLeaseMs / 4, next);
       if (result?.done) break;
       yield result?.value ?? Buffer.alloc(0);
       if (result !== undefined) next = chunks.next();

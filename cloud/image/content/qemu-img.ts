@@ -7,14 +7,14 @@
  *  3. The other file is handed on as a stream, and both files go, whatever happened.
  */
 
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { constants, createReadStream } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { Failure } from '#common';
 import { installAdvice } from '#common/system/distribution';
 import { lengthOfRun, type SparseBytes } from '#common/system/sparse';
+import { runTool, tryTool } from '#common/system/tools';
 import type { ImageSettings } from '../settings.ts';
 
 export type ConverterSettings = Pick<
@@ -118,10 +118,9 @@ export async function* readSparse(path: string, sizeBytes: number): SparseBytes 
       `--start-offset=${at}`,
       `--max-length=${Math.min(mapWindowBytes, sizeBytes - at)}`,
     ];
-    const { stdout } = await promisify(execFile)(
-      '/usr/bin/qemu-img',
-      ['map', '-f', 'raw', '--output=json', ...window, path],
-      { maxBuffer: 64 * 2 ** 20 },
+    const stdout = await runTool(
+      ['/usr/bin/qemu-img', 'map', '-f', 'raw', '--output=json', ...window, path],
+      { outputBytesMax: 64 * 2 ** 20, timeoutMs: Infinity },
     );
     for (const { start, length, zero } of JSON.parse(stdout) as Extent[]) {
       if (zero) yield length;
@@ -233,11 +232,9 @@ function mayUnshare(apart: readonly string[]): Promise<boolean> {
   const key = apart.join(' ');
   const answer =
     known.get(key) ??
-    new Promise<boolean>((resolve) => {
-      execFile('/usr/bin/unshare', [...apart, '/bin/true'], { timeout: 5_000 }, (error) =>
-        resolve(error === null),
-      );
-    });
+    tryTool(['/usr/bin/unshare', ...apart, '/bin/true'], { timeoutMs: 5_000 }).then(
+      ({ failure }) => failure === undefined,
+    );
   known.set(key, answer);
   return answer;
 }

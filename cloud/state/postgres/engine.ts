@@ -7,7 +7,7 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Kysely, PostgresDialect, sql, type Transaction } from 'kysely';
-import { type Clock, Failure, Gate, isFailure, type Logger, type Random } from '#common';
+import { type Clock, Failure, Gate, isFailure, type Logger, type Random, retry } from '#common';
 import type { Engine } from '../engine.ts';
 import type { StateSettings } from '../settings.ts';
 import { witnessPlugin } from '../witness.ts';
@@ -112,19 +112,23 @@ class PostgresEngine implements Engine {
       });
   }
 
-  /** Retries after a conflict, with exponential backoff and jitter. */
-  private async persist<T>(attempt: () => Promise<T>): Promise<T> {
+  private persist<T>(attempt: () => Promise<T>): Promise<T> {
     const { clock, random, settings } = this.options;
-    for (let tries = 0; ; tries++) {
+    const policy = {
+      clock,
+      random,
+      firstMs: 1,
+      maxMs: 128,
+      attemptsMax: settings.transactionRetriesMax + 1,
+      isRetryable: (error: unknown) => error instanceof Failure && error.code === contendedCode,
+    };
+    return retry(policy, async () => {
       try {
         return await attempt();
       } catch (error) {
-        const failure = error instanceof Failure ? error : translated(error);
-        if (failure.code !== contendedCode || tries >= settings.transactionRetriesMax)
-          throw failure;
-        await clock.sleep(random.unit() * 2 ** Math.min(tries, 7));
+        throw error instanceof Failure ? error : translated(error);
       }
-    }
+    });
   }
 
   /** One at a time by name, so that those who wait hold no connection. */

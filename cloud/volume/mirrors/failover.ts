@@ -3,7 +3,7 @@
  * takes over. It is forced only in the secondary's region, when the primary's does not answer.
  */
 import { findRow, updateRows } from '#cloud/state';
-import { type Failure, isFailure, isoSeconds } from '#common';
+import { type Failure, isFailure, isoSeconds, retry } from '#common';
 import { volumeFailure } from '../failures.ts';
 import { tell } from '../status/messages.ts';
 import type { MirrorRow } from '../tables.ts';
@@ -12,8 +12,7 @@ import type { Failover } from './mirror-link.ts';
 import { type ListedMirror, listMirrors } from './mirror-list.ts';
 import { isSending, type MirrorStore } from './mirror-store.ts';
 
-const busyAttemptsMax = 8;
-const busyPauseMs = 50;
+const busyRetries = { firstMs: 50, maxMs: 3_200, attemptsMax: 8 };
 
 const invalidTarget = (why: string): Failure =>
   volumeFailure('refused', { why: `Invalid Replication Target: ${why}.` });
@@ -58,15 +57,8 @@ export async function failOver(store: MirrorStore, request: Failover): Promise<v
 }
 
 /** A region that is overloaded or starting gets about 6 s, because forcing the failover loses writes. */
-async function whileBusy<T>({ core }: MirrorStore, call: () => Promise<T>): Promise<T> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await call();
-    } catch (error) {
-      if (!isFailure(error, 'busy') || attempt === busyAttemptsMax) throw error;
-    }
-    await core.clock.sleep(busyPauseMs * 2 ** (attempt - 1));
-  }
+function whileBusy<T>({ core: { clock } }: MirrorStore, call: () => Promise<T>): Promise<T> {
+  return retry({ ...busyRetries, clock, isRetryable: (error) => isFailure(error, 'busy') }, call);
 }
 
 /** Which mirrors get their primary here, and which give it away. */

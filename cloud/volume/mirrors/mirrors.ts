@@ -1,6 +1,6 @@
 /** Runs this region's volume mirrors (decision 71). Their whole state is in `volume_mirror`, so a restart just continues. */
 import { updateRows } from '#cloud/state';
-import { messageOf, type RunningWorker, startWorker } from '#common';
+import { messageOf, pollUntil, type RunningWorker, startWorker, unlessLate } from '#common';
 import type { VolumeCore } from '../core.ts';
 import { failOver, handOver } from './failover.ts';
 import type {
@@ -92,8 +92,7 @@ export class Mirrors implements VolumeMirrors {
   /** A round that waits for a slow link is abandoned, and resumes at the next start. */
   async close(): Promise<void> {
     await this.worker.stop();
-    const late = new Promise<void>((resolve) => this.store.core.clock.after(closeMsMax, resolve));
-    await Promise.race([Promise.all(this.running.values()), late]);
+    await unlessLate(this.store.core.clock, closeMsMax, Promise.all(this.running.values()));
   }
 
   private async list({ peers }: RegionView): Promise<ListedMirror[]> {
@@ -124,7 +123,8 @@ export class Mirrors implements VolumeMirrors {
       if (set.some(({ row }) => busy.has(row.id))) continue;
       if (isFirstCopy(set) && [...this.running.keys()].filter(isFirstCopy).length >= firstCopiesMax)
         continue;
-      while (this.running.size >= roundsMax) await core.clock.sleep(20, signal);
+      const polling = { clock: core.clock, everyMs: 20, limitMs: Infinity, signal };
+      await pollUntil(polling, () => this.running.size < roundsMax);
       this.running.set(
         set,
         this.run(job, set, view).finally(() => this.running.delete(set)),
