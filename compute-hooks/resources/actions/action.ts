@@ -1,7 +1,7 @@
 /** What an action on a server is made of, and the states in which it may be asked for. */
 import type { TSchema } from 'typebox';
 import { type ApiReply, compileSchema } from '#cloud/api';
-import { isFailure } from '#common';
+import { isFailure, unlessLate } from '#common';
 import type { Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure } from '../../failures.ts';
@@ -108,12 +108,7 @@ async function afterDevices(core: ComputeCore, id: string, untilMs: number): Pro
     if (now === undefined || now.operation_id === null || taskState(now) !== null) return;
     const leftMs = untilMs - core.clock.monotonicMs();
     if (leftMs <= 0) return;
-    let timer: { cancel(): void } | undefined;
-    const over = new Promise<void>((resolve) => {
-      timer = core.clock.after(leftMs, resolve);
-    });
-    await Promise.race([core.operations.outcome(now.operation_id), over]);
-    timer?.cancel();
+    await unlessLate(core.clock, leftMs, core.operations.outcome(now.operation_id));
   }
 }
 
