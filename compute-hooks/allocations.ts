@@ -35,13 +35,13 @@ export async function take(transaction: Tx, consumer: Consumer, takings: Takings
 }
 
 export async function drop(transaction: Tx, consumerId: string): Promise<number> {
-  const gone = await transaction
+  const removed = await transaction
     .deleteFrom('compute_allocation')
     .where('consumer_id', '=', consumerId)
     .returning(['provider_id', 'consumer_generation'])
     .execute();
-  await countChange(transaction, [...new Set(gone.map(({ provider_id }) => provider_id))]);
-  return Number(gone[0]?.consumer_generation ?? 0);
+  await countChange(transaction, [...new Set(removed.map(({ provider_id }) => provider_id))]);
+  return Number(removed[0]?.consumer_generation ?? 0);
 }
 
 /** Whoever has read a provider knows by its generation whether what was read is still true. */

@@ -26,8 +26,8 @@ export async function makeKey(
   seams: { readonly clock: Clock; readonly random: Random },
 ): Promise<KeyMaterial> {
   if (type === 'x509') {
-    const made = await issueLogonCertificate({ user: userId, ...seams });
-    return { publicKey: made.certificate, privateKey: made.key };
+    const created = await issueLogonCertificate({ user: userId, ...seams });
+    return { publicKey: created.certificate, privateKey: created.key };
   }
   const { publicKey, privateKey } = await promisify(generateKeyPair)('rsa', {
     modulusLength: 2048,

@@ -7,7 +7,7 @@ import type { MigrationRow } from './tables.ts';
 export type MoveKind = 'resize' | 'migration' | 'live-migration' | 'evacuation';
 
 /** While it goes on, and when it has succeeded, in Nova's words. */
-const words: Readonly<Record<MoveKind, readonly [during: string, done: string]>> = {
+const statuses: Readonly<Record<MoveKind, readonly [during: string, done: string]>> = {
   resize: ['migrating', 'finished'],
   migration: ['migrating', 'finished'],
   'live-migration': ['running', 'completed'],
@@ -30,7 +30,7 @@ export async function recordMove(
   await insertRows(transaction, 'compute_migration', {
     ...move,
     number: Number(last?.number ?? 0) + 1,
-    status: words[move.kind][0],
+    status: statuses[move.kind][0],
     created_at_us: now,
     updated_at_us: now,
   });
@@ -45,7 +45,7 @@ export async function endMove(
   const move = await findRow(transaction, 'compute_migration', { id: operation.id }, ['kind']);
   if (move === undefined) return;
   const { state } = operation;
-  const [, done] = words[move.kind as MoveKind];
+  const [, done] = statuses[move.kind as MoveKind];
   const status = state === 'succeeded' ? done : state === 'cancelled' ? 'cancelled' : 'error';
   await setMove(core, transaction, operation.id, status);
 }

@@ -3,7 +3,7 @@ import type { ComputeCore } from './core.ts';
 
 const letters = 'ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23456789';
 const length = 12;
-const keptMax = 1_000;
+const storedMax = 1_000;
 
 export function newPassword(core: ComputeCore): string {
   let password = '';
@@ -18,6 +18,6 @@ export function newPassword(core: ComputeCore): string {
 /** Until its guest has been started. */
 export function keepPassword(core: ComputeCore, serverId: string, password: string): void {
   const [oldest] = core.passwords.keys();
-  if (core.passwords.size >= keptMax && oldest !== undefined) core.passwords.delete(oldest);
+  if (core.passwords.size >= storedMax && oldest !== undefined) core.passwords.delete(oldest);
   core.passwords.set(serverId, password);
 }

@@ -45,14 +45,14 @@ export async function hold(
   const named = Object.fromEntries(
     Object.entries(amounts).map(([name, amount]) => [resourceOf(name), amount]),
   );
-  await worded(core.quotas.reserve(transaction, who, named));
+  await withNovaMessage(core.quotas.reserve(transaction, who, named));
 }
 
 /** Counts a retired server, or one of its volumes, again. */
 export const holdAgain = (core: ComputeCore, transaction: Tx, holder: string): Promise<void> =>
-  worded(core.quotas.reinstate(transaction, holder));
+  withNovaMessage(core.quotas.reinstate(transaction, holder));
 
-async function worded(reserving: Promise<void>): Promise<void> {
+async function withNovaMessage(reserving: Promise<void>): Promise<void> {
   try {
     await reserving;
   } catch (error) {

@@ -50,8 +50,8 @@ export async function volumesOf(db: Reader, row: ServerRow): Promise<DiskRow[]> 
 
 /** How many servers have the volume. */
 export async function holdersOf(db: Reader, volumeId: string): Promise<number> {
-  const found = await findRows(db, 'compute_disk', { volume_id: volumeId }, ['id']);
-  return found.length;
+  const disks = await findRows(db, 'compute_disk', { volume_id: volumeId }, ['id']);
+  return disks.length;
 }
 
 /** The disk whose volume is named in the path. */
@@ -61,8 +61,8 @@ export async function attachedDisk(
   row: ServerRow,
 ): Promise<DiskRow> {
   const id = parameter(request, 'volume_id');
-  const found = (await volumesOf(core.db, row)).find((disk) => disk.volume_id === id);
-  if (found !== undefined) return found;
+  const attached = (await volumesOf(core.db, row)).find((disk) => disk.volume_id === id);
+  if (attached !== undefined) return attached;
   throw computeFailure('missing', {
     why: `Instance ${row.id} is not attached to volume ${id}.`,
   });

@@ -81,8 +81,8 @@ function whyNoDriver(placing: Placing): string {
   return `No valid host was found. No available host has a driver for ${kind}${needs}. Choose another image or flavor, or add the driver to a host's setting compute.drivers.`;
 }
 
-const whyOf = (filter: string, asked: number) =>
-  `No valid host was found. There are not enough hosts available (${asked === 0 ? 'no compute host is registered' : `${filter} left none of ${asked}`}). Try another flavor or zone, or add capacity.`;
+const whyOf = (filter: string, requested: number) =>
+  `No valid host was found. There are not enough hosts available (${requested === 0 ? 'no compute host is registered' : `${filter} left none of ${requested}`}). Try another flavor or zone, or add capacity.`;
 
 /** Host → what the server would take there and of what belongs to it; undefined where the flavor's sizes say it all. */
 async function searched(
@@ -91,10 +91,10 @@ async function searched(
   { flavor, imageProperties = {} }: Pick<Placing, 'flavor' | 'imageProperties'>,
   world = (now: World) => now,
 ): Promise<ReadonlyMap<string, Takings> | undefined> {
-  const wishes = flavorRequest(flavor, imageProperties);
-  if (wishes === undefined) return undefined;
-  const found = findCandidates(world(await readWorld(core, transaction)), wishes);
-  return new Map(found.toReversed().map(({ rootId, takings }) => [rootId, takings]));
+  const request = flavorRequest(flavor, imageProperties);
+  if (request === undefined) return undefined;
+  const candidates = findCandidates(world(await readWorld(core, transaction)), request);
+  return new Map(candidates.toReversed().map(({ rootId, takings }) => [rootId, takings]));
 }
 
 const takingsOn = (
@@ -186,10 +186,10 @@ const specScope = 'aggregate_instance_extra_specs:';
 function fitsSpecs(view: HostView, { placing }: Context): boolean {
   return Object.entries(placing.flavor.specs)
     .filter(([name]) => name.startsWith(specScope))
-    .every(([name, wanted]) =>
+    .every(([name, expected]) =>
       view.aggregates.some((one) => {
         const metadata = JSON.parse(one.metadata_json) as Record<string, string>;
-        return metadata[name.slice(specScope.length)] === wanted;
+        return metadata[name.slice(specScope.length)] === expected;
       }),
     );
 }

@@ -47,8 +47,8 @@ export function messageIn(body: unknown): string | undefined {
   if (typeof body !== 'object' || body === null) return undefined;
   if ('message' in body && typeof body.message === 'string') return body.message;
   for (const inner of Object.values(body)) {
-    const found = messageIn(inner);
-    if (found !== undefined) return found;
+    const nested = messageIn(inner);
+    if (nested !== undefined) return nested;
   }
   return undefined;
 }

@@ -90,9 +90,9 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
   }
 
   async get<K extends Kind>(db: store.Db, kind: K, id: string): Promise<Kinds[K]> {
-    const found = await store.find(db, kind, id);
-    if (found === undefined) throw notFound(kind, id);
-    return found;
+    const document = await store.find(db, kind, id);
+    if (document === undefined) throw notFound(kind, id);
+    return document;
   }
 
   list<K extends Kind>(db: store.Db, kind: K, where: store.Where = {}): Promise<Kinds[K][]> {

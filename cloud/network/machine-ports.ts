@@ -141,30 +141,35 @@ const isProvisioning = ({ name, project_id }: typeof provisioning) =>
   name === provisioning.name && project_id === '';
 
 async function ensureNetwork(core: NetworkCore, tx: Tx): Promise<Network> {
-  const found = (await core.list(tx, 'network', { projectId: '' })).find(isProvisioning);
-  if (found !== undefined) return found;
+  const existing = (await core.list(tx, 'network', { projectId: '' })).find(isProvisioning);
+  if (existing !== undefined) return existing;
   const change = { asker: programFor(''), explicit: new Set<string>() };
   const [network, subnet] = [networks(core), subnets(core)];
-  const made = await network.create?.(
+  const created = await network.create?.(
     tx,
     { ...readBody(network.attributes, {}, 'post').values, ...provisioning },
     change,
     {},
   );
-  const range = { network_id: made?.id, ip_version: 4, cidr: provisioningRange, gateway_ip: null };
+  const range = {
+    network_id: created?.id,
+    ip_version: 4,
+    cidr: provisioningRange,
+    gateway_ip: null,
+  };
   await subnet.create?.(
     tx,
     { ...readBody(subnet.attributes, range, 'post').values, ...provisioning },
     change,
     {},
   );
-  return core.get(tx, 'network', made?.id ?? '');
+  return core.get(tx, 'network', created?.id ?? '');
 }
 
 /** It allows no ingress, so nodes cannot reach each other. */
 async function ensureGroup(core: NetworkCore, tx: Tx): Promise<string> {
-  const found = (await core.list(tx, 'security_group', { projectId: '' })).find(isProvisioning);
-  if (found !== undefined) return found.id;
+  const existing = (await core.list(tx, 'security_group', { projectId: '' })).find(isProvisioning);
+  if (existing !== undefined) return existing.id;
   const group = await core.insert(tx, 'security_group', {
     ...provisioning,
     id: core.newId(),

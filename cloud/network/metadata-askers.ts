@@ -13,15 +13,15 @@ export function metadataPlacesOf(model: Model, hostname: string): MetadataPlace[
       (port['binding:host_id'] === hostname || port.nextHost === hostname)
     )
       needed.add(port.network_id);
-  const places: MetadataPlace[] = [];
+  const endpoints: MetadataPlace[] = [];
   for (const port of model.port.values()) {
     if (port.device_owner !== 'network:distributed' || !needed.has(port.network_id)) continue;
     const network = model.network.get(port.network_id);
     if (network === undefined) continue;
     const subnets = port.fixed_ips.flatMap((fixed) => model.subnet.get(fixed.subnet_id) ?? []);
-    places.push({ network, port, subnets });
+    endpoints.push({ network, port, subnets });
   }
-  return places;
+  return endpoints;
 }
 
 export async function whoIs(
@@ -31,10 +31,10 @@ export async function whoIs(
   /** Where it must be, when that is known. */
   host?: string,
 ): Promise<MetadataAsker | undefined> {
-  const found = await core.list(core.db, 'port', {
+  const ports = await core.list(core.db, 'port', {
     by: { network_id: networkId, fixed_ip: address },
   });
-  const [port] = found;
+  const [port] = ports;
   if (port === undefined || port.device_id === '') return undefined;
   if (host !== undefined && port['binding:host_id'] !== host && port.nextHost !== host)
     return undefined;

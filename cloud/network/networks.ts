@@ -121,9 +121,9 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
       },
     },
     metadata: {
-      serve: (given) => {
-        handler = given;
-        if (backend !== undefined) backend.handler = given;
+      serve: (input) => {
+        handler = input;
+        if (backend !== undefined) backend.handler = input;
       },
       answer: async ({ networkId, address, host }, request, response) => {
         const who = await whoIs(core, networkId, address, host);

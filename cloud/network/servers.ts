@@ -72,9 +72,9 @@ const defaultOwner = 'compute:nova';
 
 export function serverPorts(core: NetworkCore, up: UpSource): ServerPorts {
   const one = async (port: Port): Promise<ServerPort> => {
-    const [found] = await serverPortsOf(core, [port]);
-    if (found === undefined) throw notFound('port', port.id);
-    return found;
+    const [serverPort] = await serverPortsOf(core, [port]);
+    if (serverPort === undefined) throw notFound('port', port.id);
+    return serverPort;
   };
   const change = async (portId: string, changes: Partial<Port>) =>
     await one(
@@ -87,7 +87,7 @@ export function serverPorts(core: NetworkCore, up: UpSource): ServerPorts {
     checkNetwork: async (projectId, id) => {
       await visible(core, core.db, id, projectId);
     },
-    create: async (wanted) => await one(await core.change((tx) => createPort(core, tx, wanted))),
+    create: async (spec) => await one(await core.change((tx) => createPort(core, tx, spec))),
     adopt: async (portId, device) =>
       await one(await core.change((tx) => adoptPort(core, tx, portId, device))),
     bind: (portId, host) => change(portId, { 'binding:host_id': host, nextHost: undefined }),
@@ -121,14 +121,14 @@ async function networksFor(
   const others = (await core.list(core.db, 'network', { ids })).filter(
     (one) => one.project_id !== projectId,
   );
-  const found = [...own, ...others];
-  if (found.length > 1)
+  const candidates = [...own, ...others];
+  if (candidates.length > 1)
     throw fail(
       'conflict',
       'Multiple possible networks found, use a Network ID to be more specific.',
     );
   const usable =
-    found[0] ?? (await core.get(core.db, 'network', await ensureTopology(core, projectId)));
+    candidates[0] ?? (await core.get(core.db, 'network', await ensureTopology(core, projectId)));
   return [{ id: usable.id, name: usable.name }];
 }
 
@@ -147,43 +147,45 @@ async function visible(
   return network;
 }
 
-async function createPort(core: NetworkCore, tx: Tx, wanted: NewServerPort): Promise<Port> {
-  const present = wanted.id === undefined ? undefined : await core.find(tx, 'port', wanted.id);
+async function createPort(core: NetworkCore, tx: Tx, spec: NewServerPort): Promise<Port> {
+  const present = spec.id === undefined ? undefined : await core.find(tx, 'port', spec.id);
   if (present !== undefined) {
-    if (present.device_id === wanted.deviceId) return present;
+    if (present.device_id === spec.deviceId) return present;
     throw fail('port-in-use', `Port ${present.id} is in use.`);
   }
-  const network = await visible(core, tx, wanted.networkId, wanted.projectId);
-  if (network.project_id !== wanted.projectId) await refuseGatewayIp(core, tx, wanted);
-  const groups = network.port_security_enabled ? await groupsOf(core, tx, wanted) : [];
+  const network = await visible(core, tx, spec.networkId, spec.projectId);
+  if (network.project_id !== spec.projectId) await refuseGatewayIp(core, tx, spec);
+  const groups = network.port_security_enabled ? await groupsOf(core, tx, spec) : [];
   return await makePort(core, tx, network, {
-    ...(wanted.id === undefined ? {} : { id: wanted.id }),
-    project_id: wanted.projectId,
-    mac_address: wanted.macAddress,
-    fixed_ips: wanted.fixedIps?.map(fixedOf),
-    device_id: wanted.deviceId,
-    device_owner: wanted.deviceOwner ?? defaultOwner,
+    ...(spec.id === undefined ? {} : { id: spec.id }),
+    project_id: spec.projectId,
+    mac_address: spec.macAddress,
+    fixed_ips: spec.fixedIps?.map(fixedOf),
+    device_id: spec.deviceId,
+    device_owner: spec.deviceOwner ?? defaultOwner,
     rest: {
-      name: wanted.name ?? '',
+      name: spec.name ?? '',
       port_security_enabled: network.port_security_enabled,
       security_groups: groups,
-      'binding:host_id': wanted.host ?? '',
-      dns_name: wanted.dnsName ?? '',
+      'binding:host_id': spec.host ?? '',
+      dns_name: spec.dnsName ?? '',
       madeForServer: true,
     },
   });
 }
 
 /** A server with the gateway IP of another project's subnet would receive its neighbours' traffic. */
-async function refuseGatewayIp(core: NetworkCore, tx: Tx, wanted: NewServerPort): Promise<void> {
-  const asked = (wanted.fixedIps ?? []).flatMap(({ ipAddress }) => parseIp(ipAddress ?? '') ?? []);
-  if (asked.length === 0) return;
-  for (const subnet of await core.list(tx, 'subnet', { by: { network_id: wanted.networkId } })) {
+async function refuseGatewayIp(core: NetworkCore, tx: Tx, spec: NewServerPort): Promise<void> {
+  const requested = (spec.fixedIps ?? []).flatMap(
+    ({ ipAddress }) => parseIp(ipAddress ?? '') ?? [],
+  );
+  if (requested.length === 0) return;
+  for (const subnet of await core.list(tx, 'subnet', { by: { network_id: spec.networkId } })) {
     const gateway = parseIp(subnet.gateway_ip ?? '');
-    const isAsked = asked.some(
+    const isRequested = requested.some(
       (ip) => ip.version === gateway?.version && ip.value === gateway.value,
     );
-    if (isAsked && subnet.project_id !== wanted.projectId)
+    if (isRequested && subnet.project_id !== spec.projectId)
       throw fail(
         'policy-not-authorized',
         `${subnet.gateway_ip} is the gateway IP of subnet ${subnet.id}, which belongs to another project. Choose another address.`,
@@ -214,16 +216,16 @@ async function groupsOf(
     ...(await core.list(tx, 'security_group', { projectId })),
     ...(await core.list(tx, 'security_group', { ids: [...shared.keys()] })),
   ];
-  return [...new Set(securityGroups)].map((wanted) => {
-    const byId = usable.find((group) => group.id === wanted);
-    const byName = usable.filter((group) => group.name === wanted);
+  return [...new Set(securityGroups)].map((spec) => {
+    const byId = usable.find((group) => group.id === spec);
+    const byName = usable.filter((group) => group.name === spec);
     if (byId === undefined && byName.length > 1)
       throw fail(
         'conflict',
-        `Multiple security_group matches found for name '${wanted.slice(0, 64)}', use an ID to be more specific.`,
+        `Multiple security_group matches found for name '${spec.slice(0, 64)}', use an ID to be more specific.`,
       );
     const group = byId ?? byName[0];
-    if (group === undefined) throw notFound('security_group', wanted);
+    if (group === undefined) throw notFound('security_group', spec);
     return group.id;
   });
 }

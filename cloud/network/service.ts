@@ -54,13 +54,13 @@ export type Declared = Pick<Resource, 'path' | 'member' | 'attributes'>;
 
 /** Every declaration, for who looks at all of them. */
 export function networkResources(core: NetworkCore): readonly Declared[] {
-  const found: Declared[] = [];
+  const resources: Declared[] = [];
   eachResource(
     core,
-    (resource) => found.push(resource),
-    (resource) => found.push(resource),
+    (resource) => resources.push(resource),
+    (resource) => resources.push(resource),
   );
-  return found;
+  return resources;
 }
 
 type Taker = <K extends Kind>(resource: Resource<K>) => unknown;

@@ -72,7 +72,7 @@ export class Evacuations implements FencedServers {
     await core.changeOf(server.project_id, async (transaction) => {
       const now = await findServer(transaction, server.id);
       if (now?.operation_id !== null || now.updated_at_us !== server.updated_at_us) return;
-      const target = await this.place(transaction, now);
+      const target = await this.schedule(transaction, now);
       await beginEvacuation(core, transaction, ownerOf(core, now), { server: now, ...target });
     });
     return undefined;
@@ -93,13 +93,16 @@ export class Evacuations implements FencedServers {
   }
 
   /** Its own availability zone if that has room, otherwise any. */
-  private async place(transaction: Tx, server: ServerRow): Promise<{ host: string; zone: string }> {
-    const wanted = { flavor: parseFlavor(server.flavor_json), avoidHosts: [server.host ?? ''] };
+  private async schedule(
+    transaction: Tx,
+    server: ServerRow,
+  ): Promise<{ host: string; zone: string }> {
+    const spec = { flavor: parseFlavor(server.flavor_json), avoidHosts: [server.host ?? ''] };
     try {
-      return await placeAgain(this.core, transaction, server, { ...wanted, zone: server.zone });
+      return await placeAgain(this.core, transaction, server, { ...spec, zone: server.zone });
     } catch (error) {
       if (!isFailure(error, 'invalid')) throw error;
-      return await placeAgain(this.core, transaction, server, wanted);
+      return await placeAgain(this.core, transaction, server, spec);
     }
   }
 

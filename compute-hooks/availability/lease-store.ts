@@ -29,19 +29,19 @@ export interface LeaseStore {
 export const leaseTimes = { renewMs: 2_000, pauseMs: 15_000, fenceMs: 30_000 } as const;
 
 const states = ['alive', 'stopped', 'fenced'] as const;
-const place = { table: leaseTable, partition: 'members' };
+const location = { table: leaseTable, partition: 'members' };
 const membersMax = 10_000;
 
 export function leaseStore(tables: Pick<Tables, 'get' | 'list' | 'update' | 'delete'>): LeaseStore {
   return {
     list: async () => {
-      const { entries } = await tables.list({ ...place, limit: membersMax });
+      const { entries } = await tables.list({ ...location, limit: membersMax });
       return new Map(
         entries.flatMap(({ row }) => (row ? [[row.sort, decodeLease(row.meta)]] : [])),
       );
     },
     find: async (sort) => {
-      const row = await tables.get({ ...place, sort });
+      const row = await tables.get({ ...location, sort });
       return row && decodeLease(row.meta);
     },
     change: async (sort, change) => {
@@ -51,10 +51,10 @@ export function leaseStore(tables: Pick<Tables, 'get' | 'list' | 'update' | 'del
         return written ? { meta: encodeLease(written), bytes: 0, body: Buffer.alloc(0) } : 'keep';
       };
       // From the reserve of a full device: full disks must not pause every guest.
-      await tables.update({ ...place, sort }, decide, { frees: true, wasRead: true });
+      await tables.update({ ...location, sort }, decide, { frees: true, wasRead: true });
       return written;
     },
-    delete: async (sort) => void (await tables.delete({ ...place, sort })),
+    delete: async (sort) => void (await tables.delete({ ...location, sort })),
   };
 }
 

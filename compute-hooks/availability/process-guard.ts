@@ -65,7 +65,7 @@ export class ProcessGuard implements GuestGuard {
 
   arm(untilMs: number): void {
     this.pauseAt(untilMs);
-    if (!fs.existsSync(this.parts.deadlineFile)) this.tellWatchdog(untilMs);
+    if (!fs.existsSync(this.parts.deadlineFile)) this.armWatchdog(untilMs);
   }
 
   extend(untilMs: number): void {
@@ -75,7 +75,7 @@ export class ProcessGuard implements GuestGuard {
     this.isPaused = false;
     this.untilMs = untilMs;
     this.pauseAt(untilMs);
-    this.tellWatchdog(untilMs);
+    this.armWatchdog(untilMs);
     if (this.resumesLeft === 0) return;
     this.resumesLeft--;
     this.signalGuests('SIGCONT');
@@ -127,7 +127,7 @@ export class ProcessGuard implements GuestGuard {
       setFrozen(outerGroup(container), name === 'SIGSTOP');
   }
 
-  private tellWatchdog(untilMs: number): void {
+  private armWatchdog(untilMs: number): void {
     const { deadlineFile, clock, log } = this.parts;
     this.watchdog ??= this.startWatchdog();
     const deadlineS = Math.ceil(uptime() + (untilMs - clock.monotonicMs()) / 1_000) + 1;

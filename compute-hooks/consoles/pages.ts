@@ -59,9 +59,9 @@ export function servePage(
   prefix: string,
 ): void {
   const path = (request.url ?? '').slice(prefix.length).replace(/\?.*$/, '');
-  const found = request.method === 'GET' || request.method === 'HEAD' ? find(path) : undefined;
-  const { type, content } = found ?? { type: 'text/plain', content: 'Not found\n' };
-  response.writeHead(found === undefined ? 404 : 200, {
+  const page = request.method === 'GET' || request.method === 'HEAD' ? find(path) : undefined;
+  const { type, content } = page ?? { type: 'text/plain', content: 'Not found\n' };
+  response.writeHead(page === undefined ? 404 : 200, {
     'Content-Type': `${type}; charset=utf-8`,
     'Content-Length': Buffer.byteLength(content),
     'Content-Security-Policy': policy,

@@ -54,12 +54,12 @@ export class ConsoleProxy {
 
   /** Ends the looks of those who may not look any more. */
   private async endRevoked(): Promise<void> {
-    for (const [websocket, standing] of this.open) await this.endIfRevoked(websocket, standing);
+    for (const [websocket, grant] of this.open) await this.endIfRevoked(websocket, grant);
   }
 
-  private async endIfRevoked(websocket: WebSocket, standing: string | null): Promise<void> {
+  private async endIfRevoked(websocket: WebSocket, grant: string | null): Promise<void> {
     try {
-      if (await this.mayLook(standing)) return;
+      if (await this.isAuthorized(grant)) return;
     } catch (error) {
       // Who cannot be asked about may not look.
       this.core.log.warn({ err: error }, `could not check console access: ${messageOf(error)}`);
@@ -67,8 +67,8 @@ export class ConsoleProxy {
     websocket.close(4003, 'console access was revoked');
   }
 
-  private async mayLook(standing: string | null): Promise<boolean> {
-    return standing === null || (await this.core.standings.stands(standing));
+  private async isAuthorized(grant: string | null): Promise<boolean> {
+    return grant === null || (await this.core.standings.stands(grant));
   }
 
   serve(request: IncomingMessage, response: ServerResponse, prefix: string): void {
@@ -106,7 +106,7 @@ export class ConsoleProxy {
     const server = row === undefined ? undefined : await findServer(this.core.db, row.server_id);
     if (row === undefined || server === undefined || server.host === null)
       return { refusal: refusals.token };
-    if (!(await this.mayLook(row.standing))) return { refusal: refusals.token };
+    if (!(await this.isAuthorized(row.standing))) return { refusal: refusals.token };
     if (socket.destroyed || !this.shares.tryTake(server.project_id))
       return { refusal: refusals.full };
     socket.once('close', () => this.shares.release(server.project_id));
@@ -150,14 +150,14 @@ export class ConsoleProxy {
     websocket.on('pong', () => {
       answered = true;
     });
-    const again = (): { cancel(): void } =>
+    const schedulePing = (): { cancel(): void } =>
       clock.after(pingMs, () => {
         if (!answered) return websocket.terminate();
         answered = false;
         websocket.ping();
-        timer = again();
+        timer = schedulePing();
       });
-    let timer = again();
+    let timer = schedulePing();
     return { stop: () => timer.cancel() };
   }
 
@@ -184,13 +184,14 @@ function isForeign({ headers }: IncomingMessage): boolean {
 
 /** `?token=…`, or as noVNC's own pages and older clients send it, in a cookie. */
 function tokenOf({ url = '', headers }: IncomingMessage): string {
-  const asked = URL.parse(url, 'http://localhost')?.searchParams.get('token');
-  const kept = /(?:^|;\s*)token=([0-9a-f-]{36})(?:;|$)/.exec(headers.cookie ?? '')?.[1];
-  return (asked ?? kept ?? '').slice(0, 64);
+  const inQuery = URL.parse(url, 'http://localhost')?.searchParams.get('token');
+  const inCookie = /(?:^|;\s*)token=([0-9a-f-]{36})(?:;|$)/.exec(headers.cookie ?? '')?.[1];
+  return (inQuery ?? inCookie ?? '').slice(0, 64);
 }
 
-function refuse(socket: Duplex, [status, words]: Refusal): void {
-  socket.end(`HTTP/1.1 ${status} ${words}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`, () =>
-    socket.destroy(),
+function refuse(socket: Duplex, [status, message]: Refusal): void {
+  socket.end(
+    `HTTP/1.1 ${status} ${message}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`,
+    () => socket.destroy(),
   );
 }

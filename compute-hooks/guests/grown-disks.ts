@@ -27,8 +27,8 @@ export async function diskGrown(
     // One that is off or asleep finds the size when it starts.
     if (host === null) continue;
     const startedUs = core.clock.nowUs();
-    const told = await tell(core, { server, host, disk: id }, sizeGib * gib);
-    await record(core, server, { startedUs, message: told ? null : 'Error' });
+    const isResized = await resizeInGuest(core, { server, host, disk: id }, sizeGib * gib);
+    await record(core, server, { startedUs, message: isResized ? null : 'Error' });
   }
 }
 
@@ -57,7 +57,7 @@ async function record(
 }
 
 /** The volume has grown already: a hypervisor that is away, or cannot grow a disk that it has open, does not take that back. */
-async function tell(
+async function resizeInGuest(
   core: ComputeCore,
   { server, host, disk }: { readonly server: string; readonly host: string; readonly disk: string },
   sizeBytes: number,

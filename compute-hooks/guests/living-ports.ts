@@ -41,6 +41,6 @@ export async function pluggedPorts(
     )
     .execute();
   const positions = new Map(rows.map((row) => [row.port_id, row.position]));
-  const placeOf = ({ id }: ServerPort) => positions.get(id) ?? Number.MAX_SAFE_INTEGER;
-  return ports.toSorted((one, other) => placeOf(one) - placeOf(other));
+  const positionOf = ({ id }: ServerPort) => positions.get(id) ?? Number.MAX_SAFE_INTEGER;
+  return ports.toSorted((one, other) => positionOf(one) - positionOf(other));
 }

@@ -74,8 +74,10 @@ export async function attachedSince(
   server: ServerRow,
 ): Promise<DiskRepair[]> {
   const known = (await disksOf(core.db, server.id)).map(attachmentOf);
-  const found = (await comparison.foundAttachments(server)).filter(({ id }) => !known.includes(id));
-  return found.map(({ id, volume_id, size_gib }) => ({
+  const attachments = (await comparison.foundAttachments(server)).filter(
+    ({ id }) => !known.includes(id),
+  );
+  return attachments.map(({ id, volume_id, size_gib }) => ({
     detail: `has had volume ${volume_id} attached`,
     repair: () =>
       whileIdle(core, server, async (transaction) => {

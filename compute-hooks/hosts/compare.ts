@@ -56,8 +56,8 @@ export async function* compareServers(
     guests.delete(server.id);
     if (server.operation_id !== null) continue;
     const wasInBin = server.mode === 'soft-deleted' && server.updated_at_us < restoredUs;
-    const found = compareServer(core, comparison, { server, guests: own, wasInBin });
-    yield* orUnchecked({ ...aboutServer(server), atRisk: wasInBin }, found);
+    const differences = compareServer(core, comparison, { server, guests: own, wasInBin });
+    yield* orUnchecked({ ...aboutServer(server), atRisk: wasInBin }, differences);
   }
   for (const guest of [...guests.values()].flat()) yield unknownGuest(core, guest);
 }
@@ -79,7 +79,7 @@ const aboutServer = ({ id, project_id }: ServerRow) => ({
   projectId: project_id,
 });
 
-interface Found {
+interface Observation {
   readonly server: ServerRow;
   readonly guests: readonly Guest[];
   readonly wasInBin: boolean;
@@ -88,9 +88,9 @@ interface Found {
 async function* compareServer(
   core: ComputeCore,
   comparison: ServerComparison,
-  found: Found,
+  observed: Observation,
 ): Differences {
-  const { server, guests, wasInBin } = found;
+  const { server, guests, wasInBin } = observed;
   const about = (detail: string) => ({
     ...aboutServer(server),
     detail: `${JSON.stringify(server.name)} ${detail}`,
@@ -109,7 +109,7 @@ async function* compareServer(
     for (const { detail, repair } of await attachedSince(core, comparison, server))
       yield { ...about(detail), kind: 'changed', repair };
   if (lostDisks.length > 0) {
-    const isGone =
+    const isDeleted =
       running.length === 0 && (await disksOf(core.db, server.id)).length === lostDisks.length;
     const what = `has lost its disk ${lostDisks.map(({ device }) => device).join(', ')}`;
     const failed = {
@@ -119,8 +119,8 @@ async function* compareServer(
     };
     yield {
       ...about(what),
-      kind: isGone ? 'missing' : 'changed',
-      atRisk: wasInBin && !isGone,
+      kind: isDeleted ? 'missing' : 'changed',
+      atRisk: wasInBin && !isDeleted,
       delete: remove,
       repair: isBroken(server)
         ? undefined
@@ -217,7 +217,7 @@ async function deleteServer(
   server: ServerRow,
   lostDisks: readonly DiskRow[],
 ): Promise<string> {
-  const asker = {
+  const initiator = {
     caller: { userId: server.user_id, projectId: server.project_id },
     requestId: `req-${core.newId()}`,
   };
@@ -225,7 +225,7 @@ async function deleteServer(
     // A boot volume that the server no longer holds may be in use elsewhere.
     for (const { id } of lostDisks)
       await updateRows(transaction, 'compute_disk', { id }, { delete_on_termination: 0 });
-    await beginDelete(core, transaction, asker, server);
+    await beginDelete(core, transaction, initiator, server);
   });
   return 'it is being deleted, with its remaining disks';
 }

@@ -46,7 +46,7 @@ export interface Compute {
   /** Brings all servers of a host to others; `plan` says what that would do. */
   readonly emptying: {
     plan(host: string): Promise<readonly LeavingServer[]>;
-    begin(host: string, asker: Asker): Promise<readonly LeavingServer[]>;
+    begin(host: string, initiator: Asker): Promise<readonly LeavingServer[]>;
     maintain(host: string, action: MaintenanceAction): Promise<string[]>;
   };
   readonly evacuations: Evacuations;
@@ -87,7 +87,7 @@ export async function createCompute(options: ComputeOptions): Promise<Compute> {
     followNodes: (nodes) => followNodes(core, nodes, (host) => keeper.join(host)),
     emptying: {
       plan: (host) => planDrain(core, host),
-      begin: (host, asker) => drainHost(core, host, asker),
+      begin: (host, initiator) => drainHost(core, host, initiator),
       maintain: (host, action) => maintainHost(core, host, action),
     },
     evacuations: new Evacuations(core),

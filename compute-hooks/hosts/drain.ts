@@ -65,22 +65,22 @@ export async function planDrain(core: ComputeCore, host: string): Promise<Leavin
 export async function drainHost(
   core: ComputeCore,
   host: string,
-  asker: Asker,
+  initiator: Asker,
 ): Promise<LeavingServer[]> {
   await refuseUnknown(core, host);
   const begun: LeavingServer[] = [];
   for (const server of await serversAt(core, host))
-    begun.push(await drainServer(core, server, asker));
+    begun.push(await drainServer(core, server, initiator));
   return begun;
 }
 
 export function drainServer(
   core: ComputeCore,
   server: ServerRow,
-  asker: Asker,
+  initiator: Asker,
 ): Promise<LeavingServer> {
   const begin = ways[vmState(server)] === 'live' ? beginLive : beginRelocation;
-  return moved(server, () => begin(core, asker, server));
+  return moved(server, () => begin(core, initiator, server));
 }
 
 /** Ends a transaction of which nothing is to stay. */
@@ -127,8 +127,8 @@ async function placed(
 }
 
 async function refuseUnknown(core: ComputeCore, name: string): Promise<void> {
-  const found = await findRow(core.db, 'compute_host', { name }, ['id']);
-  if (found === undefined)
+  const row = await findRow(core.db, 'compute_host', { name }, ['id']);
+  if (row === undefined)
     throw computeFailure('missing', {
       why: `Compute host ${name.slice(0, 255)} was not found. List hosts with pileus host list`,
     });

@@ -13,7 +13,7 @@ import { reclaimServers } from './reclaim.ts';
 
 const beatMs = 10_000;
 /** Every so many beats, what is here is compared with what should be. */
-const beatsALook = 6;
+const beatsPerReconcile = 6;
 
 export class HostKeeper {
   private readonly core: ComputeCore;
@@ -35,7 +35,7 @@ export class HostKeeper {
   private async take(host: ComputeHost): Promise<void> {
     await register(this.core, host);
     const stop = host.hypervisor.watch((state) => {
-      this.working = this.working.then(() => this.hear(host, state));
+      this.working = this.working.then(() => this.onGuestState(host, state));
     });
     this.unwatch.set(host.name, stop);
   }
@@ -47,7 +47,7 @@ export class HostKeeper {
     hosts.set(host.name, host);
     this.core.fenced.delete(host.name);
     // It may wait for the network, which may wait for other hosts to join.
-    void this.look(host);
+    void this.reconcileOne(host);
     return () => {
       if (hosts.get(host.name) !== host) return;
       hosts.delete(host.name);
@@ -58,7 +58,7 @@ export class HostKeeper {
 
   /** What is here and what should be: guests of servers that are gone are removed, ended ones are taken notice of. */
   async reconcile(): Promise<void> {
-    for (const host of this.core.hosts.values()) await this.look(host);
+    for (const host of this.core.hosts.values()) await this.reconcileOne(host);
     try {
       await reclaimServers(this.core);
       reportSuccess(this.core.log, { name: 'deleted server cleanup' });
@@ -71,7 +71,7 @@ export class HostKeeper {
     }
   }
 
-  private async look(host: ComputeHost): Promise<void> {
+  private async reconcileOne(host: ComputeHost): Promise<void> {
     const work = { name: 'guest reconciliation', subject: `host ${host.name}` };
     try {
       await register(this.core, host);
@@ -92,7 +92,7 @@ export class HostKeeper {
       this.beats++;
       this.working = this.working
         .then(() => this.beat())
-        .then(() => (this.beats % beatsALook === 0 ? this.reconcile() : undefined))
+        .then(() => (this.beats % beatsPerReconcile === 0 ? this.reconcile() : undefined))
         .then(() => this.beatLater());
     });
   }
@@ -116,7 +116,7 @@ export class HostKeeper {
     }
   }
 
-  private async hear(host: ComputeHost, { id, power }: GuestState): Promise<void> {
+  private async onGuestState(host: ComputeHost, { id, power }: GuestState): Promise<void> {
     if (power !== 'off' || this.closed) return;
     try {
       // A member reports it with a delay, in which the server may have been started again.

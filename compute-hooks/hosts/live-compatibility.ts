@@ -18,13 +18,13 @@ export async function destinationCheck(
   server: ServerRow,
 ): Promise<DestinationCheck> {
   await requireCapability(core.db, server, 'liveMigrate');
-  const places = await hardwareOf(core, server);
+  const hardware = await hardwareOf(core, server);
   const source = await core.db
     .selectFrom('compute_host')
     .selectAll()
     .where('name', '=', server.host ?? '')
     .executeTakeFirstOrThrow();
-  const cpu = recordedCpu(places);
+  const cpu = recordedCpu(hardware);
   const sourceCpu = reportedFacts(source).cpu;
   return (destination) => {
     const { capabilities, problem, cpu: its } = reportedFacts(destination);
@@ -32,7 +32,7 @@ export async function destinationCheck(
     if (destination.type !== source.type)
       return `its hypervisor is ${destination.type}, and the server's is ${source.type}`;
     if (cpu !== undefined && capabilities !== undefined)
-      return incompatibility(places, capabilities);
+      return incompatibility(hardware, capabilities);
     // During a rolling upgrade: the older release reports no features, and always passes its own CPU through.
     const isPassedThrough = cpu === undefined || cpu.pmu;
     if (
@@ -41,7 +41,7 @@ export async function destinationCheck(
       its.accelerator !== sourceCpu.accelerator
     )
       return 'the CPUs cannot be compared until both hosts are upgraded';
-    return capabilities && incompatibility(places, capabilities);
+    return capabilities && incompatibility(hardware, capabilities);
   };
 }
 

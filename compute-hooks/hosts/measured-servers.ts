@@ -36,7 +36,7 @@ export interface MeasuredServer {
 }
 
 const pageServers = 500;
-const askedAtOnce = 8;
+const inFlightMax = 8;
 
 export async function* measuredServers(core: ComputeCore): AsyncIterable<MeasuredServer> {
   const ports = await portsByServer(core);
@@ -54,9 +54,9 @@ export async function* measuredServers(core: ComputeCore): AsyncIterable<Measure
       core,
       rows.map(({ id }) => id),
     );
-    for (let at = 0; at < rows.length; at += askedAtOnce)
+    for (let at = 0; at < rows.length; at += inFlightMax)
       yield* await Promise.all(
-        rows.slice(at, at + askedAtOnce).map(async (row) => ({
+        rows.slice(at, at + inFlightMax).map(async (row) => ({
           ...factsOf(row),
           ...(await loadOf(core, row, devices)),
           ports: ports.get(row.id) ?? [],
@@ -105,15 +105,15 @@ async function loadOf(
   const host = core.hosts.get(row.host ?? '');
   if (host === undefined || row.power !== 'running') return {};
   try {
-    const found = await host.hypervisor.diagnostics(row.id);
-    const disks = found.disks.flatMap((disk) => {
+    const diagnostics = await host.hypervisor.diagnostics(row.id);
+    const disks = diagnostics.disks.flatMap((disk) => {
       const device = devices.get(disk.id ?? '');
       return device === undefined ? [] : [{ ...disk, device }];
     });
     return {
       load: {
-        cpuNs: found.cpuTimesNs.reduce((sum, ns) => sum + ns, 0),
-        memoryResidentMib: found.memoryResidentMib,
+        cpuNs: diagnostics.cpuTimesNs.reduce((sum, ns) => sum + ns, 0),
+        memoryResidentMib: diagnostics.memoryResidentMib,
         disks,
       },
     };
@@ -128,13 +128,13 @@ async function loadOf(
 }
 
 async function portsByServer(core: ComputeCore) {
-  const found = new Map<string, { readonly id: string; readonly traffic: PortTraffic }[]>();
+  const byServer = new Map<string, { readonly id: string; readonly traffic: PortTraffic }[]>();
   for (const { name, network } of core.hosts.values()) {
     if (network === undefined || network.status().state !== 'ready') continue;
     try {
       for (const { portId: id, deviceId, traffic } of await network.plugged())
         if (traffic !== undefined)
-          found.set(deviceId, [...(found.get(deviceId) ?? []), { id, traffic }]);
+          byServer.set(deviceId, [...(byServer.get(deviceId) ?? []), { id, traffic }]);
     } catch (error) {
       core.log.debug(
         { err: error, host: name },
@@ -142,5 +142,5 @@ async function portsByServer(core: ComputeCore) {
       );
     }
   }
-  return found;
+  return byServer;
 }

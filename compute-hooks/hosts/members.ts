@@ -34,8 +34,8 @@ export function membersOf(state: State): Members {
         return member;
       }),
     remove: async (name) => {
-      const gone = await db.deleteFrom('compute_member').where('name', '=', name).execute();
-      return gone.some(({ numDeletedRows }) => numDeletedRows > 0n);
+      const removed = await db.deleteFrom('compute_member').where('name', '=', name).execute();
+      return removed.some(({ numDeletedRows }) => numDeletedRows > 0n);
     },
   };
 }

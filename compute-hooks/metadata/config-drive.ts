@@ -81,13 +81,13 @@ function buildTree(files: ReadonlyMap<string, Uint8Array | string>): Entry {
     );
     let at = root;
     for (const part of parts) {
-      const found = at.children.get(part) ?? newEntry(checkName(part), at);
+      const child = at.children.get(part) ?? newEntry(checkName(part), at);
       assert(
-        found.body === undefined,
+        child.body === undefined,
         `Config drive path ${path} has a file as its parent. Report this as a bug`,
       );
-      at.children.set(part, found);
-      at = found;
+      at.children.set(part, child);
+      at = child;
     }
     assert(!at.children.has(fileName), `Duplicate config drive path ${path}. Report this as a bug`);
     const body = typeof content === 'string' ? Buffer.from(content) : content;
@@ -105,10 +105,10 @@ function checkName(name: string): string {
 }
 
 function listDirectories(root: Entry): Entry[] {
-  const found = [root];
-  for (const entry of found)
-    found.push(...sorted(entry).filter((child) => child.body === undefined));
-  return found;
+  const entries = [root];
+  for (const entry of entries)
+    entries.push(...sorted(entry).filter((child) => child.body === undefined));
+  return entries;
 }
 
 function sorted(directory: Entry): Entry[] {

@@ -147,9 +147,9 @@ export class MetadataService {
 
   private isValid(token: string, who: Asking): boolean {
     const [until = '', signature = ''] = token.split('.');
-    const wanted = Buffer.from(this.sign(until, who));
+    const expected = Buffer.from(this.sign(until, who));
     const shown = Buffer.from(signature);
-    const same = shown.length === wanted.length && timingSafeEqual(shown, wanted);
+    const same = shown.length === expected.length && timingSafeEqual(shown, expected);
     return same && Number(until) * 1_000_000 > this.core.clock.nowUs();
   }
 }

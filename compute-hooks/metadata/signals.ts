@@ -66,7 +66,7 @@ export class Signals {
   async answer(request: IncomingMessage, server: ServerRow, name: string) {
     if (!/^[\w.~-]{1,255}$/.test(name))
       return { status: 400, body: 'Invalid signal name. Use only letters, digits and . _ ~ -\n' };
-    if (!this.mayTell(server.id))
+    if (!this.isWithinRate(server.id))
       return { status: 429, body: 'Too many signals. Try again in ten seconds.\n' };
     const body = await textOf(request, bodyBytesMax);
     if (body === undefined)
@@ -84,7 +84,7 @@ export class Signals {
     }
   }
 
-  private mayTell(serverId: string): boolean {
+  private isWithinRate(serverId: string): boolean {
     const nowMs = this.clock.monotonicMs();
     for (const [id, untilMs] of this.busyUntilMs) if (untilMs <= nowMs) this.busyUntilMs.delete(id);
     const untilMs = Math.max(nowMs, this.busyUntilMs.get(serverId) ?? 0) + refillMs;

@@ -28,8 +28,8 @@ export function allocationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         const id = idOf(parameter(request, 'uuid'));
         await core.change(async (transaction) => {
-          const nobody = { id, projectId: '', userId: '', type: '' };
-          if ((await take(transaction, nobody, {})) === 0)
+          const anonymous = { id, projectId: '', userId: '', type: '' };
+          if ((await take(transaction, anonymous, {})) === 0)
             throw missing(`No allocations for consumer '${id.slice(0, 64)}'`);
         });
         return done;
@@ -55,8 +55,8 @@ function putRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         const id = parameter(request, 'uuid');
         if (!new RegExp(uuidPattern).test(id))
           throw refused(`Malformed consumer_uuid: ${id.slice(0, 64)}`);
-        const wanted = { [id]: request.body as Wanted };
-        await core.change((transaction) => replaceAll(core, transaction, wanted));
+        const spec = { [id]: request.body as Wanted };
+        await core.change((transaction) => replaceAll(core, transaction, spec));
         return done;
       },
     });
@@ -86,8 +86,8 @@ function manyRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       body: many(consumer),
       bodyBytesMax,
       handle: async (request) => {
-        const wanted = request.body as Readonly<Record<string, Wanted>>;
-        await core.change((transaction) => replaceAll(core, transaction, wanted));
+        const spec = request.body as Readonly<Record<string, Wanted>>;
+        await core.change((transaction) => replaceAll(core, transaction, spec));
         return done;
       },
     });
@@ -166,13 +166,13 @@ async function consumerView(core: ComputeCore, request: Request) {
     consumer_id: idOf(parameter(request, 'uuid')),
   });
   const { providers } = await readWorld(core, core.db);
-  const found = [...Map.groupBy(rows, ({ provider_id }) => provider_id)].map(([id, mine]) => [
+  const byProvider = [...Map.groupBy(rows, ({ provider_id }) => provider_id)].map(([id, mine]) => [
     id,
     { resources: sumOf(mine), generation: providers.get(id)?.generation ?? 0 },
   ]);
   const [first] = rows;
   return {
-    allocations: Object.fromEntries(found),
+    allocations: Object.fromEntries(byProvider),
     ...(first !== undefined && minor >= 12
       ? { project_id: first.project_id, user_id: first.user_id }
       : {}),

@@ -34,7 +34,7 @@ export const idOf = (text: string): string =>
     .replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5');
 
 export function providerIn({ providers }: World, id: string): Provider {
-  const found = providers.get(id) ?? providers.get(idOf(id));
-  if (found !== undefined) return found;
+  const provider = providers.get(id) ?? providers.get(idOf(id));
+  if (provider !== undefined) return provider;
   throw missing(`No resource provider with uuid ${id.slice(0, 64)} found`);
 }

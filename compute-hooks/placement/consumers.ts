@@ -23,7 +23,7 @@ export interface Wanted {
 }
 
 /** Whose project nobody said, as before 1.8. */
-const nobody = '00000000-0000-0000-0000-000000000000';
+const incompleteId = '00000000-0000-0000-0000-000000000000';
 
 const takingsOf = ({ allocations }: Wanted): Takings =>
   Object.fromEntries(
@@ -36,9 +36,9 @@ const takingsOf = ({ allocations }: Wanted): Takings =>
 export async function replaceAll(
   core: ComputeCore,
   transaction: Tx,
-  wanted: Readonly<Record<string, Wanted>>,
+  spec: Readonly<Record<string, Wanted>>,
 ): Promise<void> {
-  const consumers = Object.entries(wanted).map(([id, one]) => ({ id: idOf(id), one }));
+  const consumers = Object.entries(spec).map(([id, one]) => ({ id: idOf(id), one }));
   const before = await rowsOf(
     transaction,
     consumers.map(({ id }) => id),
@@ -54,8 +54,8 @@ export async function replaceAll(
       transaction,
       {
         id,
-        projectId: one.project_id ?? row?.project_id ?? nobody,
-        userId: one.user_id ?? row?.user_id ?? nobody,
+        projectId: one.project_id ?? row?.project_id ?? incompleteId,
+        userId: one.user_id ?? row?.user_id ?? incompleteId,
         type: one.consumer_type ?? row?.consumer_type ?? 'unknown',
       },
       takingsOf(one),
@@ -73,12 +73,12 @@ async function rowsOf(transaction: Tx, ids: readonly string[]) {
   return Map.groupBy(rows, ({ consumer_id }) => consumer_id);
 }
 
-function refuseOld({ consumer_generation: given }: Wanted, row: AllocationRow | undefined): void {
+function refuseOld({ consumer_generation: input }: Wanted, row: AllocationRow | undefined): void {
   const now = row === undefined ? null : Number(row.consumer_generation);
-  if (given !== undefined && given !== now)
+  if (input !== undefined && input !== now)
     throw placementFailure(
       'concurrent_update',
-      `consumer generation conflict - expected ${now} but got ${given}`,
+      `consumer generation conflict - expected ${now} but got ${input}`,
     );
 }
 

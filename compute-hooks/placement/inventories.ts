@@ -28,9 +28,10 @@ export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   };
   const showOne = async (request: Request, name: string, status?: number) => {
     const { id, inventories, generation } = await read(request);
-    const found = inventories[name];
-    if (found === undefined) throw missing(`No inventory of class ${name.slice(0, 255)} for ${id}`);
-    return fresh(core, request, { ...found, resource_provider_generation: generation }, status);
+    const existing = inventories[name];
+    if (existing === undefined)
+      throw missing(`No inventory of class ${name.slice(0, 255)} for ${id}`);
+    return fresh(core, request, { ...existing, resource_provider_generation: generation }, status);
   };
   const write = (request: Request, change: (provider: Provider) => Change) =>
     core.change(async (transaction) => {
@@ -154,12 +155,12 @@ export async function writeInventories(core: ComputeCore, transaction: Tx, writi
     resource_class,
     values_json: JSON.stringify(valuesOf(writing, resource_class, { written, reported })),
   }));
-  const gone = [...drop, ...Object.keys(set)];
-  if (gone.length > 0)
+  const removed = [...drop, ...Object.keys(set)];
+  if (removed.length > 0)
     await transaction
       .deleteFrom('compute_inventory')
       .where('provider_id', '=', provider.id)
-      .where('resource_class', 'in', gone)
+      .where('resource_class', 'in', removed)
       .execute();
   const kept = rows.filter(({ values_json }) => values_json !== '{}');
   if (kept.length > 0) await transaction.insertInto('compute_inventory').values(kept).execute();

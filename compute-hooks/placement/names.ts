@@ -88,11 +88,11 @@ function traitRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         const { traits, providers } = await readWorld(core, core.db);
         const used = new Set([...providers.values()].flatMap((one) => [...one.traits]));
         const associated = associatedIn(request);
-        const isAsked = askedFor(request);
-        const found = [...traits].filter(
-          (name) => isAsked(name) && (associated ?? used.has(name)) === used.has(name),
+        const isSelected = nameFilter(request);
+        const selected = [...traits].filter(
+          (name) => isSelected(name) && (associated ?? used.has(name)) === used.has(name),
         );
-        return fresh(core, request, { traits: found });
+        return fresh(core, request, { traits: selected });
       },
     }),
     placement.get(`${path}/:name`, {
@@ -133,7 +133,7 @@ function associatedIn({ query }: Request): boolean | undefined {
 }
 
 /** `in:A,B` or `startswith:CUSTOM_`. */
-function askedFor({ query }: Request): (name: string) => boolean {
+function nameFilter({ query }: Request): (name: string) => boolean {
   const text = query.get('name');
   if (text === null) return () => true;
   const [, how, value = ''] = /^(in|startswith):(.*)$/.exec(text) ?? [];
@@ -155,12 +155,12 @@ const noSuch = (kind: Kind, name: string) =>
 
 /** Returns whether it is new. */
 async function ensure(core: ComputeCore, kind: Kind, name: string): Promise<boolean> {
-  const made = await core.db
+  const created = await core.db
     .insertInto('compute_custom_name')
     .values({ kind, name })
     .onConflict((conflict) => conflict.doNothing())
     .executeTakeFirst();
-  return Number(made.numInsertedOrUpdatedRows) === 1;
+  return Number(created.numInsertedOrUpdatedRows) === 1;
 }
 
 async function put(core: ComputeCore, request: Request, kind: Kind) {

@@ -23,7 +23,7 @@ export function providerRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     const provider = providerIn(await readWorld(core, core.db), id);
     return fresh(core, request, providerView(request, provider), status);
   };
-  const create = async (request: Request, body: Wanted): Promise<ApiReply> => {
+  const create = async (request: Request, body: ProviderSpec): Promise<ApiReply> => {
     const id = idOf(body.uuid ?? core.newId());
     await core.change((transaction) => insert(core, transaction, { ...body, uuid: id }));
     const headers = { Location: `${request.baseUrl}${path}/${id}` };
@@ -31,7 +31,7 @@ export function providerRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     const shown = await show(request, id);
     return { ...shown, headers: { ...shown.headers, ...headers } };
   };
-  const change = async (request: Request, body: Wanted): Promise<ApiReply> => {
+  const change = async (request: Request, body: ProviderSpec): Promise<ApiReply> => {
     const id = parameter(request, 'uuid');
     await core.change((transaction) => update(core, transaction, { request, id, body }));
     return show(request, id);
@@ -42,8 +42,8 @@ export function providerRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         refuseUnknown(request, filters);
         const world = await readWorld(core, core.db);
-        const found = filtered(request, world).map((provider) => providerView(request, provider));
-        return fresh(core, request, { resource_providers: found });
+        const views = filtered(request, world).map((provider) => providerView(request, provider));
+        return fresh(core, request, { resource_providers: views });
       },
     }),
     placement.get(one, {
@@ -84,7 +84,7 @@ export function providerRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   ];
 }
 
-interface Wanted {
+interface ProviderSpec {
   readonly name: string;
   readonly uuid?: string;
   readonly parent_provider_uuid?: string | null;
@@ -137,7 +137,7 @@ function refuseTaken(world: World, name: string, id: string): void {
 async function insert(
   core: ComputeCore,
   transaction: Tx,
-  body: Wanted & { readonly uuid: string },
+  body: ProviderSpec & { readonly uuid: string },
 ) {
   const world = await readWorld(core, transaction);
   const { name, uuid, parent_provider_uuid: parent } = body;
@@ -161,12 +161,16 @@ async function insert(
 async function update(
   core: ComputeCore,
   transaction: Tx,
-  { request, id, body }: { readonly request: Request; readonly id: string; readonly body: Wanted },
+  {
+    request,
+    id,
+    body,
+  }: { readonly request: Request; readonly id: string; readonly body: ProviderSpec },
 ) {
   const world = await readWorld(core, transaction);
   const provider = providerIn(world, id);
-  const { name, parent_provider_uuid: wanted } = body;
-  const parent = wanted === undefined ? provider.parentId : wanted && idOf(wanted);
+  const { name, parent_provider_uuid: spec } = body;
+  const parent = spec === undefined ? provider.parentId : spec && idOf(spec);
   if (provider.reported !== undefined && (name !== provider.name || parent !== null))
     throw conflicting(
       `Resource provider ${provider.id} is a compute host, so its name and parent cannot be changed. Create a child provider instead.`,

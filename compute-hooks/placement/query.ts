@@ -51,18 +51,18 @@ export function traitsOf(text: string, minor: number, world: World): Marks {
   const isAny = text.startsWith('in:');
   const words = (isAny ? text.slice(3) : text).split(',').map((word) => word.trim());
   const none = words.filter((word) => word.startsWith('!')).map((word) => word.replace(/^!+/, ''));
-  const wanted = words.filter((word) => !word.startsWith('!'));
+  const required = words.filter((word) => !word.startsWith('!'));
   if (isAny && minor < 39)
     throw bad(`The format 'in:A,B' only supported since microversion 1.39. Got: ${shown(text)}`);
   if (isAny && none.length > 0)
     throw bad(`The format 'in:A,B' does not support forbidden traits. Got: ${shown(text)}`);
-  if ([...none, ...wanted].includes('') || (none.length > 0 && minor < 22))
+  if ([...none, ...required].includes('') || (none.length > 0 && minor < 22))
     throw bad(
       `Expected 'required' parameter value of the form: HW_CPU_X86_VMX,${minor < 22 ? '' : '!'}CUSTOM_MAGIC. Got: ${shown(text)}`,
     );
-  const unknown = [...none, ...wanted].filter((trait) => !world.traits.has(trait));
+  const unknown = [...none, ...required].filter((trait) => !world.traits.has(trait));
   if (unknown.length > 0) throw refused(`No such trait(s): ${shown(unknown.join(', '))}.`);
-  return { all: isAny ? [wanted] : wanted.map((trait) => [trait]), none };
+  return { all: isAny ? [required] : required.map((trait) => [trait]), none };
 }
 
 const joined = (marks: readonly Marks[]): Marks => ({

@@ -63,23 +63,23 @@ async function ofProject(core: ComputeCore, request: Request) {
   const project = query.get('project_id');
   if (!project)
     throw refused("Invalid query string parameters: 'project_id' is a required property");
-  let asked = core.db
+  let select = core.db
     .selectFrom('compute_allocation')
     .selectAll()
     .where('project_id', '=', project);
   const user = query.get('user_id');
-  if (user !== null) asked = asked.where('user_id', '=', user);
-  const rows = await asked.execute();
+  if (user !== null) select = select.where('user_id', '=', user);
+  const rows = await select.execute();
   if (minor < 38) return sumOf(rows);
-  const wanted = query.get('consumer_type');
-  if (wanted !== null && !/^([A-Z0-9_]+|all|unknown)$/.test(wanted))
+  const consumerType = query.get('consumer_type');
+  if (consumerType !== null && !/^([A-Z0-9_]+|all|unknown)$/.test(consumerType))
     throw refused(
-      `Invalid query string parameters: '${wanted.slice(0, 64)}' is not a consumer type. Use all, unknown or an upper-case name`,
+      `Invalid query string parameters: '${consumerType.slice(0, 64)}' is not a consumer type. Use all, unknown or an upper-case name`,
     );
-  const groups = Map.groupBy(rows, (row) => (wanted === 'all' ? 'all' : row.consumer_type));
+  const groups = Map.groupBy(rows, (row) => (consumerType === 'all' ? 'all' : row.consumer_type));
   return Object.fromEntries(
     [...groups]
-      .filter(([type]) => wanted === null || type === wanted)
+      .filter(([type]) => consumerType === null || type === consumerType)
       .map(([type, mine]) => [
         type,
         { ...sumOf(mine), consumer_count: new Set(mine.map((row) => row.consumer_id)).size },

@@ -13,17 +13,17 @@ export interface DirectMigration {
   send(id: string, to: DirectMigration, sending: Sending): Promise<void>;
 }
 
-export const directMigration = (asking: Asking, member: string): DirectMigration => ({
+export const directMigration = (client: Asking, member: string): DirectMigration => ({
   member,
   expect: async (spec, { console }) => {
-    await asking.call('expect-memory', {
+    await client.call('expect-memory', {
       spec: specLine(spec),
       console: console.toString('base64'),
     });
   },
   send: async (id, to, { signal, progress }) => {
     const news = (now: unknown): void => progress(read(ProgressShape, now));
-    await asking.call('send-memory', { id, member: to.member }, { signal, news });
+    await client.call('send-memory', { id, member: to.member }, { signal, news });
   },
 });
 
@@ -50,9 +50,11 @@ export function directMigrationCalls(
   });
   return {
     'expect-memory': async (args) => {
-      const wanted = read(Expect, args);
-      const spec = specOf(wanted.spec);
-      const guest = await driver.receive(spec, { console: Buffer.from(wanted.console, 'base64') });
+      const requested = read(Expect, args);
+      const spec = specOf(requested.spec);
+      const guest = await driver.receive(spec, {
+        console: Buffer.from(requested.console, 'base64'),
+      });
       expected.set(spec.id, guest);
       // It closes when a rollback removes the guest. The call `received` reports failures.
       guest.on('error', () => guest.destroy()).resume();

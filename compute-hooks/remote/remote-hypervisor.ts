@@ -31,106 +31,106 @@ export interface RemoteParts {
   readonly log: Logger;
 }
 
-const againMs = 500;
+const retryMs = 500;
 
 const States = Type.Array(StateShape);
 
 export class RemoteHypervisor implements Hypervisor {
-  private readonly asking: Asking;
+  private readonly client: Asking;
   private readonly listeners = new Set<(state: GuestState) => void>();
   private readonly over = new AbortController();
 
-  constructor(asking: Asking, parts: RemoteParts) {
-    this.asking = asking;
-    void asking.ended.then(() => this.over.abort());
+  constructor(client: Asking, parts: RemoteParts) {
+    this.client = client;
+    void client.ended.then(() => this.over.abort());
     void this.stayWatching(parts);
   }
 
   /** For as long as the connection lasts: a watch that ends before is begun again, and what ended meanwhile is told then. */
   private async stayWatching({ clock, log }: RemoteParts): Promise<void> {
     const { signal } = this.over;
-    const news = (state: unknown) => this.tellOf(read(StateShape, state));
+    const news = (state: unknown) => this.notify(read(StateShape, state));
     for (let round = 0; !signal.aborted; round++) {
       try {
         // Both at once, and waited for together: of a host that is gone each of them fails.
-        const watching = this.asking.call('watch', {}, { news, signal });
+        const watching = this.client.call('watch', {}, { news, signal });
         await Promise.all([watching, ...(round > 0 ? [this.catchUp()] : [])]);
       } catch (error) {
         if (signal.aborted) return;
         log.warn({ err: error }, `lost the guest events of a compute host: ${messageOf(error)}`);
       }
-      await clock.sleep(againMs);
+      await clock.sleep(retryMs);
     }
   }
 
   private async catchUp(): Promise<void> {
-    for (const state of await this.list()) this.tellOf(state);
+    for (const state of await this.list()) this.notify(state);
   }
 
-  private tellOf(state: GuestState): void {
+  private notify(state: GuestState): void {
     for (const listener of this.listeners) listener(state);
   }
 
   async facts(): Promise<HostFacts> {
-    return read(FactsShape, await this.asking.call('facts', {}));
+    return read(FactsShape, await this.client.call('facts', {}));
   }
 
   async list(): Promise<readonly GuestState[]> {
-    return read(States, await this.asking.call('list', {}));
+    return read(States, await this.client.call('list', {}));
   }
 
   async power(id: string): Promise<GuestPower> {
-    return read(PowerShape, await this.asking.call('power', { id }));
+    return read(PowerShape, await this.client.call('power', { id }));
   }
 
-  private async tell(call: string, args: unknown, signal?: AbortSignal): Promise<void> {
-    await this.asking.call(call, args, signal === undefined ? {} : { signal });
+  private async invoke(call: string, args: unknown, signal?: AbortSignal): Promise<void> {
+    await this.client.call(call, args, signal === undefined ? {} : { signal });
   }
 
   start(spec: GuestSpec, signal: AbortSignal): Promise<void> {
-    return this.tell('start', specLine(spec), signal);
+    return this.invoke('start', specLine(spec), signal);
   }
 
   wake(spec: GuestSpec, signal: AbortSignal): Promise<void> {
-    return this.tell('wake', specLine(spec), signal);
+    return this.invoke('wake', specLine(spec), signal);
   }
 
   stop(id: string, { graceMs }: { readonly graceMs: number }): Promise<void> {
-    return this.tell('stop', { id, graceMs });
+    return this.invoke('stop', { id, graceMs });
   }
 
   askReboot(id: string): Promise<void> {
-    return this.tell('ask-reboot', { id });
+    return this.invoke('ask-reboot', { id });
   }
 
   pause(id: string): Promise<void> {
-    return this.tell('pause', { id });
+    return this.invoke('pause', { id });
   }
 
   resume(id: string): Promise<void> {
-    return this.tell('resume', { id });
+    return this.invoke('resume', { id });
   }
 
   suspend(id: string, signal: AbortSignal): Promise<void> {
-    return this.tell('suspend', { id }, signal);
+    return this.invoke('suspend', { id }, signal);
   }
 
   async places(id: string): Promise<Places> {
-    return read(PlacesShape, await this.asking.call('places', { id }));
+    return read(PlacesShape, await this.client.call('places', { id }));
   }
 
   receive(spec: GuestSpec, before: { readonly console: Buffer }): Promise<Duplex> {
     const console = before.console.toString('base64');
-    return this.asking.open('receive', { spec: specLine(spec), console });
+    return this.client.open('receive', { spec: specLine(spec), console });
   }
 
   received(id: string, signal: AbortSignal): Promise<void> {
-    return this.tell('received', { id }, signal);
+    return this.invoke('received', { id }, signal);
   }
 
   async send(id: string, to: Duplex, { signal, progress }: Sending): Promise<void> {
     try {
-      await this.asking.call(
+      await this.client.call(
         'send',
         { id },
         { signal, to, news: (now) => progress(read(ProgressShape, now)) },
@@ -142,73 +142,73 @@ export class RemoteHypervisor implements Hypervisor {
   }
 
   async hasGone(id: string): Promise<boolean> {
-    return read(Type.Boolean(), await this.asking.call('has-gone', { id }));
+    return read(Type.Boolean(), await this.client.call('has-gone', { id }));
   }
 
   remove(id: string): Promise<void> {
-    return this.tell('remove', { id });
+    return this.invoke('remove', { id });
   }
 
   plugDisk(id: string, disk: GuestDisk): Promise<void> {
-    return this.tell('plug-disk', { id, disk });
+    return this.invoke('plug-disk', { id, disk });
   }
 
   unplugDisk(id: string, part: string, signal: AbortSignal): Promise<void> {
-    return this.tell('unplug-disk', { id, part }, signal);
+    return this.invoke('unplug-disk', { id, part }, signal);
   }
 
   resizeDisk(id: string, part: string, sizeBytes: number): Promise<void> {
-    return this.tell('resize-disk', { id, part, sizeBytes });
+    return this.invoke('resize-disk', { id, part, sizeBytes });
   }
 
   async mirrorDisk(id: string, disk: GuestDisk, { signal, progress }: Sending): Promise<void> {
     const news = (now: unknown) => progress(read(ProgressShape, now));
-    await this.asking.call('mirror-disk', { id, disk }, { signal, news });
+    await this.client.call('mirror-disk', { id, disk }, { signal, news });
   }
 
   pivotDisk(id: string, disk: GuestDisk): Promise<void> {
-    return this.tell('pivot-disk', { id, disk });
+    return this.invoke('pivot-disk', { id, disk });
   }
 
   unmirrorDisk(id: string, part: string): Promise<void> {
-    return this.tell('unmirror-disk', { id, part });
+    return this.invoke('unmirror-disk', { id, part });
   }
 
   plugPort(id: string, port: GuestPort): Promise<void> {
-    return this.tell('plug-port', { id, port });
+    return this.invoke('plug-port', { id, port });
   }
 
   unplugPort(id: string, part: string, signal: AbortSignal): Promise<void> {
-    return this.tell('unplug-port', { id, part }, signal);
+    return this.invoke('unplug-port', { id, part }, signal);
   }
 
   async consoleLog(id: string, bytesMax: number): Promise<Buffer> {
-    const text = await this.asking.call('console-log', { id, bytesMax });
+    const text = await this.client.call('console-log', { id, bytesMax });
     return Buffer.from(read(Type.String(), text), 'base64');
   }
 
   open(id: string, what: 'screen' | 'serial'): Promise<Duplex> {
-    return this.asking.open('open', { id, what });
+    return this.client.open('open', { id, what });
   }
 
   async diagnostics(id: string): Promise<Diagnostics> {
-    return read(DiagnosticsShape, await this.asking.call('diagnostics', { id }));
+    return read(DiagnosticsShape, await this.client.call('diagnostics', { id }));
   }
 
   setPassword(id: string, user: string, password: string): Promise<void> {
-    return this.tell('set-password', { id, user, password });
+    return this.invoke('set-password', { id, user, password });
   }
 
   async freeze(id: string): Promise<boolean> {
-    return read(Type.Boolean(), await this.asking.call('freeze', { id }));
+    return read(Type.Boolean(), await this.client.call('freeze', { id }));
   }
 
   thaw(id: string): Promise<void> {
-    return this.tell('thaw', { id });
+    return this.invoke('thaw', { id });
   }
 
   interrupt(id: string): Promise<void> {
-    return this.tell('interrupt', { id });
+    return this.invoke('interrupt', { id });
   }
 
   watch(listener: (state: GuestState) => void): () => void {

@@ -202,36 +202,33 @@ export function flavorRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   ];
 }
 
-async function createFlavor(
-  core: ComputeCore,
-  wanted: Record<string, unknown>,
-): Promise<FlavorRow> {
-  const asked = wanted.id;
+async function createFlavor(core: ComputeCore, spec: Record<string, unknown>): Promise<FlavorRow> {
+  const requested = spec.id;
   const id =
-    asked === undefined || asked === null || asked === 'auto' || asked === ''
+    requested === undefined || requested === null || requested === 'auto' || requested === ''
       ? core.newId()
-      : String(asked).trim();
+      : String(requested).trim();
   const row: FlavorRow = {
     id,
-    name: String(wanted.name).trim(),
-    memory_mib: Number(wanted.ram),
-    vcpus: Number(wanted.vcpus),
-    disk_gib: Number(wanted.disk),
-    ephemeral_gib: Number(wanted['OS-FLV-EXT-DATA:ephemeral'] ?? 0),
-    swap_mib: Number(wanted.swap ?? 0),
-    rxtx_factor: String(wanted.rxtx_factor ?? '1.0'),
-    is_public: flagOf(wanted['os-flavor-access:is_public'], 'is_public', true) ? 1 : 0,
+    name: String(spec.name).trim(),
+    memory_mib: Number(spec.ram),
+    vcpus: Number(spec.vcpus),
+    disk_gib: Number(spec.disk),
+    ephemeral_gib: Number(spec['OS-FLV-EXT-DATA:ephemeral'] ?? 0),
+    swap_mib: Number(spec.swap ?? 0),
+    rxtx_factor: String(spec.rxtx_factor ?? '1.0'),
+    is_public: flagOf(spec['os-flavor-access:is_public'], 'is_public', true) ? 1 : 0,
     is_disabled: 0,
-    description: (wanted.description as string | null | undefined) ?? null,
+    description: (spec.description as string | null | undefined) ?? null,
     specs_json: '{}',
     created_at_us: core.clock.nowUs(),
   };
-  const made = await core.db
+  const created = await core.db
     .insertInto('compute_flavor')
     .values(row)
     .onConflict((conflict) => conflict.doNothing())
     .executeTakeFirst();
-  if (made.numInsertedOrUpdatedRows !== 1n) {
+  if (created.numInsertedOrUpdatedRows !== 1n) {
     const same = await findRow(core.db, 'compute_flavor', { id }, ['id']);
     throw computeFailure('refused-conflict', {
       why:
@@ -363,22 +360,22 @@ function accessRoutes(core: ComputeCore, theFlavor: TheFlavor): Route<ComputeCal
           });
         if (add !== undefined) {
           await core.checkProject(add.tenant);
-          const made = await core.db
+          const created = await core.db
             .insertInto('compute_flavor_access')
             .values({ flavor_id: row.id, project_id: add.tenant })
             .onConflict((conflict) => conflict.doNothing())
             .executeTakeFirst();
-          if (made.numInsertedOrUpdatedRows !== 1n)
+          if (created.numInsertedOrUpdatedRows !== 1n)
             throw computeFailure('refused-conflict', {
               why: `Flavor access already exists for flavor ${row.id} and project ${add.tenant} combination.`,
             });
         } else if (remove !== undefined) {
-          const gone = await core.db
+          const removed = await core.db
             .deleteFrom('compute_flavor_access')
             .where('flavor_id', '=', row.id)
             .where('project_id', '=', remove.tenant)
             .executeTakeFirst();
-          if (gone.numDeletedRows !== 1n)
+          if (removed.numDeletedRows !== 1n)
             throw computeFailure('missing', {
               why: `Flavor access not found for ${row.id} / ${remove.tenant} combination.`,
             });

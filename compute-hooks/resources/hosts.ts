@@ -45,12 +45,12 @@ function hypervisorRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       throw refused(
         'Paging is not supported with hypervisor_hostname_pattern. Omit limit and marker.',
       );
-    const found = views.filter(({ row }) => row.name.includes(pattern));
-    if (found.length === 0)
+    const matching = views.filter(({ row }) => row.name.includes(pattern));
+    if (matching.length === 0)
       throw computeFailure('missing', {
         why: `No hypervisor matching '${pattern}' could be found.`,
       });
-    return { rows: found, links: {} };
+    return { rows: matching, links: {} };
   };
   const answer = async (request: Request, view: (of: HostView) => View | Promise<View>) => {
     const { rows, links } = await list(request);
@@ -243,14 +243,14 @@ function serviceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   };
   const byId = async (request: Request) => {
     const id = parameter(request, 'service_id');
-    const found = (await all()).find(({ row }) => String(idOf(request, row.id)) === id);
+    const view = (await all()).find(({ row }) => String(idOf(request, row.id)) === id);
     const other = central.find((one) => String(idOf(request, one.id)) === id);
     if (other !== undefined)
       throw refused(
         `The ${other.binary} service is part of the controller and cannot be changed. Choose a nova-compute service.`,
       );
-    if (found === undefined) throw computeFailure('missing', { why: `Service ${id} not found.` });
-    return found;
+    if (view === undefined) throw computeFailure('missing', { why: `Service ${id} not found.` });
+    return view;
   };
   const older = fields.object({
     host: fields.name,
@@ -358,8 +358,8 @@ async function olderUpdate(
 
 function zoneRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const zones = async () => {
-    const found = Map.groupBy(await hostViews(core, core.db), ({ zone }) => zone);
-    return [...found];
+    const byZone = Map.groupBy(await hostViews(core, core.db), ({ zone }) => zone);
+    return [...byZone];
   };
   const works = ({ row }: HostView) => row.disabled === 0 && isUp(core, row);
   const internal = () => {

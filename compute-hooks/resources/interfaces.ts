@@ -100,43 +100,43 @@ async function attach(
   core: ComputeCore,
   request: Request,
   row: ServerRow,
-  wanted: { net_id?: string; port_id?: string; fixed_ips?: { ip_address: string }[]; tag?: string },
+  spec: { net_id?: string; port_id?: string; fixed_ips?: { ip_address: string }[]; tag?: string },
 ): Promise<ServerPort> {
   const { ports } = core;
   if (ports === undefined) throw computeFailure('not-implemented', { what: 'Ports' });
-  if (wanted.net_id !== undefined && wanted.port_id !== undefined)
+  if (spec.net_id !== undefined && spec.port_id !== undefined)
     throw refused('Must not input both network_id and port_id');
-  if (wanted.fixed_ips !== undefined && wanted.net_id === undefined)
+  if (spec.fixed_ips !== undefined && spec.net_id === undefined)
     throw refused('Must input network_id when request IP address');
-  const fixed = wanted.fixed_ips?.[0]?.ip_address;
-  const [wish] = await portsFor(
+  const fixed = spec.fixed_ips?.[0]?.ip_address;
+  const [portRequest] = await portsFor(
     core,
     request,
-    wanted.net_id === undefined && wanted.port_id === undefined
+    spec.net_id === undefined && spec.port_id === undefined
       ? []
       : [
           {
-            ...(wanted.net_id === undefined ? {} : { uuid: wanted.net_id }),
-            ...(wanted.port_id === undefined ? {} : { port: wanted.port_id }),
+            ...(spec.net_id === undefined ? {} : { uuid: spec.net_id }),
+            ...(spec.port_id === undefined ? {} : { port: spec.port_id }),
             ...(fixed === undefined ? {} : { fixed_ip: fixed }),
-            ...(wanted.tag === undefined ? {} : { tag: wanted.tag }),
+            ...(spec.tag === undefined ? {} : { tag: spec.tag }),
           },
         ],
     { projectId: row.project_id, many: false },
   );
-  if (wish === undefined)
+  if (portRequest === undefined)
     throw refused(
       'The project has no network to attach to the server. Create one, or specify net_id or port_id.',
     );
   const before = await portsOf(core.db, row.id);
   const port: PortRow = {
-    port_id: wish.portId ?? core.newId(),
+    port_id: portRequest.portId ?? core.newId(),
     server_id: row.id,
     position: before.length,
-    network_id: wish.networkId,
-    adopted: wish.portId === undefined ? 0 : 1,
-    fixed_ip: wish.fixedIp,
-    tag: wish.tag,
+    network_id: portRequest.networkId,
+    adopted: portRequest.portId === undefined ? 0 : 1,
+    fixed_ip: portRequest.fixedIp,
+    tag: portRequest.tag,
     made: 0,
   };
   const operation = await beginChange(core, request, row, {

@@ -118,21 +118,21 @@ function listKeys(core: ComputeCore, request: Request, userId: string) {
 async function createKey(
   core: ComputeCore,
   request: Request,
-  wanted: { name: string; type?: KeyType; public_key?: string; user_id?: string },
+  spec: { name: string; type?: KeyType; public_key?: string; user_id?: string },
 ) {
   const { minor } = request;
-  const name = wanted.name.trim();
+  const name = spec.name.trim();
   if (!(minor >= 92 ? /^[\w @.-]+$/ : /^[\w -]+$/).test(name))
     throw refused('Keypair data is invalid: Keypair name contains unsafe characters');
-  if (wanted.public_key === undefined && minor >= 92)
+  if (spec.public_key === undefined && minor >= 92)
     throw computeFailure('schema-invalid', {
       detail: "Invalid input for field 'keypair': 'public_key' is a required property",
     });
-  const userId = ownerOf(request, wanted.user_id);
-  const type = wanted.type ?? 'ssh';
-  const made = wanted.public_key === undefined ? await makeKey(type, userId, core) : undefined;
+  const userId = ownerOf(request, spec.user_id);
+  const type = spec.type ?? 'ssh';
+  const created = spec.public_key === undefined ? await makeKey(type, userId, core) : undefined;
   // As it came: clients compare what they sent with what is shown, a newline at the end included.
-  const public_key = wanted.public_key ?? made?.publicKey ?? '';
+  const public_key = spec.public_key ?? created?.publicKey ?? '';
   const row: KeypairRow = {
     id: core.newId(),
     number: core.random.bytes(4).readUInt32BE() >>> 1,
@@ -159,7 +159,7 @@ async function createKey(
       keypair: {
         ...keyView(request, row),
         user_id: userId,
-        ...(made === undefined ? {} : { private_key: made.privateKey }),
+        ...(created === undefined ? {} : { private_key: created.privateKey }),
       },
     },
   };

@@ -9,8 +9,8 @@ export const unknownMarker = (marker: string): Error =>
   refused(`marker [${marker.slice(0, 64)}] not found`);
 
 export function limitOf({ settings: { pageMax } }: ComputeCore, { query }: Request): number {
-  const asked = wholeNumber(query.get('limit'), () => refused('limit must be a whole number'));
-  return Math.min(asked || pageMax, pageMax);
+  const requested = wholeNumber(query.get('limit'), () => refused('limit must be a whole number'));
+  return Math.min(requested || pageMax, pageMax);
 }
 
 /** A page, and its link under the name `links`. Before the microversion `since`, a listing has all rows. */

@@ -47,18 +47,18 @@ const amounts = Object.fromEntries(
 /** The limits in a body. */
 function limitsIn(
   { minor }: Request,
-  wanted: Readonly<Record<string, unknown>>,
+  spec: Readonly<Record<string, unknown>>,
 ): Record<string, number> {
   const known = namesAt(minor);
   const other = [...counted, ...older].find(
-    (name) => Number(wanted[name] ?? -1) !== -1 && !known.includes(name),
+    (name) => Number(spec[name] ?? -1) !== -1 && !known.includes(name),
   );
   if (other !== undefined)
     throw computeFailure('schema-invalid', {
       detail: `Additional properties are not allowed ('${other}' was unexpected)`,
     });
-  const named = known.filter((name) => wanted[name] !== undefined);
-  return Object.fromEntries(named.map((name) => [resourceOf(name), Number(wanted[name])]));
+  const named = known.filter((name) => spec[name] !== undefined);
+  return Object.fromEntries(named.map((name) => [resourceOf(name), Number(spec[name])]));
 }
 
 export function quotaRoutes(core: ComputeCore): Route<ComputeCaller>[] {
@@ -126,8 +126,8 @@ function quotaSetRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       }),
       handle: async (request) => {
         const id = await theProject(request);
-        const wanted = request.body.quota_set as Record<string, unknown>;
-        await core.quotas.setLimits(id, limitsIn(request, wanted));
+        const spec = request.body.quota_set as Record<string, unknown>;
+        await core.quotas.setLimits(id, limitsIn(request, spec));
         return { body: { quota_set: await set(request, id) } };
       },
     }),
@@ -144,8 +144,8 @@ function quotaSetRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         if (parameter(request, 'class_id') !== 'default')
           throw refused('Only the quota class default exists. Use that name.');
-        const wanted = request.body.quota_class_set as Record<string, unknown>;
-        await core.quotas.setLimits('', limitsIn(request, wanted));
+        const spec = request.body.quota_class_set as Record<string, unknown>;
+        await core.quotas.setLimits('', limitsIn(request, spec));
         return { body: { quota_class_set: await set(request, '') } };
       },
     }),
@@ -165,8 +165,9 @@ function limitRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     compute.get('/limits', {
       policy: 'os_compute_api:limits',
       handle: async (request) => {
-        const asked = request.query.get('tenant_id');
-        const scope = asked !== null && callerOf(request).isAdmin ? asked : projectOf(request);
+        const requested = request.query.get('tenant_id');
+        const scope =
+          requested !== null && callerOf(request).isAdmin ? requested : projectOf(request);
         const usage = await core.quotas.usage(scope, 'compute');
         const of = (name: string) => usage[resourceOf(name)] ?? { limit: -1, used: 0 };
         const absolute = {

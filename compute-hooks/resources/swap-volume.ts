@@ -26,7 +26,7 @@ const newerBody = fields.object({
   delete_on_termination: Type.Optional(fields.flag),
 });
 const newer = checked(newerBody);
-type Wanted = Static<typeof newerBody>;
+type AttachmentSpec = Static<typeof newerBody>;
 
 export function swapVolumeRoute(core: ComputeCore): Route<ComputeCaller> {
   const target = serverTarget(core);
@@ -36,21 +36,21 @@ export function swapVolumeRoute(core: ComputeCore): Route<ComputeCaller> {
     handle: async (request) => {
       const isRegular = request.minor >= regularFrom;
       (isRegular ? newer : older)(request.body.volumeAttachment);
-      const wanted = request.body.volumeAttachment as Wanted;
-      const swaps = !isRegular || wanted.volumeId !== request.params.volume_id;
+      const spec = request.body.volumeAttachment as AttachmentSpec;
+      const swaps = !isRegular || spec.volumeId !== request.params.volume_id;
       const action = `${policy}:${swaps ? 'swap' : 'update'}`;
       if (!request.may(action, await target(request)))
         throw computeFailure('forbidden-action', { action });
       const row = await theServer(core, request);
       const disk = await attachedDisk(core, request, row);
-      if (isRegular) await update(core, row, disk, wanted);
-      if (swaps) await swap(core, request, { row, disk, volumeId: wanted.volumeId });
+      if (isRegular) await update(core, row, disk, spec);
+      if (swaps) await swap(core, request, { row, disk, volumeId: spec.volumeId });
       return { status: 202 };
     },
   });
 }
 
-async function update(core: ComputeCore, row: ServerRow, disk: DiskRow, wanted: Wanted) {
+async function update(core: ComputeCore, row: ServerRow, disk: DiskRow, spec: AttachmentSpec) {
   const fixed = {
     id: disk.volume_id,
     serverId: row.id,
@@ -58,13 +58,16 @@ async function update(core: ComputeCore, row: ServerRow, disk: DiskRow, wanted: 
     tag: disk.tag,
   };
   for (const [name, value] of Object.entries(fixed))
-    if (wanted[name as keyof typeof fixed] !== undefined && wanted[name as keyof Wanted] !== value)
+    if (
+      spec[name as keyof typeof fixed] !== undefined &&
+      spec[name as keyof AttachmentSpec] !== value
+    )
       throw refused(`The ${name} property is not mutable`);
-  if (wanted.delete_on_termination === undefined) return;
+  if (spec.delete_on_termination === undefined) return;
   await core.db
     .updateTable('compute_disk')
     .set({
-      delete_on_termination: flagOf(wanted.delete_on_termination, 'delete_on_termination') ? 1 : 0,
+      delete_on_termination: flagOf(spec.delete_on_termination, 'delete_on_termination') ? 1 : 0,
     })
     .where('id', '=', disk.id)
     .execute();

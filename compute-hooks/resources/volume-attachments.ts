@@ -99,24 +99,24 @@ async function attach(
   core: ComputeCore,
   request: Request,
   row: ServerRow,
-  wanted: {
+  spec: {
     volumeId: string;
     device?: string | null;
     tag?: string;
     delete_on_termination?: boolean | string;
   },
 ): Promise<DiskRow> {
-  if (wanted.tag !== undefined && request.minor < 49)
+  if (spec.tag !== undefined && request.minor < 49)
     throw refused('The field tag requires microversion 2.49 or later');
-  const volume = await findVolume(core, row.project_id, wanted.volumeId);
+  const volume = await findVolume(core, row.project_id, spec.volumeId);
   const shared = volume.multiattach && volume.status === 'in-use' && request.minor >= 60;
   if (volume.status !== 'available' && !shared)
     throw refused(
       `Invalid volume: Volume ${volume.id} status must be available or downloading to reserve, but the current status is ${volume.status}.`,
     );
   const taken = (await disksOf(core.db, row.id)).map(({ device }) => device);
-  const asked = wanted.device?.split('/').at(-1);
-  const named = asked !== undefined && /^vd[a-z]$/.test(asked) ? asked : undefined;
+  const requested = spec.device?.split('/').at(-1);
+  const named = requested !== undefined && /^vd[a-z]$/.test(requested) ? requested : undefined;
   if (named !== undefined && taken.includes(named))
     throw computeFailure('refused-conflict', {
       why: `The supplied device path (/dev/${named}) is in use.`,
@@ -137,8 +137,8 @@ async function attach(
     size_gib: volume.sizeGib,
     source_id: null,
     image_id: null,
-    delete_on_termination: flagOf(wanted.delete_on_termination, 'delete_on_termination') ? 1 : 0,
-    tag: wanted.tag ?? null,
+    delete_on_termination: flagOf(spec.delete_on_termination, 'delete_on_termination') ? 1 : 0,
+    tag: spec.tag ?? null,
     connected: 0,
     created_at_us: core.clock.nowUs(),
     ...unswapped,

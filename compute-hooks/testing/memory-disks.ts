@@ -2,7 +2,7 @@
 import { Failure } from '#common';
 import type { DiskEngine } from '../neighbours.ts';
 
-interface Kept {
+interface StoredDisk {
   readonly from: object | undefined;
   sizeBytes: number;
   durability?: 'local';
@@ -11,35 +11,35 @@ interface Kept {
 }
 
 export interface MemoryDisks extends DiskEngine {
-  readonly kept: ReadonlyMap<string, Kept>;
+  readonly kept: ReadonlyMap<string, StoredDisk>;
   failing: Failure | undefined;
 }
 
 export function memoryDisks(): MemoryDisks {
-  const kept = new Map<string, Kept>();
-  const the = (id: string): Kept => {
-    const found = kept.get(id);
-    if (found !== undefined) return found;
+  const stored = new Map<string, StoredDisk>();
+  const the = (id: string): StoredDisk => {
+    const disk = stored.get(id);
+    if (disk !== undefined) return disk;
     throw new Failure('missing', 'volume-missing', 'There is no such volume', { facts: { id } });
   };
   const engine: MemoryDisks = {
-    kept,
+    kept: stored,
     failing: undefined,
     create: async ({ id, sizeBytes, from }) => {
       if (engine.failing !== undefined) throw engine.failing;
-      const made = kept.get(id) ?? {
+      const created = stored.get(id) ?? {
         from,
         sizeBytes,
         snapshots: new Set(),
         attachments: new Set(),
       };
-      kept.set(id, made);
+      stored.set(id, created);
       return { id, sizeBytes };
     },
     get: async (id) => ({ durability: the(id).durability ?? 'replicated' }),
     delete: async (id) => {
       the(id);
-      kept.delete(id);
+      stored.delete(id);
     },
     extend: async (id, sizeBytes) => {
       if (sizeBytes < the(id).sizeBytes)

@@ -7,25 +7,25 @@ export interface MemoryPorts extends ServerPorts {
 }
 
 export function memoryPorts(network: { readonly id: string; readonly name: string }): MemoryPorts {
-  const kept = new Map<string, ServerPort>();
+  const stored = new Map<string, ServerPort>();
   const the = (id: string): ServerPort => {
-    const found = kept.get(id);
-    if (found !== undefined) return found;
+    const port = stored.get(id);
+    if (port !== undefined) return port;
     throw new Failure('missing', 'not-found', `Port ${id} could not be found.`);
   };
   const bind = async (id: string, host: string | undefined): Promise<ServerPort> => {
     const port = { ...the(id), host };
-    kept.set(id, port);
+    stored.set(id, port);
     return port;
   };
   return {
-    kept,
+    kept: stored,
     networksFor: async () => [network],
     checkNetwork: async (_projectId, id) => {
       if (id !== network.id) throw new Failure('missing', 'not-found', 'There is no such network');
     },
     create: async ({ id = '', projectId, deviceId, host }) => {
-      kept.set(id, {
+      stored.set(id, {
         id,
         projectId,
         deviceId,
@@ -47,10 +47,10 @@ export function memoryPorts(network: { readonly id: string; readonly name: strin
     bind,
     bindNext: bind,
     unbind: async (id) => void (await bind(id, undefined)),
-    release: async (id) => void kept.delete(id),
+    release: async (id) => void stored.delete(id),
     get: async (id) => the(id),
     list: async ({ servers }) =>
-      [...kept.values()].filter(({ deviceId, projectId }) =>
+      [...stored.values()].filter(({ deviceId, projectId }) =>
         servers.some(({ id, project_id: owner }) => id === deviceId && owner === projectId),
       ),
     waitUp: async () => {},

@@ -2,7 +2,7 @@
 import { Failure } from '#common';
 import type { ServerVolumes } from '../neighbours.ts';
 
-interface Kept {
+interface StoredVolume {
   readonly sizeGib: number;
   imageId: string;
   /** Attachment → server. */
@@ -10,7 +10,7 @@ interface Kept {
 }
 
 export interface MemoryVolumes extends ServerVolumes {
-  readonly kept: Map<string, Kept>;
+  readonly kept: Map<string, StoredVolume>;
   /** Attachments that were said to end, and did not fail to. */
   readonly detaching: Set<string>;
   add(id: string, sizeGib?: number, imageId?: string): string;
@@ -19,14 +19,14 @@ export interface MemoryVolumes extends ServerVolumes {
 }
 
 export function memoryVolumes(): MemoryVolumes {
-  const kept = new Map<string, Kept>();
+  const kept = new Map<string, StoredVolume>();
   const detaching = new Set<string>();
-  const the = (id: string): Kept => {
-    const found = kept.get(id);
-    if (found !== undefined) return found;
+  const the = (id: string): StoredVolume => {
+    const volume = kept.get(id);
+    if (volume !== undefined) return volume;
     throw new Failure('missing', 'not-found', `Volume ${id} could not be found.`);
   };
-  const of = (attachment: string): Kept | undefined =>
+  const of = (attachment: string): StoredVolume | undefined =>
     [...kept.values()].find(({ attachments }) => attachments.has(attachment));
   return {
     kept,

@@ -85,8 +85,8 @@ const releaseTriesMax = 5;
 
 export function changeServerWorkflow(core: ComputeCore): Workflow {
   const the = (name: string): Change => {
-    const found = Object.hasOwn(changes, name) ? changes[name] : undefined;
-    if (found !== undefined) return found;
+    const entry = Object.hasOwn(changes, name) ? changes[name] : undefined;
+    if (entry !== undefined) return entry;
     throw new Failure(
       'bug',
       'unknown-change',
@@ -105,11 +105,11 @@ export function changeServerWorkflow(core: ComputeCore): Workflow {
         name: 'change',
         timeoutMs: hourMs,
         retriesMax: 2,
-        run: async ({ input: wanted, operation, signal, progress }) => {
-          const server = await getServer(core, wanted.serverId);
+        run: async ({ input: spec, operation, signal, progress }) => {
+          const server = await getServer(core, spec.serverId);
           const write = writer(server.id, operation);
-          const step = { server, input: wanted.input, operation, signal, progress, write };
-          const result = await the(wanted.change).run(core, step);
+          const step = { server, input: spec.input, operation, signal, progress, write };
+          const result = await the(spec.change).run(core, step);
           if (result?.again === true)
             return { ...askAgain(operation, core.clock), remember: result.remember ?? {} };
           return {
@@ -120,12 +120,12 @@ export function changeServerWorkflow(core: ComputeCore): Workflow {
             },
           };
         },
-        undo: async ({ input: wanted, operation, signal }) => {
-          const { undo } = the(wanted.change);
+        undo: async ({ input: spec, operation, signal }) => {
+          const { undo } = the(spec.change);
           if (undo === undefined) return undefined;
-          const server = await getServer(core, wanted.serverId);
+          const server = await getServer(core, spec.serverId);
           const write = writer(server.id, operation);
-          await undo(core, { server, input: wanted.input, operation, signal, write });
+          await undo(core, { server, input: spec.input, operation, signal, write });
           return undefined;
         },
       },
@@ -133,29 +133,29 @@ export function changeServerWorkflow(core: ComputeCore): Workflow {
         name: 'release',
         timeoutMs: hourMs,
         retriesMax: releaseTriesMax,
-        run: async ({ input: wanted, attempt }) => {
+        run: async ({ input: spec, attempt }) => {
           try {
-            await the(wanted.change).release?.(core, wanted);
+            await the(spec.change).release?.(core, spec);
           } catch (error) {
             if (!isFailure(error) || attempt < releaseTriesMax) throw error;
             // The server is complete, and must not stay locked.
-            const facts = { err: error, server: wanted.serverId };
+            const facts = { err: error, server: spec.serverId };
             core.log.warn(facts, 'a replaced disk could not be deleted');
           }
           return undefined;
         },
       },
     ],
-    ended: async (untyped, operation, wanted) => {
+    ended: async (untyped, operation, spec) => {
       const transaction = tablesOf<ComputeTables>(untyped);
-      core.passwords.delete(wanted.serverId);
+      core.passwords.delete(spec.serverId);
       const row = operation.memory.row as Partial<ServerRow> | undefined;
       if (operation.state === 'succeeded' && row !== undefined && Object.keys(row).length > 0)
-        await change(core, transaction, wanted.serverId, operation, row);
+        await change(core, transaction, spec.serverId, operation, row);
       if (failureOf(operation) !== null)
-        await the(wanted.change).failed?.(core, transaction, { ...wanted, operation });
+        await the(spec.change).failed?.(core, transaction, { ...spec, operation });
       await endMove(core, transaction, operation);
-      await finish(core, transaction, wanted.serverId, operation);
+      await finish(core, transaction, spec.serverId, operation);
     },
   });
 }

@@ -29,8 +29,8 @@ export function createServerWorkflow(core: ComputeCore): Workflow {
         timeoutMs: 10 * minuteMs,
         retriesMax: 3,
         run: async ({ input, operation }) => {
-          const made = await makeDisks(core, await getServer(core, input.serverId));
-          return made ? undefined : askAgain(operation, core.clock);
+          const created = await makeDisks(core, await getServer(core, input.serverId));
+          return created ? undefined : askAgain(operation, core.clock);
         },
         undo: async ({ input }) => {
           for (const disk of await disksOf(core.db, input.serverId))

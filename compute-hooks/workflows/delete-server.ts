@@ -66,8 +66,8 @@ export function deleteServerWorkflow(core: ComputeCore): Workflow {
         await release(tx, serverId);
         await core.quotas.release(tx, serverId);
       }
-      const gone = { deleted_at_us: core.clock.nowUs(), group_id: null };
-      await finish(core, tx, serverId, operation, operation.state === 'succeeded' ? gone : {});
+      const deleted = { deleted_at_us: core.clock.nowUs(), group_id: null };
+      await finish(core, tx, serverId, operation, operation.state === 'succeeded' ? deleted : {});
     },
   });
 }

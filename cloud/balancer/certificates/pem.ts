@@ -5,16 +5,16 @@ import { createSecureContext } from 'node:tls';
 import { systemPath } from '#common/system/distribution';
 
 const opensslMs = 5_000;
-const nobody = 65_534;
+const nobodyUid = 65_534;
 
 const blocksOf = (text: string, label: string): string[] =>
   text.match(new RegExp(`-----BEGIN ${label}-----[A-Za-z0-9+/=\\s]+-----END ${label}-----`, 'g')) ??
   [];
 
 function certificatesOf(text: string): X509Certificate[] {
-  const found = blocksOf(text, 'CERTIFICATE').map((block) => new X509Certificate(block));
-  if (found.length === 0) throw new Error('it has no PEM certificate');
-  return found;
+  const certificates = blocksOf(text, 'CERTIFICATE').map((block) => new X509Certificate(block));
+  if (certificates.length === 0) throw new Error('it has no PEM certificate');
+  return certificates;
 }
 
 export const authorityPem = (text: string): string => certificatesOf(text).join('');
@@ -63,7 +63,7 @@ function openssl(
     env: { PATH: systemPath, PASSPHRASE: passphrase },
     cwd: '/',
     timeout: opensslMs,
-    ...(process.getuid?.() === 0 && { uid: nobody, gid: nobody }),
+    ...(process.getuid?.() === 0 && { uid: nobodyUid, gid: nobodyUid }),
   };
   return new Promise((resolve, reject) => {
     const child = execFile(

@@ -56,8 +56,8 @@ export async function fetchCertificates(
       );
     });
     const [id, nowUs] = [core.newId(), core.nowUs()];
-    const sealed = await core.cloud.cipher().seal(id, Buffer.from(pem));
-    fetched.push({ ...named, ...sealed, id, createdAtUs: nowUs, updatedAtUs: nowUs });
+    const encrypted = await core.cloud.cipher().seal(id, Buffer.from(pem));
+    fetched.push({ ...named, ...encrypted, id, createdAtUs: nowUs, updatedAtUs: nowUs });
   }
   return fetched;
 }

@@ -93,22 +93,22 @@ const checksByTls = ({ type }: Monitor): boolean => type === 'HTTPS' || type ===
 function encryption(tree: Tree, pool: Pool): Part[] {
   const {
     tls_container_ref: identity,
-    ca_tls_container_ref: authority,
+    ca_tls_container_ref: caRef,
     crl_container_ref: revocations,
   } = pool;
   return [
     tlsOptions(pool),
     identity && `crt ${pemFile(tree, 'identity', identity)}`,
-    authority ? `verify required ca-file ${pemFile(tree, 'authority', authority)}` : 'verify none',
+    caRef ? `verify required ca-file ${pemFile(tree, 'authority', caRef)}` : 'verify none',
     revocations && `crl-file ${pemFile(tree, 'revocations', revocations)}`,
   ];
 }
 
-function persistence({ session_persistence: wanted }: Pool): string[] {
-  if (wanted === null) return [];
-  if (wanted.type === 'HTTP_COOKIE') return ['cookie SRV insert indirect nocache'];
-  if (wanted.type === 'SOURCE_IP') return [`stick-table type ipv6 ${stickTable}`, 'stick on src'];
-  const name = argument(wanted.cookie_name);
+function persistence({ session_persistence: spec }: Pool): string[] {
+  if (spec === null) return [];
+  if (spec.type === 'HTTP_COOKIE') return ['cookie SRV insert indirect nocache'];
+  if (spec.type === 'SOURCE_IP') return [`stick-table type ipv6 ${stickTable}`, 'stick on src'];
+  const name = argument(spec.cookie_name);
   return [
     `stick-table type binary len 20 ${stickTable}`,
     `stick store-response res.cook(${name}),sha1`,

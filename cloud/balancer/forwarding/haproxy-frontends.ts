@@ -84,14 +84,13 @@ function frontend(tree: Tree, listener: Listener): string {
 
 function termination(tree: Tree, listener: Listener): Part[] {
   if (listener.protocol !== 'TERMINATED_HTTPS') return [];
-  const { client_ca_tls_container_ref: authority, client_crl_container_ref: revocations } =
-    listener;
+  const { client_ca_tls_container_ref: caRef, client_crl_container_ref: revocations } = listener;
   const verify = { NONE: 'none', OPTIONAL: 'optional', MANDATORY: 'required' };
   return [
     tlsOptions(listener),
     `crt-list ${listener.id}.list alpn ${listener.alpn_protocols?.join()}`,
-    authority &&
-      `ca-file ${pemFile(tree, 'authority', authority)} verify ${verify[listener.client_authentication]}`,
+    caRef &&
+      `ca-file ${pemFile(tree, 'authority', caRef)} verify ${verify[listener.client_authentication]}`,
     revocations && `crl-file ${pemFile(tree, 'revocations', revocations)}`,
   ];
 }

@@ -30,11 +30,11 @@ export const backendName = (listener: Listener, poolId: string): string =>
   `${poolId}:${listener.id}`;
 
 export function pemFile(tree: Tree, use: Certificate['use'], reference: string): string {
-  const found = tree
+  const certificate = tree
     .all('certificate')
     .find((one) => one.use === use && one.reference === reference);
-  assert(found !== undefined, 'a referenced certificate has a copy');
-  return `${found.id}.pem`;
+  assert(certificate !== undefined, 'a referenced certificate has a copy');
+  return `${certificate.id}.pem`;
 }
 
 /** For `bind` and `server`. OpenSSL takes a range of versions, and the ciphers of TLS 1.3 separately. */

@@ -106,8 +106,8 @@ export const changeable = {
     ...tls,
     lb_algorithm: oneOf('ROUND_ROBIN', 'LEAST_CONNECTIONS', 'SOURCE_IP', 'SOURCE_IP_PORT'),
     session_persistence: nullable((value, name) => {
-      const given = object(value, name);
-      return Object.keys(given).length === 0 ? null : readAll(persistence, given);
+      const input = object(value, name);
+      return Object.keys(input).length === 0 ? null : readAll(persistence, input);
     }),
     tls_enabled: flag(false),
     tls_container_ref: reference,

@@ -99,11 +99,11 @@ export class Editor {
   }
 
   /** Members are identified by address and port, so those that stay keep their IDs and connections. */
-  replaceMembers(pool: Pool, wanted: readonly Input[], isAdditive: boolean): void {
+  replaceMembers(pool: Pool, spec: readonly Input[], isAdditive: boolean): void {
     const { member: members } = this.tree.objects;
     const present = new Map(this.tree.membersOf(pool).map((one) => [socketOf(one), one]));
     for (const { id } of present.values()) members.delete(id);
-    for (const input of wanted) {
+    for (const input of spec) {
       const added = this.add('member', { ...input, pool_id: pool.id });
       const held = present.get(socketOf(added));
       if (held === undefined) continue;

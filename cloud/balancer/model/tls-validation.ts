@@ -15,10 +15,10 @@ const defaultCiphers = [
 export function checkListenerTls(listener: Listener): void {
   const hasIdentity =
     listener.default_tls_container_ref !== null || listener.sni_container_refs.length > 0;
-  const hasAuthority = listener.client_ca_tls_container_ref !== null;
+  const hasCa = listener.client_ca_tls_container_ref !== null;
   const hasHsts = listener.hsts_max_age !== null;
   demand(
-    hasAuthority ||
+    hasCa ||
       (listener.client_authentication === 'NONE' && listener.client_crl_container_ref === null),
     'Client authentication and revocation lists need client_ca_tls_container_ref.',
   );
@@ -28,7 +28,7 @@ export function checkListenerTls(listener: Listener): void {
   );
   if (listener.protocol !== 'TERMINATED_HTTPS') {
     demand(
-      !hasIdentity && !hasAuthority && !hasHsts,
+      !hasIdentity && !hasCa && !hasHsts,
       `Certificates and HSTS are not allowed on ${listener.protocol} listeners. Use TERMINATED_HTTPS.`,
     );
     return;

@@ -88,9 +88,9 @@ export class Tree {
   }
 
   get<K extends Kind>(kind: K, id: string): Objects[K] {
-    const found = this.objects[kind].get(id);
-    if (found === undefined) throw notFound(titles[kind], id);
-    return found;
+    const object = this.objects[kind].get(id);
+    if (object === undefined) throw notFound(titles[kind], id);
+    return object;
   }
 
   all<K extends keyof Objects>(kind: K): Objects[K][] {

@@ -69,10 +69,10 @@ export function validate(tree: Tree): void {
   checkMembers(tree);
 }
 
-function refuseDuplicates(keys: readonly string[], say: (key: string) => string): void {
+function refuseDuplicates(keys: readonly string[], message: (key: string) => string): void {
   const seen = new Set<string>();
   for (const key of keys) {
-    if (seen.has(key)) throw conflict(say(key));
+    if (seen.has(key)) throw conflict(message(key));
     seen.add(key);
   }
 }

@@ -6,11 +6,11 @@ import { isInput } from '../model/fields.ts';
 const limitMax = 1_000;
 const controls = ['fields', 'limit', 'marker', 'page_reverse', 'sort', 'sort_key', 'sort_dir'];
 
-const tagFilters = new Map<string, (found: readonly boolean[]) => boolean>([
-  ['tags', (found) => !found.includes(false)],
-  ['tags-any', (found) => found.includes(true)],
-  ['not-tags', (found) => found.includes(false)],
-  ['not-tags-any', (found) => !found.includes(true)],
+const tagFilters = new Map<string, (hits: readonly boolean[]) => boolean>([
+  ['tags', (hits) => !hits.includes(false)],
+  ['tags-any', (hits) => hits.includes(true)],
+  ['not-tags', (hits) => hits.includes(false)],
+  ['not-tags-any', (hits) => !hits.includes(true)],
 ]);
 
 /** Filters that name an attribute differently. */
@@ -23,10 +23,10 @@ const aliases = new Map([
 ]);
 
 export function limitOf(query: URLSearchParams): number {
-  const given = query.get('limit') ?? '0';
-  if (!/^\d+$/.test(given))
+  const input = query.get('limit') ?? '0';
+  if (!/^\d+$/.test(input))
     throw invalid('Supplied pagination limit is not valid. Use a whole number.');
-  return Math.min(Number(given) || limitMax, limitMax);
+  return Math.min(Number(input) || limitMax, limitMax);
 }
 
 export const unknownMarker = (marker: string): Error =>
@@ -44,18 +44,19 @@ function attributeOf(view: View, name: string): unknown {
   return view[key];
 }
 
-function equals(value: unknown, wanted: string): boolean {
-  if (Array.isArray(value)) return value.some((one) => equals(isInput(one) ? one.id : one, wanted));
-  return String(value) === (typeof value === 'boolean' ? wanted.toLowerCase() : wanted);
+function equals(value: unknown, expected: string): boolean {
+  if (Array.isArray(value))
+    return value.some((one) => equals(isInput(one) ? one.id : one, expected));
+  return String(value) === (typeof value === 'boolean' ? expected.toLowerCase() : expected);
 }
 
 export const matches = (view: View, query: URLSearchParams): boolean =>
   [...new Set(query.keys())].every((name) => {
     if (controls.includes(name)) return true;
-    const wanted = query.getAll(name);
+    const expected = query.getAll(name);
     const byTags = tagFilters.get(name);
-    if (byTags === undefined) return wanted.some((one) => equals(attributeOf(view, name), one));
-    return byTags(wanted.flatMap((one) => one.split(',')).map((tag) => equals(view.tags, tag)));
+    if (byTags === undefined) return expected.some((one) => equals(attributeOf(view, name), one));
+    return byTags(expected.flatMap((one) => one.split(',')).map((tag) => equals(view.tags, tag)));
   });
 
 function sorted(views: readonly View[], query: URLSearchParams): View[] {

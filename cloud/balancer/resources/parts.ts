@@ -78,9 +78,9 @@ export const childRoutes = (core: BalancerCore): Route<Caller>[] => [
     handle: async (request) => {
       const row = await inPath(core, 'pool', request);
       const isAdditive = flag(false)(request.query.get('additive_only'), 'additive_only');
-      const wanted = inputs(request.body.members, 'members');
+      const members = inputs(request.body.members, 'members');
       await changeTree(core, request, rootOf(row), (editor) =>
-        editor.replaceMembers(editor.tree.get('pool', row.id), wanted, isAdditive),
+        editor.replaceMembers(editor.tree.get('pool', row.id), members, isAdditive),
       );
       return { status: 202 };
     },

@@ -48,8 +48,8 @@ export function quotaRoutes(core: BalancerCore): Route<Caller>[] {
       policy: ruleOf('quota', 'put'),
       body: wrapped('quota'),
       handle: async (request) => {
-        const given = Object.entries(readChanges(fields, inputOf(request, 'quota')));
-        const limits = given.map(([name, limit]) => [resourceOf(name), limit ?? undefined]);
+        const input = Object.entries(readChanges(fields, inputOf(request, 'quota')));
+        const limits = input.map(([name, limit]) => [resourceOf(name), limit ?? undefined]);
         await core.cloud.quotas.setLimits(project(request), Object.fromEntries(limits));
         return { status: 202, body: { quota: await show(project(request)) } };
       },

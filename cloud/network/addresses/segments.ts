@@ -17,7 +17,7 @@ const overheadOf: Readonly<Record<string, number>> = { geneve: 58, vxlan: 50, gr
 
 export const mtuOf = (type: string, mtu: number): number => mtu - (overheadOf[type] ?? 0);
 
-interface Wanted {
+interface SegmentSpec {
   readonly type: string | undefined;
   readonly physical: string | undefined;
   readonly id: number | undefined;
@@ -27,14 +27,14 @@ export async function takeSegment(
   core: NetworkCore,
   tx: Tx,
   networkId: string,
-  wanted: Wanted,
+  spec: SegmentSpec,
 ): Promise<Segment> {
-  const type = wanted.type ?? core.settings.tenantNetworkType;
-  if (wanted.type === undefined && (wanted.physical !== undefined || wanted.id !== undefined))
+  const type = spec.type ?? core.settings.tenantNetworkType;
+  if (spec.type === undefined && (spec.physical !== undefined || spec.id !== undefined))
     throw fail('invalid-input', 'Invalid input for operation: network_type required.');
-  if (type === 'flat') return await takeFlat(tx, networkId, wanted);
-  if (type === 'vlan') return await takeVlan(core, tx, networkId, wanted);
-  if (tunnels.includes(type)) return await takeTunnel(core, tx, networkId, type, wanted);
+  if (type === 'flat') return await takeFlat(tx, networkId, spec);
+  if (type === 'vlan') return await takeVlan(core, tx, networkId, spec);
+  if (tunnels.includes(type)) return await takeTunnel(core, tx, networkId, type, spec);
   throw fail(
     'invalid-input',
     `Invalid input for operation: network_type value '${type.slice(0, 32)}' not supported.`,
@@ -46,7 +46,7 @@ export async function changeSegment(
   core: NetworkCore,
   tx: Tx,
   network: Network,
-  wanted: Partial<Segment>,
+  spec: Partial<Segment>,
 ): Promise<Segment> {
   const {
     'provider:network_type': type,
@@ -55,12 +55,12 @@ export async function changeSegment(
   } = network;
   const now = segment(type, physical, id);
   for (const name of ['provider:network_type', 'provider:physical_network'] as const)
-    if ((wanted[name] ?? now[name]) !== now[name])
+    if ((spec[name] ?? now[name]) !== now[name])
       throw fail(
         'invalid-input',
         `Invalid input for operation: ${name} of a network cannot be changed.`,
       );
-  const next = wanted['provider:segmentation_id'] ?? id;
+  const next = spec['provider:segmentation_id'] ?? id;
   if (next === id || next === null) return now;
   const ports = await core.list(tx, 'port', { by: { network_id: network.id } });
   if (ports.some((port) => port['binding:host_id'] !== ''))
@@ -75,7 +75,11 @@ export async function changeSegment(
   return taken;
 }
 
-async function takeFlat(tx: Tx, networkId: string, { physical, id }: Wanted): Promise<Segment> {
+async function takeFlat(
+  tx: Tx,
+  networkId: string,
+  { physical, id }: SegmentSpec,
+): Promise<Segment> {
   if (physical === undefined)
     throw fail(
       'invalid-input',
@@ -104,29 +108,29 @@ async function takeVlan(
   core: NetworkCore,
   tx: Tx,
   networkId: string,
-  wanted: Wanted,
+  spec: SegmentSpec,
 ): Promise<Segment> {
   const ranges = vlanRanges(core.settings.vlanRanges);
-  if (wanted.id !== undefined) {
-    if (wanted.physical === undefined)
+  if (spec.id !== undefined) {
+    if (spec.physical === undefined)
       throw fail(
         'invalid-input',
         'Invalid input for operation: segmentation_id requires physical_network for VLAN provider network.',
       );
-    if (wanted.id < 1 || wanted.id > 4_094)
+    if (spec.id < 1 || spec.id > 4_094)
       throw fail(
         'invalid-input',
         'Invalid input for operation: segmentation_id out of range (1 through 4094).',
       );
-    if (!(await claim(tx, `segment vlan ${wanted.physical}`, String(wanted.id), networkId)))
+    if (!(await claim(tx, `segment vlan ${spec.physical}`, String(spec.id), networkId)))
       throw fail(
         'vlan-id-in-use',
-        `Unable to create the network. The VLAN ${wanted.id} on physical network ${wanted.physical} is in use.`,
+        `Unable to create the network. The VLAN ${spec.id} on physical network ${spec.physical} is in use.`,
       );
-    return segment('vlan', wanted.physical, wanted.id);
+    return segment('vlan', spec.physical, spec.id);
   }
   for (const { physical, first, last } of ranges) {
-    if (wanted.physical !== undefined && physical !== wanted.physical) continue;
+    if (spec.physical !== undefined && physical !== spec.physical) continue;
     const id = await takeFree(tx, `segment vlan ${physical}`, networkId, first, last);
     if (id !== undefined) return segment('vlan', physical, id);
   }
@@ -144,7 +148,7 @@ async function takeTunnel(
   tx: Tx,
   networkId: string,
   type: string,
-  { physical, id }: Wanted,
+  { physical, id }: SegmentSpec,
 ): Promise<Segment> {
   if (physical !== undefined)
     throw fail(

@@ -20,18 +20,18 @@ export interface PoolRequest {
 export async function takeFromPool(
   core: NetworkCore,
   tx: Tx,
-  wanted: PoolRequest,
+  spec: PoolRequest,
 ): Promise<{ readonly cidr: string; readonly poolId: string }> {
-  const pool = await poolFor(core, tx, wanted);
-  if (pool.ip_version !== wanted.version)
+  const pool = await poolFor(core, tx, spec);
+  if (pool.ip_version !== spec.version)
     throw fail(
       'bad-request',
-      `Bad subnets request: Cannot allocate IPv${wanted.version} subnet from IPv${pool.ip_version} subnet pool`,
+      `Bad subnets request: Cannot allocate IPv${spec.version} subnet from IPv${pool.ip_version} subnet pool`,
     );
   const length =
-    wanted.cidr === undefined
-      ? (wanted.prefixLength ?? pool.default_prefixlen)
-      : cidrOf(wanted.cidr).prefixLength;
+    spec.cidr === undefined
+      ? (spec.prefixLength ?? pool.default_prefixlen)
+      : cidrOf(spec.cidr).prefixLength;
   if (length < pool.min_prefixlen)
     throw fail(
       'minimum-prefix-subnet-allocation-error',
@@ -45,19 +45,17 @@ export async function takeFromPool(
   const taken = (await core.list(tx, 'subnet', { by: { subnetpool_id: pool.id } })).map((one) =>
     cidrOf(one.cidr),
   );
-  await checkQuota(core, tx, pool, wanted.asker, length);
-  const found =
-    wanted.cidr === undefined
-      ? freePrefix(pool, taken, length)
-      : thisPrefix(pool, taken, wanted.cidr);
-  if (found === undefined)
+  await checkQuota(core, tx, pool, spec.asker, length);
+  const prefix =
+    spec.cidr === undefined ? freePrefix(pool, taken, length) : thisPrefix(pool, taken, spec.cidr);
+  if (prefix === undefined)
     throw fail(
       'subnet-allocation-error',
       'Failed to allocate subnet: Insufficient prefix space to allocate subnet size /' +
         length +
         '.',
     );
-  return { cidr: renderCidr(found), poolId: pool.id };
+  return { cidr: renderCidr(prefix), poolId: pool.id };
 }
 
 async function poolFor(
@@ -86,12 +84,12 @@ async function checkQuota(
   core: NetworkCore,
   tx: Tx,
   pool: SubnetPool,
-  asker: Asker,
+  actor: Asker,
   length: number,
 ): Promise<void> {
   if (pool.default_quota === null) return;
   const own = (await core.list(tx, 'subnet', { by: { subnetpool_id: pool.id } })).filter(
-    (one) => one.project_id === asker.projectId,
+    (one) => one.project_id === actor.projectId,
   );
   const unit = pool.ip_version === 4 ? 32 : 64;
   const size = (prefixLength: number) => 2 ** Math.max(0, unit - prefixLength);
@@ -101,16 +99,16 @@ async function checkQuota(
 }
 
 function thisPrefix(pool: SubnetPool, taken: readonly Cidr[], text: string): Cidr | undefined {
-  const wanted = cidrOf(text);
+  const requested = cidrOf(text);
   const inside = pool.prefixes
     .map(cidrOf)
-    .some((prefix) => wanted.first >= prefix.first && wanted.last <= prefix.last);
-  if (!inside || taken.some((one) => overlaps(one, wanted)))
+    .some((prefix) => requested.first >= prefix.first && requested.last <= prefix.last);
+  if (!inside || taken.some((one) => overlaps(one, requested)))
     throw fail(
       'subnet-allocation-error',
       `Failed to allocate subnet: Cannot allocate requested subnet from the available set of prefixes.`,
     );
-  return wanted;
+  return requested;
 }
 
 /** The first hole that is large enough. */

@@ -23,8 +23,8 @@ export async function usableNetwork(
   { projectId, isAdmin }: Tenant,
 ): Promise<Network | undefined> {
   const network = await core.find(tx, 'network', id);
-  const asker = { ...programFor(projectId), isAdmin };
-  return network && (await mayUse(core, tx, network, 'network', asker)) ? network : undefined;
+  const actor = { ...programFor(projectId), isAdmin };
+  return network && (await mayUse(core, tx, network, 'network', actor)) ? network : undefined;
 }
 
 export async function claimVip(core: NetworkCore, tx: Tx, request: VipRequest): Promise<Vip> {

@@ -37,7 +37,7 @@ export function firewallGroups(core: NetworkCore): Resource<'firewall_group'> {
   return {
     ...declared('firewall_group', 'firewall_groups'),
     attributes,
-    beforeList: (asker) => ensureDefaultFirewall(core, asker.projectId),
+    beforeList: (actor) => ensureDefaultFirewall(core, actor.projectId),
     views: async (_db, groups) =>
       groups.map((one) => ({ ...plainView(attributes, one), ...statusOf(core, one) })),
     create: async (tx, values, { asker }) => {
@@ -84,11 +84,11 @@ async function admit(
   core: NetworkCore,
   tx: Tx,
   group: FirewallGroup,
-  asker: Asker,
+  actor: Asker,
 ): Promise<FirewallGroup> {
   const ids = policiesOf(group);
-  await checkReferences(core, tx, { user: group, kind: 'firewall_policy', ids, asker });
-  await checkPorts(core, tx, group, asker);
+  await checkReferences(core, tx, { user: group, kind: 'firewall_policy', ids, asker: actor });
+  await checkPorts(core, tx, group, actor);
   for (const policy of group.ports.length === 0
     ? []
     : await core.list(tx, 'firewall_policy', { ids }))
@@ -101,7 +101,7 @@ async function checkPorts(
   core: NetworkCore,
   tx: Tx,
   group: FirewallGroup,
-  asker: Asker,
+  actor: Asker,
 ): Promise<void> {
   const holders = await core.list(tx, 'firewall_group', { by: { uses: group.ports } });
   for (const id of group.ports) {
@@ -109,7 +109,7 @@ async function checkPorts(
     // A gateway port has no project of its own.
     const router = isRouterPort(port) ? await core.find(tx, 'router', port.device_id) : undefined;
     if ((router ?? port).project_id !== group.project_id)
-      throw asker.isAdmin
+      throw actor.isAdmin
         ? fail(
             'firewall-group-port-invalid-project',
             `Port ${id} does not belong to the firewall group's project.`,

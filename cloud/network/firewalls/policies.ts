@@ -49,13 +49,13 @@ async function checked(
   core: NetworkCore,
   tx: Tx,
   policy: FirewallPolicy,
-  asker: Asker,
+  actor: Asker,
 ): Promise<FirewallPolicy> {
   await checkReferences(core, tx, {
     user: policy,
     kind: 'firewall_rule',
     ids: policy.firewall_rules,
-    asker,
+    asker: actor,
   });
   await checkComplexity(core, tx, policy);
   return policy;
@@ -76,22 +76,27 @@ export function firewallPolicyActions(core: NetworkCore): Route<Caller>[] {
       policy: 'any-token',
       body: Placement,
       handle: async (request) => {
-        const asker = askerOf(request);
+        const actor = askerOf(request);
         const changed = await core.change(async (tx) => {
           const { document, target } = await getVisible(
             core,
             tx,
             resource,
             param(request, 'id'),
-            asker,
+            actor,
           );
-          enforceChange(resource, 'update', target, new Set(), asker);
+          enforceChange(resource, 'update', target, new Set(), actor);
           const ids = [request.body.firewall_rule_id];
-          await checkReferences(core, tx, { user: document, kind: 'firewall_rule', ids, asker });
+          await checkReferences(core, tx, {
+            user: document,
+            kind: 'firewall_rule',
+            ids,
+            asker: actor,
+          });
           const changes = { audited: false, firewall_rules: edit(document, request.body) };
           const policy = await core.update(tx, 'firewall_policy', document, changes);
-          await announce(core, tx, resource, policy, asker, 'update');
-          return checked(core, tx, policy, asker);
+          await announce(core, tx, resource, policy, actor, 'update');
+          return checked(core, tx, policy, actor);
         });
         return { body: plainView(attributes, changed) };
       },

@@ -43,10 +43,10 @@ export async function checkReferences(
     asker,
   }: { user: Shareable; kind: FirewallKind; ids: readonly string[]; asker: Asker },
 ): Promise<void> {
-  const found = await core.list(tx, kind, { ids });
+  const documents = await core.list(tx, kind, { ids });
   const { noun } = relations[kind];
   for (const id of ids) {
-    const used = found.find((one) => one.id === id);
+    const used = documents.find((one) => one.id === id);
     if (used !== undefined && mayUse(user, used)) continue;
     if (used === undefined || !(asker.isAdmin || used.project_id === asker.projectId))
       throw notFound(kind, id);

@@ -57,12 +57,12 @@ export function firewallRules(core: NetworkCore): Resource<'firewall_rule'> {
   return {
     ...declared('firewall_rule', 'firewall_rules'),
     attributes: ruleAttributes,
-    views: async (db, rules, asker) => {
+    views: async (db, rules, actor) => {
       const all = await core.list(db, 'firewall_policy', {
         by: { uses: rules.map(({ id }) => id) },
       });
       const policies = all.filter(
-        (one) => asker.isAdmin || one.shared || one.project_id === asker.projectId,
+        (one) => actor.isAdmin || one.shared || one.project_id === actor.projectId,
       );
       return rules.map((rule) => ({
         ...plainView(ruleAttributes, rule),
@@ -93,7 +93,7 @@ export function firewallRules(core: NetworkCore): Resource<'firewall_rule'> {
   };
 }
 
-async function check(core: NetworkCore, tx: Tx, rule: FirewallRule, asker: Asker): Promise<void> {
+async function check(core: NetworkCore, tx: Tx, rule: FirewallRule, actor: Asker): Promise<void> {
   for (const end of ['source', 'destination'] as const) {
     if (rule[`${end}_port`] !== null && rule.protocol !== 'tcp' && rule.protocol !== 'udp')
       throw fail(
@@ -116,6 +116,6 @@ async function check(core: NetworkCore, tx: Tx, rule: FirewallRule, asker: Asker
     user: rule,
     kind: 'firewall_group',
     ids: groupsOf(rule),
-    asker,
+    asker: actor,
   });
 }

@@ -43,8 +43,8 @@ export class Declarations implements NetworkFunctions {
   ): Promise<ReadonlyMap<string, NetworkFunction>> {
     const db = tx === undefined || tx === this.core.db ? this.core.db : tablesOf<NetworkTables>(tx);
     const owner = ownerIds.map((id) => `${kind} ${id}`);
-    const found = await this.core.list(db, 'function', { by: { owner } });
-    return new Map(found.map((stored) => [stored.ownerId, stored]));
+    const functions = await this.core.list(db, 'function', { by: { owner } });
+    return new Map(functions.map((stored) => [stored.ownerId, stored]));
   }
 
   async put(any: AnyTransaction, declaration: FunctionDeclaration): Promise<NetworkFunction> {
@@ -98,10 +98,10 @@ export class Declarations implements NetworkFunctions {
   private async ensurePort(
     tx: Tx,
     { kind, ownerId }: FunctionKey,
-    wanted: PortDeclaration & { readonly id: string | undefined; readonly host: string },
+    spec: PortDeclaration & { readonly id: string | undefined; readonly host: string },
   ): Promise<FunctionInstance['ports'][number]> {
     const { core } = this;
-    const { id, host, subnetIds, allowedAddresses = [] } = wanted;
+    const { id, host, subnetIds, allowedAddresses = [] } = spec;
     const allowed_address_pairs = allowedAddresses.map((ip_address) => ({ ip_address }));
     if (id !== undefined) {
       const held = await core.get(tx, 'port', id);

@@ -67,7 +67,7 @@ export class Dispatcher {
     if (model === undefined || this.isClosed) return [];
     this.wakePollers();
     this.noteWaiting(model);
-    this.placing ??= this.place(model)
+    this.placing ??= this.schedule(model)
       .catch((error: unknown) => this.warn('failed to place a network function', error))
       .finally(() => {
         this.placing = undefined;
@@ -174,7 +174,7 @@ export class Dispatcher {
     return nowMs - (this.waiting.get(key) ?? nowMs) > lostAfterMs;
   }
 
-  private async place(model: Model): Promise<void> {
+  private async schedule(model: Model): Promise<void> {
     const { core, hosts, chassis } = this.parts;
     if (model.function.size === 0) return;
     const taken = [...this.planned.values()].map(({ host }) => host);

@@ -95,12 +95,12 @@ export interface ReadBody {
 export function readBody(attributes: Attributes, body: unknown, verb: 'post' | 'put'): ReadBody {
   if (typeof body !== 'object' || body === null || Array.isArray(body))
     throw badRequest('Invalid input for operation: the body is not an object.');
-  const given = Object.entries(body);
-  const unknown = given.map(([name]) => name).filter((name) => !Object.hasOwn(attributes, name));
+  const input = Object.entries(body);
+  const unknown = input.map(([name]) => name).filter((name) => !Object.hasOwn(attributes, name));
   if (unknown.length > 0)
     throw badRequest(`Unrecognized attribute(s) '${unknown.join(', ').slice(0, 200)}'`);
   const values: Record<string, unknown> = {};
-  for (const [name, value] of given) {
+  for (const [name, value] of input) {
     const attribute = attributes[name];
     if (attribute?.[verb] !== true)
       throw badRequest(
@@ -112,7 +112,7 @@ export function readBody(attributes: Attributes, body: unknown, verb: 'post' | '
   }
   if (verb === 'post') fillIn(attributes, values);
   joinProject(values);
-  return { values, explicit: new Set(given.map(([name]) => name)) };
+  return { values, explicit: new Set(input.map(([name]) => name)) };
 }
 
 function readValue(name: string, attribute: Attribute, value: unknown): unknown {

@@ -27,13 +27,13 @@ export async function listResources<K extends Kind>(
   core: NetworkCore,
   resource: Resource<K>,
   request: Request,
-  asker: Asker,
+  actor: Asker,
 ): Promise<ListedPage> {
   const { query } = request;
   refuseUnknownFilters(resource, query);
-  await resource.beforeList?.(asker);
+  await resource.beforeList?.(actor);
   const narrowed = narrowedBy(resource, request);
-  const ids = (await visibleTo(core, resource, asker)).flatMap(
+  const ids = (await visibleTo(core, resource, actor)).flatMap(
     (where) => select(core.db, resource.kind, joined(where, narrowed))?.select('id') ?? [],
   );
   const all = core.db.selectFrom('network_object').selectAll();
@@ -52,7 +52,7 @@ export async function listResources<K extends Kind>(
       query,
       order,
       unknownMarker,
-      keep: (rows) => shownOf(core, resource, rows.map(documentOf<K>), { query, asker }),
+      keep: (rows) => shownOf(core, resource, rows.map(documentOf<K>), { query, asker: actor }),
     });
   const isLimited = Number(query.get('limit')) > 0;
   const reply = (views: readonly View[], isCut: boolean) => ({
@@ -108,15 +108,15 @@ function refuseUnknownFilters(resource: Resource, query: URLSearchParams): void 
     );
 }
 
-async function visibleTo(core: NetworkCore, resource: Resource, asker: Asker): Promise<Where[]> {
-  if (asker.isAdmin) return [{}];
+async function visibleTo(core: NetworkCore, resource: Resource, actor: Asker): Promise<Where[]> {
+  if (actor.isAdmin) return [{}];
   const wheres: Where[] = [];
-  if (asker.projectId !== undefined) wheres.push({ projectId: asker.projectId });
+  if (actor.projectId !== undefined) wheres.push({ projectId: actor.projectId });
   if (resource.sharedAs !== undefined) {
-    const shared = await sharedWith(core, core.db, resource.sharedAs, asker.projectId);
+    const shared = await sharedWith(core, core.db, resource.sharedAs, actor.projectId);
     if (shared.size > 0) wheres.push({ ids: [...shared.keys()] });
   }
-  return [...wheres, ...((await resource.alsoVisible?.(core.db, asker)) ?? [])];
+  return [...wheres, ...((await resource.alsoVisible?.(core.db, actor)) ?? [])];
 }
 
 function joined(where: Where, narrowed: Where): Where {
@@ -138,14 +138,14 @@ function narrowedBy(resource: Resource, request: Request): Where {
   const own = resource.within?.(request.params) ?? {};
   const by: Record<string, string | readonly string[]> = { ...own.by };
   for (const [attribute, index] of Object.entries(resource.indexed)) {
-    const values = askedOf(resource, query, attribute).filter((value) => value !== '');
+    const values = filterValues(resource, query, attribute).filter((value) => value !== '');
     if (values.length > 0 && values.length === query.getAll(attribute).length) by[index] ??= values;
   }
   const ids = query.getAll('id');
   return { ...own, by, ...(ids.length === 0 ? {} : { ids }) };
 }
 
-function askedOf(resource: Resource, query: URLSearchParams, name: string): string[] {
+function filterValues(resource: Resource, query: URLSearchParams, name: string): string[] {
   const written = resource.written?.[name];
   const values = query.getAll(name);
   return written === undefined ? values : values.map(written);
@@ -154,7 +154,7 @@ function askedOf(resource: Resource, query: URLSearchParams, name: string): stri
 function matches(resource: Resource, view: View, query: URLSearchParams): boolean {
   for (const name of new Set(query.keys())) {
     if (reserved.has(name) || tagFilters.includes(name)) continue;
-    const values = askedOf(resource, query, name);
+    const values = filterValues(resource, query, name);
     if (name === 'changed_since') {
       if (String(view.updated_at) < (values[0] ?? '')) return false;
     } else if (partly.test(name)) {
@@ -169,12 +169,12 @@ function matches(resource: Resource, view: View, query: URLSearchParams): boolea
   return true;
 }
 
-function equals(held: unknown, wanted: string): boolean {
-  if (typeof held === 'boolean') return held === /^(true|1)$/i.test(wanted);
+function equals(held: unknown, expected: string): boolean {
+  if (typeof held === 'boolean') return held === /^(true|1)$/i.test(expected);
   if (held === null || held === undefined)
-    return wanted === '' || wanted === 'null' || wanted === 'None';
-  if (Array.isArray(held)) return held.some((one) => equals(one, wanted));
-  return String(held) === wanted;
+    return expected === '' || expected === 'null' || expected === 'None';
+  if (Array.isArray(held)) return held.some((one) => equals(one, expected));
+  return String(held) === expected;
 }
 
 function sorted(

@@ -78,10 +78,10 @@ export interface Lookup {
 }
 
 export function lookupsOf<K extends Kind>(kind: K, document: Kinds[K]): Lookup[] {
-  const found: Lookup[] = [];
+  const lookups: Lookup[] = [];
   for (const [name, value] of Object.entries(of[kind](document))) {
     const values = typeof value === 'string' ? [value] : (value ?? []);
-    for (const one of values) if (one !== '') found.push({ name: `${kind}.${name}`, value: one });
+    for (const one of values) if (one !== '') lookups.push({ name: `${kind}.${name}`, value: one });
   }
-  return found;
+  return lookups;
 }

@@ -42,6 +42,6 @@ const sentences: Readonly<Record<Kind, readonly [NetworkCode, (id: string) => st
 };
 
 export function notFound(kind: Kind, id: string): Failure {
-  const [code, say] = sentences[kind];
-  return fail(code, say(id.slice(0, 255)));
+  const [code, message] = sentences[kind];
+  return fail(code, message(id.slice(0, 255)));
 }

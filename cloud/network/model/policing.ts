@@ -24,9 +24,9 @@ export async function targetsOf<K extends Kind>(
   resource: Resource<K>,
   documents: readonly Kinds[K][],
   views: readonly View[],
-  asker: Asker,
+  actor: Asker,
 ): Promise<View[]> {
-  const more = (await resource.targets?.(db, documents, asker)) ?? [];
+  const more = (await resource.targets?.(db, documents, actor)) ?? [];
   return views.map((view, at) => ({ ...view, ...more[at] }));
 }
 
@@ -35,16 +35,16 @@ export function enforceChange(
   verb: 'create' | 'update',
   target: View,
   explicit: ReadonlySet<string>,
-  asker: Asker,
+  actor: Asker,
 ): void {
   const main = `${verb}_${resource.rule}`;
-  if (!asker.may(main, target)) throw refused([main]);
+  if (!actor.may(main, target)) throw refused([main]);
   for (const attribute of explicit) {
     const value = target[attribute];
     const declared = resource.attributes[attribute];
     if (verb === 'create' && JSON.stringify(declared?.default) === JSON.stringify(value)) continue;
     for (const rule of rulesOf(main, attribute, value))
-      if (!asker.may(rule, target)) throw refused([main, rule]);
+      if (!actor.may(rule, target)) throw refused([main, rule]);
   }
 }
 
@@ -66,21 +66,21 @@ export async function getVisible<K extends Kind>(
   db: Db,
   resource: Resource<K>,
   id: string,
-  asker: Asker,
+  actor: Asker,
 ): Promise<{ readonly document: Kinds[K]; readonly view: View; readonly target: View }> {
   const document = await core.find(db, resource.kind, id);
   if (document === undefined) throw notFound(resource.kind, id);
-  const [view = {}] = await resource.views(db, [document], asker);
-  const [target = {}] = await targetsOf(db, resource, [document], [view], asker);
-  if (!asker.may(`get_${resource.rule}`, target)) throw notFound(resource.kind, id);
+  const [view = {}] = await resource.views(db, [document], actor);
+  const [target = {}] = await targetsOf(db, resource, [document], [view], actor);
+  if (!actor.may(`get_${resource.rule}`, target)) throw notFound(resource.kind, id);
   return { document, view, target };
 }
 
 /** What of a view the caller may read. */
-export function readable(resource: Resource, view: View, target: View, asker: Asker): View {
+export function readable(resource: Resource, view: View, target: View, actor: Asker): View {
   const shown = Object.entries(view).filter(([name]) => {
     const rule = `get_${resource.rule}:${name}`;
-    return !hasRule(rule) || asker.may(rule, target);
+    return !hasRule(rule) || actor.may(rule, target);
   });
   return Object.fromEntries(shown);
 }

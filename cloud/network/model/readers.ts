@@ -145,8 +145,8 @@ export const record =
       throw new Wrong(`Invalid input. Unexpected keys: ${stray.join(', ').slice(0, 120)}`);
     const read: Record<string, unknown> = {};
     for (const [key, member] of Object.entries(members)) {
-      const given: unknown = Reflect.get(value, key);
-      if (given !== undefined) read[key] = member.read(given);
+      const input: unknown = Reflect.get(value, key);
+      if (input !== undefined) read[key] = member.read(input);
       else if (member.required === true) throw new Wrong(`Expected keys not found: '${key}'`);
       else if (member.default !== undefined) read[key] = member.default;
     }

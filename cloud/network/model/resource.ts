@@ -29,24 +29,24 @@ export interface Resource<K extends Kind = Kind> {
   /** Attribute → the name of the index that finds it. */
   readonly indexed: Readonly<Record<string, string>>;
   /** Attributes that are computed, over the document's own. */
-  views(db: Db, documents: readonly Kinds[K][], asker: Asker): Promise<View[]>;
+  views(db: Db, documents: readonly Kinds[K][], actor: Asker): Promise<View[]>;
   /** What rules see beside the view. */
-  targets?(db: Db, documents: readonly TargetOf<K>[], asker: Asker): Promise<View[]>;
+  targets?(db: Db, documents: readonly TargetOf<K>[], actor: Asker): Promise<View[]>;
   /** Documents of other projects that a caller may see, beyond what is shared. */
-  alsoVisible?(db: Db, asker: Asker): Promise<readonly Where[]>;
+  alsoVisible?(db: Db, actor: Asker): Promise<readonly Where[]>;
   /** Filters that are no attribute's equality; all that a query says for one of them come together. */
   readonly filters?: Readonly<Record<string, (view: View, values: readonly string[]) => boolean>>;
   /** The one way of writing that an attribute is kept in, for what queries ask of it. */
   readonly written?: Readonly<Record<string, (value: string) => string>>;
   /** Runs before a listing, as where the reference makes sure that something is there. */
-  beforeList?(asker: Asker): Promise<void>;
+  beforeList?(actor: Asker): Promise<void>;
   /** Documents of the parent that the path names, when it does. */
   within?(params: Readonly<Record<string, string>>): Where;
   create?(tx: Tx, values: Input, change: Change, params: Params): Promise<Kinds[K]>;
   update?(tx: Tx, before: Kinds[K], values: Input, change: Change): Promise<Kinds[K]>;
   remove?(tx: Tx, document: Kinds[K], change: Change): Promise<void>;
   /** Transactions that make one take turns under this name. */
-  lock?(values: Input, asker: Asker): string | undefined;
+  lock?(values: Input, actor: Asker): string | undefined;
 }
 
 export type Params = Readonly<Record<string, string>>;

@@ -41,16 +41,16 @@ export function resourceRoutes<K extends Kind>(
     route.get(one, {
       policy: 'any-token',
       handle: async (request) => {
-        const asker = askerOf(request);
+        const actor = askerOf(request);
         const { document, view, target } = await getVisible(
           core,
           core.db,
           resource,
           param(request, 'id'),
-          asker,
+          actor,
         );
         checkParent(resource, request, document);
-        const shown = readable(resource, view, target, asker);
+        const shown = readable(resource, view, target, actor);
         return { body: { [member]: withFields(shown, request.query) } };
       },
     }),
@@ -100,14 +100,14 @@ async function createResources<K extends Kind>(
   resource: Resource<K>,
   request: Request,
 ): Promise<ApiReply> {
-  const asker = askerOf(request);
+  const actor = askerOf(request);
   const { member, collection } = resource;
   const body = request.body as Input;
   const many = Object.hasOwn(body, collection);
-  const given = many ? body[collection] : [body[member]];
-  if (!Array.isArray(given) || given.length === 0 || given[0] === undefined)
+  const input = many ? body[collection] : [body[member]];
+  if (!Array.isArray(input) || input.length === 0 || input[0] === undefined)
     throw badRequest(many ? 'Resources required' : `Unable to find '${member}' in request body`);
-  if (given.length > core.settings.bulkMax)
+  if (input.length > core.settings.bulkMax)
     throw badRequest(
       `A bulk request can create at most ${core.settings.bulkMax} resources. Split the request.`,
     );
@@ -116,17 +116,17 @@ async function createResources<K extends Kind>(
     many && typeof one === 'object' && one !== null && Object.keys(one).join() === member
       ? Reflect.get(one, member)
       : one;
-  const bodies = given.map((one) => readBody(resource.attributes, bare(one), 'post'));
+  const bodies = input.map((one) => readBody(resource.attributes, bare(one), 'post'));
   const lock = bodies
-    .map(({ values }) => resource.lock?.(values, asker))
+    .map(({ values }) => resource.lock?.(values, actor))
     .find((one) => one !== undefined);
-  const made = await core.change(async (tx) => {
+  const created = await core.change(async (tx) => {
     const documents: Kinds[K][] = [];
     for (const read of bodies)
-      documents.push(await createOne(core, resource, tx, read, asker, request.params));
+      documents.push(await createOne(core, resource, tx, read, actor, request.params));
     return documents;
   }, lock);
-  const views = await viewsOf(core, resource, made, asker);
+  const views = await viewsOf(core, resource, created, actor);
   return { status: 201, body: many ? { [collection]: views } : { [member]: views[0] } };
 }
 
@@ -135,24 +135,29 @@ async function createOne<K extends Kind>(
   resource: Resource<K>,
   tx: Tx,
   read: ReturnType<typeof readBody>,
-  asker: Asker,
+  actor: Asker,
   params: Readonly<Record<string, string>>,
 ): Promise<Kinds[K]> {
-  const projectId = read.values.project_id ?? asker.projectId;
+  const projectId = read.values.project_id ?? actor.projectId;
   if (projectId === undefined || projectId === '')
     if (read.values.project_id === undefined)
       throw badRequest('Running without keystone AuthN requires that tenant_id is specified');
-  if (projectId !== asker.projectId && !asker.isAdmin)
+  if (projectId !== actor.projectId && !actor.isAdmin)
     throw badRequest(
       "Specifying 'project_id' or 'tenant_id' other than the authenticated project in request requires admin privileges",
     );
   const values = { ...read.values, project_id: projectId };
-  const target = await targetOfValues(resource, tx, { ...values, ...params }, asker);
-  enforceChange(resource, 'create', target, read.explicit, asker);
+  const target = await targetOfValues(resource, tx, { ...values, ...params }, actor);
+  enforceChange(resource, 'create', target, read.explicit, actor);
   if (resource.create === undefined)
     throw badRequest(`A ${resource.member} cannot be created through this API.`);
-  const document = await resource.create(tx, values, { asker, explicit: read.explicit }, params);
-  await announce(core, tx, resource, document, asker, 'create');
+  const document = await resource.create(
+    tx,
+    values,
+    { asker: actor, explicit: read.explicit },
+    params,
+  );
+  await announce(core, tx, resource, document, actor, 'create');
   return document;
 }
 
@@ -160,10 +165,10 @@ async function targetOfValues<K extends Kind>(
   resource: Resource<K>,
   tx: Tx,
   values: Input,
-  asker: Asker,
+  actor: Asker,
 ): Promise<View> {
   // Targets read only the ids that values and documents have in common.
-  const [more = {}] = (await resource.targets?.(tx, [values as Partial<Kinds[K]>], asker)) ?? [];
+  const [more = {}] = (await resource.targets?.(tx, [values as Partial<Kinds[K]>], actor)) ?? [];
   return { ...values, tenant_id: values.project_id, ...more };
 }
 
@@ -171,11 +176,11 @@ async function viewsOf<K extends Kind>(
   core: NetworkCore,
   resource: Resource<K>,
   documents: readonly Kinds[K][],
-  asker: Asker,
+  actor: Asker,
 ): Promise<View[]> {
-  const views = await resource.views(core.db, documents, asker);
-  const targets = await targetsOf(core.db, resource, documents, views, asker);
-  return views.map((view, at) => readable(resource, view, targets[at] ?? {}, asker));
+  const views = await resource.views(core.db, documents, actor);
+  const targets = await targetsOf(core.db, resource, documents, views, actor);
+  return views.map((view, at) => readable(resource, view, targets[at] ?? {}, actor));
 }
 
 async function updateResource<K extends Kind>(
@@ -183,31 +188,31 @@ async function updateResource<K extends Kind>(
   resource: Resource<K>,
   request: Request,
 ): Promise<ApiReply> {
-  const asker = askerOf(request);
+  const actor = askerOf(request);
   const id = param(request, 'id');
-  const given = request.body as Input;
+  const input = request.body as Input;
   const { memberAlias: alias = resource.member } = resource;
-  const member = given[alias] === undefined ? resource.member : alias;
-  const body = given[member];
+  const member = input[alias] === undefined ? resource.member : alias;
+  const body = input[member];
   if (body === undefined) throw badRequest(`Unable to find '${member}' in request body`);
   const { values, explicit } = readBody(resource.attributes, body, 'put');
   const after = await core.change(
     async (tx) => {
-      const { document, target } = await getVisible(core, tx, resource, id, asker);
+      const { document, target } = await getVisible(core, tx, resource, id, actor);
       checkParent(resource, request, document);
-      unlessForeign(resource, { document, target }, asker, () =>
-        enforceChange(resource, 'update', { ...target, ...values }, explicit, asker),
+      unlessForeign(resource, { document, target }, actor, () =>
+        enforceChange(resource, 'update', { ...target, ...values }, explicit, actor),
       );
       checkRevision(request, document);
       if (resource.update === undefined)
         throw badRequest(`A ${resource.member} cannot be updated. Delete it and create a new one.`);
-      const changed = await resource.update(tx, document, values, { asker, explicit });
-      await announce(core, tx, resource, changed, asker, 'update');
+      const changed = await resource.update(tx, document, values, { asker: actor, explicit });
+      await announce(core, tx, resource, changed, actor, 'update');
       return changed;
     },
-    resource.lock?.(values, asker),
+    resource.lock?.(values, actor),
   );
-  const [view] = await viewsOf(core, resource, [after], asker);
+  const [view] = await viewsOf(core, resource, [after], actor);
   return { body: { [member]: view } };
 }
 
@@ -216,18 +221,18 @@ async function removeResource<K extends Kind>(
   resource: Resource<K>,
   request: Request,
 ): Promise<ApiReply> {
-  const asker = askerOf(request);
+  const actor = askerOf(request);
   await core.change(async (tx) => {
-    const { document, target } = await getVisible(core, tx, resource, param(request, 'id'), asker);
+    const { document, target } = await getVisible(core, tx, resource, param(request, 'id'), actor);
     checkParent(resource, request, document);
     const rule = `delete_${resource.rule}`;
-    unlessForeign(resource, { document, target }, asker, () => {
-      if (!asker.may(rule, target))
+    unlessForeign(resource, { document, target }, actor, () => {
+      if (!actor.may(rule, target))
         throw fail('policy-not-authorized', `rule:${rule} is disallowed by policy`);
     });
     checkRevision(request, document);
-    await resource.remove?.(tx, document, { asker, explicit: new Set() });
-    await announce(core, tx, resource, document, asker, 'delete');
+    await resource.remove?.(tx, document, { asker: actor, explicit: new Set() });
+    await announce(core, tx, resource, document, actor, 'delete');
   });
   return { status: 204 };
 }
@@ -236,13 +241,13 @@ async function removeResource<K extends Kind>(
 function unlessForeign<K extends Kind>(
   resource: Resource<K>,
   { document, target }: { readonly document: Kinds[K]; readonly target: View },
-  asker: Asker,
+  actor: Asker,
   check: () => void,
 ): void {
   try {
     check();
   } catch (error) {
-    const isOwn = (target.project_id ?? document.project_id) === asker.projectId;
+    const isOwn = (target.project_id ?? document.project_id) === actor.projectId;
     if (isOwn || !isFailure(error, 'denied')) throw error;
     throw notFound(resource.kind, document.id);
   }
@@ -250,15 +255,15 @@ function unlessForeign<K extends Kind>(
 
 /** `If-Match: revision_number=3`: only when nobody was faster. */
 export function checkRevision(request: Request, document: { revision: number }): void {
-  const given = request.headers['if-match'];
-  if (given === undefined) return;
-  const wanted = /^"?revision_number=(-?\d{1,15})"?$/.exec(given)?.[1];
-  if (wanted === undefined)
-    throw badRequest(`Invalid value for If-Match: ${given.slice(0, 64)}. Use revision_number=N.`);
-  if (Number(wanted) !== document.revision)
+  const header = request.headers['if-match'];
+  if (header === undefined) return;
+  const expected = /^"?revision_number=(-?\d{1,15})"?$/.exec(header)?.[1];
+  if (expected === undefined)
+    throw badRequest(`Invalid value for If-Match: ${header.slice(0, 64)}. Use revision_number=N.`);
+  if (Number(expected) !== document.revision)
     throw fail(
       'revision-number-constraint-failed',
-      `Constrained to ${wanted}, but current revision is ${document.revision}`,
+      `Constrained to ${expected}, but current revision is ${document.revision}`,
     );
 }
 
@@ -267,14 +272,14 @@ export async function announce<K extends Kind>(
   tx: Tx,
   resource: Pick<Resource<K>, 'kind'>,
   document: Kinds[K],
-  asker: Asker,
+  actor: Asker,
   verb: string,
 ): Promise<void> {
   await core.emit(tx, {
     type: `network.${resource.kind}.${verb}`,
     resource: { type: resource.kind, id: document.id },
     projectId: document.project_id,
-    userId: asker.userId,
-    requestId: asker.requestId,
+    userId: actor.userId,
+    requestId: actor.requestId,
   });
 }

@@ -15,12 +15,12 @@ export async function sharedWith(
   const targets = [`${objectType} *`];
   if (projectId !== undefined) targets.push(`${objectType} ${projectId}`);
   const policies = await core.list(db, 'rbac_policy', { by: { target: targets } });
-  const found = new Map<string, Set<string>>();
+  const grants = new Map<string, Set<string>>();
   for (const policy of policies) {
-    const actions = found.get(policy.object_id) ?? new Set<string>();
-    found.set(policy.object_id, actions.add(policy.action));
+    const actions = grants.get(policy.object_id) ?? new Set<string>();
+    grants.set(policy.object_id, actions.add(policy.action));
   }
-  return found;
+  return grants;
 }
 
 /** Whether the asker may use something of this type that is perhaps another project's. */
@@ -29,9 +29,9 @@ export async function mayUse(
   db: Db,
   object: { readonly id: string; readonly project_id: string },
   objectType: string,
-  asker: Asker,
+  actor: Asker,
 ): Promise<boolean> {
-  if (asker.isAdmin || object.project_id === asker.projectId) return true;
-  const shared = await sharedWith(core, db, objectType, asker.projectId);
+  if (actor.isAdmin || object.project_id === actor.projectId) return true;
+  const shared = await sharedWith(core, db, objectType, actor.projectId);
   return shared.has(object.id);
 }

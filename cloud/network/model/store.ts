@@ -57,8 +57,8 @@ export function select(db: Db, kind: Kind, where: Where) {
   let query = db.selectFrom('network_object').where('kind', '=', kind);
   if (where.ids !== undefined) query = query.where('id', 'in', where.ids);
   if (where.projectId !== undefined) query = query.where('project_id', '=', where.projectId);
-  for (const [name, wanted] of Object.entries(where.by ?? {})) {
-    const values = typeof wanted === 'string' ? [wanted] : wanted;
+  for (const [name, expected] of Object.entries(where.by ?? {})) {
+    const values = typeof expected === 'string' ? [expected] : expected;
     if (values.length === 0) return undefined;
     query = query.where('id', 'in', (inner) =>
       inner
@@ -77,10 +77,10 @@ async function inChunks<K extends Kind>(
   where: Where,
   ids: readonly string[],
 ): Promise<Kinds[K][]> {
-  const found: Kinds[K][] = [];
+  const documents: Kinds[K][] = [];
   for (let at = 0; at < ids.length; at += chunk)
-    found.push(...(await list(db, kind, { ...where, ids: ids.slice(at, at + chunk) })));
-  return found;
+    documents.push(...(await list(db, kind, { ...where, ids: ids.slice(at, at + chunk) })));
+  return documents;
 }
 
 export async function insert<K extends Kind>(

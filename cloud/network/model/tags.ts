@@ -90,10 +90,10 @@ async function changeTags<K extends Kind>(
   request: Request,
   next: (tags: readonly string[]) => readonly string[],
 ): Promise<readonly string[]> {
-  const asker = askerOf(request);
+  const actor = askerOf(request);
   return await core.change(async (tx) => {
-    const { document, target } = await getVisible(core, tx, resource, param(request, 'id'), asker);
-    if (!asker.may(`update_${resource.rule}`, target))
+    const { document, target } = await getVisible(core, tx, resource, param(request, 'id'), actor);
+    if (!actor.may(`update_${resource.rule}`, target))
       throw fail(
         'policy-not-authorized',
         `rule:update_${resource.rule}_tags is disallowed by policy`,

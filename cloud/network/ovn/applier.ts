@@ -34,7 +34,7 @@ interface Aside extends Refusal {
   readonly tryAgainMs: number;
 }
 
-const tryAgainMs = 300_000;
+const retryMs = 300_000;
 /** Refusals that one look finds out; the next look goes on from there. */
 const refusalsMax = 100;
 
@@ -55,7 +55,7 @@ export class Applier {
 
   /** Returns what was other than desired and is no longer. Fails when not everything could be done or set aside. */
   async apply(desired: Desired): Promise<Difference> {
-    this.forget(desired);
+    this.expireRejections(desired);
     const difference = this.checked(desired);
     try {
       await this.send(difference);
@@ -67,7 +67,7 @@ export class Applier {
     return { ...difference, touched };
   }
 
-  private forget(desired: Desired): void {
+  private expireRejections(desired: Desired): void {
     const isOther = this.schema !== this.database.schema;
     this.schema = this.database.schema;
     const now = this.clock.monotonicMs();
@@ -161,7 +161,7 @@ export class Applier {
       reason,
       sinceUs: this.clock.nowUs(),
       stamp: stampOf(row),
-      tryAgainMs: this.clock.monotonicMs() + tryAgainMs,
+      tryAgainMs: this.clock.monotonicMs() + retryMs,
     });
   }
 }

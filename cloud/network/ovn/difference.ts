@@ -92,8 +92,8 @@ function recognise(desired: Desired, replica: Replica) {
   for (const table of Object.keys(managed)) {
     for (const [uuid, row] of replica.rows(table)) {
       const key = mapOf(row.external_ids)[keyName];
-      const wanted = key === undefined ? undefined : desired.rows.get(key);
-      if (key === undefined || wanted?.table !== table || uuids.has(key))
+      const desiredRow = key === undefined ? undefined : desired.rows.get(key);
+      if (key === undefined || desiredRow?.table !== table || uuids.has(key))
         strangers.push({ table, uuid });
       else uuids.set(key, uuid);
     }

@@ -18,8 +18,8 @@ export function livingRows(
     for (const [column, value] of Object.entries(row.columns)) {
       if (typeof value !== 'object' || !('refs' in value)) continue;
       if (!schema.keeps(row.table, column)) continue;
-      for (const kept of value.refs)
-        if (desired.rows.has(kept) && !isAbsent(kept)) living.add(kept);
+      for (const child of value.refs)
+        if (desired.rows.has(child) && !isAbsent(child)) living.add(child);
     }
   }
   return living;

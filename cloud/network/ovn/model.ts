@@ -52,9 +52,9 @@ export class ModelCache {
       if (this.held.get(id)?.stamp !== stamp)
         stale.set(kind as Kind, [...(stale.get(kind as Kind) ?? []), id]);
     }
-    const gone = [...this.held.keys()].filter((id) => !present.has(id));
-    for (const id of gone) this.held.delete(id);
-    if (gone.length > 0 || stale.size > 0) this.changes++;
+    const removed = [...this.held.keys()].filter((id) => !present.has(id));
+    for (const id of removed) this.held.delete(id);
+    if (removed.length > 0 || stale.size > 0) this.changes++;
     for (const [kind, ids] of stale)
       for (const document of await this.core.list(this.core.db, kind, { ids }))
         this.held.set(document.id, {

@@ -56,7 +56,7 @@ export class Reconciler {
   private readonly commits: CommitWatch;
   private timer: Timer | undefined;
   private running: Promise<void> | undefined;
-  private again = false;
+  private isRerunDue = false;
   private isClosed = false;
   /** What OVN was last made to be like: which model, and which hosts. */
   private applied: string | undefined;
@@ -91,7 +91,7 @@ export class Reconciler {
   wake(): void {
     if (this.isClosed) return;
     if (this.running !== undefined) {
-      this.again = true;
+      this.isRerunDue = true;
       return;
     }
     this.schedule(settleMs);
@@ -106,16 +106,16 @@ export class Reconciler {
   private schedule(delayMs: number): void {
     this.timer?.cancel();
     this.timer = this.parts.clock.after(delayMs, () => {
-      this.running = this.look().finally(() => {
+      this.running = this.runPass().finally(() => {
         this.running = undefined;
-        const soon = this.again;
-        this.again = false;
+        const soon = this.isRerunDue;
+        this.isRerunDue = false;
         if (!this.isClosed) this.schedule(soon ? settleMs : this.parts.core.settings.reconcileMs);
       });
     });
   }
 
-  private async look(): Promise<void> {
+  private async runPass(): Promise<void> {
     const { core, northbound, southbound, log } = this.parts;
     if (!northbound.synced || !southbound.synced) return;
     try {
@@ -158,12 +158,12 @@ export class Reconciler {
     try {
       return await this.applier.apply(desired);
     } finally {
-      this.tell([...desired.unrendered, ...this.applier.refusals]);
+      this.logRejections([...desired.unrendered, ...this.applier.refusals]);
     }
   }
 
   /** Says once what OVN will not have. */
-  private tell(setAside: readonly SetAside[]): void {
+  private logRejections(setAside: readonly SetAside[]): void {
     const before = new Set(this.state.setAside.map(lineOf));
     for (const one of setAside)
       if (!before.has(lineOf(one)))
@@ -187,7 +187,7 @@ const lineOf = ({ subject, reason }: SetAside): string =>
   `${subject.kind} ${subject.id}: ${reason}`;
 
 export function chassisOf(southbound: OvsdbClient): Chassis[] {
-  const found = [...southbound.rows('Chassis').values()].map((row) => {
+  const chassis = [...southbound.rows('Chassis').values()].map((row) => {
     const config = { ...mapOf(row.external_ids), ...mapOf(row.other_config) };
     const mappings = config['ovn-bridge-mappings'] ?? '';
     return {
@@ -199,5 +199,5 @@ export function chassisOf(southbound: OvsdbClient): Chassis[] {
         .filter((one) => one !== ''),
     };
   });
-  return found.sort((one, other) => (one.name < other.name ? -1 : 1));
+  return chassis.sort((one, other) => (one.name < other.name ? -1 : 1));
 }

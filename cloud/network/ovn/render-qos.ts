@@ -8,7 +8,7 @@ import type { RenderOptions } from './render.ts';
 /** A floating IP's rule goes before its router's: only the first that matches counts. */
 const priorities = { gateway: 2_002, port: 2_004, floating: 2_006 } as const;
 
-interface Place {
+interface QosTarget {
   /** Of the rule's row. */
   readonly key: string;
   readonly port: string;
@@ -31,7 +31,7 @@ export function renderQos(
   const policies = new Map<string, QosRule[]>();
   for (const rule of model.qos_rule.values())
     policies.set(rule.policyId, [...(policies.get(rule.policyId) ?? []), rule]);
-  const apply = (place: Place, ...chosen: readonly (string | null | undefined)[]) => {
+  const apply = (target: QosTarget, ...chosen: readonly (string | null | undefined)[]) => {
     const rules = chosen.flatMap((id) => policies.get(id ?? '') ?? []);
     return (['egress', 'ingress'] as const).flatMap((direction) => {
       const own = rules.filter((rule) => directionOf(rule) === direction);
@@ -39,7 +39,8 @@ export function renderQos(
       if (first === undefined) return [];
       const subject = { kind: 'qos_policy', id: first.policyId } as const;
       return (
-        desired.of(subject, () => renderRow(desired, { place, direction, subject }, own)) ?? []
+        desired.of(subject, () => renderRow(desired, { place: target, direction, subject }, own)) ??
+        []
       );
     });
   };
@@ -47,12 +48,12 @@ export function renderQos(
     if (port.device_owner === 'network:router_gateway')
       return renderGateway(model, port, apply, options);
     if (port.device_owner.startsWith('network:')) return [];
-    const place = { key: port.id, port: port.id, priority: priorities.port };
-    return apply(place, port.qos_policy_id ?? network.qos_policy_id);
+    const target = { key: port.id, port: port.id, priority: priorities.port };
+    return apply(target, port.qos_policy_id ?? network.qos_policy_id);
   });
 }
 
-type Apply = (place: Place, ...chosen: readonly (string | null | undefined)[]) => string[];
+type Apply = (target: QosTarget, ...chosen: readonly (string | null | undefined)[]) => string[];
 
 function renderGateway(
   model: Model,
@@ -63,16 +64,16 @@ function renderGateway(
   const router = model.router.get(gateway.device_id);
   if (router === undefined) return [];
   const leg = `cr-lrp-${gateway.id}`;
-  const place = { port: gateway.id, leg };
+  const target = { port: gateway.id, leg };
   const own = router.external_gateway_info?.qos_policy_id;
   const floating = [...model.floatingip.values()].filter((one) => one.router_id === router.id);
   return [
-    ...apply({ ...place, key: router.id, priority: priorities.gateway }, own),
+    ...apply({ ...target, key: router.id, priority: priorities.gateway }, own),
     ...floating.flatMap((one) => {
       const distributed = distributionOf(model, one, options);
       if (one.qos_policy_id == null && distributed === undefined) return [];
       const address = one.floating_ip_address;
-      const far = { ...place, key: one.id, priority: priorities.floating, address };
+      const far = { ...target, key: one.id, priority: priorities.floating, address };
       // Its row hides its router's: what its own policy leaves open is as the router's says.
       return apply({ ...far, leg: distributed?.portId ?? leg }, one.qos_policy_id, own);
     }),
@@ -84,7 +85,7 @@ const directionOf = (rule: QosRule): Direction =>
   rule.type !== 'dscp_marking' && rule.direction === 'ingress' ? 'ingress' : 'egress';
 
 interface RowOf {
-  readonly place: Place;
+  readonly place: QosTarget;
   readonly direction: Direction;
   readonly subject: Subject;
 }

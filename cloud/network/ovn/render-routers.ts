@@ -84,12 +84,12 @@ function renderInterface(
   chassis: readonly Chassis[] | undefined,
   router: Router,
 ): string {
-  const places = subnetsOf(model, port);
+  const addresses = subnetsOf(model, port);
   const network = model.network.get(port.network_id);
   const columns = {
     name: `lrp-${port.id}`,
     mac: port.mac_address,
-    networks: { set: places.map(({ subnet, address }) => withLength(subnet, address)) },
+    networks: { set: addresses.map(({ subnet, address }) => withLength(subnet, address)) },
     gateway_chassis: {
       refs:
         chassis === undefined
@@ -100,7 +100,7 @@ function renderInterface(
     ipv6_ra_configs:
       chassis === undefined
         ? advertisement(
-            places.map(({ subnet }) => subnet),
+            addresses.map(({ subnet }) => subnet),
             network?.mtu,
           )
         : { map: {} },

@@ -129,11 +129,11 @@ export class OvsdbClient {
   }
 
   private async follow(): Promise<void> {
-    const wanted = Object.fromEntries(
+    const monitored = Object.fromEntries(
       Object.entries(this.options.tables).map(([table, columns]) => [table, { columns }]),
     );
     this.held = new Schema(await this.call('get_schema', [this.options.database]));
-    const initial = await this.call('monitor', [this.options.database, 'all', wanted]);
+    const initial = await this.call('monitor', [this.options.database, 'all', monitored]);
     for (const rows of this.tables.values()) rows.clear();
     this.apply(initial);
     this.isSynced = true;

@@ -79,17 +79,17 @@ function columnOf(wire: unknown): Column {
 }
 
 function baseOf(wire: unknown): BaseType {
-  const given = typeof wire === 'string' ? { type: wire } : objectOf(wire);
+  const input = typeof wire === 'string' ? { type: wire } : objectOf(wire);
   const number = (...names: string[]) =>
-    names.map((name) => given[name]).find((one) => typeof one === 'number') as number | undefined;
-  const choices = Array.isArray(given.enum) ? given.enum : undefined;
+    names.map((name) => input[name]).find((one) => typeof one === 'number') as number | undefined;
+  const choices = Array.isArray(input.enum) ? input.enum : undefined;
   const values = choices?.[0] === 'set' ? (choices[1] as Atom[]) : choices;
   return {
-    type: String(given.type),
+    type: String(input.type),
     values: values === undefined ? undefined : new Set(values as Atom[]),
     min: number('minInteger', 'minReal', 'minLength'),
     max: number('maxInteger', 'maxReal', 'maxLength'),
-    isWeak: given.refType === 'weak',
+    isWeak: input.refType === 'weak',
   };
 }
 
@@ -116,8 +116,8 @@ function sizeOf(value: Value): number {
 
 function first<T>(all: readonly T[], problem: (one: T) => string | undefined): string | undefined {
   for (const one of all) {
-    const found = problem(one);
-    if (found !== undefined) return found;
+    const violation = problem(one);
+    if (violation !== undefined) return violation;
   }
   return undefined;
 }

@@ -43,8 +43,8 @@ export function addressGroups(core: NetworkCore): Resource<'address_group'> {
     attributes,
     sharedAs: 'address_group',
     indexed: { name: 'name' },
-    views: async (db, documents, asker) => {
-      const shared = await sharedWith(core, db, 'address_group', asker.projectId);
+    views: async (db, documents, actor) => {
+      const shared = await sharedWith(core, db, 'address_group', actor.projectId);
       return documents.map((group) => ({
         ...plainView(attributes, group),
         shared: shared.has(group.id),
@@ -76,50 +76,50 @@ export function addressGroupActions(core: NetworkCore): Route<Caller>[] {
   const resource = addressGroups(core);
   const action = (
     verb: string,
-    next: (held: readonly string[], given: readonly string[]) => string[],
+    next: (held: readonly string[], input: readonly string[]) => string[],
   ) =>
     route.put(`/v2.0/address-groups/:id/${verb}`, {
       policy: 'any-token',
       body: AnyBody,
       handle: async (request) => {
-        const given = readAddresses(request);
-        const asker = askerOf(request);
+        const input = readAddresses(request);
+        const actor = askerOf(request);
         const changed = await core.change(async (tx) => {
           const { document, target } = await getVisible(
             core,
             tx,
             resource,
             param(request, 'id'),
-            asker,
+            actor,
           );
-          if (!asker.may('update_address_group', target))
+          if (!actor.may('update_address_group', target))
             throw fail('policy-not-authorized', `rule:${verb} is disallowed by policy`);
           return await core.update(tx, 'address_group', document, {
-            addresses: next(document.addresses, given),
+            addresses: next(document.addresses, input),
           });
         });
-        const [view] = await resource.views(core.db, [changed], asker);
+        const [view] = await resource.views(core.db, [changed], actor);
         return { body: { address_group: view } };
       },
     });
   return [
-    action('add_addresses', (held, given) => {
-      const twice = given.filter((one) => held.includes(one));
+    action('add_addresses', (held, input) => {
+      const twice = input.filter((one) => held.includes(one));
       if (twice.length > 0)
         throw fail(
           'addresses-already-exist',
           `Addresses ${twice.join(', ')} already exist in the address group.`,
         );
-      return [...held, ...given];
+      return [...held, ...input];
     }),
-    action('remove_addresses', (held, given) => {
-      const missing = given.filter((one) => !held.includes(one));
+    action('remove_addresses', (held, input) => {
+      const missing = input.filter((one) => !held.includes(one));
       if (missing.length > 0)
         throw fail(
           'addresses-not-found',
           `Addresses ${missing.join(', ')} not found in the address group.`,
         );
-      return held.filter((one) => !given.includes(one));
+      return held.filter((one) => !input.includes(one));
     }),
   ];
 }

@@ -28,16 +28,17 @@ export function topologyRoutes(core: NetworkCore): Route<Caller>[] {
   ];
 }
 
-function projectAsked(request: Request, asker: Asker): string {
-  const asked = param(request, 'project_id');
-  const project = asked === 'None' || asked === 'null' ? (asker.projectId ?? '') : asked;
-  if (!asker.isAdmin && project !== asker.projectId)
+function projectInPath(request: Request, actor: Asker): string {
+  const requested = param(request, 'project_id');
+  const project =
+    requested === 'None' || requested === 'null' ? (actor.projectId ?? '') : requested;
+  if (!actor.isAdmin && project !== actor.projectId)
     throw fail('policy-not-authorized', 'rule:get_auto_allocated_topology is disallowed by policy');
   return project;
 }
 
 async function getTopology(core: NetworkCore, request: Request): Promise<ApiReply> {
-  const project = projectAsked(request, askerOf(request));
+  const project = projectInPath(request, askerOf(request));
   const dry = request.query.getAll('fields').includes('dry-run');
   if (dry) {
     await core.change((tx) => requirements(core, tx));
@@ -66,36 +67,36 @@ async function requirements(core: NetworkCore, tx: Tx): Promise<Network> {
 
 async function makeTopology(core: NetworkCore, tx: Tx, project: string): Promise<string> {
   const external = await requirements(core, tx);
-  const asker = programFor(project);
-  const change = { asker, explicit: new Set<string>() };
+  const actor = programFor(project);
+  const change = { asker: actor, explicit: new Set<string>() };
   const values = (attributes: Parameters<typeof readBody>[0], body: object) => ({
     ...readBody(attributes, body, 'post').values,
     project_id: project,
   });
   const [network, subnet, router] = [networks(core), subnets(core), routers(core)];
-  const made = await network.create?.(
+  const created = await network.create?.(
     tx,
     values(network.attributes, { name: 'auto_allocated_network' }),
     change,
     {},
   );
-  if (made === undefined)
+  if (created === undefined)
     throw fail(
       'auto-allocation-failure',
       'Deployment error: the automatic network could not be created. Create a network and a router manually.',
     );
-  await claim(tx, scope, project, made.id);
+  await claim(tx, scope, project, created.id);
   const pools = await core.list(tx, 'subnetpool');
   const pool = pools.find((one) => one.is_default && one.ip_version === 4);
-  const place =
+  const subnetInput =
     pool === undefined ? { cidr: await freeRange(core, tx, project) } : { subnetpool_id: pool.id };
   const leg = await subnet.create?.(
     tx,
     values(subnet.attributes, {
       name: 'auto_allocated_subnet_v4',
-      network_id: made.id,
+      network_id: created.id,
       ip_version: 4,
-      ...place,
+      ...subnetInput,
     }),
     change,
     {},
@@ -110,8 +111,8 @@ async function makeTopology(core: NetworkCore, tx: Tx, project: string): Promise
     {},
   );
   if (leg !== undefined && gate !== undefined)
-    await addInterface(core, tx, gate, { subnet_id: leg.id }, asker);
-  return made.id;
+    await addInterface(core, tx, gate, { subnet_id: leg.id }, actor);
+  return created.id;
 }
 
 /** Without a default subnet pool: the first /24 of 10.0/16 that the project does not use. */
@@ -128,10 +129,10 @@ async function freeRange(core: NetworkCore, tx: Tx, project: string): Promise<st
 }
 
 async function removeTopology(core: NetworkCore, request: Request): Promise<ApiReply> {
-  const asker = askerOf(request);
-  const project = projectAsked(request, asker);
+  const actor = askerOf(request);
+  const project = projectInPath(request, actor);
   const rule = 'delete_auto_allocated_topology';
-  if (!asker.may(rule, { project_id: project }))
+  if (!actor.may(rule, { project_id: project }))
     throw fail('policy-not-authorized', `rule:${rule} is disallowed by policy`);
   await core.change(async (tx) => {
     const id = await claimant(tx, scope, project);

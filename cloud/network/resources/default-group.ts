@@ -41,7 +41,7 @@ async function addRule(
   group: SecurityGroup,
   rule: Pick<SecurityGroupRule, 'direction' | 'ethertype' | 'remote_group_id'>,
 ): Promise<void> {
-  const made = await core.insert(tx, 'security_group_rule', {
+  const created = await core.insert(tx, 'security_group_rule', {
     ...rule,
     id: core.newId(),
     project_id: group.project_id,
@@ -53,7 +53,7 @@ async function addRule(
     remote_address_group_id: null,
     normalized_cidr: null,
   });
-  await core.count(tx, 'security_group_rule', made);
+  await core.count(tx, 'security_group_rule', created);
 }
 
 export const isDefaultGroup = async (core: NetworkCore, group: SecurityGroup): Promise<boolean> =>

@@ -45,13 +45,13 @@ export function discoveryRoutes(): Route<Caller>[] {
       policy: 'any-token',
       handle: (request) => {
         const alias = param(request, 'alias');
-        const found = extensions.find((one) => one.alias === alias);
-        if (found === undefined)
+        const extension = extensions.find((one) => one.alias === alias);
+        if (extension === undefined)
           throw fail(
             'extension-not-found',
             `Extension with alias ${alias.slice(0, 64)} does not exist`,
           );
-        return { body: { extension: found } };
+        return { body: { extension } };
       },
     }),
   ];

@@ -76,10 +76,10 @@ export function serviceProfiles(core: NetworkCore): Resource<'service_profile'> 
     indexed: {},
     views: async (_, documents) => documents.map((one) => plainView(profileAttributes, one)),
     create: async (tx, values) => {
-      const given = values as unknown as ServiceProfile;
-      checkProfile(given);
+      const input = values as unknown as ServiceProfile;
+      checkProfile(input);
       return await core.insert(tx, 'service_profile', {
-        ...given,
+        ...input,
         id: core.newId(),
         project_id: '',
       });
@@ -140,15 +140,15 @@ export function flavorActions(core: NetworkCore): Route<Caller>[] {
     verb: string,
     next: (tx: Tx, flavor: Flavor) => Promise<string[]>,
   ): Promise<Flavor> => {
-    const asker = askerOf(request);
-    if (!asker.may(`${verb}_flavor_service_profile`, {}))
+    const actor = askerOf(request);
+    if (!actor.may(`${verb}_flavor_service_profile`, {}))
       throw fail(
         'policy-not-authorized',
         `rule:${verb}_flavor_service_profile is disallowed by policy`,
       );
     return await core.change(async (tx) => {
       const id = param(request, 'id');
-      const { document } = await getVisible(core, tx, flavors(core), id, asker);
+      const { document } = await getVisible(core, tx, flavors(core), id, actor);
       return await core.update(tx, 'flavor', document, {
         service_profiles: await next(tx, document),
       });
@@ -191,8 +191,8 @@ export function flavorActions(core: NetworkCore): Route<Caller>[] {
 }
 
 function profileIn(body: Input): string {
-  const given = body.service_profile;
-  const id = typeof given === 'object' && given !== null ? Reflect.get(given, 'id') : undefined;
+  const input = body.service_profile;
+  const id = typeof input === 'object' && input !== null ? Reflect.get(input, 'id') : undefined;
   if (typeof id !== 'string') throw badRequest("Unable to find 'service_profile' in request body");
   return id;
 }

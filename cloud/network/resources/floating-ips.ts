@@ -113,15 +113,15 @@ async function createFloating(
     floating_ip_address: address,
     port_id: portId,
     fixed_ip_address: fixed,
-    ...given
+    ...input
   } = values as Partial<FloatingIp> & Input & { subnet_id: string | null };
-  const network = await visibleNetwork(core, tx, String(given.floating_network_id), asker);
+  const network = await visibleNetwork(core, tx, String(input.floating_network_id), asker);
   if (!network['router:external'])
     throw fail(
       'bad-request',
       `Bad floatingip request: Network ${network.id} is not a valid external network.`,
     );
-  await checkQos(core, tx, given.qos_policy_id ?? null, asker);
+  await checkQos(core, tx, input.qos_policy_id ?? null, asker);
   const id = core.newId();
   const subnets = await core.list(tx, 'subnet', { by: { network_id: network.id } });
   const four = subnets.filter((one) => one.ip_version === 4);
@@ -130,7 +130,7 @@ async function createFloating(
       'bad-request',
       `Bad floatingip request: Network ${network.id} does not contain any IPv4 subnet.`,
     );
-  const asked = {
+  const requested = {
     ...(subnetId == null ? {} : { subnet_id: subnetId }),
     ...(address == null ? {} : { ip_address: address }),
   };
@@ -138,7 +138,7 @@ async function createFloating(
     project_id: '',
     device_id: id,
     device_owner: 'network:floatingip',
-    fixed_ips: Object.keys(asked).length === 0 ? undefined : [asked],
+    fixed_ips: Object.keys(requested).length === 0 ? undefined : [requested],
   }).catch((error: unknown) => {
     throw exhaustedOf(error, network.id);
   });
@@ -149,7 +149,7 @@ async function createFloating(
       `Unable to find any IP address on external network ${network.id}.`,
     );
   const floating = await core.insert(tx, 'floatingip', {
-    ...(given as unknown as FloatingIp),
+    ...(input as unknown as FloatingIp),
     id,
     floating_ip_address: first.ip_address,
     externalPortId: external.id,
@@ -188,10 +188,10 @@ async function updateFloating(
   values: Input,
   { asker, explicit }: Change,
 ): Promise<FloatingIp> {
-  const { port_id: portId, fixed_ip_address: fixed, ...given } = values as Partial<FloatingIp>;
-  if (given.qos_policy_id !== undefined)
-    await checkQosChange(core, tx, before.qos_policy_id, given.qos_policy_id, asker);
-  const changed = await core.update(tx, 'floatingip', before, given);
+  const { port_id: portId, fixed_ip_address: fixed, ...input } = values as Partial<FloatingIp>;
+  if (input.qos_policy_id !== undefined)
+    await checkQosChange(core, tx, before.qos_policy_id, input.qos_policy_id, asker);
+  const changed = await core.update(tx, 'floatingip', before, input);
   // An update of nothing takes the port away: once there was nothing else to update.
   const touches = explicit.size === 0 || explicit.has('port_id');
   if (!touches && !explicit.has('fixed_ip_address')) return changed;
@@ -211,12 +211,12 @@ async function updateFloating(
 }
 
 /** Whose network it is sees the ports of others in it. */
-async function maySee(core: NetworkCore, tx: Tx, port: Port, asker: Asker): Promise<boolean> {
-  if (asker.isAdmin || port.project_id === asker.projectId) return true;
-  return (await core.get(tx, 'network', port.network_id)).project_id === asker.projectId;
+async function maySee(core: NetworkCore, tx: Tx, port: Port, actor: Asker): Promise<boolean> {
+  if (actor.isAdmin || port.project_id === actor.projectId) return true;
+  return (await core.get(tx, 'network', port.network_id)).project_id === actor.projectId;
 }
 
-interface Wanted {
+interface Association {
   readonly portId: string;
   readonly fixed: string | undefined;
 }
@@ -225,13 +225,13 @@ async function associate(
   core: NetworkCore,
   tx: Tx,
   floating: FloatingIp,
-  wanted: Wanted,
-  asker: Asker,
+  spec: Association,
+  actor: Asker,
 ): Promise<FloatingIp> {
-  const port = await core.find(tx, 'port', wanted.portId);
-  if (port === undefined || !(await maySee(core, tx, port, asker)))
-    throw fail('port-not-found', `Port ${wanted.portId} could not be found.`);
-  if (!asker.isAdmin && port.project_id !== floating.project_id)
+  const port = await core.find(tx, 'port', spec.portId);
+  if (port === undefined || !(await maySee(core, tx, port, actor)))
+    throw fail('port-not-found', `Port ${spec.portId} could not be found.`);
+  if (!actor.isAdmin && port.project_id !== floating.project_id)
     throw fail(
       'bad-request',
       `Bad floatingip request: Port ${port.id} is associated with a different tenant than Floating IP ${floating.id} and therefore cannot be bound.`,
@@ -239,15 +239,15 @@ async function associate(
   await refuseForwarded(core, tx, floating);
   const fours = port.fixed_ips.filter((one) => !one.ip_address.includes(':'));
   const fixed =
-    wanted.fixed === undefined ? fours[0] : fours.find((one) => one.ip_address === wanted.fixed);
+    spec.fixed === undefined ? fours[0] : fours.find((one) => one.ip_address === spec.fixed);
   if (fixed === undefined)
     throw fail(
       'bad-request',
-      wanted.fixed === undefined
+      spec.fixed === undefined
         ? `Bad floatingip request: Cannot add floating IP to port ${port.id} that has no fixed IPv4 addresses.`
-        : `Bad floatingip request: Port ${port.id} does not have fixed ip ${wanted.fixed}.`,
+        : `Bad floatingip request: Port ${port.id} does not have fixed ip ${spec.fixed}.`,
     );
-  if (wanted.fixed === undefined && fours.length > 1)
+  if (spec.fixed === undefined && fours.length > 1)
     throw fail(
       'bad-request',
       `Bad floatingip request: Port ${port.id} has multiple fixed IPv4 addresses. Must provide a specific IPv4 address when assigning a floating IP.`,

@@ -61,9 +61,9 @@ export function networks(core: NetworkCore): Resource<'network'> {
     attributes: networkAttributes,
     sharedAs: 'network',
     indexed: { name: 'name' },
-    views: (db, documents, asker) => networkViews(core, db, documents, asker),
-    targets: async (db, documents, asker) => {
-      const shared = await sharedWith(core, db, 'network', asker.projectId);
+    views: (db, documents, actor) => networkViews(core, db, documents, actor),
+    targets: async (db, documents, actor) => {
+      const shared = await sharedWith(core, db, 'network', actor.projectId);
       // It may lead out for some projects only. One that is being made is what it says.
       return documents.map(({ id }) =>
         id === undefined
@@ -82,9 +82,9 @@ async function networkViews(
   core: NetworkCore,
   db: Db,
   documents: readonly Network[],
-  asker: Asker,
+  actor: Asker,
 ): Promise<View[]> {
-  const shared = await sharedWith(core, db, 'network', asker.projectId);
+  const shared = await sharedWith(core, db, 'network', actor.projectId);
   const ids = documents.map(({ id }) => id);
   const subnets = await core.list(
     db,
@@ -127,24 +127,24 @@ async function createNetwork(
   values: Input,
   change: Change,
 ): Promise<Network> {
-  const { shared, ...given } = values as Input & Partial<Network> & { shared: boolean };
+  const { shared, ...input } = values as Input & Partial<Network> & { shared: boolean };
   const id = core.newId();
   const segment = await takeSegment(core, tx, id, {
-    type: given['provider:network_type'] ?? undefined,
-    physical: given['provider:physical_network'] ?? undefined,
-    id: given['provider:segmentation_id'] ?? undefined,
+    type: input['provider:network_type'] ?? undefined,
+    physical: input['provider:physical_network'] ?? undefined,
+    id: input['provider:segmentation_id'] ?? undefined,
   });
   const mtuMax = mtuOf(segment['provider:network_type'], core.settings.mtu);
   const isTunnelled = mtuMax < core.settings.mtu;
-  await checkQos(core, tx, given.qos_policy_id ?? null, change.asker);
-  const policies = await core.list(tx, 'qos_policy', { projectId: String(given.project_id) });
+  await checkQos(core, tx, input.qos_policy_id ?? null, change.asker);
+  const policies = await core.list(tx, 'qos_policy', { projectId: String(input.project_id) });
   const network = await core.insert(tx, 'network', {
-    ...(given as Network),
-    qos_policy_id: given.qos_policy_id ?? policies.find((one) => one.is_default)?.id ?? null,
+    ...(input as Network),
+    qos_policy_id: input.qos_policy_id ?? policies.find((one) => one.is_default)?.id ?? null,
     ...segment,
     id,
-    vlan_transparent: given.vlan_transparent == null ? null : Boolean(given.vlan_transparent),
-    mtu: checkedMtu(given.mtu, mtuMax) - (isTunnelled && !given.mtu ? core.meshOverhead : 0),
+    vlan_transparent: input.vlan_transparent == null ? null : Boolean(input.vlan_transparent),
+    mtu: checkedMtu(input.mtu, mtuMax) - (isTunnelled && !input.mtu ? core.meshOverhead : 0),
   });
   await core.count(tx, 'network', network);
   if (network.is_default) await checkOnlyDefault(core, tx, network);
@@ -183,19 +183,19 @@ async function updateNetwork(
   values: Input,
   change: Change,
 ): Promise<Network> {
-  const { shared, ...given } = values as Input & Partial<Network> & { shared?: boolean };
-  if (given.qos_policy_id !== undefined)
-    await checkQosChange(core, tx, before.qos_policy_id, given.qos_policy_id, change.asker);
-  const external = given['router:external'];
+  const { shared, ...input } = values as Input & Partial<Network> & { shared?: boolean };
+  if (input.qos_policy_id !== undefined)
+    await checkQosChange(core, tx, before.qos_policy_id, input.qos_policy_id, change.asker);
+  const external = input['router:external'];
   if (external === false && before['router:external']) await checkNoGateways(core, tx, before);
   if (shared === false) await checkNotUsedByOthers(core, tx, before);
   const mtuMax = mtuOf(before['provider:network_type'], core.settings.mtu);
   const after = await core.update(tx, 'network', before, {
-    ...given,
-    ...(await changeSegment(core, tx, before, given)),
-    ...(given.mtu === undefined ? {} : { mtu: checkedMtu(given.mtu, mtuMax) }),
+    ...input,
+    ...(await changeSegment(core, tx, before, input)),
+    ...(input.mtu === undefined ? {} : { mtu: checkedMtu(input.mtu, mtuMax) }),
   });
-  if (given.is_default === true) await checkOnlyDefault(core, tx, after);
+  if (input.is_default === true) await checkOnlyDefault(core, tx, after);
   if (shared === true) await shareWith(core, tx, after, '*', 'access_as_shared');
   if (shared === false) await unshare(core, tx, after.id, 'access_as_shared');
   if (external === true) await shareWith(core, tx, after, '*', 'access_as_external');

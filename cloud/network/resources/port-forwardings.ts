@@ -89,9 +89,9 @@ async function parentTargets(
   documents: readonly Partial<PortForwarding>[],
 ): Promise<View[]> {
   const ids = [...new Set(documents.map((one) => String(one.floatingip_id)))];
-  const found = new Map((await core.list(db, 'floatingip', { ids })).map((one) => [one.id, one]));
+  const byId = new Map((await core.list(db, 'floatingip', { ids })).map((one) => [one.id, one]));
   return documents.map((one) => ({
-    'ext_parent:project_id': found.get(String(one.floatingip_id))?.project_id,
+    'ext_parent:project_id': byId.get(String(one.floatingip_id))?.project_id,
   }));
 }
 
@@ -110,14 +110,14 @@ async function createForwarding(
       'floating-ip-in-use',
       `Floating IP ${floating.id} is associated with port ${floating.port_id} and cannot be used for port forwarding.`,
     );
-  const wanted = await settle(core, tx, floating, values, undefined);
-  const made = await core.insert(tx, 'port_forwarding', {
-    ...wanted,
+  const spec = await settle(core, tx, floating, values, undefined);
+  const created = await core.insert(tx, 'port_forwarding', {
+    ...spec,
     id: core.newId(),
     project_id: floating.project_id,
     description: String(values.description ?? ''),
   });
-  return made;
+  return created;
 }
 
 async function updateForwarding(
@@ -127,9 +127,9 @@ async function updateForwarding(
   values: Input,
 ): Promise<PortForwarding> {
   const floating = await core.get(tx, 'floatingip', before.floatingip_id);
-  const wanted = await settle(core, tx, floating, values, before);
+  const spec = await settle(core, tx, floating, values, before);
   return await core.update(tx, 'port_forwarding', before, {
-    ...wanted,
+    ...spec,
     ...(values.description === undefined ? {} : { description: String(values.description) }),
   });
 }

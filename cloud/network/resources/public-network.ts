@@ -26,7 +26,7 @@ export async function ensurePublic(
       project_id: projectId,
     });
     const [network, subnet] = [networks(core), subnets(core)];
-    const made = await network.create?.(
+    const created = await network.create?.(
       tx,
       values(network.attributes, {
         name: 'public',
@@ -39,9 +39,14 @@ export async function ensurePublic(
       change,
       {},
     );
-    if (made === undefined) return;
-    const place = { network_id: made.id, ip_version: 4, cidr: range, enable_dhcp: false };
-    await subnet.create?.(tx, values(subnet.attributes, { ...place, name: 'public' }), change, {});
+    if (created === undefined) return;
+    const subnetInput = { network_id: created.id, ip_version: 4, cidr: range, enable_dhcp: false };
+    await subnet.create?.(
+      tx,
+      values(subnet.attributes, { ...subnetInput, name: 'public' }),
+      change,
+      {},
+    );
   }, 'network subnets');
 }
 

@@ -8,14 +8,14 @@ export async function checkQos(
   core: NetworkCore,
   tx: Tx,
   id: string | null,
-  asker: Asker,
+  actor: Asker,
 ): Promise<void> {
   if (id === null) return;
   const policy = await core.find(tx, 'qos_policy', id);
-  const shared = await sharedWith(core, tx, 'qos_policy', asker.projectId);
+  const shared = await sharedWith(core, tx, 'qos_policy', actor.projectId);
   const visible =
     policy !== undefined &&
-    (asker.isAdmin || policy.project_id === asker.projectId || shared.has(id));
+    (actor.isAdmin || policy.project_id === actor.projectId || shared.has(id));
   if (!visible) throw fail('qos-policy-not-found', `QoS policy ${id} could not be found.`);
 }
 
@@ -25,11 +25,11 @@ export async function checkQosChange(
   tx: Tx,
   before: string | null,
   next: string | null,
-  asker: Asker,
+  actor: Asker,
 ): Promise<void> {
   if (next === before) return;
-  await checkQos(core, tx, next, asker);
-  await checkQos(core, tx, before, asker).catch((error: unknown) => {
+  await checkQos(core, tx, next, actor);
+  await checkQos(core, tx, before, actor).catch((error: unknown) => {
     throw fail(
       'policy-remove-authorization-error',
       `Failed to remove provided policy ${before} because you are not authorized.`,

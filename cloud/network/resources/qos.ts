@@ -55,8 +55,8 @@ export function qosPolicies(core: NetworkCore): Resource<'qos_policy'> {
     attributes: policyAttributes,
     sharedAs: 'qos_policy',
     indexed: { name: 'name' },
-    views: async (db, documents, asker) => {
-      const shared = await sharedWith(core, db, 'qos_policy', asker.projectId);
+    views: async (db, documents, actor) => {
+      const shared = await sharedWith(core, db, 'qos_policy', actor.projectId);
       const rules = await core.list(db, 'qos_rule', {
         by: { policy_id: documents.map(({ id }) => id) },
       });
@@ -70,19 +70,19 @@ export function qosPolicies(core: NetworkCore): Resource<'qos_policy'> {
     },
     create: (tx, values) => createPolicy(core, tx, values),
     update: async (tx, before, values) => {
-      const { shared, ...given } = values as Input & Partial<QosPolicy>;
+      const { shared, ...input } = values as Input & Partial<QosPolicy>;
       if (shared === true) await shareWith(core, tx, before, '*', 'access_as_shared', 'qos_policy');
       if (shared === false) await unshare(core, tx, before.id, 'access_as_shared');
-      if (given.is_default !== undefined) await setDefault(tx, before, given.is_default);
-      return await core.update(tx, 'qos_policy', before, given);
+      if (input.is_default !== undefined) await setDefault(tx, before, input.is_default);
+      return await core.update(tx, 'qos_policy', before, input);
     },
     remove: (tx, policy) => removePolicy(core, tx, policy),
   };
 }
 
 async function createPolicy(core: NetworkCore, tx: Tx, values: Input): Promise<QosPolicy> {
-  const { shared, ...given } = values as unknown as QosPolicy & { shared: boolean };
-  const policy = await core.insert(tx, 'qos_policy', { ...given, id: core.newId() });
+  const { shared, ...input } = values as unknown as QosPolicy & { shared: boolean };
+  const policy = await core.insert(tx, 'qos_policy', { ...input, id: core.newId() });
   if (policy.is_default) await setDefault(tx, policy, true);
   if (shared) await shareWith(core, tx, policy, '*', 'access_as_shared', 'qos_policy');
   return policy;
@@ -122,7 +122,7 @@ function rulesOfType(core: NetworkCore, type: string): Resource<'qos_rule'> {
     indexed: {},
     within: (params) => ({ by: { policy_id: params.policy_id ?? '' } }),
     views: async (_, documents) => documents.filter((rule) => rule.type === type).map(ruleView),
-    targets: (db, documents, asker) => policyTargets(core, db, documents, asker),
+    targets: (db, documents, actor) => policyTargets(core, db, documents, actor),
     create: async (tx, values, { asker }, params) => {
       const policy = await policyAt(core, tx, params);
       void asker;
@@ -159,14 +159,14 @@ async function policyTargets(
   core: NetworkCore,
   db: Db,
   documents: readonly Partial<QosRule>[],
-  asker: Asker,
+  actor: Asker,
 ): Promise<View[]> {
   const ids = [...new Set(documents.map((rule) => String(rule.policyId)))];
-  const found = new Map((await core.list(db, 'qos_policy', { ids })).map((one) => [one.id, one]));
-  const shared = await sharedWith(core, db, 'qos_policy', asker.projectId);
+  const byId = new Map((await core.list(db, 'qos_policy', { ids })).map((one) => [one.id, one]));
+  const shared = await sharedWith(core, db, 'qos_policy', actor.projectId);
   return documents.map((rule) => ({
     shared: shared.has(String(rule.policyId)),
-    project_id: found.get(String(rule.policyId))?.project_id,
+    project_id: byId.get(String(rule.policyId))?.project_id,
     ext_parent_project: undefined,
   }));
 }

@@ -82,8 +82,8 @@ export function quotaRoutes(core: NetworkCore): Route<Caller>[] {
   ];
 }
 
-function mayRead(asker: Asker, project: string): void {
-  if (asker.may('get_quota') || asker.projectId === project) return;
+function mayRead(actor: Asker, project: string): void {
+  if (actor.may('get_quota') || actor.projectId === project) return;
   throw fail('policy-not-authorized', 'rule:get_quota is disallowed by policy');
 }
 
@@ -122,12 +122,12 @@ async function listQuotas(core: NetworkCore): Promise<ApiReply> {
 
 async function setQuotas(core: NetworkCore, request: Request): Promise<ApiReply> {
   const project = param(request, 'project_id');
-  const given = (request.body as Input).quota;
-  if (typeof given !== 'object' || given === null)
+  const input = (request.body as Input).quota;
+  if (typeof input !== 'object' || input === null)
     throw badRequest("Unable to find 'quota' in request body");
-  const { force, check_limit: check, ...wanted } = given as Input;
+  const { force, check_limit: check, ...spec } = input as Input;
   const limits: Record<string, number> = {};
-  for (const [name, value] of Object.entries(wanted)) {
+  for (const [name, value] of Object.entries(spec)) {
     if (!Object.hasOwn(resources, name))
       throw badRequest(`Unrecognized attribute(s) '${name.slice(0, 64)}'`);
     const number = typeof value === 'string' && /^-?\d{1,10}$/.test(value) ? Number(value) : value;

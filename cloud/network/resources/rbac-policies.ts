@@ -59,9 +59,9 @@ async function createPolicy(
   values: Input,
   { asker }: Change,
 ): Promise<RbacPolicy> {
-  const given = values as unknown as RbacPolicy;
-  const kind = kindOf[given.object_type] ?? 'network';
-  const object = await core.find(tx, kind, given.object_id);
+  const input = values as unknown as RbacPolicy;
+  const kind = kindOf[input.object_type] ?? 'network';
+  const object = await core.find(tx, kind, input.object_id);
   const isOwn = asker.isAdmin || object?.project_id === asker.projectId;
   if (object !== undefined && !isOwn && (await mayUse(core, tx, object, kind, asker)))
     throw fail(
@@ -72,25 +72,25 @@ async function createPolicy(
     // What is another's and what is nowhere look alike.
     throw fail(
       'resource-not-found',
-      `The resource could not be found: ${given.object_type} ${given.object_id}`,
+      `The resource could not be found: ${input.object_type} ${input.object_id}`,
     );
-  if (given.action === 'access_as_external') {
-    if (given.object_type !== 'network')
+  if (input.action === 'access_as_external') {
+    if (input.object_type !== 'network')
       throw fail(
         'bad-request',
-        `Bad rbac_policy request: action 'access_as_external' is not valid for ${given.object_type}.`,
+        `Bad rbac_policy request: action 'access_as_external' is not valid for ${input.object_type}.`,
       );
   }
-  const others = await core.list(tx, 'rbac_policy', { by: { object_id: given.object_id } });
+  const others = await core.list(tx, 'rbac_policy', { by: { object_id: input.object_id } });
   if (
-    others.some((one) => one.action === given.action && one.target_tenant === given.target_tenant)
+    others.some((one) => one.action === input.action && one.target_tenant === input.target_tenant)
   )
     throw fail('duplicate-rbac-policy', 'An RBAC policy already exists with those values.');
-  const policy = await core.insert(tx, 'rbac_policy', { ...given, id: core.newId() });
+  const policy = await core.insert(tx, 'rbac_policy', { ...input, id: core.newId() });
   await core.count(tx, 'rbac_policy', policy);
   await core.touch(tx, kind, object.id);
   if (
-    given.action === 'access_as_external' &&
+    input.action === 'access_as_external' &&
     kind === 'network' &&
     !(object as Network)['router:external']
   )

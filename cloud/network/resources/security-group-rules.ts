@@ -172,16 +172,16 @@ async function createRule(
   }
   await checkNew(core, tx, rule);
   const cidr = rule.remote_ip_prefix === null ? undefined : parseCidr(rule.remote_ip_prefix);
-  const made = await core.insert(tx, 'security_group_rule', {
+  const created = await core.insert(tx, 'security_group_rule', {
     ...rule,
     protocol: storedProtocol(rule),
     id: core.newId(),
     project_id: group.project_id,
     normalized_cidr: cidr === undefined ? null : renderCidr(cidr),
   });
-  await core.count(tx, 'security_group_rule', made);
+  await core.count(tx, 'security_group_rule', created);
   await core.touch(tx, 'security_group', group.id);
-  return made;
+  return created;
 }
 
 /** In an IPv6 rule, every name for ICMP means ICMPv6. */
@@ -205,7 +205,7 @@ async function usableGroup(
 }
 
 function checkPorts(rule: SecurityGroupRule): void {
-  const { protocol: wanted, port_range_min: min, port_range_max: max, ethertype: ether } = rule;
+  const { protocol: spec, port_range_min: min, port_range_max: max, ethertype: ether } = rule;
   const sixOnly = [
     'ipv6-encap',
     'ipv6-frag',
@@ -221,18 +221,18 @@ function checkPorts(rule: SecurityGroupRule): void {
     '60',
     '43',
   ];
-  if (ether === 'IPv4' && wanted !== null && sixOnly.includes(wanted))
+  if (ether === 'IPv4' && spec !== null && sixOnly.includes(spec))
     throw fail(
       'security-group-ethertype-conflict-with-protocol',
-      `Invalid ethertype ${ether} for protocol ${wanted}.`,
+      `Invalid ethertype ${ether} for protocol ${spec}.`,
     );
   if (min === null && max === null) return;
-  if (wanted === null)
+  if (spec === null)
     throw fail(
       'security-group-protocol-required-with-ports',
       'Must also specify protocol if port range is given.',
     );
-  if (icmps.includes(wanted)) {
+  if (icmps.includes(spec)) {
     for (const [field, value, what] of [
       ['port_range_min', min, 'type'],
       ['port_range_max', max, 'code'],
@@ -249,10 +249,10 @@ function checkPorts(rule: SecurityGroupRule): void {
       );
     return;
   }
-  if (!withPorts.includes(wanted))
+  if (!withPorts.includes(spec))
     throw fail(
       'security-group-invalid-protocol-for-port',
-      `Ports cannot be specified for protocol ${wanted}. Ports are only supported for [${withPorts.map((one) => `'${one}'`).join(', ')}].`,
+      `Ports cannot be specified for protocol ${spec}. Ports are only supported for [${withPorts.map((one) => `'${one}'`).join(', ')}].`,
     );
   if (min === 0 || max === 0) throw invalidPort(0);
   if (min === null || max === null || min > max)
@@ -263,8 +263,8 @@ function checkPorts(rule: SecurityGroupRule): void {
 }
 
 function checkRemote(rule: SecurityGroupRule): void {
-  const given = [rule.remote_group_id, rule.remote_ip_prefix, rule.remote_address_group_id];
-  if (given.filter((one) => one !== null).length > 1)
+  const input = [rule.remote_group_id, rule.remote_ip_prefix, rule.remote_address_group_id];
+  if (input.filter((one) => one !== null).length > 1)
     throw fail(
       'security-group-multiple-remote-entites',
       'Only one of remote_ip_prefix or remote_group_id or remote_address_group_id may be provided.',

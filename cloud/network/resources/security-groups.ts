@@ -30,7 +30,7 @@ export function securityGroups(core: NetworkCore): Resource<'security_group'> {
     attributes,
     sharedAs: 'security_group',
     indexed: { name: 'name' },
-    views: (db, documents, asker) => groupViews(core, db, documents, asker),
+    views: (db, documents, actor) => groupViews(core, db, documents, actor),
     beforeList: async ({ projectId }) => {
       if (projectId !== undefined)
         await core.change((tx) => ensureDefaultGroup(core, tx, projectId));
@@ -45,12 +45,12 @@ async function groupViews(
   core: NetworkCore,
   db: Db,
   documents: readonly SecurityGroup[],
-  asker: Asker,
+  actor: Asker,
 ): Promise<View[]> {
   const rules = await core.list(db, 'security_group_rule', {
     by: { security_group_id: documents.map(({ id }) => id) },
   });
-  const shared = await sharedWith(core, db, 'security_group', asker.projectId);
+  const shared = await sharedWith(core, db, 'security_group', actor.projectId);
   return documents.map((group) => ({
     ...plainView(attributes, group),
     shared: shared.has(group.id),
@@ -59,11 +59,11 @@ async function groupViews(
 }
 
 async function createGroup(core: NetworkCore, tx: Tx, values: Input): Promise<SecurityGroup> {
-  const given = values as unknown as SecurityGroup;
-  if (given.name.toLowerCase() === 'default')
+  const input = values as unknown as SecurityGroup;
+  if (input.name.toLowerCase() === 'default')
     throw fail('security-group-default-already-exists', 'Default security group already exists.');
-  await ensureDefaultGroup(core, tx, given.project_id);
-  const group = await core.insert(tx, 'security_group', { ...given, id: core.newId() });
+  await ensureDefaultGroup(core, tx, input.project_id);
+  const group = await core.insert(tx, 'security_group', { ...input, id: core.newId() });
   await core.count(tx, 'security_group', group);
   await addEgress(core, tx, group);
   return group;

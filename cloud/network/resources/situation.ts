@@ -71,16 +71,16 @@ export function situationRoutes(core: NetworkCore): Route<Caller>[] {
     route.get('/v2.0/network-ip-availabilities', {
       policy: 'any-token',
       handle: async (request) => {
-        const found = [];
+        const zones = [];
         const networks = request.may('get_network_ip_availability')
           ? await core.list(core.db, 'network')
           : [];
         const versions = request.query.getAll('ip_version');
         for (const network of networks) {
           const one = await availabilityOf(core, network, versions);
-          if (versions.length === 0 || one.subnet_ip_availability.length > 0) found.push(one);
+          if (versions.length === 0 || one.subnet_ip_availability.length > 0) zones.push(one);
         }
-        return { body: { network_ip_availabilities: filtered(found, request.query) } };
+        return { body: { network_ip_availabilities: filtered(zones, request.query) } };
       },
     }),
     route.get('/v2.0/network-ip-availabilities/:id', {
@@ -99,7 +99,7 @@ export function situationRoutes(core: NetworkCore): Route<Caller>[] {
       route.get(`/v2.0/${name}`, {
         policy: 'any-token',
         handle: async (request) => {
-          const asker = askerOf(request);
+          const actor = askerOf(request);
           const external = (await core.list(core.db, 'network')).filter(
             (one) => one['router:external'],
           );
@@ -114,8 +114,8 @@ export function situationRoutes(core: NetworkCore): Route<Caller>[] {
                 subnet_id: subnet.id,
                 subnet_name: subnet.name,
                 cidr: subnet.cidr,
-                project_id: asker.projectId,
-                tenant_id: asker.projectId,
+                project_id: actor.projectId,
+                tenant_id: actor.projectId,
               });
           return { body: { floatingip_pools: pools } };
         },
@@ -125,7 +125,7 @@ export function situationRoutes(core: NetworkCore): Route<Caller>[] {
 }
 
 function filtered(views: readonly View[], query: URLSearchParams): View[] {
-  const found = views.filter((view) =>
+  const matching = views.filter((view) =>
     [...new Set(query.keys())].every(
       (name) =>
         name === 'fields' ||
@@ -135,7 +135,7 @@ function filtered(views: readonly View[], query: URLSearchParams): View[] {
           .some((value) => String(view[name]).toLowerCase() === value.toLowerCase()),
     ),
   );
-  return found.map((view) => withFields(view, query));
+  return matching.map((view) => withFields(view, query));
 }
 
 async function availabilityOf(

@@ -18,7 +18,7 @@ export function onboardRoute(core: NetworkCore): Route<Caller> {
     policy: 'any-token',
     body: AnyBody,
     handle: async (request: Request) => {
-      const asker = askerOf(request);
+      const actor = askerOf(request);
       const networkId = (request.body as Input).network_id;
       if (typeof networkId !== 'string') throw invalid('network_id must be specified.');
       const onboarded = await core.change(async (tx) => {
@@ -27,13 +27,13 @@ export function onboardRoute(core: NetworkCore): Route<Caller> {
           tx,
           pools,
           param(request, 'id'),
-          asker,
+          actor,
         );
-        if (!asker.may(verb, target))
+        if (!actor.may(verb, target))
           throw fail('policy-not-authorized', `rule:${verb} is disallowed by policy`);
-        const network = await visibleNetwork(core, tx, networkId, asker);
+        const network = await visibleNetwork(core, tx, networkId, actor);
         // One that is shared with the asker is not the asker's to number.
-        if (!asker.isAdmin && network.project_id !== asker.projectId)
+        if (!actor.isAdmin && network.project_id !== actor.projectId)
           throw notFound('network', networkId);
         const subnets = (await core.list(tx, 'subnet', { by: { network_id: networkId } })).filter(
           (subnet) => subnet.ip_version === pool.ip_version,
@@ -46,7 +46,7 @@ export function onboardRoute(core: NetworkCore): Route<Caller> {
               `Illegal subnetpool update : Onboarding subnet ${id}: ${cidr} conflicts with allocations already in subnetpool ${pool.id}.`,
             );
         const prefixes = compact([...pool.prefixes, ...subnets.map(({ cidr }) => cidr)]);
-        await checkPool(core, tx, { ...pool, prefixes }, asker);
+        await checkPool(core, tx, { ...pool, prefixes }, actor);
         await core.update(tx, 'subnetpool', pool, { prefixes });
         for (const subnet of subnets)
           await core.update(tx, 'subnet', subnet, { subnetpool_id: pool.id });

@@ -59,8 +59,8 @@ export function subnetPools(core: NetworkCore): Resource<'subnetpool'> {
     attributes: poolAttributes,
     sharedAs: 'subnetpool',
     indexed: { name: 'name', address_scope_id: 'address_scope_id' },
-    views: async (db, documents, asker) => {
-      const shared = await sharedWith(core, db, 'subnetpool', asker.projectId);
+    views: async (db, documents, actor) => {
+      const shared = await sharedWith(core, db, 'subnetpool', actor.projectId);
       return documents.map((pool) => ({
         ...plainView(poolAttributes, pool),
         // Upstream answers with text here, and numbers everywhere else.
@@ -92,29 +92,29 @@ async function createPool(
   values: Input,
   { asker }: Change,
 ): Promise<SubnetPool> {
-  const { shared, ...given } = values as Partial<SubnetPool> & Input & { shared: boolean };
-  const list = compact(given.prefixes ?? []);
+  const { shared, ...input } = values as Partial<SubnetPool> & Input & { shared: boolean };
+  const list = compact(input.prefixes ?? []);
   const [first] = list;
   if (first === undefined) throw badRequest('Bad subnetpool request: Subnet pool has no prefixes.');
   const version = versionOf(first);
-  const min = given.min_prefixlen ?? (version === 4 ? 8 : 64);
+  const min = input.min_prefixlen ?? (version === 4 ? 8 : 64);
   const pool: SubnetPool = {
-    ...(given as SubnetPool),
+    ...(input as SubnetPool),
     id: core.newId(),
     prefixes: list,
     ip_version: version,
     min_prefixlen: min,
-    max_prefixlen: given.max_prefixlen ?? bitsOf(version),
-    default_prefixlen: given.default_prefixlen ?? min,
-    default_quota: given.default_quota ?? null,
+    max_prefixlen: input.max_prefixlen ?? bitsOf(version),
+    default_prefixlen: input.default_prefixlen ?? min,
+    default_quota: input.default_quota ?? null,
   };
   checkShape(pool);
   await checkDefault(core, tx, pool);
   await checkScope(core, tx, pool, asker);
-  const made = await core.insert(tx, 'subnetpool', pool);
-  await core.count(tx, 'subnetpool', made);
-  if (shared) await shareWith(core, tx, made, '*', 'access_as_shared', 'subnetpool');
-  return made;
+  const created = await core.insert(tx, 'subnetpool', pool);
+  await core.count(tx, 'subnetpool', created);
+  if (shared) await shareWith(core, tx, created, '*', 'access_as_shared', 'subnetpool');
+  return created;
 }
 
 /** Drops prefixes that other prefixes contain. */
@@ -138,10 +138,10 @@ export async function checkPool(
   core: NetworkCore,
   tx: Tx,
   pool: SubnetPool,
-  asker: Asker,
+  actor: Asker,
 ): Promise<void> {
   checkShape(pool);
-  await checkScope(core, tx, pool, asker);
+  await checkScope(core, tx, pool, actor);
 }
 
 function checkShape(pool: SubnetPool): void {
@@ -173,11 +173,11 @@ async function checkScope(
   core: NetworkCore,
   tx: Tx,
   pool: SubnetPool,
-  asker: Asker,
+  actor: Asker,
 ): Promise<void> {
   if (pool.address_scope_id === null) return;
   const scope = await core.find(tx, 'address_scope', pool.address_scope_id);
-  if (scope === undefined || !(await mayUse(core, tx, scope, 'address_scope', asker)))
+  if (scope === undefined || !(await mayUse(core, tx, scope, 'address_scope', actor)))
     throw notFound('address_scope', pool.address_scope_id);
   if (scope.ip_version !== pool.ip_version)
     throw fail(
@@ -203,17 +203,17 @@ async function updatePool(
   tx: Tx,
   before: SubnetPool,
   values: Input,
-  asker: Asker,
+  actor: Asker,
 ): Promise<SubnetPool> {
-  const given = values as Partial<SubnetPool>;
-  const wanted: SubnetPool = {
+  const input = values as Partial<SubnetPool>;
+  const updated: SubnetPool = {
     ...before,
-    ...given,
-    prefixes: compact(given.prefixes ?? before.prefixes),
+    ...input,
+    prefixes: compact(input.prefixes ?? before.prefixes),
   };
   const lost = before.prefixes.filter(
     (one) =>
-      !wanted.prefixes
+      !updated.prefixes
         .map(cidrOf)
         .some((prefix) => prefix.first <= cidrOf(one).first && prefix.last >= cidrOf(one).last),
   );
@@ -222,10 +222,10 @@ async function updatePool(
       'illegal-subnet-pool-update',
       `Illegal subnetpool update : Existing prefixes must be a subset of the new prefixes.`,
     );
-  checkShape(wanted);
-  await checkDefault(core, tx, wanted);
-  await checkScope(core, tx, wanted, asker);
-  return await core.update(tx, 'subnetpool', before, { ...given, prefixes: wanted.prefixes });
+  checkShape(updated);
+  await checkDefault(core, tx, updated);
+  await checkScope(core, tx, updated, actor);
+  return await core.update(tx, 'subnetpool', before, { ...input, prefixes: updated.prefixes });
 }
 
 export function addressScopes(core: NetworkCore): Resource<'address_scope'> {
@@ -238,21 +238,21 @@ export function addressScopes(core: NetworkCore): Resource<'address_scope'> {
     attributes: scopeAttributes,
     sharedAs: 'address_scope',
     indexed: { name: 'name' },
-    views: async (db, documents, asker) => {
-      const shared = await sharedWith(core, db, 'address_scope', asker.projectId);
+    views: async (db, documents, actor) => {
+      const shared = await sharedWith(core, db, 'address_scope', actor.projectId);
       return documents.map((scope) => ({
         ...plainView(scopeAttributes, scope),
         shared: shared.has(scope.id),
       }));
     },
     create: async (tx, values) => {
-      const { shared, ...given } = values as unknown as AddressScope & { shared: boolean };
-      const scope = await core.insert(tx, 'address_scope', { ...given, id: core.newId() });
+      const { shared, ...input } = values as unknown as AddressScope & { shared: boolean };
+      const scope = await core.insert(tx, 'address_scope', { ...input, id: core.newId() });
       if (shared) await shareWith(core, tx, scope, '*', 'access_as_shared', 'address_scope');
       return scope;
     },
     update: async (tx, before, values) => {
-      const { shared, ...given } = values;
+      const { shared, ...input } = values;
       if (shared === false)
         throw fail(
           'address-scope-update-error',
@@ -260,7 +260,7 @@ export function addressScopes(core: NetworkCore): Resource<'address_scope'> {
         );
       if (shared === true)
         await shareWith(core, tx, before, '*', 'access_as_shared', 'address_scope');
-      return await core.update(tx, 'address_scope', before, given);
+      return await core.update(tx, 'address_scope', before, input);
     },
     remove: async (tx, scope) => {
       const used = await core.list(tx, 'subnetpool', { by: { address_scope_id: scope.id } });
@@ -278,44 +278,44 @@ export function addressScopes(core: NetworkCore): Resource<'address_scope'> {
 /** `add_prefixes`, `remove_prefixes` of a pool. */
 export function subnetPoolActions(core: NetworkCore): Route<Caller>[] {
   const resource = subnetPools(core);
-  const action = (verb: string, next: (pool: SubnetPool, given: readonly string[]) => string[]) =>
+  const action = (verb: string, next: (pool: SubnetPool, input: readonly string[]) => string[]) =>
     route.put(`/v2.0/subnetpools/:id/${verb}`, {
       policy: 'any-token',
       body: AnyBody,
       handle: async (request: Request) => {
-        const asker = askerOf(request);
-        const given = prefixes((request.body as Input).prefixes ?? null) as string[];
+        const actor = askerOf(request);
+        const input = prefixes((request.body as Input).prefixes ?? null) as string[];
         const changed = await core.change(async (tx) => {
           const { document, target } = await getVisible(
             core,
             tx,
             resource,
             param(request, 'id'),
-            asker,
+            actor,
           );
-          if (!asker.may(verb, target))
+          if (!actor.may(verb, target))
             throw fail('policy-not-authorized', `rule:${verb} is disallowed by policy`);
           const taken = (await core.list(tx, 'subnet', { by: { subnetpool_id: document.id } })).map(
             (one) => cidrOf(one.cidr),
           );
-          const wanted = { ...document, prefixes: next(document, given) };
-          const gone = given.map(cidrOf);
+          const updated = { ...document, prefixes: next(document, input) };
+          const removed = input.map(cidrOf);
           if (
             verb === 'remove_prefixes' &&
-            taken.some((one) => gone.some((other) => overlaps(one, other)))
+            taken.some((one) => removed.some((other) => overlaps(one, other)))
           )
             throw fail(
               'illegal-subnet-pool-update',
               'Illegal subnetpool update : One or more subnets have been allocated from the removed prefixes.',
             );
-          await checkPool(core, tx, wanted, asker);
-          return await core.update(tx, 'subnetpool', document, { prefixes: wanted.prefixes });
+          await checkPool(core, tx, updated, actor);
+          return await core.update(tx, 'subnetpool', document, { prefixes: updated.prefixes });
         }, 'network subnets');
         return { body: { prefixes: changed.prefixes } };
       },
     });
   return [
-    action('add_prefixes', (pool, given) => compact([...pool.prefixes, ...given])),
-    action('remove_prefixes', (pool, given) => pool.prefixes.filter((one) => !given.includes(one))),
+    action('add_prefixes', (pool, input) => compact([...pool.prefixes, ...input])),
+    action('remove_prefixes', (pool, input) => pool.prefixes.filter((one) => !input.includes(one))),
   ];
 }

@@ -80,20 +80,20 @@ export function subnets(core: NetworkCore): Resource<'subnet'> {
     rule: 'subnet',
     attributes,
     indexed: { network_id: 'network_id', name: 'name', subnetpool_id: 'subnetpool_id' },
-    views: (db, documents, asker) => subnetViews(core, db, documents, asker),
-    targets: async (db, documents, asker) => {
+    views: (db, documents, actor) => subnetViews(core, db, documents, actor),
+    targets: async (db, documents, actor) => {
       // A caller who cannot see the network must not learn that it exists.
       for (const { id, network_id } of documents)
-        if (id === undefined) await visibleNetwork(core, db, String(network_id), asker);
-      return await networkTargets(core, db, documents, asker);
+        if (id === undefined) await visibleNetwork(core, db, String(network_id), actor);
+      return await networkTargets(core, db, documents, actor);
     },
-    alsoVisible: async (db, asker) => {
-      const shared = await sharedWith(core, db, 'network', asker.projectId);
+    alsoVisible: async (db, actor) => {
+      const shared = await sharedWith(core, db, 'network', actor.projectId);
       const ids = [...shared].filter(([, how]) => how.has('access_as_shared')).map(([id]) => id);
       const own =
-        asker.projectId === undefined
+        actor.projectId === undefined
           ? []
-          : await core.list(db, 'network', { projectId: asker.projectId });
+          : await core.list(db, 'network', { projectId: actor.projectId });
       return [{ by: { network_id: [...ids, ...own.map(({ id }) => id)] } }];
     },
     create: (tx, values, change) => createSubnet(core, tx, values, change),
@@ -108,9 +108,9 @@ async function subnetViews(
   core: NetworkCore,
   db: Db,
   documents: readonly Subnet[],
-  asker: Asker,
+  actor: Asker,
 ): Promise<View[]> {
-  const shared = await sharedWith(core, db, 'network', asker.projectId);
+  const shared = await sharedWith(core, db, 'network', actor.projectId);
   return documents.map((subnet) => ({
     ...plainView(attributes, subnet),
     shared: shared.get(subnet.network_id)?.has('access_as_shared') === true,
@@ -122,13 +122,13 @@ export async function networkTargets(
   core: NetworkCore,
   db: Db,
   documents: readonly TargetOf<'subnet' | 'port'>[],
-  asker: Asker,
+  actor: Asker,
 ): Promise<View[]> {
   const ids = [...new Set(documents.map((one) => String(one.network_id)))];
-  const found = new Map((await core.list(db, 'network', { ids })).map((one) => [one.id, one]));
-  const shared = await sharedWith(core, db, 'network', asker.projectId);
+  const byId = new Map((await core.list(db, 'network', { ids })).map((one) => [one.id, one]));
+  const shared = await sharedWith(core, db, 'network', actor.projectId);
   return documents.map((one) => ({
-    'network:project_id': found.get(String(one.network_id))?.project_id,
+    'network:project_id': byId.get(String(one.network_id))?.project_id,
     shared: shared.get(String(one.network_id))?.has('access_as_shared') === true,
   }));
 }
@@ -138,10 +138,10 @@ export async function visibleNetwork(
   core: NetworkCore,
   db: Db,
   id: string,
-  asker: Asker,
+  actor: Asker,
 ): Promise<Network> {
   const network = await core.find(db, 'network', id);
-  if (network === undefined || !(await mayUse(core, db, network, 'network', asker)))
+  if (network === undefined || !(await mayUse(core, db, network, 'network', actor)))
     throw notFound('network', id);
   return network;
 }
@@ -157,22 +157,22 @@ async function createSubnet(
     use_default_subnetpool: byDefault,
     ...rest
   } = values as Input & Partial<Subnet> & { prefixlen?: number; use_default_subnetpool?: boolean };
-  const given = rest as Partial<Subnet> & Input;
+  const input = rest as Partial<Subnet> & Input;
   const id = core.newId();
-  const network = await visibleNetwork(core, tx, String(given.network_id), asker);
-  const version = given.ip_version === 6 ? 6 : 4;
-  const fromPool = given.cidr == null || given.subnetpool_id != null || byDefault === true;
+  const network = await visibleNetwork(core, tx, String(input.network_id), asker);
+  const version = input.ip_version === 6 ? 6 : 4;
+  const fromPool = input.cidr == null || input.subnetpool_id != null || byDefault === true;
   const taken = fromPool
     ? await takeFromPool(core, tx, {
         id,
         version,
         asker,
-        poolId: given.subnetpool_id ?? undefined,
+        poolId: input.subnetpool_id ?? undefined,
         byDefault: byDefault === true,
-        cidr: given.cidr ?? undefined,
+        cidr: input.cidr ?? undefined,
         prefixLength: prefixlen,
       })
-    : { cidr: String(given.cidr), poolId: null };
+    : { cidr: String(input.cidr), poolId: null };
   if (versionOf(taken.cidr) !== version)
     throw fail(
       'bad-request',
@@ -180,23 +180,23 @@ async function createSubnet(
     );
   await checkFree(core, tx, network, taken.cidr);
   await checkAffinity(core, tx, network, version, taken.poolId);
-  const gateway = gatewayOf(given, taken.cidr);
-  checkModes(given, version, taken.cidr);
+  const gateway = gatewayOf(input, taken.cidr);
+  checkModes(input, version, taken.cidr);
   const subnet: Subnet = {
-    ...(given as Subnet),
+    ...(input as Subnet),
     id,
     cidr: taken.cidr,
     subnetpool_id: taken.poolId,
     gateway_ip: gateway,
-    allocation_pools: given.allocation_pools ?? poolsFor(taken.cidr, gateway),
-    project_id: String(given.project_id),
+    allocation_pools: input.allocation_pools ?? poolsFor(taken.cidr, gateway),
+    project_id: String(input.project_id),
   };
   checkShape(subnet);
-  const made = await core.insert(tx, 'subnet', subnet);
-  await core.count(tx, 'subnet', made);
+  const created = await core.insert(tx, 'subnet', subnet);
+  await core.count(tx, 'subnet', created);
   await core.touch(tx, 'network', network.id);
-  await ensureServicePort(core, tx, network, made);
-  return made;
+  await ensureServicePort(core, tx, network, created);
+  return created;
 }
 
 /** Subnets of a network come from one pool, or from pools of one scope, or from none. */
@@ -220,23 +220,18 @@ async function checkAffinity(
   }
 }
 
-async function checkFree(
-  core: NetworkCore,
-  tx: Tx,
-  network: Network,
-  wanted: string,
-): Promise<void> {
+async function checkFree(core: NetworkCore, tx: Tx, network: Network, spec: string): Promise<void> {
   const others = await core.list(tx, 'subnet', { by: { network_id: network.id } });
-  const other = others.find((one) => overlaps(cidrOf(one.cidr), cidrOf(wanted)));
+  const other = others.find((one) => overlaps(cidrOf(one.cidr), cidrOf(spec)));
   if (other !== undefined)
     throw fail(
       'invalid-input',
-      `Invalid input for operation: Requested subnet with cidr: ${wanted} for network: ${network.id} overlaps with another subnet.`,
+      `Invalid input for operation: Requested subnet with cidr: ${spec} for network: ${network.id} overlaps with another subnet.`,
     );
 }
 
-function gatewayOf(given: Partial<Subnet>, text: string): string | null {
-  if (given.gateway_ip !== undefined) return given.gateway_ip;
+function gatewayOf(input: Partial<Subnet>, text: string): string | null {
+  if (input.gateway_ip !== undefined) return input.gateway_ip;
   const prefix = cidrOf(text);
   const first =
     prefix.version === 6 && prefix.prefixLength >= 127 ? prefix.first : prefix.first + 1n;
@@ -244,12 +239,12 @@ function gatewayOf(given: Partial<Subnet>, text: string): string | null {
   return renderIp(prefix.version, first);
 }
 
-function checkModes(given: Partial<Subnet>, version: 4 | 6, text: string): void {
-  const { ipv6_ra_mode: ra = null, ipv6_address_mode: mode = null } = given;
+function checkModes(input: Partial<Subnet>, version: 4 | 6, text: string): void {
+  const { ipv6_ra_mode: ra = null, ipv6_address_mode: mode = null } = input;
   if (ra === null && mode === null) return;
   if (version === 4)
     throw invalid('ipv6_ra_mode and ipv6_address_mode are not valid when ip_version is 4.');
-  if (given.enable_dhcp === false)
+  if (input.enable_dhcp === false)
     throw fail(
       'bad-request',
       'Bad subnets request: ipv6_ra_mode or ipv6_address_mode cannot be set when enable_dhcp is set to False.',
@@ -302,10 +297,10 @@ async function updateSubnet(
   before: Subnet,
   values: Input,
 ): Promise<Subnet> {
-  const given = values as Partial<Subnet>;
-  const wanted: Subnet = { ...before, ...given };
-  checkShape(wanted);
-  if (given.gateway_ip !== undefined && given.gateway_ip !== before.gateway_ip) {
+  const input = values as Partial<Subnet>;
+  const updated: Subnet = { ...before, ...input };
+  checkShape(updated);
+  if (input.gateway_ip !== undefined && input.gateway_ip !== before.gateway_ip) {
     const ports = await core.list(tx, 'port', { by: { subnet_id: before.id } });
     const holder = ports.find(
       (port) =>
@@ -318,7 +313,7 @@ async function updateSubnet(
         `Current gateway ip ${before.gateway_ip} already in use by port ${holder.id}. Unable to update.`,
       );
   }
-  const after = await core.update(tx, 'subnet', before, given);
+  const after = await core.update(tx, 'subnet', before, input);
   await core.touch(tx, 'network', before.network_id);
   const network = await core.get(tx, 'network', before.network_id);
   await ensureServicePort(core, tx, network, after);

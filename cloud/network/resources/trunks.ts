@@ -30,7 +30,7 @@ const subPort: Reader = record({
 });
 const subPorts = listOf(subPort, 128);
 /** Clients give back what they were shown; only the port counts. */
-const gonePorts = listOf(
+const removedPorts = listOf(
   record({
     port_id: { read: uuid, required: true },
     segmentation_type: { read: (value) => value },
@@ -72,11 +72,11 @@ export function trunks(core: NetworkCore): Resource<'trunk'> {
       });
     },
     create: async (tx, values, { asker }) => {
-      const given = values as unknown as Trunk;
-      refuseTwins(given.sub_ports);
-      await usablePort(core, tx, given.port_id, asker);
-      await checkSubPorts(core, tx, given.port_id, [], given.sub_ports, asker);
-      const trunk = await core.insert(tx, 'trunk', { ...given, id: core.newId() });
+      const input = values as unknown as Trunk;
+      refuseTwins(input.sub_ports);
+      await usablePort(core, tx, input.port_id, asker);
+      await checkSubPorts(core, tx, input.port_id, [], input.sub_ports, asker);
+      const trunk = await core.insert(tx, 'trunk', { ...input, id: core.newId() });
       await core.count(tx, 'trunk', trunk);
       await own(core, tx, trunk, trunk.sub_ports);
       return trunk;
@@ -94,9 +94,9 @@ export function trunks(core: NetworkCore): Resource<'trunk'> {
   };
 }
 
-async function usablePort(core: NetworkCore, tx: Tx, id: string, asker: Asker): Promise<void> {
+async function usablePort(core: NetworkCore, tx: Tx, id: string, actor: Asker): Promise<void> {
   const port = await core.find(tx, 'port', id);
-  if (port === undefined || (!asker.isAdmin && port.project_id !== asker.projectId))
+  if (port === undefined || (!actor.isAdmin && port.project_id !== actor.projectId))
     throw notFound('port', id);
   const [parentOf] = await core.list(tx, 'trunk', { by: { port_id: id } });
   if (parentOf !== undefined)
@@ -115,9 +115,9 @@ function refuseDisabled(trunk: Trunk): void {
 }
 
 /** What is wrong with a request by itself. */
-function refuseTwins(given: readonly SubPort[]): void {
+function refuseTwins(input: readonly SubPort[]): void {
   for (const value of ['port_id', 'segmentation_id'] as const)
-    if (new Set(given.map((one) => one[value])).size < given.length)
+    if (new Set(input.map((one) => one[value])).size < input.length)
       throw badRequest(
         `Invalid input for sub_ports. Reason: duplicate ${value}. Each subport needs its own.`,
       );
@@ -128,24 +128,24 @@ async function checkSubPorts(
   tx: Tx,
   parentId: string,
   held: readonly SubPort[],
-  given: readonly SubPort[],
-  asker: Asker,
+  input: readonly SubPort[],
+  actor: Asker,
 ): Promise<void> {
   const numbers = new Set(held.map((one) => one.segmentation_id));
-  if (given.some((one) => numbers.has(one.segmentation_id)))
+  if (input.some((one) => numbers.has(one.segmentation_id)))
     throw fail(
       'duplicate-sub-port',
       'segmentation_type vlan and segmentation_id already in use on trunk.',
     );
   const mtuOf = async (port: Port) => (await core.get(tx, 'network', port.network_id)).mtu;
   const most = await mtuOf(await core.get(tx, 'port', parentId));
-  for (const { port_id: id } of given) {
+  for (const { port_id: id } of input) {
     if (id === parentId)
       throw fail(
         'parent-port-in-use',
         `Port ${id} is the parent of this trunk and cannot also be a subport. Use another port.`,
       );
-    await usablePort(core, tx, id, asker);
+    await usablePort(core, tx, id, actor);
     const port = await core.get(tx, 'port', id);
     const mtu = await mtuOf(port);
     if (mtu > most)
@@ -194,22 +194,22 @@ export function trunkActions(core: NetworkCore): Route<Caller>[] {
       policy: 'any-token',
       body: AnyBody,
       handle: async (request) => {
-        const asker = askerOf(request);
+        const actor = askerOf(request);
         const after = await core.change(async (tx) => {
           const { document, target } = await getVisible(
             core,
             tx,
             resource,
             param(request, 'id'),
-            asker,
+            actor,
           );
-          if (!asker.may(verb, target))
+          if (!actor.may(verb, target))
             throw fail('policy-not-authorized', `rule:${verb} is disallowed by policy`);
           return await core.update(tx, 'trunk', document, {
             sub_ports: await run(tx, document, request),
           });
         }, 'network trunks');
-        const [view] = await resource.views(core.db, [after], asker);
+        const [view] = await resource.views(core.db, [after], actor);
         return { body: view };
       },
     });
@@ -229,28 +229,28 @@ export function trunkActions(core: NetworkCore): Route<Caller>[] {
     }),
     change('add_subports', async (tx, trunk, request) => {
       refuseDisabled(trunk);
-      const given = readSubPorts(subPorts, request);
-      refuseTwins(given);
-      await checkSubPorts(core, tx, trunk.port_id, trunk.sub_ports, given, askerOf(request));
-      await own(core, tx, trunk, given);
-      return [...trunk.sub_ports, ...given];
+      const input = readSubPorts(subPorts, request);
+      refuseTwins(input);
+      await checkSubPorts(core, tx, trunk.port_id, trunk.sub_ports, input, askerOf(request));
+      await own(core, tx, trunk, input);
+      return [...trunk.sub_ports, ...input];
     }),
     change('remove_subports', async (tx, trunk, request) => {
       refuseDisabled(trunk);
-      const given = readSubPorts(gonePorts, request);
-      const gone = given.map((one) => one.port_id);
-      const stranger = gone.find((id) => !trunk.sub_ports.some((one) => one.port_id === id));
-      if (stranger !== undefined)
+      const input = readSubPorts(removedPorts, request);
+      const removed = input.map((one) => one.port_id);
+      const unknownId = removed.find((id) => !trunk.sub_ports.some((one) => one.port_id === id));
+      if (unknownId !== undefined)
         throw fail(
           'sub-port-not-found',
-          `SubPort on trunk ${trunk.id} with parent port ${stranger} could not be found.`,
+          `SubPort on trunk ${trunk.id} with parent port ${unknownId} could not be found.`,
         );
       await disown(
         core,
         tx,
-        trunk.sub_ports.filter((one) => gone.includes(one.port_id)),
+        trunk.sub_ports.filter((one) => removed.includes(one.port_id)),
       );
-      return trunk.sub_ports.filter((one) => !gone.includes(one.port_id));
+      return trunk.sub_ports.filter((one) => !removed.includes(one.port_id));
     }),
   ];
 }

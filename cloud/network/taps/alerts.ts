@@ -13,7 +13,7 @@ import { plainView } from '../model/views.ts';
 import { declared, type TapService } from './documents.ts';
 import { flowsOf, signatureIdOf } from './mirroring.ts';
 
-const keptMax = 200;
+const storedMax = 200;
 
 const attributes = Object.fromEntries(
   `id project_id tenant_id tap_service_id server_id port_id detected_at signature signature_id severity
@@ -51,13 +51,14 @@ async function record(
   const { id: tap_service_id, project_id } = service;
   const ids = (await flowsOf(core, tx, tap_service_id)).map((flow) => flow.source_port);
   const ports = await core.list(tx, 'port', { ids });
-  const kept = await core.list(tx, 'tap_alert', { by: { tap_service_id } });
+  const stored = await core.list(tx, 'tap_alert', { by: { tap_service_id } });
   // Anything older may have been recorded and pruned.
-  const [horizon = ''] = kept.length < keptMax ? [] : kept.map((one) => one.detected_at).sort();
+  const [horizon = ''] =
+    stored.length < storedMax ? [] : stored.map((one) => one.detected_at).sort();
   for (const detection of detections) {
     const { key, ...payload } = alertOf(service, ports, detection);
-    if (payload.detected_at <= horizon || kept.some((one) => one.key === key)) continue;
-    kept.push(
+    if (payload.detected_at <= horizon || stored.some((one) => one.key === key)) continue;
+    stored.push(
       await core.insert(tx, 'tap_alert', { ...payload, key, project_id, id: core.newId() }),
     );
     const { server_id } = payload;
@@ -71,7 +72,7 @@ async function record(
       payload,
     });
   }
-  for (const old of kept.slice(0, -keptMax)) await core.remove(tx, old);
+  for (const old of stored.slice(0, -storedMax)) await core.remove(tx, old);
 }
 
 function alertOf(service: TapService, ports: readonly Port[], { macs, atMs, ...found }: Detection) {

@@ -69,13 +69,13 @@ export const udp = (ends: Ends, ports: readonly [number, number], payload: strin
 export const arp = (
   ends: Pick<Ends, 'fromMac' | 'toMac'>,
   operation: 1 | 2,
-  says: { readonly mac: string; readonly ip: string },
-  asks: string,
+  sender: { readonly mac: string; readonly ip: string },
+  targetIp: string,
 ) =>
   ethernet(
     ends,
     '0806',
-    `000108000604${word(operation)}${macHex(says.mac)}${addressHex(says.ip)}${macHex(ends.toMac)}${addressHex(asks)}`,
+    `000108000604${word(operation)}${macHex(sender.mac)}${addressHex(sender.ip)}${macHex(ends.toMac)}${addressHex(targetIp)}`,
   );
 
 /** A neighbour advertisement (136) or solicitation (135) about `target`, which is at `mac`. */

@@ -136,7 +136,7 @@ export class Guest {
   }
 
   /** Answers every TCP connection by a line; runs until the lab is closed. */
-  serve(port: number, says: string): void {
+  serve(port: number, reply: string): void {
     const text = `
 import socket
 s = socket.socket(); s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -149,7 +149,7 @@ while True:
             while True:
                 d = c.recv(100)
                 if not d: break
-                c.sendall(("${says} " + who[0] + "\\n").encode())
+                c.sendall(("${reply} " + who[0] + "\\n").encode())
         except OSError: pass
     threading.Thread(target=talk, daemon=True).start()
 `;
@@ -183,8 +183,15 @@ while True:
   /** Runs `what` while listening; whether a frame that the filter names came in. */
   async hears(filter: string, what: () => Promise<unknown>): Promise<boolean> {
     const options = ['--immediate-mode', '-c', '1', '-e', '-n', '-i', 'eth0'];
-    const wanted = `ether proto 0x${endType} or (inbound and (${filter}))`;
-    const tcpdump = spawn('ip', ['netns', 'exec', this.namespace, 'tcpdump', ...options, wanted]);
+    const expression = `ether proto 0x${endType} or (inbound and (${filter}))`;
+    const tcpdump = spawn('ip', [
+      'netns',
+      'exec',
+      this.namespace,
+      'tcpdump',
+      ...options,
+      expression,
+    ]);
     const first = textOf(tcpdump.stdout);
     let log = '';
     tcpdump.stderr.on('data', (chunk: Buffer) => (log += chunk.toString()));

@@ -114,13 +114,13 @@ export class TwoHosts {
     values: object = {},
   ): Promise<Plugged> {
     const { networks } = this.world;
-    const made = await this.world.make(token, 'ports', 'port', {
+    const created = await this.world.make(token, 'ports', 'port', {
       network_id: this.id(network),
       ...values,
     });
     const device = { projectId: token.split('/')[0] ?? '', deviceId: `server-${name}` };
-    await networks.servers.adopt(String(made.id), device);
-    const port = await networks.servers.bind(String(made.id), host);
+    await networks.servers.adopt(String(created.id), device);
+    const port = await networks.servers.bind(String(created.id), host);
     const guest = this.lab.guest(name, host, port);
     this.plugged.set(port.id, host);
     await networks.hosts.get(host)?.plug({ ...port, deviceId: device.deviceId });

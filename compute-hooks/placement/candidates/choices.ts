@@ -90,10 +90,10 @@ function* fromTree(
 /** A tree belongs where its root does; who shares belongs where it is itself. */
 function isMember({ aggregates }: Group, provider: Provider, root = provider): boolean {
   const { all, none } = aggregates;
-  const places = [provider.aggregates, root.aggregates];
+  const memberships = [provider.aggregates, root.aggregates];
   return (
-    places.some((one) => matches(one, { all, none: [] })) &&
-    places.every((one) => matches(one, { all: [], none }))
+    memberships.some((one) => matches(one, { all, none: [] })) &&
+    memberships.every((one) => matches(one, { all: [], none }))
   );
 }
 

@@ -16,25 +16,25 @@ export interface Candidate {
 /** Of so many combinations a request looks at most: trees with many equal parts have more than anybody can choose from. */
 const combinationsMax = 20_000;
 
-export function findCandidates(world: World, wishes: CandidateRequest): Candidate[] {
-  const found = new Map<string, Candidate>();
+export function findCandidates(world: World, query: CandidateRequest): Candidate[] {
+  const byKey = new Map<string, Candidate>();
   let left = combinationsMax;
-  const choices = wishes.groups.map((group) => choicesOf(world, group));
+  const choices = query.groups.map((group) => choicesOf(world, group));
   for (const root of world.providers.values()) {
-    if (root.parentId !== null || !matches(root.traits, wishes.rootTraits)) continue;
+    if (root.parentId !== null || !matches(root.traits, query.rootTraits)) continue;
     const lists = choices.map((of) => [...bounded(of(root.id), combinationsMax)]);
     for (const chosen of combinations(lists)) {
-      if (left-- === 0) return [...found.values()];
-      if (!isAllowed(world, wishes, chosen)) continue;
-      const candidate = joined(root.id, wishes, chosen);
-      if (!hasRoomFor(world, candidate.takings)) continue;
+      if (left-- === 0) return [...byKey.values()];
+      if (!isAllowed(world, query, chosen)) continue;
+      const candidate = joined(root.id, query, chosen);
+      if (!fitsTogether(world, candidate.takings)) continue;
       // The same from a provider that is shared with several trees is one candidate.
       const key = keyOf(candidate);
-      if (!found.has(key)) found.set(key, candidate);
-      if (found.size >= wishes.limit) return [...found.values()];
+      if (!byKey.has(key)) byKey.set(key, candidate);
+      if (byKey.size >= query.limit) return [...byKey.values()];
     }
   }
-  return [...found.values()];
+  return [...byKey.values()];
 }
 
 function* bounded<T>(all: Iterable<T>, max: number): Iterable<T> {
@@ -53,16 +53,16 @@ function keyOf({ takings, mappings }: Candidate): string {
   return [...taken.sort(), ...from.sort()].join('\n');
 }
 
-function isAllowed(world: World, wishes: CandidateRequest, chosen: readonly Choice[]): boolean {
+function isAllowed(world: World, query: CandidateRequest, chosen: readonly Choice[]): boolean {
   const providers = chosen.map((choice) => new Set(choice.map(({ provider }) => provider)));
-  const named = providers.filter((_, at) => wishes.groups[at]?.name !== '');
-  if (wishes.isolate && new Set(named.flatMap((one) => [...one])).size < named.length) return false;
-  if (!wishes.nested) {
+  const named = providers.filter((_, at) => query.groups[at]?.name !== '');
+  if (query.isolate && new Set(named.flatMap((one) => [...one])).size < named.length) return false;
+  if (!query.nested) {
     const all = new Set(providers.flatMap((one) => [...one]));
     if (new Set([...all].map(({ rootId }) => rootId)).size < all.size) return false;
   }
-  return wishes.sameSubtrees.every((names) => {
-    const inIt = providers.filter((_, at) => names.includes(wishes.groups[at]?.name ?? ''));
+  return query.sameSubtrees.every((names) => {
+    const inIt = providers.filter((_, at) => names.includes(query.groups[at]?.name ?? ''));
     return areBelowOne(world, [...new Set(inIt.flatMap((one) => [...one]))]);
   });
 }
@@ -101,7 +101,7 @@ function joined(
 }
 
 /** Groups fit one by one; together they may be too much for one provider. */
-function hasRoomFor({ providers }: World, takings: Takings): boolean {
+function fitsTogether({ providers }: World, takings: Takings): boolean {
   const fits = (provider: Provider | undefined, amounts: Amounts) =>
     Object.entries(amounts).every(([name, amount]) => {
       const there = provider?.inventories[name];

@@ -8,14 +8,14 @@ import { type CandidateRequest, type Group, noMarks } from './request.ts';
 
 const pattern = /^(resources|trait)([a-zA-Z0-9_-]{0,64}):([A-Z0-9_]{1,255})$/;
 
-interface Wish {
+interface Requirement {
   readonly kind: string;
   readonly group: string;
   readonly name: string;
   readonly value: string;
 }
 
-function wishesIn(specs: Readonly<Record<string, unknown>>): Wish[] {
+function requirementsIn(specs: Readonly<Record<string, unknown>>): Requirement[] {
   return Object.entries(specs).flatMap(([key, value]) => {
     const [, kind = '', group = '', name = ''] = pattern.exec(key) ?? [];
     return kind === '' ? [] : [{ kind, group, name, value: String(value) }];
@@ -27,8 +27,8 @@ export function flavorRequest(
   flavor: FlavorFacts,
   imageProperties: Readonly<Record<string, unknown>>,
 ): CandidateRequest | undefined {
-  const ofImage = wishesIn(imageProperties).filter(({ kind }) => kind === 'trait');
-  const all = [...wishesIn(flavor.specs), ...ofImage];
+  const ofImage = requirementsIn(imageProperties).filter(({ kind }) => kind === 'trait');
+  const all = [...requirementsIn(flavor.specs), ...ofImage];
   if (all.length === 0) return undefined;
   const names = new Set(['', ...all.map(({ group }) => group)]);
   const groups = [...names].map((name) => groupOf(name, all, flavor));
@@ -42,10 +42,12 @@ export function flavorRequest(
   };
 }
 
-function groupOf(name: string, all: readonly Wish[], flavor: FlavorFacts): Group {
+function groupOf(name: string, all: readonly Requirement[], flavor: FlavorFacts): Group {
   const mine = all.filter(({ group }) => group === name);
   const traits = (value: string) =>
-    mine.filter((wish) => wish.kind === 'trait' && wish.value === value).map((wish) => wish.name);
+    mine
+      .filter((entry) => entry.kind === 'trait' && entry.value === value)
+      .map((entry) => entry.name);
   return {
     name,
     resources: {
@@ -58,15 +60,15 @@ function groupOf(name: string, all: readonly Wish[], flavor: FlavorFacts): Group
   };
 }
 
-const ofResources = (all: readonly Wish[]) => all.filter(({ kind }) => kind === 'resources');
+const ofResources = (all: readonly Requirement[]) => all.filter(({ kind }) => kind === 'resources');
 
 /** Whoever says how much of a class is wanted, be it nothing, says it instead of the flavor's size. */
-function withoutNamed(sizes: Amounts, all: readonly Wish[]): Amounts {
-  const said = new Set(ofResources(all).map(({ name }) => name));
-  return Object.fromEntries(Object.entries(sizes).filter(([name]) => !said.has(name)));
+function withoutNamed(sizes: Amounts, all: readonly Requirement[]): Amounts {
+  const named = new Set(ofResources(all).map(({ name }) => name));
+  return Object.fromEntries(Object.entries(sizes).filter(([name]) => !named.has(name)));
 }
 
-const amountsIn = (mine: readonly Wish[]): Amounts =>
+const amountsIn = (mine: readonly Requirement[]): Amounts =>
   Object.fromEntries(
     ofResources(mine)
       .map(({ name, value }) => [name, Number(value)] as const)

@@ -22,11 +22,11 @@ export function candidateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions: { from: '1.10' },
       handle: async (request) => {
         const world = await readWorld(core, core.db);
-        const wishes = wishesIn(request, world);
-        const found = findCandidates(world, wishes);
+        const parsed = parseRequest(request, world);
+        const candidates = findCandidates(world, parsed);
         return fresh(core, request, {
-          allocation_requests: found.map((one) => requestView(request, one)),
-          provider_summaries: summariesOf(request, world, { found, wishes }),
+          allocation_requests: candidates.map((one) => requestView(request, one)),
+          provider_summaries: summariesOf(request, world, { found: candidates, wishes: parsed }),
         });
       },
     }),
@@ -65,7 +65,7 @@ function namesIn({ query, minor }: Request): string[] {
   return [...names];
 }
 
-function wishesIn(request: Request, world: World): CandidateRequest {
+function parseRequest(request: Request, world: World): CandidateRequest {
   const { query, minor } = request;
   const groups = namesIn(request).map((name) => groupIn(request, name, world));
   const sameSubtrees = subtreesIn(query);
@@ -190,16 +190,16 @@ function summariesOf(
 ) {
   const used = new Set(found.flatMap(({ takings }) => Object.keys(takings)));
   const roots = new Set([...used].map((id) => providers.get(id)?.rootId));
-  const asked = new Set(wishes.groups.flatMap(({ resources }) => Object.keys(resources)));
-  const told = [...providers.values()].filter(({ id, rootId }) =>
+  const requested = new Set(wishes.groups.flatMap(({ resources }) => Object.keys(resources)));
+  const listed = [...providers.values()].filter(({ id, rootId }) =>
     wishes.nested ? roots.has(rootId) : used.has(id),
   );
-  return Object.fromEntries(told.map((one) => [one.id, summaryView(request, one, asked)]));
+  return Object.fromEntries(listed.map((one) => [one.id, summaryView(request, one, requested)]));
 }
 
-function summaryView({ minor }: Request, provider: Provider, asked: ReadonlySet<string>) {
+function summaryView({ minor }: Request, provider: Provider, requested: ReadonlySet<string>) {
   const resources = Object.entries(provider.inventories)
-    .filter(([name]) => minor >= 27 || asked.has(name))
+    .filter(([name]) => minor >= 27 || requested.has(name))
     .map(([name, there]) => [
       name,
       { capacity: capacityIn(there), used: provider.used[name] ?? 0 },

@@ -21,16 +21,16 @@ interface AddressedPort {
 
 const address = fields.name;
 
-async function floatingIpAt(core: ComputeCore, request: Request, wanted: string) {
-  const path = `/v2.0/floatingips?floating_ip_address=${encodeURIComponent(wanted)}`;
+async function floatingIpAt(core: ComputeCore, request: Request, spec: string) {
+  const path = `/v2.0/floatingips?floating_ip_address=${encodeURIComponent(spec)}`;
   const { floatingips } = (await ask(core, request, {
     service: 'network',
     method: 'GET',
     path,
   })) as { readonly floatingips: readonly FloatingIp[] };
-  const [found] = floatingips;
-  if (found !== undefined) return found;
-  throw computeFailure('missing', { why: `floating IP ${wanted.slice(0, 64)} not found` });
+  const [floatingIp] = floatingips;
+  if (floatingIp !== undefined) return floatingIp;
+  throw computeFailure('missing', { why: `floating IP ${spec.slice(0, 64)} not found` });
 }
 
 async function portsOf(core: ComputeCore, request: Request, serverId: string) {
@@ -51,12 +51,12 @@ const tie = (core: ComputeCore, request: Request, ip: FloatingIp, body: object) 
     body: { floatingip: body },
   });
 
-const setFixedIps = (core: ComputeCore, request: Request, port: AddressedPort, wanted: object[]) =>
+const setFixedIps = (core: ComputeCore, request: Request, port: AddressedPort, spec: object[]) =>
   ask(core, request, {
     service: 'network',
     method: 'PUT',
     path: `/v2.0/ports/${port.id}`,
-    body: { port: { fixed_ips: wanted } },
+    body: { port: { fixed_ips: spec } },
   });
 
 export const addressActions: Readonly<Record<string, Action>> = {
@@ -64,9 +64,9 @@ export const addressActions: Readonly<Record<string, Action>> = {
     policy: 'os_compute_api:os-floating-ips',
     until: 43,
     check: checked(fields.object({ address, fixed_address: fields.optional(fields.name) })),
-    run: async (core, request, row, wanted: { address: string; fixed_address?: string | null }) => {
-      const ip = await floatingIpAt(core, request, wanted.address);
-      const { fixed_address: fixed } = wanted;
+    run: async (core, request, row, spec: { address: string; fixed_address?: string | null }) => {
+      const ip = await floatingIpAt(core, request, spec.address);
+      const { fixed_address: fixed } = spec;
       const ports = (await portsOf(core, request, row.id)).flatMap(({ id, fixed_ips: all }) =>
         all
           .filter(({ ip_address: at }) => (fixed ? at === fixed : at.includes('.')))
@@ -87,12 +87,12 @@ export const addressActions: Readonly<Record<string, Action>> = {
     policy: 'os_compute_api:os-floating-ips',
     until: 43,
     check: checked(fields.object({ address })),
-    run: async (core, request, row, wanted: { address: string }) => {
-      const ip = await floatingIpAt(core, request, wanted.address);
+    run: async (core, request, row, spec: { address: string }) => {
+      const ip = await floatingIpAt(core, request, spec.address);
       const ports = await portsOf(core, request, row.id);
       if (!ports.some(({ id }) => id === ip.port_id))
         throw computeFailure('refused-conflict', {
-          why: `Floating IP ${wanted.address} is not associated with instance ${row.id}.`,
+          why: `Floating IP ${spec.address} is not associated with instance ${row.id}.`,
         });
       await tie(core, request, ip, { port_id: null });
       return accepted;
@@ -118,13 +118,13 @@ export const addressActions: Readonly<Record<string, Action>> = {
     policy: 'os_compute_api:os-multinic:remove',
     until: 43,
     check: checked(fields.object({ address })),
-    run: async (core, request, row, wanted: { address: string }) => {
-      const is = ({ ip_address: at }: { readonly ip_address: string }) => at === wanted.address;
+    run: async (core, request, row, spec: { address: string }) => {
+      const is = ({ ip_address: at }: { readonly ip_address: string }) => at === spec.address;
       const ports = await portsOf(core, request, row.id);
       const port = ports.find(({ fixed_ips: all }) => all.some(is));
       if (port === undefined)
         throw refused(
-          `Instance ${row.id} does not have the fixed IP ${wanted.address}. List its addresses with "openstack server show".`,
+          `Instance ${row.id} does not have the fixed IP ${spec.address}. List its addresses with "openstack server show".`,
         );
       const left = port.fixed_ips.filter((one) => !is(one));
       await setFixedIps(core, request, port, left);

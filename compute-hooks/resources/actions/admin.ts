@@ -10,7 +10,7 @@ import { changeServers, updateServers } from '../../server-rows.ts';
 import type { ComputeTables, ServerRow } from '../../tables.ts';
 import { type Action, accepted, checked } from './action.ts';
 
-async function sayBroken(core: ComputeCore, row: ServerRow): Promise<void> {
+async function markError(core: ComputeCore, row: ServerRow): Promise<void> {
   const failed_at_us = core.clock.nowUs();
   const failure =
     'An administrator reset the server to ERROR. Hard reboot it, or reset its state to active.';
@@ -78,7 +78,7 @@ export const adminActions: Readonly<Record<string, Action>> = {
           why: 'An operation is in progress on the server. Wait for it, or cancel it with pileus operation cancel.',
         });
       if (state === 'error') {
-        await sayBroken(core, row);
+        await markError(core, row);
         return accepted;
       }
       const here = row.host === null ? 'off' : await core.host(row.host).hypervisor.power(row.id);

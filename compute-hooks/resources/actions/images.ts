@@ -20,7 +20,7 @@ const backupBody = fields.object({
 });
 const imageBody = fields.object({ name: fields.name, metadata: Type.Optional(fields.metadata) });
 
-interface Wanted {
+interface ImageSpec {
   readonly name: string;
   readonly action: string;
   readonly kind: 'server.image' | 'server.backup';
@@ -31,7 +31,7 @@ async function beginImage(
   core: ComputeCore,
   request: Request,
   row: ServerRow,
-  wanted: Wanted,
+  spec: ImageSpec,
 ): Promise<{ readonly imageId: string; readonly operationId: string }> {
   const disks = await disksOf(core.db, row.id);
   if (!disks.some(({ boot_index }) => boot_index === 0))
@@ -40,7 +40,7 @@ async function beginImage(
     });
   const imageId = await core.images.create(
     {
-      name: wanted.name.trim(),
+      name: spec.name.trim(),
       containerFormat: 'bare',
       diskFormat: 'raw',
       visibility: 'private',
@@ -52,18 +52,18 @@ async function beginImage(
         user_id: row.user_id,
         image_type: 'snapshot',
         ...(row.image_id === null ? {} : { base_image_ref: row.image_id }),
-        ...wanted.properties,
+        ...spec.properties,
       },
     },
     callerOf(request).token,
   );
   try {
     const operationId = await beginChange(core, request, row, {
-      action: wanted.action,
-      kind: wanted.kind,
+      action: spec.action,
+      kind: spec.kind,
       change: 'image',
       states: ['active', 'stopped', 'paused', 'suspended'],
-      input: { imageId, name: wanted.name },
+      input: { imageId, name: spec.name },
     });
     return { imageId, operationId };
   } catch (error) {
@@ -106,10 +106,10 @@ async function rotate(
     method: 'GET',
     path: `/v2/images?${query}`,
   })) as { readonly images: readonly Backup[] };
-  const made = images.find(({ id }) => id === imageId);
-  if (made === undefined) return;
+  const created = images.find(({ id }) => id === imageId);
+  if (created === undefined) return;
   // First, whatever the clock said when the others were made.
-  const newestFirst = [made, ...images.filter((image) => image !== made)];
+  const newestFirst = [created, ...images.filter((image) => image !== created)];
   for (const { id } of newestFirst.slice(keep))
     await ask(core, request, { service: 'image', method: 'DELETE', path: `/v2/images/${id}` });
 }
@@ -140,9 +140,9 @@ export const imageActions: Readonly<Record<string, Action>> = {
   createBackup: {
     policy: 'os_compute_api:os-create-backup',
     check: checked(backupBody),
-    run: async (core, request, row, wanted: Type.Static<typeof backupBody>) => {
-      const { name, backup_type: kind, metadata = {} } = wanted;
-      const keep = Number(wanted.rotation);
+    run: async (core, request, row, spec: Type.Static<typeof backupBody>) => {
+      const { name, backup_type: kind, metadata = {} } = spec;
+      const keep = Number(spec.rotation);
       if (!(await disksOf(core.db, row.id)).some(({ kind: disk }) => disk === 'root'))
         throw computeFailure('refused', {
           why: 'It is not supported to backup volume-backed instance.',

@@ -65,18 +65,18 @@ const isWithin = ({ from = 1, until = 999 }: Action, minor: number) =>
 async function perform(
   core: ComputeCore,
   request: Request,
-  asked: {
+  requested: {
     readonly name: string;
     readonly action: Action;
     readonly argument: unknown;
     readonly row: ServerRow;
   },
 ): Promise<ApiReply> {
-  const { action, row } = asked;
+  const { action, row } = requested;
   const isFiller =
     request.minor < (action.argumentFrom ?? 0) &&
-    (typeof asked.argument !== 'object' || Array.isArray(asked.argument));
-  const argument = isFiller ? null : asked.argument;
+    (typeof requested.argument !== 'object' || Array.isArray(requested.argument));
+  const argument = isFiller ? null : requested.argument;
   action.check?.(argument);
   if (action.whileLocked !== true) refuseLocked(request, row);
   return await action.run(core, request, row, argument ?? {});

@@ -235,13 +235,13 @@ export const moveActions: Readonly<Record<string, Action>> = {
 export async function beginEvacuation(
   core: ComputeCore,
   transaction: Tx,
-  asker: Asker,
+  initiator: Asker,
   {
     server,
     ...target
   }: { readonly server: ServerRow; readonly host: string; readonly zone?: string },
 ): Promise<void> {
-  const id = await begin(core, transaction, asker, {
+  const id = await begin(core, transaction, initiator, {
     server,
     kind: 'server.evacuate',
     action: 'evacuate',
@@ -320,7 +320,7 @@ export async function beginLive(
 /** A server that is off is off elsewhere from then on; there is nothing to look at and confirm. Returns the host. */
 export async function beginRelocation(
   core: ComputeCore,
-  asker: Asker,
+  initiator: Asker,
   row: ServerRow,
 ): Promise<string> {
   return await core.changeOf(row.project_id, async (transaction) => {
@@ -331,7 +331,7 @@ export async function beginRelocation(
       flavor: parseFlavor(now.flavor_json),
       avoidHosts: now.host === null ? [] : [now.host],
     });
-    await begin(core, transaction, asker, {
+    await begin(core, transaction, initiator, {
       server: now,
       kind: 'server.relocate',
       action: 'migrate',

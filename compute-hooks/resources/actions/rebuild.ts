@@ -88,22 +88,22 @@ async function checkReimage(
 const addressOf = (text: string | undefined, version: 4 | 6) =>
   text === undefined ? undefined : fields.address(text, version);
 
-async function changedBy(core: ComputeCore, wanted: Rebuild, row: ServerRow, userId: string) {
-  const key = wanted.key_name ? await findKeypair(core.db, userId, wanted.key_name) : undefined;
-  if (wanted.key_name && key === undefined) throw refused('Invalid key_name provided.');
+async function changedBy(core: ComputeCore, spec: Rebuild, row: ServerRow, userId: string) {
+  const key = spec.key_name ? await findKeypair(core.db, userId, spec.key_name) : undefined;
+  if (spec.key_name && key === undefined) throw refused('Invalid key_name provided.');
   const optional = <K extends keyof ServerRow>(column: K, value: ServerRow[K] | undefined) =>
     value === undefined ? {} : { [column]: value };
   return {
-    ...optional('name', wanted.name?.trim()),
-    ...optional('metadata_json', wanted.metadata && JSON.stringify(wanted.metadata)),
-    ...optional('description', wanted.description),
-    ...optional('access_ip_v4', addressOf(wanted.accessIPv4, 4)),
-    ...optional('access_ip_v6', addressOf(wanted.accessIPv6, 6)),
-    ...optional('disk_config', wanted['OS-DCF:diskConfig']),
-    ...optional('user_data', wanted.user_data),
-    ...optional('files_json', wanted.personality && filesJson(wanted.personality)),
-    ...optional('hostname', wanted.hostname ?? (wanted.name && hostnameOf(wanted.name, row.id))),
-    ...(wanted.key_name === undefined
+    ...optional('name', spec.name?.trim()),
+    ...optional('metadata_json', spec.metadata && JSON.stringify(spec.metadata)),
+    ...optional('description', spec.description),
+    ...optional('access_ip_v4', addressOf(spec.accessIPv4, 4)),
+    ...optional('access_ip_v6', addressOf(spec.accessIPv6, 6)),
+    ...optional('disk_config', spec['OS-DCF:diskConfig']),
+    ...optional('user_data', spec.user_data),
+    ...optional('files_json', spec.personality && filesJson(spec.personality)),
+    ...optional('hostname', spec.hostname ?? (spec.name && hostnameOf(spec.name, row.id))),
+    ...(spec.key_name === undefined
       ? {}
       : { key_name: key?.name ?? null, key_data: key?.public_key ?? null }),
   };
@@ -113,9 +113,9 @@ async function changedBy(core: ComputeCore, wanted: Rebuild, row: ServerRow, use
 export function told(
   core: ComputeCore,
   row: ServerRow,
-  asked: { readonly adminPass?: string },
+  requested: { readonly adminPass?: string },
 ): string {
-  const password = asked.adminPass ?? newPassword(core);
+  const password = requested.adminPass ?? newPassword(core);
   keepPassword(core, row.id, password);
   return password;
 }
@@ -124,19 +124,19 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
   rebuild: {
     policy: 'os_compute_api:servers:rebuild',
     check: checked(rebuildBody),
-    run: async (core, request, row, wanted: Rebuild) => {
-      if (wanted.trusted_image_certificates)
+    run: async (core, request, row, spec: Rebuild) => {
+      if (spec.trusted_image_certificates)
         throw computeFailure('not-implemented', {
           what: 'Validation by trusted image certificates',
         });
-      if (wanted.preserve_ephemeral)
+      if (spec.preserve_ephemeral)
         throw refused('The current driver does not support preserving ephemeral partitions.');
-      const image = await findImage(core, request, wanted.imageRef);
+      const image = await findImage(core, request, spec.imageRef);
       await refuseOtherDriver(core.db, row, image);
       const { change, input } = await newRoot(core, request, row, image);
       const isVolume = change === 'rebuild-volume';
       const changed = {
-        ...(await changedBy(core, wanted, row, callerOf(request).userId)),
+        ...(await changedBy(core, spec, row, callerOf(request).userId)),
         ...(isVolume ? {} : { image_id: image.id }),
         image_json: JSON.stringify(image.properties),
       };
@@ -157,7 +157,7 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
       const { 'OS-EXT-SRV-ATTR:user_data': _, ...shown } = await changedReply(core, request, now);
       const server = {
         ...shown,
-        adminPass: told(core, row, wanted),
+        adminPass: told(core, row, spec),
         ...(request.minor >= 54 ? { key_name: now.key_name } : {}),
         ...(request.minor >= 57 ? { user_data: now.user_data } : {}),
       };

@@ -40,8 +40,8 @@ export async function groupNamed(
       inNetwork(`/security-groups?${project}&${field}=${encodeURIComponent(named)}`),
     )) as { readonly security_groups: readonly Group[] };
   const isId = new RegExp(fields.uuidPattern).test(named);
-  const found = isId ? (await by('id')).security_groups : [];
-  const groups = found.length > 0 ? found : (await by('name')).security_groups;
+  const byId = isId ? (await by('id')).security_groups : [];
+  const groups = byId.length > 0 ? byId : (await by('name')).security_groups;
   if (groups.length > 1)
     throw computeFailure('refused-conflict', {
       why: `Multiple security groups found matching '${named}'. Use an ID to be more specific.`,

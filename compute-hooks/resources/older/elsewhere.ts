@@ -83,8 +83,8 @@ export async function write(
 ) {
   const { names, there } = elsewhere;
   const body = there.names[0] === undefined ? wanted : { [there.names[0]]: wanted };
-  const made = await ask(core, request, questionTo(elsewhere, method, rest, body));
-  const [view] = await elsewhere.views(core, request, [within(made, there.names[0])], false);
+  const created = await ask(core, request, questionTo(elsewhere, method, rest, body));
+  const [view] = await elsewhere.views(core, request, [within(created, there.names[0])], false);
   return { body: { [names[0]]: view } };
 }
 

@@ -20,9 +20,9 @@ function hostsByName(core: ComputeCore): Route<ComputeCaller>[] {
       policy: 'os_compute_api:os-hosts:list',
       versions: { until: '2.42' },
       handle: async (request) => {
-        const wanted = request.query.get('zone');
+        const zoneName = request.query.get('zone');
         const views = (await hostViews(core, core.db)).filter(
-          ({ zone }) => wanted === null || wanted === '' || zone === wanted,
+          ({ zone }) => zoneName === null || zoneName === '' || zone === zoneName,
         );
         return {
           body: {
@@ -57,7 +57,7 @@ function hostsByName(core: ComputeCore): Route<ComputeCaller>[] {
       policy: 'os_compute_api:os-hosts:update',
       versions: { until: '2.42' },
       body: Type.Object(
-        { status: Type.Optional(wanted), maintenance_mode: Type.Optional(wanted) },
+        { status: Type.Optional(toggle), maintenance_mode: Type.Optional(toggle) },
         { additionalProperties: false, minProperties: 1 },
       ),
       handle: async (request) => {
@@ -80,7 +80,7 @@ function hostsByName(core: ComputeCore): Route<ComputeCaller>[] {
   ];
 }
 
-const wanted = Type.String({ pattern: '^([Ee][Nn]|[Dd][Ii][Ss])[Aa][Bb][Ll][Ee]$' });
+const toggle = Type.String({ pattern: '^([Ee][Nn]|[Dd][Ii][Ss])[Aa][Bb][Ll][Ee]$' });
 
 async function theHost(core: ComputeCore, request: Request): Promise<HostView> {
   const name = parameter(request, 'host_name');
@@ -135,7 +135,7 @@ async function sharesOf(core: ComputeCore, { row, used, inventories }: HostView)
 }
 
 function hypervisorsByName(core: ComputeCore): Route<ComputeCaller>[] {
-  const found = async (request: Request) => {
+  const matching = async (request: Request) => {
     const part = parameter(request, 'hypervisor_id');
     const views = (await hostViews(core, core.db)).filter(({ row }) => row.name.includes(part));
     if (views.length > 0) return views;
@@ -146,14 +146,16 @@ function hypervisorsByName(core: ComputeCore): Route<ComputeCaller>[] {
       policy: 'os_compute_api:os-hypervisors:search',
       versions: { until: '2.52' },
       handle: async (request) => ({
-        body: { hypervisors: (await found(request)).map(({ row }) => summary(core, request, row)) },
+        body: {
+          hypervisors: (await matching(request)).map(({ row }) => summary(core, request, row)),
+        },
       }),
     }),
     compute.get('/os-hypervisors/:hypervisor_id/servers', {
       policy: 'os_compute_api:os-hypervisors:servers',
       versions: { until: '2.52' },
       handle: async (request) => {
-        const views = await found(request);
+        const views = await matching(request);
         const hypervisors = await Promise.all(
           views.map(async ({ row }) => {
             const servers = await serversOn(core, row.name);

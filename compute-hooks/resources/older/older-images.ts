@@ -70,13 +70,13 @@ function metadataRoutes(
   core: ComputeCore,
   one: (request: Request) => Promise<Image>,
 ): Route<ComputeCaller>[] {
-  const set = async (request: Request, image: Image, wanted: Pairs) => {
+  const set = async (request: Request, image: Image, spec: Pairs) => {
     const before = propertiesOf(image);
     const changes = [
       ...Object.keys(before)
-        .filter((name) => !Object.hasOwn(wanted, name))
+        .filter((name) => !Object.hasOwn(spec, name))
         .map((name) => ({ op: 'remove', path: `/${pointer(name)}` })),
-      ...Object.entries(wanted)
+      ...Object.entries(spec)
         .filter(([name, value]) => before[name] !== value)
         .map(([name, value]) => ({
           op: Object.hasOwn(before, name) ? 'replace' : 'add',
@@ -125,10 +125,10 @@ function metadataRoutes(
 const pointer = (name: string) => name.replaceAll('~', '~0').replaceAll('/', '~1');
 
 /** Nova's filters in the image service's words. */
-function queryOf(asked: URLSearchParams): URLSearchParams {
+function queryOf(requested: URLSearchParams): URLSearchParams {
   const query = new URLSearchParams();
   const copy = (name: string, as: string, change = (value: string) => value) => {
-    const value = asked.get(name);
+    const value = requested.get(name);
     if (value !== null) query.set(as, change(value));
   };
   copy('limit', 'limit');

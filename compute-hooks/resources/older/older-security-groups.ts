@@ -41,7 +41,7 @@ const newRule = Type.Object({
   group_id: fields.optional(Type.String({ maxLength: 64 })),
 });
 
-const asked = (method: Question['method'], path: string, body?: object): Question => ({
+const neutronCall = (method: Question['method'], path: string, body?: object): Question => ({
   service: 'network',
   method,
   path: `/v2.0${path}`,
@@ -72,16 +72,16 @@ const groups: Elsewhere = {
     if (name === 'default') throw refused("Unable to delete system group 'default'");
   },
   views: async (core, request, rows) => {
-    const found = rows as unknown as readonly Group[];
-    const names = await namesOf(core, request, found);
-    return found.map((group) => view(group, names));
+    const groups = rows as unknown as readonly Group[];
+    const names = await namesOf(core, request, groups);
+    return groups.map((group) => view(group, names));
   },
 };
 
 function groupRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const { path, policy } = groups;
   const body = fields.object({ security_group: described });
-  const wantedOf = ({ name, description }: Type.Static<typeof described>) => ({
+  const specOf = ({ name, description }: Type.Static<typeof described>) => ({
     name,
     description: description ?? '',
   });
@@ -92,8 +92,8 @@ function groupRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions: until,
       body,
       handle: (request) => {
-        const wanted = wantedOf(request.body.security_group);
-        return write(core, request, groups, { method: 'POST', wanted });
+        const spec = specOf(request.body.security_group);
+        return write(core, request, groups, { method: 'POST', wanted: spec });
       },
     }),
     compute.put(`${path}/:id`, {
@@ -102,8 +102,8 @@ function groupRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       body,
       handle: async (request) => {
         const { id } = await theOne(core, request, groups);
-        const wanted = wantedOf(request.body.security_group);
-        return await write(core, request, groups, { method: 'PUT', rest: `/${id}`, wanted });
+        const spec = specOf(request.body.security_group);
+        return await write(core, request, groups, { method: 'PUT', rest: `/${id}`, wanted: spec });
       },
     }),
   ];
@@ -118,16 +118,16 @@ function ruleRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions: until,
       body: fields.object({ security_group_rule: newRule }),
       handle: async (request) => {
-        const wanted = request.body.security_group_rule;
-        const isId = new RegExp(fields.uuidPattern).test(wanted.parent_group_id);
+        const spec = request.body.security_group_rule;
+        const isId = new RegExp(fields.uuidPattern).test(spec.parent_group_id);
         if (!isId) throw refused('Parent group id is not uuid');
-        const { security_group_rule: made } = await ask(
+        const { security_group_rule: created } = await ask(
           core,
           request,
-          asked('POST', '/security-group-rules', { security_group_rule: ruleOf(wanted) }),
+          neutronCall('POST', '/security-group-rules', { security_group_rule: ruleOf(spec) }),
           'refused',
         );
-        const rule = made as Rule;
+        const rule = created as Rule;
         const group = { security_group_rules: [rule] };
         const names = await namesOf(core, request, [group]);
         return { body: { security_group_rule: ruleView(rule, names) } };
@@ -138,7 +138,7 @@ function ruleRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions: until,
       handle: async (request) => {
         const id = idIn(request, 'rule_id');
-        await ask(core, request, asked('DELETE', `/security-group-rules/${id}`));
+        await ask(core, request, neutronCall('DELETE', `/security-group-rules/${id}`));
         return { status: 202 };
       },
     }),
@@ -152,25 +152,25 @@ function idIn(request: Request, name: string): string {
 }
 
 /** What Nova asks of a rule before it asks the network service. */
-function ruleOf(wanted: Type.Static<typeof newRule>): object {
-  const protocol = wanted.ip_protocol?.toLowerCase() ?? null;
+function ruleOf(spec: Type.Static<typeof newRule>): object {
+  const protocol = spec.ip_protocol?.toLowerCase() ?? null;
   if (protocol !== null && !['tcp', 'udp', 'icmp'].includes(protocol))
-    throw refused(`Invalid IP protocol ${wanted.ip_protocol}.`);
-  const [from, to] = [wanted.from_port, wanted.to_port].map((value) =>
+    throw refused(`Invalid IP protocol ${spec.ip_protocol}.`);
+  const [from, to] = [spec.from_port, spec.to_port].map((value) =>
     value === undefined || value === null ? -1 : Number(value),
   ) as [number, number];
   const isPort = protocol === 'tcp' || protocol === 'udp';
   if (isPort && (from < 1 || to > 65_535 || from > to))
     throw refused(`Invalid port range ${from}:${to}. Valid TCP ports should be between 1-65535`);
-  const cidr = wanted.cidr ?? null;
+  const cidr = spec.cidr ?? null;
   return {
-    security_group_id: wanted.parent_group_id,
+    security_group_id: spec.parent_group_id,
     direction: 'ingress',
     ethertype: cidr?.includes(':') ? 'IPv6' : 'IPv4',
     ...(protocol === null ? {} : { protocol }),
     ...(from < 0 ? {} : { port_range_min: from }),
     ...(to < 0 ? {} : { port_range_max: to }),
-    ...(wanted.group_id ? { remote_group_id: wanted.group_id } : { remote_ip_prefix: cidr }),
+    ...(spec.group_id ? { remote_group_id: spec.group_id } : { remote_ip_prefix: cidr }),
   };
 }
 
@@ -190,7 +190,7 @@ async function namesOf(
   const { security_groups: named } = (await ask(
     core,
     request,
-    asked('GET', `/security-groups?${query}`),
+    neutronCall('GET', `/security-groups?${query}`),
   )) as { readonly security_groups: readonly Group[] };
   return new Map(named.map((group) => [group.id, group]));
 }

@@ -73,8 +73,8 @@ const snapshots: Elsewhere = {
 };
 
 export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
-  const make = (request: Request, elsewhere: Elsewhere, wanted: object) =>
-    write(core, request, elsewhere, { method: 'POST', wanted });
+  const make = (request: Request, elsewhere: Elsewhere, spec: object) =>
+    write(core, request, elsewhere, { method: 'POST', wanted: spec });
   return [
     ...[networks, tenantNetworks, floatingIps, volumes, snapshots].flatMap((one) =>
       routesOf(core, one),
@@ -92,9 +92,9 @@ export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions: until,
       body: fields.nullable(Type.Object({ pool: fields.optional(fields.text) })),
       handle: async (request) => {
-        const wanted = request.body?.pool;
+        const spec = request.body?.pool;
         const pools = [...(await namesOfPools(core, request))];
-        const pool = pools.find(([id, name]) => !wanted || wanted === id || wanted === name);
+        const pool = pools.find(([id, name]) => !spec || spec === id || spec === name);
         if (pool === undefined)
           throw computeFailure('missing', { why: 'Floating IP pool not found.' });
         return await make(request, floatingIps, { floating_network_id: pool[0] });
@@ -106,8 +106,8 @@ export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       body: fields.object({ volume: newVolume }),
       handle: (request) => {
         const { display_name, display_description, ...rest } = request.body.volume;
-        const said = { name: display_name, description: display_description };
-        return make(request, volumes, { ...rest, ...said });
+        const labels = { name: display_name, description: display_description };
+        return make(request, volumes, { ...rest, ...labels });
       },
     }),
     compute.post(snapshots.path, {
@@ -116,8 +116,8 @@ export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       body: fields.object({ snapshot: newSnapshot }),
       handle: (request) => {
         const { display_name, display_description, ...rest } = request.body.snapshot;
-        const said = { name: display_name, description: display_description };
-        return make(request, snapshots, { ...rest, ...said });
+        const labels = { name: display_name, description: display_description };
+        return make(request, snapshots, { ...rest, ...labels });
       },
     }),
   ];
@@ -144,10 +144,10 @@ const newSnapshot = fields.object({
 /** Id → name of the networks that floating IPs come from. */
 async function namesOfPools(core: ComputeCore, request: Request): Promise<Map<string, string>> {
   const question = questionTo(networks, 'GET', '?router:external=true');
-  const { networks: found } = (await ask(core, request, question)) as {
+  const { networks: listed } = (await ask(core, request, question)) as {
     readonly networks: readonly { readonly id: string; readonly name: string }[];
   };
-  return new Map(found.map(({ id, name }) => [id, name]));
+  return new Map(listed.map(({ id, name }) => [id, name]));
 }
 
 /** Port → the server it is of. */

@@ -85,7 +85,7 @@ const createBody = closedObject({
   'os:scheduler_hints': Type.Optional(hints),
   'OS-SCH-HNT:scheduler_hints': Type.Optional(hints),
 });
-type Wanted = Static<typeof server>;
+type ServerSpec = Static<typeof server>;
 
 /** Fields and the version that has them. */
 const newer: Readonly<Record<string, number>> = {
@@ -106,16 +106,16 @@ export function createServerRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       body: createBody,
       bodyBytesMax,
       handle: async (request) => {
-        const wanted = request.body.server;
-        refuseUnknown(request, wanted);
-        const plan = await planOf(core, request, wanted, {
+        const spec = request.body.server;
+        refuseUnknown(request, spec);
+        const plan = await planOf(core, request, spec, {
           ...request.body['OS-SCH-HNT:scheduler_hints'],
           ...request.body['os:scheduler_hints'],
         });
-        const made = await makeAll(core, request, plan);
-        for (const { id } of made) keepPassword(core, id, plan.adminPass);
-        const [first] = made;
-        if (flagOf(wanted.return_reservation_id, 'return_reservation_id'))
+        const created = await makeAll(core, request, plan);
+        for (const { id } of created) keepPassword(core, id, plan.adminPass);
+        const [first] = created;
+        if (flagOf(spec.return_reservation_id, 'return_reservation_id'))
           return { status: 202, body: { reservation_id: plan.reservationId } };
         if (first === undefined)
           throw refused('No server was created. Set min_count to at least 1.');
@@ -138,19 +138,19 @@ export function createServerRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   ];
 }
 
-function refuseUnknown(request: Request, wanted: Wanted): void {
+function refuseUnknown(request: Request, spec: ServerSpec): void {
   for (const [name, from] of Object.entries(newer))
-    if (Reflect.get(wanted, name) !== undefined && request.minor < from)
+    if (Reflect.get(spec, name) !== undefined && request.minor < from)
       throw computeFailure('schema-invalid', {
         detail: `Additional properties are not allowed ('${name}' was unexpected)`,
       });
-  if (wanted.personality !== undefined && request.minor >= 57)
+  if (spec.personality !== undefined && request.minor >= 57)
     throw computeFailure('schema-invalid', {
       detail: "Additional properties are not allowed ('personality' was unexpected)",
     });
-  if (wanted.trusted_image_certificates)
+  if (spec.trusted_image_certificates)
     throw computeFailure('not-implemented', { what: 'Validation by trusted image certificates' });
-  const forced = wanted.host !== undefined || wanted.hypervisor_hostname !== undefined;
+  const forced = spec.host !== undefined || spec.hypervisor_hostname !== undefined;
   if (forced && !request.may('os_compute_api:servers:create:forced_host'))
     throw computeFailure('forbidden-action', {
       action: 'compute:servers:create:requested_destination',
@@ -158,7 +158,7 @@ function refuseUnknown(request: Request, wanted: Wanted): void {
 }
 
 interface Plan {
-  readonly wanted: Wanted;
+  readonly wanted: ServerSpec;
   readonly projectId: string;
   readonly userId: string;
   readonly flavor: FlavorFacts;
@@ -179,39 +179,39 @@ interface Plan {
 async function planOf(
   core: ComputeCore,
   request: Request,
-  wanted: Wanted,
+  spec: ServerSpec,
   hintsOfRequest: Readonly<Record<string, unknown>>,
 ): Promise<Plan> {
   const projectId = projectOf(request);
   const { userId } = callerOf(request);
-  const flavor = flavorFacts(await wantedFlavor(core, request, String(wanted.flavorRef)));
-  const image = wanted.imageRef ? await findImage(core, request, wanted.imageRef) : undefined;
-  const count = countOf(core, wanted);
-  await refuseManyItems(core, projectId, wanted.metadata ?? {});
-  const groups = [...new Set((wanted.security_groups ?? []).flatMap(({ name }) => name ?? []))];
+  const flavor = flavorFacts(await wantedFlavor(core, request, String(spec.flavorRef)));
+  const image = spec.imageRef ? await findImage(core, request, spec.imageRef) : undefined;
+  const count = countOf(core, spec);
+  await refuseManyItems(core, projectId, spec.metadata ?? {});
+  const groups = [...new Set((spec.security_groups ?? []).flatMap(({ name }) => name ?? []))];
   await refuseUnknownGroups(core, request, projectId, groups);
-  const { zone, host } = zoneOf(request, wanted);
+  const { zone, host } = zoneOf(request, spec);
   const mapped = [
-    ...(wanted.block_device_mapping ?? []),
-    ...(wanted.block_device_mapping_v2 ?? []),
+    ...(spec.block_device_mapping ?? []),
+    ...(spec.block_device_mapping_v2 ?? []),
   ].filter(isDevice);
-  const ports = await portsFor(core, request, wanted.networks, { projectId, many: count.max > 1 });
+  const ports = await portsFor(core, request, spec.networks, { projectId, many: count.max > 1 });
   return {
-    wanted,
+    wanted: spec,
     projectId,
     userId,
     flavor,
     image,
     disks: await disksFor(core, request, { projectId, flavor, image, mapped, many: count.max > 1 }),
     ports,
-    key: wanted.key_name ? await keyOf(core, userId, wanted.key_name) : undefined,
+    key: spec.key_name ? await keyOf(core, userId, spec.key_name) : undefined,
     groups: groups.length === 0 ? ['default'] : groups,
     zone,
-    forcedHost: wanted.host ?? wanted.hypervisor_hostname ?? host,
+    forcedHost: spec.host ?? spec.hypervisor_hostname ?? host,
     group: await groupOf(core, hintsOfRequest.group, projectId),
     hints: hintsOfRequest,
     count,
-    adminPass: wanted.adminPass ?? newPassword(core),
+    adminPass: spec.adminPass ?? newPassword(core),
     reservationId: `r-${core.newId().replaceAll('-', '').slice(0, 8)}`,
   };
 }
@@ -239,9 +239,9 @@ async function keyOf(core: ComputeCore, userId: string, name: string) {
   return { name, data: row.public_key };
 }
 
-function countOf(core: ComputeCore, wanted: Wanted) {
-  const min = Number(wanted.min_count ?? 1);
-  const max = Number(wanted.max_count ?? Math.max(min, 1));
+function countOf(core: ComputeCore, spec: ServerSpec) {
+  const min = Number(spec.min_count ?? 1);
+  const max = Number(spec.max_count ?? Math.max(min, 1));
   if (min < 1 || max < 1) throw refused('min_count and max_count must be at least 1');
   if (min > max) throw refused('min_count must be <= max_count');
   if (max > core.settings.createMax)
@@ -252,8 +252,8 @@ function countOf(core: ComputeCore, wanted: Wanted) {
 }
 
 /** `zone:host:node`. Only administrators may name a host, or its node, which has the same name. */
-function zoneOf(request: Request, wanted: Wanted): { zone: string | null; host?: string } {
-  const [zone = '', hostName, node] = (wanted.availability_zone ?? '').split(':');
+function zoneOf(request: Request, spec: ServerSpec): { zone: string | null; host?: string } {
+  const [zone = '', hostName, node] = (spec.availability_zone ?? '').split(':');
   const host = hostName || node;
   if (host && !request.may('os_compute_api:servers:create:forced_host'))
     throw computeFailure('forbidden-action', {
@@ -273,7 +273,7 @@ async function groupOf(core: ComputeCore, id: unknown, projectId: string) {
 /** As many as there is space for between the least and the most that were asked for, in one transaction. */
 async function makeAll(core: ComputeCore, request: Request, plan: Plan): Promise<ServerRow[]> {
   refuseImpossible(driverRequest(plan));
-  await refuseUnknownPlace(core, plan);
+  await refuseUnknownTarget(core, plan);
   const { min, max } = plan.count;
   for (let count = max; ; count = Math.max(min, Math.floor(count / 2))) {
     const disks: DiskRequest[][] = [];
@@ -281,15 +281,15 @@ async function makeAll(core: ComputeCore, request: Request, plan: Plan): Promise
       // Volumes first: the servers' transaction waits for nobody.
       for (let at = 0; at < count; at++) disks.push(await withVolumes(core, request, plan.disks));
       return await core.changeOf(plan.projectId, async (transaction) => {
-        const made: ServerRow[] = [];
+        const created: ServerRow[] = [];
         let hosts = await hostViews(core, transaction);
         for (const [at, own] of disks.entries()) {
           const one = { plan: { ...plan, disks: own }, at, count, hosts };
           const row = await makeOne(core, transaction, request, one);
           if (row.host !== null) hosts = afterTaking(hosts, row.host, resourcesOf(plan.flavor));
-          made.push(row);
+          created.push(row);
         }
-        return made;
+        return created;
       });
     } catch (error) {
       for (const own of disks) await dropVolumes(core, request, own);
@@ -298,7 +298,7 @@ async function makeAll(core: ComputeCore, request: Request, plan: Plan): Promise
   }
 }
 
-async function refuseUnknownPlace(core: ComputeCore, plan: Plan): Promise<void> {
+async function refuseUnknownTarget(core: ComputeCore, plan: Plan): Promise<void> {
   const host = plan.wanted.host ?? plan.wanted.hypervisor_hostname;
   if (host !== undefined) {
     const hosts = core.db.selectFrom('compute_host').select('id').where('name', '=', host);
@@ -341,7 +341,7 @@ async function makeOne(
     ...(plan.forcedHost === undefined ? {} : { forcedHost: plan.forcedHost }),
   };
   const placed = await place(core, transaction, placing, hosts);
-  const found: ServerRow =
+  const stored: ServerRow =
     'why' in placed
       ? {
           ...row,
@@ -350,17 +350,17 @@ async function makeOne(
           failed_at_us: row.created_at_us,
         }
       : { ...row, ...placed, driver: storedDriver(hosts, placed.host, placing) };
-  await insertServer(transaction, found);
+  await insertServer(transaction, stored);
   await insertParts(core, transaction, row.id, plan);
-  if (found.host !== null)
+  if (stored.host !== null)
     await begin(core, transaction, request, {
-      server: found,
+      server: stored,
       kind: 'server.create',
       action: 'create',
       workflow: 'server.create',
       input: { serverId: row.id },
     });
-  return found;
+  return stored;
 }
 
 async function insertParts(core: ComputeCore, transaction: Tx, serverId: string, plan: Plan) {

@@ -288,10 +288,10 @@ function diagnosticRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         const row = await theServer(core, request);
         await requireCapability(core.db, row, 'diagnostics');
         const { hypervisor } = core.host(row.host);
-        const found = await hypervisor.diagnostics(row.id);
+        const stats = await hypervisor.diagnostics(row.id);
         const driver = row.driver === null ? undefined : await driverOfServer(core.db, row);
         const type = driver?.types[0] ?? (await hypervisor.facts()).type;
-        return { body: request.minor >= 48 ? standard(row, found, type) : raw(found) };
+        return { body: request.minor >= 48 ? standard(row, stats, type) : raw(stats) };
       },
     }),
     compute.get('/servers/:server_id/topology', {
@@ -328,38 +328,38 @@ function diagnosticRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   ];
 }
 
-type Found = Awaited<ReturnType<import('../../drivers/driver.ts').Hypervisor['diagnostics']>>;
+type Diagnostics = Awaited<ReturnType<import('../../drivers/driver.ts').Hypervisor['diagnostics']>>;
 
-function standard(row: ServerRow, found: Found, type: string): View {
+function standard(row: ServerRow, stats: Diagnostics, type: string): View {
   return {
     config_drive: row.config_drive === 1,
     driver: 'libvirt',
     hypervisor: type.toLowerCase(),
     hypervisor_os: 'linux',
-    uptime: found.uptimeS,
-    state: found.state,
+    uptime: stats.uptimeS,
+    state: stats.state,
     num_cpus: parseFlavor(row.flavor_json).vcpus,
     num_nics: 0,
-    num_disks: found.disks.length,
-    cpu_details: found.cpuTimesNs.map((time, id) => ({ id, time, utilisation: null })),
+    num_disks: stats.disks.length,
+    cpu_details: stats.cpuTimesNs.map((time, id) => ({ id, time, utilisation: null })),
     nic_details: [],
-    disk_details: found.disks.map((disk) => ({
+    disk_details: stats.disks.map((disk) => ({
       read_bytes: disk.readBytes,
       read_requests: disk.readRequests,
       write_bytes: disk.writeBytes,
       write_requests: disk.writeRequests,
       errors_count: disk.errors,
     })),
-    memory_details: { maximum: found.memoryMaxMib, used: found.memoryUsedMib },
+    memory_details: { maximum: stats.memoryMaxMib, used: stats.memoryUsedMib },
   };
 }
 
-function raw(found: Found): View {
+function raw(stats: Diagnostics): View {
   return {
-    ...Object.fromEntries(found.cpuTimesNs.map((time, at) => [`cpu${at}_time`, time])),
+    ...Object.fromEntries(stats.cpuTimesNs.map((time, at) => [`cpu${at}_time`, time])),
     ...Object.assign(
       {},
-      ...found.disks.map((disk, at) => ({
+      ...stats.disks.map((disk, at) => ({
         [`vd${String.fromCharCode(97 + at)}_read`]: disk.readBytes,
         [`vd${String.fromCharCode(97 + at)}_read_req`]: disk.readRequests,
         [`vd${String.fromCharCode(97 + at)}_write`]: disk.writeBytes,
@@ -367,7 +367,7 @@ function raw(found: Found): View {
         [`vd${String.fromCharCode(97 + at)}_errors`]: disk.errors,
       })),
     ),
-    memory: found.memoryMaxMib * 1024,
-    'memory-actual': found.memoryUsedMib * 1024,
+    memory: stats.memoryMaxMib * 1024,
+    'memory-actual': stats.memoryUsedMib * 1024,
   };
 }

@@ -79,7 +79,7 @@ export async function disksFor(
   request: Request,
   plan: DiskPlan,
 ): Promise<DiskRequest[]> {
-  const wishes: Omit<DiskRequest, 'device'>[] = [];
+  const disks: Omit<DiskRequest, 'device'>[] = [];
   let root = false;
   for (const mapping of plan.mapped) {
     const bootIndex = bootIndexOf(mapping);
@@ -90,9 +90,9 @@ export async function disksFor(
         );
       root = true;
     }
-    wishes.push({ ...(await wishOf(core, request, plan, mapping)), bootIndex });
+    disks.push({ ...(await diskOf(core, request, plan, mapping)), bootIndex });
   }
-  if (!root && plan.image !== undefined) wishes.unshift(rootDiskRequest(plan.flavor, plan.image));
+  if (!root && plan.image !== undefined) disks.unshift(rootDiskRequest(plan.flavor, plan.image));
   else if (!root)
     throw refused(
       plan.mapped.length === 0
@@ -100,23 +100,23 @@ export async function disksFor(
         : 'Block Device Mapping is Invalid: Boot sequence for the instance and image/block device mapping combination is not valid.',
     );
   const { flavor } = plan;
-  const added = wishes.filter(({ kind }) => kind === 'ephemeral');
+  const added = disks.filter(({ kind }) => kind === 'ephemeral');
   if (added.reduce((sum, { sizeGib }) => sum + sizeGib, 0) > flavor.ephemeralGib)
     throw refused(
       'Block Device Mapping is Invalid: Ephemeral disks requested are larger than instance type allows.',
     );
-  if (wishes.filter(({ kind }) => kind === 'swap').length > 1)
+  if (disks.filter(({ kind }) => kind === 'swap').length > 1)
     throw refused('Block Device Mapping is Invalid: More than one swap drive requested.');
-  if (flavor.ephemeralGib > 0 && !wishes.some(({ kind }) => kind === 'ephemeral'))
-    wishes.push(blank('ephemeral', flavor.ephemeralGib));
-  if (flavor.swapMib > 0 && !wishes.some(({ kind }) => kind === 'swap'))
-    wishes.push(blank('swap', Math.ceil(flavor.swapMib / 1024)));
+  if (flavor.ephemeralGib > 0 && !disks.some(({ kind }) => kind === 'ephemeral'))
+    disks.push(blank('ephemeral', flavor.ephemeralGib));
+  if (flavor.swapMib > 0 && !disks.some(({ kind }) => kind === 'swap'))
+    disks.push(blank('swap', Math.ceil(flavor.swapMib / 1024)));
   // The disk that is booted from is the first that the guest sees. Empty ones of no size are none.
-  const there = wishes.filter(({ kind, sizeGib }) => !isBlank(kind) || sizeGib > 0);
+  const there = disks.filter(({ kind, sizeGib }) => !isBlank(kind) || sizeGib > 0);
   const ordered = there.toSorted((a, b) => Number(b.bootIndex === 0) - Number(a.bootIndex === 0));
   if (ordered.length > letters.length)
     throw refused(`Too many block devices. A server can have at most ${letters.length}.`);
-  return ordered.map((wish, at) => ({ ...wish, device: `vd${letters[at]}` }));
+  return ordered.map((disk, at) => ({ ...disk, device: `vd${letters[at]}` }));
 }
 
 export const letters = 'abcdefghijklmnopqrstuvwxyz';
@@ -178,7 +178,7 @@ function blank(kind: 'ephemeral' | 'swap', sizeGib: number): Omit<DiskRequest, '
   };
 }
 
-async function wishOf(
+async function diskOf(
   core: ComputeCore,
   request: Request,
   plan: DiskPlan,
@@ -208,28 +208,28 @@ async function wishOf(
   }
   if (source === 'volume' && target === 'volume') {
     if (plan.many) throw refused('Cannot attach one or more volumes to multiple instances');
-    return await volumeWish(core, plan.projectId, mapping, tag);
+    return await volumeDisk(core, plan.projectId, mapping, tag);
   }
   if (target === 'volume' && source !== 'volume')
-    return await newVolumeWish(core, request, plan, { mapping, source, size, tag });
+    return await newVolumeDisk(core, request, plan, { mapping, source, size, tag });
   throw refused(
     `Block Device Mapping is Invalid: source_type ${source} cannot have destination_type ${target}. Use destination_type volume.`,
   );
 }
 
 /** A volume out of an image or a snapshot, or an empty one, made with the server. */
-async function newVolumeWish(
+async function newVolumeDisk(
   core: ComputeCore,
   request: Request,
   plan: DiskPlan,
-  asked: {
+  requested: {
     readonly mapping: Mapping;
     readonly source: 'image' | 'snapshot' | 'blank';
     readonly size: number | undefined;
     readonly tag: string | null;
   },
 ): Promise<Omit<DiskRequest, 'device'>> {
-  const { mapping, source, size, tag } = asked;
+  const { mapping, source, size, tag } = requested;
   if (source !== 'snapshot' && !size)
     throw refused(
       source === 'image'
@@ -254,7 +254,7 @@ async function newVolumeWish(
   return { ...blank('ephemeral', size ?? 0), kind: 'volume', deleteOnTermination, tag, newVolume };
 }
 
-async function volumeWish(
+async function volumeDisk(
   core: ComputeCore,
   projectId: string,
   mapping: Mapping,

@@ -119,9 +119,10 @@ function slimQuery(core: ComputeCore, request: Request) {
   const caller = callerOf(request);
   let select = core.db.selectFrom('compute_server').select(slim);
   // The bare word is a yes, too.
-  const asked = query.get('all_tenants') === '' || flagOf(query.get('all_tenants'), 'all_tenants');
-  const everywhere = caller.isAdmin && asked;
-  if (!caller.isAdmin && asked)
+  const allTenants =
+    query.get('all_tenants') === '' || flagOf(query.get('all_tenants'), 'all_tenants');
+  const everywhere = caller.isAdmin && allTenants;
+  if (!caller.isAdmin && allTenants)
     throw computeFailure('forbidden-action', {
       action: 'os_compute_api:servers:detail:get_all_tenants',
     });
@@ -182,8 +183,8 @@ function keepers(request: Request): Keep[] {
   const vm = all('vm_state');
   if (vm.length > 0) keep.push((row) => vm.includes(vmState(row)));
   // As upstream, deleted servers that can be restored are seen by who asks for them.
-  const isAsked = statuses.length + vm.length > 0 || query.has('deleted');
-  if (!isAsked) keep.push((row) => row.mode !== 'soft-deleted' || row.deleted_at_us !== null);
+  const isRequested = statuses.length + vm.length > 0 || query.has('deleted');
+  if (!isRequested) keep.push((row) => row.mode !== 'soft-deleted' || row.deleted_at_us !== null);
   const tasks = all('task_state');
   if (tasks.length > 0) keep.push((row) => tasks.includes(taskState(row) ?? 'None'));
   const powers = all('power_state');
@@ -192,8 +193,8 @@ function keepers(request: Request): Keep[] {
   if (minor >= 26) keep.push((row) => hasTags(parseList(row.tags_json)));
   const locked = query.get('locked');
   if (minor >= 73 && locked !== null) {
-    const wanted = flagOf(locked, 'locked');
-    keep.push((row) => (row.locked_by !== null) === wanted);
+    const expected = flagOf(locked, 'locked');
+    keep.push((row) => (row.locked_by !== null) === expected);
   }
   return keep;
 }
@@ -205,8 +206,8 @@ function lesserKeepers(request: Request): Keep[] {
   const keep: Keep[] = [];
   const drive = query.get('config_drive');
   if (drive !== null) {
-    const wanted = flagOf(drive, 'config_drive');
-    keep.push((row) => (row.config_drive === 1) === wanted);
+    const expected = flagOf(drive, 'config_drive');
+    keep.push((row) => (row.config_drive === 1) === expected);
   }
   // Of no server is more known than that it has begun.
   const progress = query.get('progress');
@@ -249,9 +250,9 @@ function containsInOrder(
     } else if (last && anchored.end) {
       return text.length - piece.length >= at && text.endsWith(piece);
     } else {
-      const found = text.indexOf(piece, at);
-      if (found < 0) return false;
-      at = found + piece.length;
+      const index = text.indexOf(piece, at);
+      if (index < 0) return false;
+      at = index + piece.length;
     }
   }
   return true;
@@ -259,8 +260,8 @@ function containsInOrder(
 
 /** By address: asked of the network, which knows. */
 async function addressFilter(core: ComputeCore, query: URLSearchParams) {
-  const wanted = [query.get('ip'), query.get('ip6')].filter((value) => value !== null);
-  if (wanted.length === 0) return undefined;
+  const expected = [query.get('ip'), query.get('ip6')].filter((value) => value !== null);
+  if (expected.length === 0) return undefined;
   const servers = await core.db
     .selectFrom('compute_server')
     .select(['id', 'project_id'])
@@ -271,7 +272,7 @@ async function addressFilter(core: ComputeCore, query: URLSearchParams) {
   for (const port of ports)
     for (const ip of port.fixedIps)
       if (
-        wanted.every((part) =>
+        expected.every((part) =>
           ip.address.includes(part.replaceAll('\\', '').replace(/^\^|\$$/g, '')),
         )
       )

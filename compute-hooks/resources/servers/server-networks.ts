@@ -28,17 +28,17 @@ export interface PortRequest {
 export async function portsFor(
   core: ComputeCore,
   request: Request,
-  wanted: Static<typeof networksField> | undefined,
+  spec: Static<typeof networksField> | undefined,
   plan: { readonly projectId: string; readonly many: boolean },
 ): Promise<PortRequest[]> {
-  if (typeof wanted === 'string' && request.minor < 37)
+  if (typeof spec === 'string' && request.minor < 37)
     throw computeFailure('schema-invalid', {
-      detail: `Invalid input for field/attribute networks. Value: ${wanted}. '${wanted}' is not of type 'array'`,
+      detail: `Invalid input for field/attribute networks. Value: ${spec}. '${spec}' is not of type 'array'`,
     });
-  if (wanted === 'none') return [];
-  if (Array.isArray(wanted) && wanted.length > 0)
-    return await Promise.all(wanted.map((one) => named(core, one, plan)));
-  if (request.minor >= 37 && wanted === undefined)
+  if (spec === 'none') return [];
+  if (Array.isArray(spec) && spec.length > 0)
+    return await Promise.all(spec.map((one) => named(core, one, plan)));
+  if (request.minor >= 37 && spec === undefined)
     throw computeFailure('schema-invalid', {
       detail: "Invalid input for field 'server': 'networks' is a required property",
     });

@@ -30,7 +30,7 @@ export async function serverFacts(
   core: ComputeCore,
   rows: readonly ServerRow[],
 ): Promise<ServerFacts[]> {
-  const found: ServerFacts[] = [];
+  const details: ServerFacts[] = [];
   const capabilities = new Map<string, readonly string[] | undefined>();
   for (let from = 0; from < rows.length; from += oneQueryMax) {
     const batch = rows.slice(from, from + oneQueryMax);
@@ -49,7 +49,7 @@ export async function serverFacts(
       const key = `${row.driver} ${row.host}`;
       if (row.driver !== null && !capabilities.has(key))
         capabilities.set(key, (await driverOfServer(core.db, row))?.can);
-      found.push({
+      details.push({
         row,
         capabilities: capabilities.get(key),
         ports: portsOf.get(row.id) ?? [],
@@ -57,7 +57,7 @@ export async function serverFacts(
       });
     }
   }
-  return found;
+  return details;
 }
 
 export function linksOf(request: Request, collection: string, id: string): View[] {
@@ -85,7 +85,7 @@ export function serverDetail(
 ): View {
   const { row, ports } = facts;
   const { minor } = request;
-  const gone = row.deleted_at_us !== null;
+  const isDeleted = row.deleted_at_us !== null;
   return {
     ...serverSummary(request, row),
     status: serverStatus(row),
@@ -108,7 +108,7 @@ export function serverDetail(
     key_name: row.key_name,
     'OS-SRV-USG:launched_at': stampOf(row.launched_at_us),
     'OS-SRV-USG:terminated_at': stampOf(row.deleted_at_us),
-    ...(isBroken(row) || gone ? faultOf(request, row) : {}),
+    ...(isBroken(row) || isDeleted ? faultOf(request, row) : {}),
     ...securityGroupsOf(ports),
     ...administratorView(request, row),
     'OS-EXT-STS:task_state': taskState(row),

@@ -10,30 +10,30 @@ const version = 'volume 3.59';
 export async function withVolumes(
   core: ComputeCore,
   request: Request,
-  wishes: readonly DiskRequest[],
+  disks: readonly DiskRequest[],
 ): Promise<DiskRequest[]> {
-  const made: DiskRequest[] = [];
+  const created: DiskRequest[] = [];
   try {
-    for (const wish of wishes)
-      made.push(
-        wish.newVolume === undefined
-          ? wish
-          : { ...wish, ...(await make(core, request, wish.newVolume)) },
+    for (const disk of disks)
+      created.push(
+        disk.newVolume === undefined
+          ? disk
+          : { ...disk, ...(await make(core, request, disk.newVolume)) },
       );
-    return made;
+    return created;
   } catch (error) {
-    await dropVolumes(core, request, made);
+    await dropVolumes(core, request, created);
     throw error;
   }
 }
 
-async function make(core: ComputeCore, request: Request, wanted: NewVolume) {
+async function make(core: ComputeCore, request: Request, spec: NewVolume) {
   const { volume } = (await ask(core, request, {
     service: 'volume',
     method: 'POST',
     path: '/volumes',
     version,
-    body: { volume: wanted },
+    body: { volume: spec },
   })) as { readonly volume: { readonly id: string; readonly size: number } };
   return { volumeId: volume.id, sizeGib: volume.size };
 }
@@ -42,9 +42,9 @@ async function make(core: ComputeCore, request: Request, wanted: NewVolume) {
 export async function dropVolumes(
   core: ComputeCore,
   request: Request,
-  wishes: readonly DiskRequest[],
+  disks: readonly DiskRequest[],
 ): Promise<void> {
-  for (const { newVolume, volumeId } of wishes) {
+  for (const { newVolume, volumeId } of disks) {
     if (newVolume === undefined || volumeId === undefined) continue;
     const path = `/volumes/${volumeId}?force=true`;
     const { status } = await attempt(core, request, {

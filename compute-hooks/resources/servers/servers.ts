@@ -117,7 +117,7 @@ export function serverRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       policy: 'os_compute_api:servers:delete',
       target,
       handle: async (request) => {
-        const asked = flagOf(request.query.get('restorable'), 'restorable');
+        const restorable = flagOf(request.query.get('restorable'), 'restorable');
         const retiredMs = retirementMs(request.query, refused);
         await core.change(async (transaction) => {
           const row = await theServer(core, request, transaction);
@@ -125,7 +125,7 @@ export function serverRoutes(core: ComputeCore): Route<ComputeCaller>[] {
           if (row.made === 0) return await beginDelete(core, transaction, request, row);
           if (retiredMs !== undefined)
             return await beginRetire(core, transaction, request, row, retiredMs);
-          await beginDeleteOrKeep(core, transaction, request, { row, asked });
+          await beginDeleteOrKeep(core, transaction, request, { row, asked: restorable });
         });
         return { status: 204 };
       },
@@ -153,9 +153,9 @@ export function refuseLocked(request: Request, row: ServerRow): void {
 }
 
 /** How long a deleted server stays: as long as all do, or as whoever deletes it asks for; 0 for not at all. */
-export function keptMs({ settings }: ComputeCore, isAsked: boolean): number {
+export function keptMs({ settings }: ComputeCore, restorable: boolean): number {
   const { reclaimAfterMs, restorableMs } = settings;
-  return reclaimAfterMs > 0 || !isAsked ? reclaimAfterMs : restorableMs;
+  return reclaimAfterMs > 0 || !restorable ? reclaimAfterMs : restorableMs;
 }
 
 /** Whatever is at work on it: that is ended first. Deleting twice is deleting once. */

@@ -69,11 +69,11 @@ export const liveChanges: Readonly<Record<string, Change>> = {
 export async function claimWhereItIs(
   core: ComputeCore,
   transaction: Tx,
-  wanted: { readonly serverId: string; readonly host: string },
+  spec: { readonly serverId: string; readonly host: string },
 ): Promise<void> {
-  const { serverId } = wanted;
+  const { serverId } = spec;
   const server = await findRow(transaction, 'compute_server', { id: serverId });
-  if (server === undefined || server.host === wanted.host) return;
+  if (server === undefined || server.host === spec.host) return;
   const host = await findRow(transaction, 'compute_host', { name: server.host ?? '' }, ['id']);
   const { project_id: projectId, user_id: userId } = server;
   if (host !== undefined)

@@ -47,10 +47,10 @@ async function rootOf(core: ComputeCore, serverId: string): Promise<DiskRow> {
 
 function beforeRebuild({ server, input }: ChangeStep, root: RootSource): BeforeRebuild {
   const columns = ['power', 'before_json', ...Object.keys(input.row as object)];
-  const kept = Object.entries(server).filter(([column]) => columns.includes(column));
+  const previous = Object.entries(server).filter(([column]) => columns.includes(column));
   const { volume_id, source_id, image_id } = root;
   const disk = { volume_id, source_id, image_id };
-  return { rebuild: { server: Object.fromEntries(kept), disk } };
+  return { rebuild: { server: Object.fromEntries(previous), disk } };
 }
 
 /** Compare-and-set; false when the disk has another volume than `from`. */
@@ -106,8 +106,8 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
       const newVolume = String(input.newVolumeId);
       const old = { ...root, volume_id: String(input.oldVolumeId) };
       const isSwapped = root.volume_id === newVolume;
-      const wanted = { ...root, volume_id: newVolume, ...sourceIn(input) };
-      const after = isSwapped ? root : await withSource(core, server, wanted);
+      const spec = { ...root, volume_id: newVolume, ...sourceIn(input) };
+      const after = isSwapped ? root : await withSource(core, server, spec);
       if (after === undefined) return { again: true };
       if (!isSwapped) await makeDisk(core, server, after);
       await removeGuest(core, server);
@@ -123,18 +123,18 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
     },
     undo: async (core, { server, input, operation }) => {
       const root = await rootOf(core, server.id);
-      const made = { ...root, volume_id: String(input.newVolumeId) };
-      if (root.volume_id === made.volume_id) {
+      const created = { ...root, volume_id: String(input.newVolumeId) };
+      if (root.volume_id === created.volume_id) {
         const { rebuild: before } = JSON.parse(server.before_json) as BeforeRebuild;
         // Begun by an earlier release, which may have deleted the old disk.
         if (before === undefined) return;
         await removeGuest(core, server);
         await core.change(async (transaction) => {
-          await swapRoot(transaction, made, before.disk);
+          await swapRoot(transaction, created, before.disk);
           await change(core, transaction, server.id, operation, before.server);
         });
       }
-      await dropDisk(core, made, { force: true });
+      await dropDisk(core, created, { force: true });
     },
     release: async (core, { input }) => {
       const old = String(input.oldVolumeId);

@@ -70,7 +70,7 @@ const holes: readonly Hole[] = [
     name: 'a handler that forgets its rule: the automatic topology',
     file: 'cloud/network/resources/auto-topology.ts',
     in: ['network'],
-    from: 'if (!asker.may(rule, { project_id: project }))',
+    from: 'if (!actor.may(rule, { project_id: project }))',
     to: 'if (project === undefined)',
   },
   {

@@ -11,7 +11,7 @@ export interface Addressed {
   readonly deviceOwner: string;
 }
 
-type Asked = Partial<FixedIp>;
+type IpRequest = Partial<FixedIp>;
 
 const routers = [
   'network:router_interface',
@@ -25,13 +25,13 @@ export async function takeAddresses(
   tx: Tx,
   network: Network,
   port: Addressed,
-  asked: readonly Asked[] | undefined,
+  requested: readonly IpRequest[] | undefined,
 ): Promise<FixedIp[]> {
   const subnets = await core.list(tx, 'subnet', { by: { network_id: network.id } });
-  if (asked === undefined) return inOrder(await takeOffered(tx, network, subnets, port));
+  if (requested === undefined) return inOrder(await takeOffered(tx, network, subnets, port));
   const taken: FixedIp[] = [];
-  for (const one of asked) {
-    const fixed = await takeAsked(tx, network, subnets, port, one, taken);
+  for (const one of requested) {
+    const fixed = await takeRequested(tx, network, subnets, port, one, taken);
     if (fixed !== undefined) taken.push(fixed);
   }
   // What gives itself an address by its MAC does so whatever else was asked for.
@@ -99,15 +99,15 @@ async function firstFree(
 const exhausted = (network: Network) =>
   fail('ip-address-generation-failure', `No more IP addresses available on network ${network.id}.`);
 
-async function takeAsked(
+async function takeRequested(
   tx: Tx,
   network: Network,
   subnets: readonly Subnet[],
   port: Addressed,
-  asked: Asked,
+  requested: IpRequest,
   taken: readonly FixedIp[],
 ): Promise<FixedIp | undefined> {
-  const { subnet_id: subnetId, ip_address: address } = asked;
+  const { subnet_id: subnetId, ip_address: address } = requested;
   if (subnetId === undefined && address === undefined)
     throw invalid('IP allocation requires subnet_id or ip_address.');
   const subnet =
@@ -157,24 +157,24 @@ export async function changeAddresses(
   network: Network,
   port: Addressed,
   held: readonly FixedIp[],
-  asked: readonly Asked[],
+  requested: readonly IpRequest[],
 ): Promise<FixedIp[]> {
   // Each entry keeps one address; a repeated subnet asks for a further address.
-  const gone = [...held];
-  const fresh: Asked[] = [];
-  for (const one of asked.toSorted((a, b) => Number(isExact(b)) - Number(isExact(a)))) {
-    const at = gone.findIndex((fixed) => keeps(one, fixed));
+  const removed = [...held];
+  const fresh: IpRequest[] = [];
+  for (const one of requested.toSorted((a, b) => Number(isExact(b)) - Number(isExact(a)))) {
+    const at = removed.findIndex((fixed) => keeps(one, fixed));
     if (at === -1) fresh.push(one);
-    else gone.splice(at, 1);
+    else removed.splice(at, 1);
   }
-  const stays = held.filter((fixed) => !gone.includes(fixed));
-  for (const fixed of gone) await giveBack(tx, fixed, port.portId);
+  const stays = held.filter((fixed) => !removed.includes(fixed));
+  for (const fixed of removed) await giveBack(tx, fixed, port.portId);
   const taken = fresh.length === 0 ? [] : await takeAddresses(core, tx, network, port, fresh);
   return inOrder([...stays, ...taken]);
 }
 
-const isExact = ({ ip_address: address }: Asked): boolean => address !== undefined;
+const isExact = ({ ip_address: address }: IpRequest): boolean => address !== undefined;
 
-const keeps = (asked: Asked, fixed: FixedIp): boolean =>
-  (asked.ip_address === undefined || asked.ip_address === fixed.ip_address) &&
-  (asked.subnet_id === undefined || asked.subnet_id === fixed.subnet_id);
+const keeps = (requested: IpRequest, fixed: FixedIp): boolean =>
+  (requested.ip_address === undefined || requested.ip_address === fixed.ip_address) &&
+  (requested.subnet_id === undefined || requested.subnet_id === fixed.subnet_id);

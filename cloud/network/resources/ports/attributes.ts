@@ -41,14 +41,14 @@ const dhcpOption: Reader = (value) => {
   })(value);
   const {
     opt_name: option,
-    opt_value: wanted,
+    opt_value: spec,
     ip_version: version,
   } = read as { opt_name: string; opt_value?: string | null; ip_version: 4 | 6 };
   if (option === '') throw new Wrong("'' Blank strings are not permitted");
   // A null value removes the option.
-  if (wanted != null && isMalformedOption(version, option, wanted))
+  if (spec != null && isMalformedOption(version, option, spec))
     throw new Wrong(
-      `'${wanted.slice(0, 64)}' is not a valid value of the DHCP option ${option}. Correct it, or set it to null to remove the option`,
+      `'${spec.slice(0, 64)}' is not a valid value of the DHCP option ${option}. Correct it, or set it to null to remove the option`,
     );
   return read;
 };

@@ -42,22 +42,22 @@ export async function makePort(
   core: NetworkCore,
   tx: Tx,
   network: Network,
-  wanted: NewPort,
+  spec: NewPort,
 ): Promise<Port> {
-  const id = wanted.id ?? core.newId();
-  const mac = await takeMac(core, tx, network, wanted.mac_address, id);
-  const owner = { portId: id, mac, deviceOwner: wanted.device_owner ?? '' };
-  const fixed = await takeAddresses(core, tx, network, owner, wanted.fixed_ips);
+  const id = spec.id ?? core.newId();
+  const mac = await takeMac(core, tx, network, spec.mac_address, id);
+  const owner = { portId: id, mac, deviceOwner: spec.device_owner ?? '' };
+  const fixed = await takeAddresses(core, tx, network, owner, spec.fixed_ips);
   const port = await core.insert(tx, 'port', {
     ...emptyPort,
-    ...wanted.rest,
+    ...spec.rest,
     id,
-    project_id: wanted.project_id,
+    project_id: spec.project_id,
     network_id: network.id,
     mac_address: mac,
     fixed_ips: fixed,
-    device_id: wanted.device_id ?? '',
-    device_owner: wanted.device_owner ?? '',
+    device_id: spec.device_id ?? '',
+    device_owner: spec.device_owner ?? '',
   });
   await core.count(tx, 'port', port);
   return port;
@@ -69,15 +69,15 @@ export async function takeMac(
   core: NetworkCore,
   tx: Tx,
   network: { readonly id: string },
-  wanted: string | undefined,
+  spec: string | undefined,
   portId: string,
 ): Promise<string> {
   const scope = `mac ${network.id}`;
-  if (wanted !== undefined) {
-    if (await claim(tx, scope, wanted, portId)) return wanted;
+  if (spec !== undefined) {
+    if (await claim(tx, scope, spec, portId)) return spec;
     throw fail(
       'mac-address-in-use',
-      `Unable to complete operation for network ${network.id}. The mac address ${wanted} is in use.`,
+      `Unable to complete operation for network ${network.id}. The mac address ${spec} is in use.`,
     );
   }
   for (let attempt = 0; attempt < attemptsMax; attempt++) {

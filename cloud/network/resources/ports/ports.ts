@@ -39,8 +39,8 @@ export function ports(core: NetworkCore): Resource<'port'> {
       security_groups: 'security_group',
     },
     views: (db, documents) => portViews(core, db, documents),
-    targets: async (db, documents, asker) => {
-      const targets = await networkTargets(core, db, documents, asker);
+    targets: async (db, documents, actor) => {
+      const targets = await networkTargets(core, db, documents, actor);
       return targets.map((target, at) => ({
         ...target,
         network_device: documents[at]?.device_owner?.startsWith('network:') === true,
@@ -68,34 +68,34 @@ const holds = (list: unknown, value: string) => Array.isArray(list) && list.incl
 function byFixedIp(view: View, values: readonly string[]): boolean {
   const fixed = (Array.isArray(view.fixed_ips) ? view.fixed_ips : []) as Record<string, string>[];
   const kinds = Map.groupBy(values, (value) => value.split('=', 1)[0] ?? '');
-  return [...kinds].every(([kind, asked]) =>
-    asked.some((value) => {
-      const wanted = value.slice(kind.length + 1);
+  return [...kinds].every(([kind, requested]) =>
+    requested.some((value) => {
+      const expected = value.slice(kind.length + 1);
       return fixed.some((one) =>
-        kind === 'ip_address_substr' ? one.ip_address?.includes(wanted) : one[kind] === wanted,
+        kind === 'ip_address_substr' ? one.ip_address?.includes(expected) : one[kind] === expected,
       );
     }),
   );
 }
 
 async function createPort(core: NetworkCore, tx: Tx, values: Input, change: Change): Promise<Port> {
-  const given = values as Partial<Port> & Input;
-  const network = await visibleNetwork(core, tx, String(given.network_id), change.asker);
-  const projectId = String(given.project_id);
-  const networkDevice = String(given.device_owner).startsWith('network:');
+  const input = values as Partial<Port> & Input;
+  const network = await visibleNetwork(core, tx, String(input.network_id), change.asker);
+  const projectId = String(input.project_id);
+  const networkDevice = String(input.device_owner).startsWith('network:');
   const security =
-    given.port_security_enabled ?? (networkDevice ? false : network.port_security_enabled);
-  const byDefault = given.security_groups === undefined && security && !networkDevice;
+    input.port_security_enabled ?? (networkDevice ? false : network.port_security_enabled);
+  const byDefault = input.security_groups === undefined && security && !networkDevice;
   const defaultGroup = await ensureDefaultGroup(core, tx, projectId);
   const groups =
-    byDefault && defaultGroup !== undefined ? [defaultGroup] : [...(given.security_groups ?? [])];
+    byDefault && defaultGroup !== undefined ? [defaultGroup] : [...(input.security_groups ?? [])];
   await checkGroups(core, tx, groups, change);
-  checkSecurity(security, groups, given.allowed_address_pairs ?? []);
-  await checkQos(core, tx, given.qos_policy_id ?? null, change.asker);
-  await checkDevice(core, tx, given, change);
-  const { mac_address, fixed_ips, device_id, device_owner, network_id, ...rest } = given;
+  checkSecurity(security, groups, input.allowed_address_pairs ?? []);
+  await checkQos(core, tx, input.qos_policy_id ?? null, change.asker);
+  await checkDevice(core, tx, input, change);
+  const { mac_address, fixed_ips, device_id, device_owner, network_id, ...rest } = input;
   void network_id;
-  const made = await makePort(core, tx, network, {
+  const created = await makePort(core, tx, network, {
     project_id: projectId,
     mac_address,
     fixed_ips,
@@ -103,15 +103,15 @@ async function createPort(core: NetworkCore, tx: Tx, values: Input, change: Chan
     device_owner: device_owner ?? '',
     rest: {
       ...rest,
-      'binding:host_id': given['binding:host_id'] ?? '',
-      extra_dhcp_opts: (given.extra_dhcp_opts ?? []).filter((one) => one.opt_value != null),
+      'binding:host_id': input['binding:host_id'] ?? '',
+      extra_dhcp_opts: (input.extra_dhcp_opts ?? []).filter((one) => one.opt_value != null),
       port_security_enabled: security,
       security_groups: groups,
-      ...(change.asker.isAdmin && isRouterPort(given) && { approvedByAdmin: true }),
+      ...(change.asker.isAdmin && isRouterPort(input) && { approvedByAdmin: true }),
     },
   });
-  if (isRouterPort(made)) await approvePort(core, tx, made, change.asker);
-  return made;
+  if (isRouterPort(created)) await approvePort(core, tx, created, change.asker);
+  return created;
 }
 
 const isRouterPort = ({ device_owner: owner = '' }: Partial<Port>): boolean =>
@@ -123,11 +123,11 @@ async function checkGroups(
   ids: readonly string[],
   { asker }: Change,
 ): Promise<void> {
-  const found = new Map(
+  const byId = new Map(
     (await core.list(tx, 'security_group', { ids })).map((one) => [one.id, one]),
   );
   for (const id of ids) {
-    const group = found.get(id);
+    const group = byId.get(id);
     if (group === undefined || !(await mayUse(core, tx, group, 'security_group', asker)))
       throw fail('security-group-not-found', `Security group ${id} does not exist`);
   }
@@ -157,25 +157,29 @@ async function updatePort(
   values: Input,
   change: Change,
 ): Promise<Port> {
-  const given = values as Partial<Port>;
+  const input = values as Partial<Port>;
   const network = await core.get(tx, 'network', before.network_id);
   refuseFunctionPort(before);
-  await guardBalancerPort(core, tx, before, given);
-  checkDeviceChange(before, given);
-  if (given.device_id !== undefined || given.device_owner !== undefined)
-    await checkDevice(core, tx, { ...before, ...given }, change);
-  if (given.security_groups !== undefined)
-    await checkGroups(core, tx, given.security_groups, change);
-  const wanted = { ...before, ...given };
-  checkSecurity(wanted.port_security_enabled, wanted.security_groups, wanted.allowed_address_pairs);
-  if (given.qos_policy_id !== undefined)
-    await checkQosChange(core, tx, before.qos_policy_id, given.qos_policy_id, change.asker);
-  const mac = await changeMac(core, tx, network, before, given.mac_address);
-  const owner = { portId: before.id, mac, deviceOwner: wanted.device_owner };
+  await guardBalancerPort(core, tx, before, input);
+  checkDeviceChange(before, input);
+  if (input.device_id !== undefined || input.device_owner !== undefined)
+    await checkDevice(core, tx, { ...before, ...input }, change);
+  if (input.security_groups !== undefined)
+    await checkGroups(core, tx, input.security_groups, change);
+  const updated = { ...before, ...input };
+  checkSecurity(
+    updated.port_security_enabled,
+    updated.security_groups,
+    updated.allowed_address_pairs,
+  );
+  if (input.qos_policy_id !== undefined)
+    await checkQosChange(core, tx, before.qos_policy_id, input.qos_policy_id, change.asker);
+  const mac = await changeMac(core, tx, network, before, input.mac_address);
+  const owner = { portId: before.id, mac, deviceOwner: updated.device_owner };
   const fixed =
-    given.fixed_ips === undefined
+    input.fixed_ips === undefined
       ? before.fixed_ips
-      : await changeAddresses(core, tx, network, owner, before.fixed_ips, given.fixed_ips);
+      : await changeAddresses(core, tx, network, owner, before.fixed_ips, input.fixed_ips);
   if (before.device_owner === 'network:router_interface') {
     const ids = before.fixed_ips
       .map(({ subnet_id }) => subnet_id)
@@ -189,32 +193,32 @@ async function updatePort(
     fixed.map((one) => one.ip_address),
   );
   const isMoved =
-    wanted.device_id !== before.device_id ||
-    wanted.device_owner !== before.device_owner ||
-    given.fixed_ips !== undefined;
+    updated.device_id !== before.device_id ||
+    updated.device_owner !== before.device_owner ||
+    input.fixed_ips !== undefined;
   const approval =
-    isMoved && isRouterPort(wanted)
-      ? await approvePort(core, tx, { ...wanted, fixed_ips: fixed }, change.asker)
+    isMoved && isRouterPort(updated)
+      ? await approvePort(core, tx, { ...updated, fixed_ips: fixed }, change.asker)
       : {};
   return await core.update(tx, 'port', before, {
-    ...given,
+    ...input,
     ...approval,
     mac_address: mac,
     fixed_ips: fixed,
-    ...(given['binding:host_id'] === undefined
+    ...(input['binding:host_id'] === undefined
       ? {}
-      : { 'binding:host_id': given['binding:host_id'] ?? '' }),
-    ...(given.extra_dhcp_opts === undefined
+      : { 'binding:host_id': input['binding:host_id'] ?? '' }),
+    ...(input.extra_dhcp_opts === undefined
       ? {}
-      : { extra_dhcp_opts: joinOptions(before.extra_dhcp_opts, given.extra_dhcp_opts) }),
+      : { extra_dhcp_opts: joinOptions(before.extra_dhcp_opts, input.extra_dhcp_opts) }),
   });
 }
 
 /** Each named option is set, or taken away where its value is null; others stay. */
-function joinOptions(held: readonly DhcpOption[], given: readonly DhcpOption[]): DhcpOption[] {
+function joinOptions(held: readonly DhcpOption[], input: readonly DhcpOption[]): DhcpOption[] {
   const key = (one: DhcpOption) => `${one.opt_name} ${one.ip_version}`;
   const joined = new Map(held.map((one) => [key(one), one]));
-  for (const one of given) {
+  for (const one of input) {
     if (one.opt_value == null) joined.delete(key(one));
     else joined.set(key(one), one);
   }
@@ -238,11 +242,11 @@ async function checkDevice(
 }
 
 /** A router's port is the router's business. */
-function checkDeviceChange(before: Port, given: Partial<Port>): void {
+function checkDeviceChange(before: Port, input: Partial<Port>): void {
   const owned = before.device_owner.startsWith('network:router_');
   const changed =
-    (given.device_owner !== undefined && given.device_owner !== before.device_owner) ||
-    (given.device_id !== undefined && given.device_id !== before.device_id);
+    (input.device_owner !== undefined && input.device_owner !== before.device_owner) ||
+    (input.device_id !== undefined && input.device_id !== before.device_id);
   if (owned && changed && before.device_id !== '')
     throw fail(
       'router-port-in-use',
@@ -255,15 +259,15 @@ async function changeMac(
   tx: Tx,
   network: Network,
   before: Port,
-  wanted: string | undefined,
+  spec: string | undefined,
 ): Promise<string> {
-  if (wanted === undefined || wanted === before.mac_address) return before.mac_address;
+  if (spec === undefined || spec === before.mac_address) return before.mac_address;
   if (before['binding:host_id'] !== '' && core.observed.isUp(before.id))
     throw fail(
       'port-in-use',
       `Unable to complete operation on port ${before.id} for network ${network.id}. Port already has an attached device ${before.device_id}.`,
     );
-  const mac = await takeMac(core, tx, network, wanted, before.id);
+  const mac = await takeMac(core, tx, network, spec, before.id);
   await unclaim(tx, `mac ${network.id}`, before.mac_address, before.id);
   return mac;
 }

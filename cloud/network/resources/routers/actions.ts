@@ -22,7 +22,7 @@ export function routerActions(core: NetworkCore): Route<Caller>[] {
       policy: 'any-token',
       body: AnyBody,
       handle: async (request) => {
-        const asker = askerOf(request);
+        const actor = askerOf(request);
         const body = await core.change(
           async (tx) => {
             const { document, target } = await getVisible(
@@ -30,13 +30,13 @@ export function routerActions(core: NetworkCore): Route<Caller>[] {
               tx,
               resource,
               param(request, 'id'),
-              asker,
+              actor,
             );
-            if (!asker.may(rule, target))
+            if (!actor.may(rule, target))
               throw fail('policy-not-authorized', `rule:${rule} is disallowed by policy`);
             const answer = await run(tx, document, request);
             await core.touch(tx, 'router', document.id);
-            await announce(core, tx, resource, document, asker, name);
+            await announce(core, tx, resource, document, actor, name);
             return answer;
           },
           `network router ${param(request, 'id')}`,
@@ -55,14 +55,14 @@ export function routerActions(core: NetworkCore): Route<Caller>[] {
       answerOf(router, await removeInterface(core, tx, router, request.body as Input)),
     ),
     action('add_extraroutes', 'add_extraroutes', (tx, router, request) =>
-      changeRoutes(core, tx, router, request, (held, given) => [
-        ...held.filter((one) => !given.some((other) => same(one, other))),
-        ...given,
+      changeRoutes(core, tx, router, request, (held, input) => [
+        ...held.filter((one) => !input.some((other) => same(one, other))),
+        ...input,
       ]),
     ),
     action('remove_extraroutes', 'remove_extraroutes', (tx, router, request) =>
-      changeRoutes(core, tx, router, request, (held, given) =>
-        held.filter((one) => !given.some((other) => same(one, other))),
+      changeRoutes(core, tx, router, request, (held, input) =>
+        held.filter((one) => !input.some((other) => same(one, other))),
       ),
     ),
   ];
@@ -88,13 +88,13 @@ async function changeRoutes(
   tx: Tx,
   router: Router,
   request: Request,
-  next: (held: readonly HostRoute[], given: readonly HostRoute[]) => HostRoute[],
+  next: (held: readonly HostRoute[], input: readonly HostRoute[]) => HostRoute[],
 ): Promise<unknown> {
   const body = (request.body as Input).router;
-  const given: unknown =
+  const fields: unknown =
     typeof body === 'object' && body !== null ? Reflect.get(body, 'routes') : undefined;
-  if (!Array.isArray(given)) throw badRequest("Unable to find 'routes' in request body");
-  const routes = next(router.routes, given.map(readRoute));
+  if (!Array.isArray(fields)) throw badRequest("Unable to find 'routes' in request body");
+  const routes = next(router.routes, fields.map(readRoute));
   await checkRoutes(core, tx, router, routes);
   return { router: routerView(core, await core.update(tx, 'router', router, { routes })) };
 }

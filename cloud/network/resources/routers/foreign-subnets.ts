@@ -72,12 +72,12 @@ const refusal = (why: string) =>
 export async function approveSubnet(
   core: NetworkCore,
   db: Db,
-  place: Omit<Placement, 'projectId'>,
+  location: Omit<Placement, 'projectId'>,
   { isAdmin, projectId }: Asker,
 ): Promise<Approval> {
   if (isAdmin) return { approvedByAdmin: true };
-  if (await mayBeGateway(core, db, { ...place, projectId })) return {};
-  throw refusal(notOwned(place.subnet));
+  if (await mayBeGateway(core, db, { ...location, projectId })) return {};
+  throw refusal(notOwned(location.subnet));
 }
 
 /** For a port that becomes a router's interface, or gets other addresses as one. */
@@ -110,13 +110,13 @@ export async function findForeignInterfaces(
   const ids = [...new Set(ports.map((port) => port.network_id))];
   const networks = await core.list(core.db, 'network', { ids });
   const owners = new Map(networks.map((network) => [network.id, network.project_id]));
-  const found: ForeignInterface[] = [];
+  const interfaces: ForeignInterface[] = [];
   for (const port of ports) {
     if (port.approvedByAdmin === true || owners.get(port.network_id) === port.project_id) continue;
     const problem = await findProblem(core, port);
-    if (problem !== undefined) found.push({ portId: port.id, problem });
+    if (problem !== undefined) interfaces.push({ portId: port.id, problem });
   }
-  return found;
+  return interfaces;
 }
 
 async function findProblem(core: NetworkCore, port: Port): Promise<string | undefined> {

@@ -12,7 +12,7 @@ import { visibleNetwork } from '../subnets.ts';
 import { refuseUsedByVpn } from '../vpn/gateways.ts';
 import { checkOverlap } from './interfaces.ts';
 
-type Wanted = Omit<Partial<GatewayInfo>, 'external_fixed_ips'> & {
+type GatewaySpec = Omit<Partial<GatewayInfo>, 'external_fixed_ips'> & {
   readonly network_id: string;
   readonly external_fixed_ips?: readonly Partial<FixedIp>[];
 };
@@ -23,11 +23,11 @@ export async function setGateway(
   core: NetworkCore,
   tx: Tx,
   router: Router,
-  wanted: Wanted,
-  asker: Asker,
+  spec: GatewaySpec,
+  actor: Asker,
 ): Promise<Router> {
-  const network = await visibleNetwork(core, tx, wanted.network_id, asker);
-  await checkQos(core, tx, wanted.qos_policy_id ?? null, asker);
+  const network = await visibleNetwork(core, tx, spec.network_id, actor);
+  await checkQos(core, tx, spec.qos_policy_id ?? null, actor);
   if (!network['router:external'])
     throw fail(
       'bad-request',
@@ -35,13 +35,13 @@ export async function setGateway(
     );
   const subnets = await core.list(tx, 'subnet', { by: { network_id: network.id } });
   for (const subnet of subnets) await checkOverlap(core, tx, router, subnet);
-  const asked = wanted.external_fixed_ips;
+  const requested = spec.external_fixed_ips;
   const port = await makePort(core, tx, network, {
     // As with the reference, a gateway's port is nobody's, so that projects cannot touch it.
     project_id: '',
     device_id: router.id,
     device_owner: gatewayOwner,
-    fixed_ips: asked === undefined || asked.length === 0 ? undefined : asked,
+    fixed_ips: requested === undefined || requested.length === 0 ? undefined : requested,
   });
   if (port.fixed_ips.length === 0)
     throw fail(
@@ -52,9 +52,9 @@ export async function setGateway(
     gatewayPortId: port.id,
     external_gateway_info: {
       network_id: network.id,
-      enable_snat: wanted.enable_snat ?? true,
+      enable_snat: spec.enable_snat ?? true,
       external_fixed_ips: port.fixed_ips,
-      ...(wanted.qos_policy_id === undefined ? {} : { qos_policy_id: wanted.qos_policy_id }),
+      ...(spec.qos_policy_id === undefined ? {} : { qos_policy_id: spec.qos_policy_id }),
     },
   });
 }
@@ -63,27 +63,27 @@ export async function changeGateway(
   core: NetworkCore,
   tx: Tx,
   router: Router,
-  wanted: Wanted,
-  asker: Asker,
+  spec: GatewaySpec,
+  actor: Asker,
 ): Promise<Router> {
   const held = router.external_gateway_info;
-  if (held === null || held.network_id !== wanted.network_id) {
+  if (held === null || held.network_id !== spec.network_id) {
     const bare = held === null ? router : await removeGateway(core, tx, router);
-    return await setGateway(core, tx, bare, wanted, asker);
+    return await setGateway(core, tx, bare, spec, actor);
   }
   const before = held.qos_policy_id ?? null;
-  const next = wanted.qos_policy_id === undefined ? before : wanted.qos_policy_id;
-  await checkQosChange(core, tx, before, next, asker);
+  const next = spec.qos_policy_id === undefined ? before : spec.qos_policy_id;
+  await checkQosChange(core, tx, before, next, actor);
   const addresses =
-    wanted.external_fixed_ips === undefined
+    spec.external_fixed_ips === undefined
       ? held.external_fixed_ips
-      : await moveGateway(core, tx, router, wanted.external_fixed_ips);
+      : await moveGateway(core, tx, router, spec.external_fixed_ips);
   return await core.update(tx, 'router', router, {
     external_gateway_info: {
       ...held,
-      enable_snat: wanted.enable_snat ?? true,
+      enable_snat: spec.enable_snat ?? true,
       external_fixed_ips: addresses,
-      ...(wanted.qos_policy_id === undefined ? {} : { qos_policy_id: wanted.qos_policy_id }),
+      ...(spec.qos_policy_id === undefined ? {} : { qos_policy_id: spec.qos_policy_id }),
     },
   });
 }
@@ -92,12 +92,12 @@ async function moveGateway(
   core: NetworkCore,
   tx: Tx,
   router: Router,
-  asked: readonly Partial<FixedIp>[],
+  requested: readonly Partial<FixedIp>[],
 ): Promise<readonly FixedIp[]> {
   const port = await core.get(tx, 'port', router.gatewayPortId ?? '');
   const network = await core.get(tx, 'network', port.network_id);
   const owner = { portId: port.id, mac: port.mac_address, deviceOwner: gatewayOwner };
-  const fixed_ips = await changeAddresses(core, tx, network, owner, port.fixed_ips, asked);
+  const fixed_ips = await changeAddresses(core, tx, network, owner, port.fixed_ips, requested);
   await core.update(tx, 'port', port, { fixed_ips });
   return fixed_ips;
 }

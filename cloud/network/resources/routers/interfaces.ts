@@ -26,7 +26,7 @@ export async function addInterface(
   tx: Tx,
   router: Router,
   body: Input,
-  asker: Asker,
+  actor: Asker,
 ): Promise<InterfaceAnswer> {
   const { port_id: portId, subnet_id: subnetId } = body;
   if (portId !== undefined && subnetId !== undefined)
@@ -34,8 +34,8 @@ export async function addInterface(
   for (const id of [portId, subnetId])
     if (typeof id === 'string' && !isUuid(id))
       throw bad(`'${id.slice(0, 64)}' is not a valid UUID`);
-  if (typeof portId === 'string') return await addByPort(core, tx, router, portId, asker);
-  if (typeof subnetId === 'string') return await addBySubnet(core, tx, router, subnetId, asker);
+  if (typeof portId === 'string') return await addByPort(core, tx, router, portId, actor);
+  if (typeof subnetId === 'string') return await addBySubnet(core, tx, router, subnetId, actor);
   throw bad('Either subnet_id or port_id must be specified');
 }
 
@@ -46,15 +46,15 @@ async function addBySubnet(
   tx: Tx,
   router: Router,
   subnetId: string,
-  asker: Asker,
+  actor: Asker,
 ): Promise<InterfaceAnswer> {
   const subnet = await core.find(tx, 'subnet', subnetId);
   if (subnet === undefined) throw notFound('subnet', subnetId);
-  const network = await visibleNetwork(core, tx, subnet.network_id, asker).catch(() => {
+  const network = await visibleNetwork(core, tx, subnet.network_id, actor).catch(() => {
     throw notFound('subnet', subnetId);
   });
   if (subnet.gateway_ip === null) throw bad('Subnet for router interface must have a gateway IP');
-  const approval = await approveSubnet(core, tx, { network, subnet }, asker);
+  const approval = await approveSubnet(core, tx, { network, subnet }, actor);
   await checkOverlap(core, tx, router, subnet);
   const port = await makePort(core, tx, network, {
     project_id: router.project_id,
@@ -71,10 +71,10 @@ async function addByPort(
   tx: Tx,
   router: Router,
   portId: string,
-  asker: Asker,
+  actor: Asker,
 ): Promise<InterfaceAnswer> {
   const port = await core.find(tx, 'port', portId);
-  if (port === undefined || (!asker.isAdmin && port.project_id !== asker.projectId))
+  if (port === undefined || (!actor.isAdmin && port.project_id !== actor.projectId))
     throw notFound('port', portId);
   if (port.device_id !== '')
     throw fail(
@@ -89,7 +89,7 @@ async function addByPort(
     throw bad('Cannot have multiple IPv4 subnets on router port');
   for (const subnet of subnets) await checkOverlap(core, tx, router, subnet);
   const taken = await core.update(tx, 'port', port, {
-    ...(await approvePort(core, tx, port, asker)),
+    ...(await approvePort(core, tx, port, actor)),
     device_id: router.id,
     device_owner: interfaceOwner,
   });

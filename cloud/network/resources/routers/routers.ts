@@ -83,16 +83,16 @@ async function createRouter(
   values: Input,
   { asker }: Change,
 ): Promise<Router> {
-  const { external_gateway_info: wanted, ...given } = values as Partial<Router> & Input;
-  if ((given.routes ?? []).length > 0)
+  const { external_gateway_info: spec, ...input } = values as Partial<Router> & Input;
+  if ((input.routes ?? []).length > 0)
     throw fail(
       'bad-request',
       'Bad router request: a new router has no interface that reaches the next hops of its routes. Add the interfaces first, then the routes.',
     );
-  refuseUnsupported(given);
-  if (given.flavor_id != null) await checkFlavor(core, tx, given.flavor_id);
+  refuseUnsupported(input);
+  if (input.flavor_id != null) await checkFlavor(core, tx, input.flavor_id);
   const router = await core.insert(tx, 'router', {
-    ...(given as unknown as Router),
+    ...(input as unknown as Router),
     id: core.newId(),
     distributed: false,
     ha: false,
@@ -101,21 +101,21 @@ async function createRouter(
     gatewayPortId: null,
   });
   await core.count(tx, 'router', router);
-  return wanted == null ? router : await setGateway(core, tx, router, wanted, asker);
+  return spec == null ? router : await setGateway(core, tx, router, spec, asker);
 }
 
-function refuseUnsupported(given: Partial<Router>): void {
-  if (given.ha === true)
+function refuseUnsupported(input: Partial<Router>): void {
+  if (input.ha === true)
     throw fail(
       'not-implemented',
       'ha=True is not implemented. Omit it: OVN provides router failover.',
     );
-  if (given.distributed === true)
+  if (input.distributed === true)
     throw fail(
       'not-implemented',
       'distributed=True is not implemented. Omit it: OVN already routes east-west traffic on every host.',
     );
-  if (given.enable_ndp_proxy === true)
+  if (input.enable_ndp_proxy === true)
     throw fail('not-implemented', 'NDP proxies are not implemented. Omit enable_ndp_proxy.');
 }
 
@@ -126,9 +126,9 @@ async function updateRouter(
   values: Input,
   { asker }: Change,
 ): Promise<Router> {
-  const { external_gateway_info: gateway, ...given } = values as Partial<Router>;
-  refuseUnsupported(given);
-  const { distributed, ha, enable_ndp_proxy, ...rest } = given;
+  const { external_gateway_info: gateway, ...input } = values as Partial<Router>;
+  refuseUnsupported(input);
+  const { distributed, ha, enable_ndp_proxy, ...rest } = input;
   void [distributed, ha, enable_ndp_proxy];
   if (rest.routes !== undefined) await checkRoutes(core, tx, before, rest.routes);
   const changed = await core.update(tx, 'router', before, rest);

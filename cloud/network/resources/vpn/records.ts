@@ -54,11 +54,11 @@ export async function getOwn<K extends Kind>(
   core: NetworkCore,
   tx: Tx,
   [kind, id]: readonly [K, unknown],
-  asker: Asker,
+  actor: Asker,
 ): Promise<Kinds[K]> {
-  const found = await core.get(tx, kind, String(id));
-  if (!asker.isAdmin && found.project_id !== asker.projectId) throw notFound(kind, found.id);
-  return found;
+  const document = await core.get(tx, kind, String(id));
+  if (!actor.isAdmin && document.project_id !== actor.projectId) throw notFound(kind, document.id);
+  return document;
 }
 
 /** `ids` is one ID, several or none. */
@@ -66,11 +66,11 @@ export async function checkSubnets(
   core: NetworkCore,
   tx: Tx,
   ids: unknown,
-  asker: Asker,
+  actor: Asker,
 ): Promise<void> {
   for (const id of [ids ?? []].flat().map(String)) {
     const subnet = await core.get(tx, 'subnet', id);
-    await visibleNetwork(core, tx, subnet.network_id, asker).catch((error: unknown) => {
+    await visibleNetwork(core, tx, subnet.network_id, actor).catch((error: unknown) => {
       throw isFailure(error, 'missing') ? notFound('subnet', id) : error;
     });
   }

@@ -97,14 +97,19 @@ export function siteConnections(core: NetworkCore): Resource<typeof kind> {
     tx: Tx,
     { psk: key, ...values }: Input,
     before: Pick<SiteConnection, 'id' | 'dpd'>,
-    asker: Asker,
+    actor: Asker,
   ): Promise<Input> => {
     for (const [name, other] of Object.entries(references))
-      if (values[name] != null) await getOwn(core, tx, [other, values[name]], asker);
-    const sealed = typeof key === 'string' && {
+      if (values[name] != null) await getOwn(core, tx, [other, values[name]], actor);
+    const encrypted = typeof key === 'string' && {
       sealedPsk: await cipherOf(core).seal(before.id, Buffer.from(key)),
     };
-    return { ...values, ...sealed, id: before.id, dpd: { ...before.dpd, ...Object(values.dpd) } };
+    return {
+      ...values,
+      ...encrypted,
+      id: before.id,
+      dpd: { ...before.dpd, ...Object(values.dpd) },
+    };
   };
   const declare = async (tx: Tx, connection: SiteConnection): Promise<SiteConnection> => {
     await declareTunnels(core, tx, connection.vpnservice_id);
