@@ -1,9 +1,9 @@
-/** What consumers take of providers, as rows; every change counts at both. */
+/** Allocation rows. Each change increments the consumer's and the providers' generations. */
 import type { Tx } from './core.ts';
 
 export type Amounts = Readonly<Record<string, number>>;
 
-/** Provider id → class → amount. */
+/** Provider ID → resource class → amount. */
 export type Takings = Readonly<Record<string, Amounts>>;
 
 export interface Consumer {
@@ -13,7 +13,7 @@ export interface Consumer {
   readonly type: string;
 }
 
-/** Makes this all that the consumer takes. Returns its generation until now: 0 when it took nothing. */
+/** Replaces the consumer's allocations. Returns its previous generation, or 0 if it had none. */
 export async function take(transaction: Tx, consumer: Consumer, takings: Takings): Promise<number> {
   const before = await drop(transaction, consumer.id);
   const rows = Object.entries(takings).flatMap(([provider_id, amounts]) =>
@@ -44,7 +44,7 @@ export async function drop(transaction: Tx, consumerId: string): Promise<number>
   return Number(removed[0]?.consumer_generation ?? 0);
 }
 
-/** Whoever has read a provider knows by its generation whether what was read is still true. */
+/** The generation lets a client detect that a provider changed after it was read. */
 export async function countChange(transaction: Tx, providerIds: readonly string[]): Promise<void> {
   if (providerIds.length === 0) return;
   const hosts = await transaction

@@ -1,13 +1,11 @@
-/** What belongs to a host: the disks of the servers that are there, or are on their way there or from there. */
+/** Which disks a host may open: those of its servers, including migrating ones. */
 import type { Kysely } from 'kysely';
 import type { State } from '#cloud/state';
 import type { ComputeTables } from './tables.ts';
 
-/** Read from the database alone, so the answers are there also while the compute service is not running. */
+/** Reads only the database, so it also works while the compute service is stopped. */
 export interface ServerDisks {
-  /** Whether a host may open the disk. */
   isAt(host: string, disk: Disk): Promise<boolean>;
-  /** Whether a server has this volume as a disk. */
   hasVolume(volumeId: string): Promise<boolean>;
 }
 
@@ -27,7 +25,7 @@ export function serverDisksOf(state: State): ServerDisks {
   };
 }
 
-/** Of a move that has not ended. */
+/** Statuses of an unfinished migration. */
 const underWay = ['running', 'migrating', 'pre-migrating'];
 
 async function isDiskAt(db: Kysely<ComputeTables>, host: string, disk: Disk): Promise<boolean> {
@@ -41,7 +39,7 @@ async function isDiskAt(db: Kysely<ComputeTables>, host: string, disk: Disk): Pr
           where(where.fn.coalesce('attachment_id', 'compute_disk.id'), '=', disk.attachment),
           where('volume_id', '=', disk.volume),
         ]),
-        // While volumes are swapped a guest has both.
+        // During a volume swap the guest has both volumes.
         where.and([
           where('other_attachment_id', '=', disk.attachment),
           where('other_volume_id', '=', disk.volume),

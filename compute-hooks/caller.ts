@@ -1,4 +1,4 @@
-/** The caller of the compute API, the versions it speaks, and what is read from requests. */
+/** The compute API's caller and request types, and helpers that declare routes. */
 import type { Static, TSchema } from 'typebox';
 import {
   type ApiReply,
@@ -20,14 +20,14 @@ export { callerOf, parameter, projectOf } from '#cloud/api';
 
 export interface ComputeCaller extends Caller {
   readonly token: string;
-  /** May see and change what belongs to any project. */
+  /** May read and change every project's resources. */
   readonly isAdmin: boolean;
-  /** What the caller is allowed, in identity's words, for what outlives the request. */
+  /** The caller's authorization, encoded by identity, for access that outlives the request. */
   readonly standing: string;
 }
 
 export type Request<B = unknown> = Omit<ApiRequest<ComputeCaller, B>, 'version'> & {
-  /** Of 2.x, or of Placement's 1.x. */
+  /** The minor part of the microversion: Nova's 2.x or Placement's 1.x. */
   readonly minor: number;
 };
 
@@ -38,7 +38,7 @@ type BodyOf<S extends TSchema | undefined> = S extends TSchema ? Static<S> : und
 
 interface Declaration<S extends TSchema | undefined> {
   readonly method: Method;
-  /** Behind the API's prefix. */
+  /** Relative to the API's prefix. */
   readonly path: string;
   readonly policy: string;
   readonly body?: S;
@@ -49,8 +49,9 @@ interface Declaration<S extends TSchema | undefined> {
 }
 
 /**
- * Declares routes below a prefix, which if there is one take no slash at the end: `GET /os-volumes/` asks for a volume without a name, not for all.
- * Without a `target` the rule is asked about the caller's own project. */
+ * Declares routes below a prefix. With a prefix, a trailing slash yields 404, because it names a
+ * resource with an empty ID. The default policy target is the caller's project.
+ */
 const declarer =
   (prefix: string) =>
   <const S extends TSchema | undefined = undefined>(
@@ -68,7 +69,7 @@ const declarer =
       handle: (request: ApiRequest<ComputeCaller, unknown>) => {
         if (prefix !== '' && request.url.split('?', 1)[0]?.endsWith('/'))
           throw computeFailure('route-missing');
-        // The server has checked the body against this very schema.
+        // The API server has validated the body against this schema.
         return declaration.handle(withMinor(request) as Request<BodyOf<S>>);
       },
     }) as Route<ComputeCaller>;
@@ -95,7 +96,7 @@ function withMinor(request: ApiRequest<ComputeCaller, unknown>): Request {
   return { ...request, minor: Number(request.version.split('.')[1] ?? 1) };
 }
 
-/** A flag as clients write them, in bodies and queries alike. */
+/** Parses a boolean in a body or a query. */
 export const flagOf = (value: unknown, name: string, absent = false): boolean =>
   readFlag(value, absent, (word) =>
     refused(`Invalid input for field/attribute ${name}. Value: ${word}.`),

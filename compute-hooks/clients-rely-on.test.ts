@@ -1,4 +1,4 @@
-/** What programs written for Nova rely on without its reference saying so. */
+/** Undocumented Nova behavior that clients rely on. */
 
 import { afterAll, describe, expect, test, vi } from 'vitest';
 import { Failure } from '#common';
@@ -25,7 +25,7 @@ const show = async (id: string) =>
 const act = (id: string, action: object) =>
   cloud.call('member', 'POST', `/servers/${id}/action`, action, latest);
 
-test('a status and its task end together, so that the next action is taken at once', async () => {
+test('the status and task state change together, so the next action is accepted at once', async () => {
   const id = await make();
   for (const [action, status] of [
     [{ rescue: {} }, 'RESCUE'],
@@ -59,7 +59,7 @@ test('a status and its task end together, so that the next action is taken at on
   }
 });
 
-test('a server that came back from its rescue is not cut off when that is tried again', async () => {
+test('a retried unrescue does not power off a server that has already restarted', async () => {
   const id = await make();
   await act(id, { rescue: {} });
   await cloud.settled();
@@ -78,7 +78,7 @@ test('a server that came back from its rescue is not cut off when that is tried 
   vi.restoreAllMocks();
 });
 
-test('attaching a volume answers the id in every version', async () => {
+test('attaching a volume returns the id in every microversion', async () => {
   const id = await make();
   const volumeId = volumes.add('11111111-0000-4000-8000-000000000001');
   const path = `/servers/${id}/os-volume_attachments`;
@@ -93,7 +93,7 @@ test('attaching a volume answers the id in every version', async () => {
   });
 });
 
-test('a port that was deleted elsewhere is in nobody’s way', async () => {
+test("a port deleted through the network API does not block its server's actions", async () => {
   const id = await make();
   await act(id, { 'os-stop': null });
   await cloud.settled();
@@ -110,7 +110,7 @@ test('a port that was deleted elsewhere is in nobody’s way', async () => {
   expect([...ports.kept.keys()]).toEqual([second]);
 });
 
-test('ports are listed in the order in which the guest has them, however old they are', async () => {
+test("ports are listed in the guest's device order, not by age", async () => {
   const id = await make();
   await act(id, { 'os-stop': null });
   await cloud.settled();
@@ -130,7 +130,7 @@ test('ports are listed in the order in which the guest has them, however old the
   await cloud.settled();
 });
 
-test('devices that are given to a server at the same moment all come', async () => {
+test('concurrent device attachments all succeed', async () => {
   const id = await make();
   await act(id, { 'os-stop': null });
   await cloud.settled();
@@ -145,7 +145,7 @@ test('devices that are given to a server at the same moment all come', async () 
   expect(answers.map(({ status }) => status)).toEqual([200, 200, 200, 200]);
 });
 
-test('a server on a network of others is refused at once', async () => {
+test("a server on another project's network is rejected synchronously", async () => {
   const uuid = '99999999-0000-4000-8000-00000000000f';
   const server = { name: 'web', imageRef: imageId, flavorRef: '1', networks: [{ uuid }] };
   const answer = await cloud.call('member', 'POST', '/servers', { server }, latest);
@@ -168,7 +168,7 @@ describe('quotas', () => {
     },
   );
 
-  test('on files and addresses are kept in the versions that have them', async () => {
+  test('for files and addresses are stored in the microversions that have them', async () => {
     const quota_set = { injected_files: 7, floating_ips: 3 };
     const written = await cloud.call('admin', 'PUT', path, { quota_set });
     expect(written.body.quota_set).toMatchObject(quota_set);
@@ -176,7 +176,7 @@ describe('quotas', () => {
   });
 });
 
-test('the history of a server can be asked for by time', async () => {
+test('instance actions can be filtered by time', async () => {
   const id = await make();
   const count = async (query: string, version = latest) =>
     (
@@ -194,7 +194,7 @@ test('the history of a server can be asked for by time', async () => {
   expect(await count('changes-since=2030-01-01T00:00:00Z', '2.50')).toBe(1);
 });
 
-test('a public key is shown as it was given', async () => {
+test('a public key is returned exactly as it was imported', async () => {
   const public_key =
     'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl me\n';
   const made = await cloud.call('member', 'POST', '/os-keypairs', {
@@ -203,7 +203,7 @@ test('a public key is shown as it was given', async () => {
   expect(made.body.keypair.public_key).toBe(public_key);
 });
 
-test('a volume says that it is on its way from the answer until the guest has let it go', async () => {
+test('a volume is detaching from the response until the guest releases it', async () => {
   const id = await make();
   const volumeId = volumes.add('11111111-0000-4000-8000-000000000002');
   const path = `/servers/${id}/os-volume_attachments`;
@@ -224,7 +224,7 @@ test('a volume says that it is on its way from the answer until the guest has le
   });
   expect((await cloud.call('member', 'DELETE', `${path}/${volumeId}`)).status).toBe(202);
   expect(volumes.detaching.size).toBe(1);
-  // One that keeps it is not left on its way for ever.
+  // If the guest keeps the disk, the volume does not stay in `detaching`.
   answer();
   await cloud.settled();
   expect(volumes.detaching.size).toBe(0);
@@ -234,7 +234,7 @@ test('a volume says that it is on its way from the answer until the guest has le
   expect(volumes.holders(volumeId)).toBe('available');
 });
 
-test('nothing is kept for a project that does not exist', async () => {
+test('nothing is stored for a project that does not exist', async () => {
   const refused = 'Project ID no-such is not a valid project.';
   const quota = await cloud.call('admin', 'PUT', '/os-quota-sets/no-such', {
     quota_set: { cores: 5 },
@@ -248,7 +248,7 @@ test('nothing is kept for a project that does not exist', async () => {
   expect([access.status, access.body.badRequest?.message]).toEqual([400, refused]);
 });
 
-test('words for networks are of the versions that have them', async () => {
+test('network keywords are accepted only in the microversions that define them', async () => {
   const server = { name: 'web', imageRef: imageId, flavorRef: '1', networks: 'none' };
   const answer = await cloud.call('member', 'POST', '/servers', { server }, '2.36');
   expect([answer.status, answer.body.badRequest?.message]).toEqual([
@@ -257,7 +257,7 @@ test('words for networks are of the versions that have them', async () => {
   ]);
 });
 
-test('what clients look for by name is there', async () => {
+test('the names that clients look up exist', async () => {
   const { extensions } = (await cloud.call('member', 'GET', '/extensions')).body;
   expect(extensions).toContainEqual(
     expect.objectContaining({ alias: 'OS-SCH-HNT', name: 'SchedulerHints' }),
@@ -277,7 +277,7 @@ test('what clients look for by name is there', async () => {
   expect(await services('?binary=nova-conductor')).toEqual([['nova-conductor', 'up']]);
 });
 
-test('a part of a name finds its servers, whatever the case', async () => {
+test('servers can be filtered by a substring of the name, ignoring case', async () => {
   const id = await make();
   const found = async (part: string) =>
     (await cloud.call('member', 'GET', `/servers?name~=${part}`, undefined, latest)).body.servers;
@@ -285,11 +285,11 @@ test('a part of a name finds its servers, whatever the case', async () => {
   expect(await found('w.b')).toEqual([]);
 });
 
-describe('what a list is asked for is not passed over', () => {
+describe('listings honor their query parameters', () => {
   const list = (path: string, as: 'admin' | 'member' = 'admin') =>
     cloud.call(as, 'GET', path, undefined, latest);
 
-  test('pages of hypervisors', async () => {
+  test('paging of hypervisors', async () => {
     const { hypervisors } = (await list('/os-hypervisors')).body;
     const last = hypervisors.at(-1).id;
     expect((await list(`/os-hypervisors/detail?marker=${last}`)).body.hypervisors).toEqual([]);
@@ -297,7 +297,7 @@ describe('what a list is asked for is not passed over', () => {
     expect((await list('/os-hypervisors?limit=1&hypervisor_hostname_pattern=o')).status).toBe(400);
   });
 
-  test('pages of somebody else’s key pairs', async () => {
+  test("paging of another user's key pairs", async () => {
     const user_id = 'someone';
     for (const name of ['a', 'b'])
       await cloud.call('admin', 'POST', '/os-keypairs', { keypair: { name, user_id } }, '2.10');
@@ -308,7 +308,7 @@ describe('what a list is asked for is not passed over', () => {
     ]);
   });
 
-  test('servers by drive, progress, status and time', async () => {
+  test('server filters for config drive, progress, status and time', async () => {
     const id = await make();
     const found = async (query: string) => {
       const { body } = await list(`/servers?${query}`, 'member');
@@ -332,7 +332,7 @@ describe('what a list is asked for is not passed over', () => {
   });
 });
 
-test('a swap disk is asked for in MiB, and empty disks together are no larger than the flavor has', async () => {
+test('swap sizes are in MiB, and blank disks together cannot exceed the flavor', async () => {
   const flavor = {
     name: 'swapping',
     ram: 64,
@@ -367,7 +367,7 @@ test('a swap disk is asked for in MiB, and empty disks together are no larger th
   await cloud.settled();
 });
 
-test('a host that is not there is named, and so is what cannot be had', async () => {
+test('errors name an unknown host or an unavailable feature', async () => {
   const host = 'nowhere';
   const wanted = { name: 'web', imageRef: imageId, flavorRef: '1', networks: 'none', host };
   const made = await cloud.call('admin', 'POST', '/servers', { server: wanted }, latest);

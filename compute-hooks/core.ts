@@ -1,4 +1,4 @@
-/** What every part of the compute service shares. */
+/** The state and dependencies shared by the compute service. */
 import type { Kysely, Transaction } from 'kysely';
 import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
@@ -26,21 +26,22 @@ import type { ComputeTables } from './tables.ts';
 export type Db = Kysely<ComputeTables>;
 export type Tx = Transaction<ComputeTables>;
 
-/** A machine that runs guests. */
 export interface ComputeHost {
   readonly name: string;
   readonly hypervisor: Hypervisor;
-  /** Absent where there is no network service: guests have no ports then. */
+  /** Absent without a network service, in which case guests have no ports. */
   readonly network?: HostNetwork;
-  /** Where guests of this host reach their disks. */
+  /** The socket through which this host's guests reach their disks. */
   readonly nbdSocketPath: string;
   /** Its availability zone, unless an aggregate has one. */
   readonly zone?: string | undefined;
-  /** Only members have it. False for a guest that ended with its machine, and is therefore restarted. */
+  /** Members only. False for a guest that died with its machine, and must be restarted. */
   readonly hasShutDown?: (serverId: string) => Promise<boolean>;
-  /** Only members have it. */
+  /** Members only. */
   readonly direct?: DirectMigration | undefined;
-  /** Only bare-metal nodes have it, which take their disk and ports by themselves. Returns whether the server's image is written. */
+  /**
+   * Bare-metal nodes only; they set up their own disk and ports. True once the image is written.
+   */
   readonly deploy?: (serverId: string) => Promise<boolean>;
   readonly space: () => Promise<{ readonly totalBytes: number; readonly freeBytes: number }>;
 }
@@ -55,13 +56,13 @@ export interface ComputeCoreOptions extends ServiceParts {
   readonly services?: ServiceCalls;
   readonly standings: Standings;
   readonly projects: Projects;
-  /** What guests tell at the metadata address. */
+  /** Handles the signals that guests post to the metadata service. */
   readonly takeSignal: TakeSignal;
-  /** What others want a guest to be set up with, as JSON; it asks at the metadata address. */
+  /** Software deployments as JSON, which guests poll from the metadata service. */
   readonly deploymentsFor?: DeploymentsFor;
   readonly hosts: readonly ComputeHost[];
   readonly settings: ComputeSettings;
-  /** Where clients reach consoles: `http://host:port/compute-console`. */
+  /** The consoles' base URL: `http://host:port/compute-console`. */
   readonly consoleUrl: string;
 }
 
@@ -79,15 +80,15 @@ export class ComputeCore extends ServiceCore<ComputeTables> {
   readonly projects: Projects;
   readonly takeSignal: TakeSignal;
   readonly deploymentsFor: DeploymentsFor | undefined;
-  /** Those within reach: they come and go. */
+  /** The hosts that are currently connected. */
   readonly hosts: Map<string, ComputeHost>;
-  /** Members whose lease has expired. Their guests are paused or dead, and rollbacks do not wait for them. */
+  /** Members with an expired lease. Their guests are paused or dead, so rollbacks skip them. */
   readonly fenced = new Set<string>();
   readonly settings: ComputeSettings;
   readonly consoleUrl: string;
-  /** How far the servers are that move just now, by operation. */
+  /** The progress of running migrations, by operation ID. */
   readonly moving = new Map<string, MoveProgress>();
-  /** Server id → what its guest is told once. */
+  /** Server ID → the admin password for its guest's next start. */
   readonly passwords = new Map<string, string>();
   private readonly startedMs = this.clock.monotonicMs();
 
@@ -110,13 +111,12 @@ export class ComputeCore extends ServiceCore<ComputeTables> {
     this.consoleUrl = options.consoleUrl;
   }
 
-  /** Nobody's quotas or rights are kept: a name instead of an id, say. */
+  /** Prevents storing quotas or access for an unknown project, such as a name given as an ID. */
   async checkProject(id: string): Promise<void> {
     if (!(await this.projects.exists(id)))
       throw refused(`Project ID ${id.slice(0, 255)} is not a valid project.`);
   }
 
-  /** The host by this name, as the controller reaches it. */
   host(name: string | null): ComputeHost {
     const host = this.hosts.get(name ?? '');
     if (host !== undefined) return host;
@@ -130,12 +130,11 @@ export class ComputeCore extends ServiceCore<ComputeTables> {
     );
   }
 
-  /** A change that touches a project's quotas; such changes run one at a time. */
+  /** A transaction that affects a project's quotas. Such transactions are serialized. */
   changeOf<T>(projectId: string, work: (transaction: Tx) => Promise<T>): Promise<T> {
     return this.change(work, this.quotas.lockOf(projectId));
   }
 
-  /** The usage of servers, by id. */
   usageOf(serverIds: readonly string[]): Promise<ReadonlyMap<string, readonly UsageSpan[]>> {
     return usageOf(this.state.db, 'server', serverIds);
   }

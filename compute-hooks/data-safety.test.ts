@@ -11,7 +11,7 @@ const volumes = memoryVolumes();
 const asked: ServiceQuestion[] = [];
 const cloud = await startComputeCloud({
   volumes,
-  // The image service lists the backups that were filled, after a newer one by the clock.
+  // The image service lists the completed backups, after one with a later timestamp.
   services: {
     call: async (question) => {
       asked.push(question);
@@ -58,7 +58,7 @@ test.each([
     when: 'its guest does not start',
     fail: () => Object.assign(hypervisor, { failing: { call: 'start', failure: refusal } }),
   },
-])('a rebuild leaves the server its root disk when $when', async ({ fail }) => {
+])("a rebuild keeps the server's root disk when $when", async ({ fail }) => {
   const id = await make();
   const [before, root] = [diskIds(), bootDisk(id)];
   fail();
@@ -96,7 +96,7 @@ test('a rebuild reimages a boot volume once, and a paused controller cannot do i
   await expect(late).rejects.toMatchObject({ code: 'rebuild-superseded' });
 });
 
-test('a resize that fails ends, and does not revert the root disk', async () => {
+test('a failed resize terminates, and does not revert the root disk', async () => {
   const id = await make();
   const revert = vi.spyOn(cloud.disks, 'revert');
   hypervisor.failing = { call: 'start', failure: refusal };
@@ -108,7 +108,7 @@ test('a resize that fails ends, and does not revert the root disk', async () => 
   expect(cloud.disks.kept.get(bootDisk(id) ?? '')?.snapshots).toEqual(new Set());
 });
 
-test('a creation that fails keeps the volumes that it was given', async () => {
+test("a failed creation keeps the user's existing volumes", async () => {
   const uuid = volumes.add('00000000-0000-4000-8000-000000000002', 1, imageId);
   const mapping = { uuid, source_type: 'volume', destination_type: 'volume', boot_index: 0 };
   hypervisor.failing = { call: 'start', failure: refusal };
@@ -118,7 +118,7 @@ test('a creation that fails keeps the volumes that it was given', async () => {
   const failedByUs = Date.now() * 1000 + 1000;
   await cloud.call('member', 'DELETE', `/servers/${id}`);
   await cloud.settled();
-  // The volume service deletes it only if nobody has used it since the failure.
+  // The volume service deletes it only if it has not been used since the failure.
   expect(ending.mock.calls[0]?.[0].unusedSinceUs).toBeLessThanOrEqual(failedByUs);
 });
 

@@ -1,4 +1,4 @@
-/** Every failure the compute API can answer with, in Nova's words and status codes. */
+/** The compute API's errors, with Nova's messages and status codes. */
 import { type FailureTable, failing, faultDialect, stated, usualFailures } from '#cloud/api';
 import type { Failure } from '#common';
 

@@ -1,4 +1,4 @@
-/** The fields that request bodies share, as schemas, and stored JSON read back. Limits are Nova's. */
+/** Schemas for common request fields, with Nova's limits, and value formatting. */
 import { isIP } from 'node:net';
 import Type from 'typebox';
 import { closedObject } from '#cloud/api';
@@ -30,7 +30,7 @@ export const metadata = Type.Record(
 );
 export const object = <T extends Type.TProperties>(properties: T) => closedObject(properties);
 
-/** An address as it is shown: empty for none, version 6 in its shortest form. */
+/** Normalizes an access IP for display: empty for none, and IPv6 in its shortest form. */
 export function address(text: string, version: 4 | 6): string {
   if (text === '') return '';
   if (isIP(text) !== version) throw refused(`'${text.slice(0, 64)}' is not an 'ipv${version}'`);

@@ -5,11 +5,11 @@ import { fingerprintOf, keyTypeOf, makeKey } from './key-material.ts';
 
 const seams = { clock: systemClock, random: seededRandom(1) };
 
-test('a certificate names its user to Windows guests, and its private key fits', async () => {
+test("an x509 key pair has the user's principal name and a matching private key", async () => {
   const { publicKey, privateKey } = await makeKey('x509', 'ada', seams);
   const certificate = new X509Certificate(publicKey);
   expect(certificate.subject).toBe('CN=ada');
-  // As `openssl` prints a user principal name, in a form that Node shows but does not read.
+  // Node.js prints the user principal name as an `othername`, but does not decode it.
   expect(certificate.subjectAltName).toContain('othername');
   expect(certificate.keyUsage).toEqual(['1.3.6.1.5.5.7.3.2']);
   expect(certificate.checkPrivateKey(createPrivateKey(privateKey))).toBe(true);
@@ -18,7 +18,7 @@ test('a certificate names its user to Windows guests, and its private key fits',
   expect(() => fingerprintOf('x509', 'ssh-rsa AAAA')).toThrow(/fingerprint/);
 });
 
-test('an ssh key is a line of its type, named by the MD5 of its bytes', async () => {
+test("an SSH key has OpenSSH's format and an MD5 fingerprint", async () => {
   const { publicKey, privateKey } = await makeKey('ssh', 'ada', seams);
   expect(publicKey).toMatch(/^ssh-rsa AAAA\S+ Generated-by-Pileus$/);
   expect(createPrivateKey(privateKey).asymmetricKeyDetails).toMatchObject({ modulusLength: 2048 });
@@ -34,7 +34,7 @@ test.each([
   ['as a file has it', `${whole}\n`],
   ['with blanks and a byte order mark before it', `\uFEFF  ${whole}\r\n`],
   ['with a comment in Russian', `${whole} ключ`],
-])('a public key is taken %s', (_how, text) => {
+])('a public key is accepted %s', (_how, text) => {
   expect(fingerprintOf('ssh', text)).toBe('65:96:2d:fc:e8:d5:a9:11:64:0c:0f:ea:00:6e:5b:bd');
 });
 

@@ -1,4 +1,4 @@
-/** What key pairs are made of: RSA keys in OpenSSH's form, and the certificates by which Windows guests know their users. */
+/** Generates and fingerprints key pairs: OpenSSH RSA keys, and x509 certificates for Windows. */
 import { createHash, generateKeyPair, X509Certificate } from 'node:crypto';
 import { promisify } from 'node:util';
 import type { Clock, Random } from '#common';
@@ -10,7 +10,7 @@ export type KeyType = 'ssh' | 'x509';
 export interface KeyMaterial {
   /** A line of `authorized_keys`, or a certificate in PEM. */
   readonly publicKey: string;
-  /** PEM; only the caller who had it made ever sees it. */
+  /** PEM. It is returned once to the caller, and never stored. */
   readonly privateKey: string;
 }
 
@@ -37,7 +37,7 @@ export async function makeKey(
   return { publicKey: `${openSshOf(publicKey)} Generated-by-Pileus`, privateKey };
 }
 
-/** As upstream names keys: the MD5 of an ssh key's bytes, the SHA-1 of a certificate's. */
+/** As in Nova: the MD5 of an SSH key, or the SHA-1 of a certificate. */
 export function fingerprintOf(type: KeyType, publicKey: string): string {
   return type === 'x509' ? certificatePrint(publicKey) : sshPrint(publicKey);
 }
@@ -50,7 +50,7 @@ function certificatePrint(pem: string): string {
   }
 }
 
-/** How many fields a whole key of a type has, the type's own name included (RFC 4253 §6.6, 5656 §3.1, 8709 §4; PROTOCOL.u2f). */
+/** Fields per key type, including its name (RFC 4253 §6.6, 5656 §3.1, 8709 §4; PROTOCOL.u2f). */
 const fieldsOf: Readonly<Record<string, number>> = {
   'ssh-rsa': 3,
   'ssh-dss': 5,
@@ -73,7 +73,7 @@ function sshPrint(publicKey: string): string {
   return hex.match(/../g)?.join(':') ?? '';
 }
 
-/** Each with its length before it; undefined when the last one is cut short. */
+/** Splits length-prefixed fields. Undefined if the last one is truncated. */
 function fieldsIn(bytes: Buffer): string[] | undefined {
   const fields: string[] = [];
   for (let at = 0; at < bytes.length; ) {
@@ -95,7 +95,7 @@ function reasonOf(text: string): string {
   return ': expected one line such as "ssh-ed25519 AAAA… name"';
 }
 
-/** RFC 4253, 6.6: the words of an RSA key, each behind its length. */
+/** RFC 4253 §6.6: the length-prefixed fields of an RSA key. */
 function openSshOf(der: Buffer): string {
   let at = readLength(der, 1).next;
   const integers: Buffer[] = [];

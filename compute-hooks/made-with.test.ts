@@ -14,7 +14,7 @@ const create = (more: object, version: string) => {
   return cloud.call('member', 'POST', '/servers', { server }, version);
 };
 
-test('a server brings files that it was made with, by its config drive', async () => {
+test('injected files reach the guest through the config drive', async () => {
   const contents = Buffer.from('welcome to the machine').toString('base64');
   const files = (count: number, file: object) => ({
     personality: Array.from({ length: count }, () => ({ path: '/etc/motd', contents, ...file })),
@@ -37,7 +37,7 @@ test('a server brings files that it was made with, by its config drive', async (
     expect((await create(wanted, version)).status).toBe(status);
 });
 
-test('what has no name is not there, and parts are found by the names that clients know', async () => {
+test('a path with an empty ID is not found, and subresources have the names that clients use', async () => {
   const status = async (method: string, path: string) =>
     (await cloud.call('admin', method, path)).status;
   expect(await status('GET', '/os-simple-tenant-usage/?start=2026-01-01T00:00:00')).toBe(404);
@@ -48,7 +48,7 @@ test('what has no name is not there, and parts are found by the names that clien
   expect(body.extension).toMatchObject({ alias: 'os-consoles', name: 'Consoles' });
 });
 
-test('what a request names and nobody has is a mistake in the request', async () => {
+test('a reference to a missing resource in the body is a bad request', async () => {
   const metadata = Object.fromEntries(Array.from({ length: 129 }, (_, n) => [String(n), 'x']));
   expect((await create({ metadata }, '2.1')).status).toBe(403);
   const { id } = (await create({}, '2.1')).body.server;
@@ -64,7 +64,7 @@ test('what a request names and nobody has is a mistake in the request', async ()
     return (await cloud.call('member', 'GET', `/servers/${id}`)).body.server.status;
   };
   expect(await statusNow()).toBe('ACTIVE');
-  // What was off stays off.
+  // A stopped server stays stopped.
   await act({ 'os-stop': null });
   expect(await statusNow()).toBe('SHUTOFF');
   expect((await act({ rebuild: { imageRef: imageId } })).status).toBe(202);

@@ -1,4 +1,4 @@
-/** Records of servers' moves from host to host. One has the id of the operation that moves, and is written in that one's transactions. */
+/** Nova's migration records. Each has its operation's ID, and is written in its transactions. */
 
 import { findRow, insertRows } from '#cloud/state';
 import type { ComputeCore, Tx } from './core.ts';
@@ -6,7 +6,7 @@ import type { MigrationRow } from './tables.ts';
 
 export type MoveKind = 'resize' | 'migration' | 'live-migration' | 'evacuation';
 
-/** While it goes on, and when it has succeeded, in Nova's words. */
+/** Nova's statuses while the migration runs, and after it has succeeded. */
 const statuses: Readonly<Record<MoveKind, readonly [during: string, done: string]>> = {
   resize: ['migrating', 'finished'],
   migration: ['migrating', 'finished'],
@@ -14,7 +14,7 @@ const statuses: Readonly<Record<MoveKind, readonly [during: string, done: string
   evacuation: ['pre-migrating', 'done'],
 };
 
-/** Transactions are serializable: two that found the same last number do not both succeed, and the index sees to it. */
+/** Serializable transactions and a unique index prevent duplicate migration numbers. */
 export async function recordMove(
   core: ComputeCore,
   transaction: Tx,
@@ -36,7 +36,7 @@ export async function recordMove(
   });
 }
 
-/** At the end of its operation. */
+/** Called when the migration's operation ends. */
 export async function endMove(
   core: ComputeCore,
   transaction: Tx,
@@ -50,7 +50,7 @@ export async function endMove(
   await setMove(core, transaction, operation.id, status);
 }
 
-/** The move that a resized server waits with, confirmed or reverted. */
+/** Marks a resize's migration as confirmed or reverted. */
 export async function settleMove(
   core: ComputeCore,
   transaction: Tx,

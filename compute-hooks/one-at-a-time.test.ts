@@ -1,4 +1,4 @@
-/** Who may do something to a server at a time, and whose its guest and its disks are. */
+/** Exclusive access to a server, its guest and its disks. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type ComputeCloud, imageId, startComputeCloud } from './testing/cloud.ts';
 
@@ -22,7 +22,7 @@ const driverOf = (name: string) => {
   return driver;
 };
 
-test('of many requests at once one gets the server', async () => {
+test('only one of many concurrent actions on a server is accepted', async () => {
   const id = await make('wanted');
   for (const action of [{ 'os-stop': null }, { 'os-start': null }]) {
     const asked = Array.from({ length: 8 }, () =>
@@ -34,7 +34,7 @@ test('of many requests at once one gets the server', async () => {
   }
 });
 
-test('a lost host is cut off from a disk before its guest starts elsewhere', async () => {
+test('a lost host is fenced from a disk before its guest starts elsewhere', async () => {
   const id = await make('survivor');
   const from: string = (await show(id))['OS-EXT-SRV-ATTR:host'];
   const down = { host: from, binary: 'nova-compute', forced_down: true };
@@ -58,7 +58,7 @@ test('a lost host is cut off from a disk before its guest starts elsewhere', asy
   );
 });
 
-test('a guest without a server goes, and a server without its guest is off', async () => {
+test('an orphaned guest is removed, and a server without a guest is shut off', async () => {
   const id = await make('lonely');
   const driver = driverOf((await show(id))['OS-EXT-SRV-ATTR:host']);
   const guest = driver.guests.get(id);

@@ -1,4 +1,4 @@
-/** How a request begins a long change of a server, and how the change ends: the row is taken and set free in the operation's own transactions. */
+/** Starts and ends server operations, which lock and unlock the row in their own transactions. */
 
 import type { ExpressionBuilder } from 'kysely';
 import type { Operation } from '#cloud/operations';
@@ -16,15 +16,15 @@ import type { ComputeTables, ServerRow } from './tables.ts';
 export interface Beginning {
   readonly server: Pick<ServerRow, 'id' | 'project_id' | 'host' | 'driver'>;
   readonly kind: ServerKind;
-  /** The action's name in the server's history. */
+  /** The name of the instance action. */
   readonly action: string;
   readonly workflow: string;
   readonly input: object;
-  /** Takes the server away from the operation that is at work on it. */
+  /** Preempts the server's running operation. */
   readonly takesOver?: boolean;
 }
 
-/** For whom something is begun: a request, or whoever stands behind one of another service. */
+/** The user and request on whose behalf an operation runs. */
 export interface Asker {
   readonly caller: Pick<ComputeCaller, 'userId' | 'projectId'> | undefined;
   readonly requestId: string;
@@ -44,7 +44,7 @@ const neededCapabilities: Partial<Record<ServerKind, Capability>> = {
   'server.detach-port': 'attachInterface',
 };
 
-/** Refused when another operation is at work on the server, or its driver lacks the capability. */
+/** Fails if another operation is running on the server, or its driver lacks the capability. */
 export async function begin(
   core: ComputeCore,
   transaction: Tx,
@@ -83,7 +83,7 @@ export async function begin(
   return operation.id;
 }
 
-/** What a refusal calls the coming or going of a device, which is no task that clients see. */
+/** The state named in errors during an attach or detach, which has no visible task state. */
 export const devicesState = 'updating';
 
 async function take(transaction: Tx, beginning: Beginning, operationId: string): Promise<void> {
@@ -114,7 +114,7 @@ async function take(transaction: Tx, beginning: Beginning, operationId: string):
   throw computeFailure('wrong-state', { action: beginning.action, id, what: 'task_state', state });
 }
 
-/** Something that happens within the request, for the server's history. */
+/** Records an instance action that completes within the request. */
 export async function record(
   core: ComputeCore,
   transaction: Tx,
@@ -143,7 +143,7 @@ export const failureOf = (operation: Operation): string | null =>
     ? null
     : (operation.error?.message ?? `The operation was ${operation.state}.`);
 
-/** Sets a server free at the end of its operation; a failure stays with it as its reason. */
+/** Unlocks the server at the end of its operation, and stores any failure as its fault. */
 export async function finish(
   core: ComputeCore,
   transaction: Tx,
@@ -167,7 +167,7 @@ export async function finish(
     .execute();
 }
 
-/** Changes a server while this operation is at work on it; another may have taken it over meanwhile. */
+/** Updates the server only if this operation has not been preempted. */
 export async function change(
   core: ComputeCore,
   transaction: Tx,

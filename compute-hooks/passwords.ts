@@ -1,4 +1,4 @@
-/** Passwords of servers while they are made: told to whoever asked and to the guest, kept nowhere. */
+/** Admin passwords, which are returned to the caller, passed to the guest, and never stored. */
 import type { ComputeCore } from './core.ts';
 
 const letters = 'ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23456789';
@@ -8,14 +8,14 @@ const storedMax = 1_000;
 export function newPassword(core: ComputeCore): string {
   let password = '';
   while (password.length < length)
-    // Bytes past the last whole run of letters would make some of them likelier.
+    // Rejection sampling avoids modulo bias.
     for (const byte of core.random.bytes(length))
       if (byte < 256 - (256 % letters.length) && password.length < length)
         password += letters[byte % letters.length];
   return password;
 }
 
-/** Until its guest has been started. */
+/** Holds the password in memory until the guest starts. */
 export function keepPassword(core: ComputeCore, serverId: string, password: string): void {
   const [oldest] = core.passwords.keys();
   if (core.passwords.size >= storedMax && oldest !== undefined) core.passwords.delete(oldest);

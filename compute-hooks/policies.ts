@@ -1,4 +1,4 @@
-/** Who may do what: upstream's defaults (readers look, members change what is their project's, administrators everything). */
+/** Nova's default policy rules for readers, members and administrators. */
 import type { PolicyRules } from '#cloud/api';
 
 const reader = 'role:admin or (role:reader and project_id:%(project_id)s)';

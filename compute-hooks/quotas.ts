@@ -1,4 +1,4 @@
-/** What servers, key pairs and groups count towards quotas, and what is said when there is no more. */
+/** Quotas of servers, key pairs and server groups, with Nova's error messages. */
 import { type Facts, isFailure } from '#common';
 import type { ComputeCore, Tx } from './core.ts';
 import { computeFailure } from './failures.ts';
@@ -7,7 +7,7 @@ import type { ComputeSettings } from './settings.ts';
 
 export const resourceOf = (name: string): string => `compute.${name}`;
 
-/** Limits that older versions of the API have: on files at creation, and on what the network service counts. */
+/** Limits that only older microversions show: injected files and network resources. */
 const older = {
   injected_files: injectedFilesMax,
   injected_file_content_bytes: injectedBytesMax,
@@ -35,7 +35,7 @@ export function quotaDeclarations(settings: ComputeSettings) {
   }));
 }
 
-/** Makes what `holder` counts these amounts; refused in Nova's words when the quota is exceeded. */
+/** Sets the amounts that `holder` counts against the quota. Fails if they exceed it. */
 export async function hold(
   core: ComputeCore,
   transaction: Tx,

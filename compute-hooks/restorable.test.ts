@@ -1,10 +1,10 @@
-/** Servers that were deleted, and are still there for a while. */
+/** Soft-deleted servers, and their restoration. */
 
 import { afterAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { imageId, startComputeCloud } from './testing/cloud.ts';
 
-// Those that are looked for are old at once; nobody looks unless told to.
+// Retention expires at once, but nothing is reclaimed until a test triggers it.
 const cloud = await startComputeCloud({ settings: { restorableMs: 1 } });
 afterAll(() => cloud.close());
 
@@ -25,7 +25,7 @@ const remove = async (id: string, query = '') => {
   await cloud.settled();
 };
 
-test('whoever deletes a server can ask for a way back', async () => {
+test('a deletion can request that the server stay restorable', async () => {
   const id = await make();
   await remove(id, '?restorable=true');
   expect([await status(id), await listed()]).toEqual(['SOFT_DELETED', []]);
@@ -35,7 +35,7 @@ test('whoever deletes a server can ask for a way back', async () => {
   await cloud.settled();
   expect([await status(id), await listed()]).toEqual(['ACTIVE', [id]]);
 
-  // Its time is up.
+  // The retention time has passed.
   await remove(id, '?restorable=true');
   await cloud.reconcile();
   await cloud.settled();
@@ -57,7 +57,7 @@ test.each([{ shelve: null }, { rescue: null }])(
   },
 );
 
-test('whoever does not ask deletes at once, also what could still be restored', async () => {
+test('a plain deletion is immediate, even for a soft-deleted server', async () => {
   const id = await make();
   await remove(id);
   expect(await status(id)).toBeUndefined();

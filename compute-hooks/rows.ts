@@ -1,4 +1,4 @@
-/** Finding rows for requests: what a caller may not know of is not there. */
+/** Looks up rows for requests. Rows that the caller may not see are not found. */
 
 import { findRows, sortedRows } from '#cloud/state';
 import { callerOf, parameter, type Request } from './caller.ts';
@@ -20,7 +20,7 @@ export async function findServer(db: Reader, id: string): Promise<ServerRow | un
     .executeTakeFirst();
 }
 
-/** The server, when the caller may see it; the same 404 for what is not there and for what is another project's. */
+/** Returns the same 404 for a missing server and for another project's. */
 export async function visibleServer(db: Reader, request: Request, id: string): Promise<ServerRow> {
   const row = await findServer(db, id);
   const caller = callerOf(request);
@@ -32,7 +32,7 @@ export async function visibleServer(db: Reader, request: Request, id: string): P
 export const theServer = (core: ComputeCore, request: Request, from: Reader = core.db) =>
   visibleServer(from, request, parameter(request, 'server_id'));
 
-/** What policy rules see of the server named in the path. */
+/** The policy target for the server in the path. */
 export function serverTarget(core: ComputeCore) {
   return async (request: Request) => {
     const row = await theServer(core, request);
@@ -48,7 +48,7 @@ export async function volumesOf(db: Reader, row: ServerRow): Promise<DiskRow[]> 
   return (await disksOf(db, row.id)).filter(({ kind }) => kind === 'volume');
 }
 
-/** How many servers have the volume. */
+/** How many servers have the volume attached. */
 export async function holdersOf(db: Reader, volumeId: string): Promise<number> {
   const disks = await findRows(db, 'compute_disk', { volume_id: volumeId }, ['id']);
   return disks.length;
@@ -68,14 +68,14 @@ export async function attachedDisk(
   });
 }
 
-/** Of a new disk. */
+/** The swap columns of a new disk. */
 export const unswapped = {
   attachment_id: null,
   other_volume_id: null,
   other_attachment_id: null,
 } as const;
 
-/** What its volume is reached by; another one after its volume was swapped. */
+/** The disk's attachment ID, which changes when its volume is swapped. */
 export const attachmentOf = (disk: Pick<DiskRow, 'id' | 'attachment_id'>): string =>
   disk.attachment_id ?? disk.id;
 

@@ -1,6 +1,6 @@
 /**
- * Choosing a host: filters say which can take a server at all, weights which of them is best. The choice and the claim on the host's
- * resources are made in the transaction that writes the server, so that what is given out and what is there cannot differ.
+ * The scheduler: filters select hosts, and weights rank them. The choice and its allocation are
+ * made in the transaction that writes the server, so hosts cannot be overallocated.
  */
 
 import { drop, type Takings, take } from './allocations.ts';
@@ -24,7 +24,7 @@ export interface Placing extends DriverRequest {
   readonly projectId: string;
   readonly userId: string;
   readonly zone: string | null;
-  /** Only this host, as administrators may say. */
+  /** A host that an administrator requested. */
   readonly forcedHost?: string;
   readonly avoidHosts?: readonly string[];
   readonly group: GroupRow | undefined;
@@ -33,7 +33,7 @@ export interface Placing extends DriverRequest {
   readonly check?: DestinationCheck | undefined;
 }
 
-/** The best host, claimed; or why there is none. */
+/** Selects and claims the best host, or returns why there is none. */
 export async function place(
   core: ComputeCore,
   transaction: Tx,
@@ -84,7 +84,7 @@ function whyNoDriver(placing: Placing): string {
 const whyOf = (filter: string, requested: number) =>
   `No valid host was found. There are not enough hosts available (${requested === 0 ? 'no compute host is registered' : `${filter} left none of ${requested}`}). Try another flavor or zone, or add capacity.`;
 
-/** Host → what the server would take there and of what belongs to it; undefined where the flavor's sizes say it all. */
+/** Host → the allocations on its provider tree. Undefined if the flavor needs no search. */
 async function searched(
   core: ComputeCore,
   transaction: Tx,
@@ -114,7 +114,7 @@ const consumerOf = ({ serverId, projectId, userId }: Claimed, type = 'INSTANCE')
   type,
 });
 
-/** Makes what the server takes of this host, and of no other, what its flavor says: it was there, or is on its way back. */
+/** Sets the server's allocations to its flavor on this host only, as when it returns there. */
 export async function claim(
   core: ComputeCore,
   transaction: Tx,
@@ -126,7 +126,7 @@ export async function claim(
   await take(transaction, consumer, takingsOn(hostId, { placing, takings }));
 }
 
-/** What has been given back may be found taken: then hosts have less than nothing left for a while. */
+/** Ignores usage: released capacity may be taken, so a host can be overcommitted for a while. */
 const emptied = (world: World): World => ({
   ...world,
   providers: new Map([...world.providers].map(([id, one]) => [id, { ...one, used: {} }])),
@@ -139,7 +139,7 @@ export async function release(transaction: Tx, serverId: string): Promise<void> 
 interface Context {
   readonly core: ComputeCore;
   readonly placing: Placing;
-  /** Server id → host, of the servers that hints and the group speak of. */
+  /** Server ID → host, for the servers in the hints and the group. */
   readonly members: ReadonlyMap<string, string>;
   readonly takings: ReadonlyMap<string, Takings> | undefined;
 }
@@ -234,7 +234,7 @@ async function membersOf(transaction: Tx, placing: Placing): Promise<Map<string,
   return new Map(known.map((row) => [row.id, row.host ?? '']));
 }
 
-/** Free capacity spreads servers out; the soft policies of groups weigh more than that. */
+/** Free capacity spreads servers out; a group's soft policy outweighs it. */
 function weightOf(view: HostView, { placing, members }: Context): number {
   const left = (name: string) => 1 - (view.used[name] ?? 0) / Math.max(view.capacity[name] ?? 0, 1);
   const here = [...members.values()].filter((host) => host === view.row.name).length;

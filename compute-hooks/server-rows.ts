@@ -1,7 +1,6 @@
 /**
- * The one place that writes servers' rows: whoever changes what a server costs changes its usage in the same transaction.
- *
- * `updateServers` takes the columns that nothing is charged by; the compiler refuses the others there.
+ * All writes of server rows, so that a billable change updates usage in the same transaction.
+ * `updateServers` accepts only columns that do not affect usage.
  */
 import type { Expression, ExpressionBuilder, SqlBool } from 'kysely';
 import {
@@ -17,7 +16,7 @@ import type { ComputeCore, Db, Tx } from './core.ts';
 import { parseFlavor } from './guests/flavor-facts.ts';
 import type { ComputeTables, ServerRow } from './tables.ts';
 
-/** What usage follows from, with the times at which it changes; and what costs are told apart by. */
+/** The columns that determine usage, its timestamps and its cost labels. */
 type Charged =
   | 'id'
   | 'metadata_json'
@@ -46,13 +45,13 @@ export async function insertServer(transaction: Tx, row: ServerRow): Promise<voi
   await labelUsage(transaction, usedBy(row), labelsOf(row));
 }
 
-/** Returns how many there were. */
+/** Returns the number of rows updated. */
 export async function updateServers(db: Db | Tx, where: Where, set: Uncharged): Promise<number> {
   const done = await db.updateTable('compute_server').set(set).where(all(where)).executeTakeFirst();
   return Number(done.numUpdatedRows);
 }
 
-/** The same for every column, and for what it costs. */
+/** Like `updateServers`, but accepts every column and records usage. */
 export async function changeServers(
   { clock }: Pick<ComputeCore, 'clock'>,
   transaction: Tx,
@@ -65,7 +64,7 @@ export async function changeServers(
     .where(all(where))
     .returningAll()
     .execute();
-  // The very moment that the row tells of, where it tells of one.
+  // Uses the row's own timestamp, if the change sets one.
   const atUs = set.deleted_at_us ?? set.launched_at_us ?? set.updated_at_us ?? clock.nowUs();
   for (const row of rows) {
     await follow(transaction, row, atUs);
@@ -98,13 +97,13 @@ function factsOf(row: ServerRow): UsageFacts {
   };
 }
 
-/** A server that has never run is being built, or has failed to be; one that is shelved has no power to speak of. */
+/** A server that has never run is building or failed; a shelved one has no power state. */
 function stateOf({ made, mode, power }: ServerRow): string {
   if (made === 0) return 'building';
   return ['shelved', 'offloaded', 'soft-deleted'].includes(mode) ? mode : power;
 }
 
-/** For the first start of a program that writes usage down. */
+/** Backfills usage records for existing servers. */
 export const serversNow: PageOfUsed = async (db, afterId) => {
   const rows = await db
     .$extendTables<ComputeTables>()

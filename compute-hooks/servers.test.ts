@@ -39,7 +39,7 @@ describe.each(engines)('servers on %s', (engine) => {
   const used = async () =>
     (await cloud.call('member', 'GET', '/limits')).body.limits.absolute.totalInstancesUsed;
 
-  test('one lives from BUILD over every state of power to its end, and leaves nothing', async () => {
+  test('a server goes from BUILD through every power state to deletion, and leaks nothing', async () => {
     const id = await make('web', { metadata: { a: 'b' }, tags: ['x'], config_drive: true });
     expect(await show(id)).toMatchObject({
       status: 'ACTIVE',
@@ -88,7 +88,7 @@ describe.each(engines)('servers on %s', (engine) => {
     expect(await used()).toBe(0);
   });
 
-  test('what is not allowed now is refused in Nova’s words', async () => {
+  test("an action in the wrong state is refused with Nova's message", async () => {
     const id = await make('still');
     const refused = await cloud.call('member', 'POST', `/servers/${id}/action`, {
       'os-start': null,
@@ -109,7 +109,7 @@ describe.each(engines)('servers on %s', (engine) => {
     await remove(id);
   });
 
-  test('a server that cannot be made is in error with the reason, and holds nothing of a host', async () => {
+  test('a failed creation ends in ERROR with its fault, and holds no allocation', async () => {
     cloud.disks.failing = new Failure('conflict', 'no-room', 'There is no room');
     const id = await make('poor');
     cloud.disks.failing = undefined;
@@ -128,14 +128,14 @@ describe.each(engines)('servers on %s', (engine) => {
     await remove(none);
   });
 
-  test('a guest that ends by itself is a server that is shut off', async () => {
+  test('a server becomes SHUTOFF when its guest shuts down', async () => {
     const id = await make('fragile');
     cloud.hypervisors.get('one')?.endByItself(id);
     await until(async () => expect((await show(id)).status).toBe('SHUTOFF'));
     await remove(id);
   });
 
-  test('many at once, as many as the quota has room for', async () => {
+  test('multiple creation builds as many servers as the quota allows', async () => {
     const over = await cloud.call(
       'member',
       'POST',
@@ -163,7 +163,7 @@ describe.each(engines)('servers on %s', (engine) => {
     expect(await used()).toBe(0);
   });
 
-  test('deleting while it is being made ends it', async () => {
+  test('deleting a server cancels its creation', async () => {
     const made = await cloud.call('member', 'POST', '/servers', server('brief'), '2.93');
     await cloud.call('member', 'DELETE', `/servers/${made.body.server.id}`);
     await cloud.settled();
@@ -174,7 +174,7 @@ describe.each(engines)('servers on %s', (engine) => {
 });
 
 describe('several hosts', () => {
-  test('a server moves while it runs; a move that fails leaves it where it was', async () => {
+  test('live migration moves a running server, and a failed one leaves it on its source', async () => {
     const cloud = await startComputeCloud({ hosts: ['one', 'two'] });
     const show = async (id: string) =>
       (await cloud.call('admin', 'GET', `/servers/${id}`, undefined, '2.93')).body.server;
@@ -210,7 +210,7 @@ describe('several hosts', () => {
     const used = hosts.body.hypervisors.map((one: { vcpus_used: number }) => one.vcpus_used);
     expect(used.sort()).toEqual([0, 1]);
 
-    // What had left whole and never arrived is not lost: begun again or not, it goes on where its memory is.
+    // If the destination never receives the memory, the guest resumes on the source.
     const there = cloud.hypervisors.get(to);
     if (there === undefined) throw new Error('no such host');
     source.failing = { call: 'received', failure: new Failure('unreachable', 'away', 'gone') };
@@ -219,7 +219,7 @@ describe('several hosts', () => {
     expect(await show(id)).toMatchObject({ status: 'ACTIVE', 'OS-EXT-SRV-ATTR:host': to });
     expect([await there.power(id), source.guests.size]).toEqual(['running', 0]);
 
-    // After the row has said that it is there, what is left is done, even by an operation that failed.
+    // Once the row names the destination, even a failed operation completes the migration.
     source.failing = { call: 'resume', failure: new Failure('conflict', 'stuck', 'not yet') };
     const moved = move(from);
     await until(async () => expect((await show(id))['OS-EXT-SRV-ATTR:host']).toBe(from));
@@ -231,7 +231,7 @@ describe('several hosts', () => {
     await cloud.close();
   });
 
-  test('after a resize that was taken back it still moves, with the disk that has grown', async () => {
+  test('a server with a grown disk can migrate after a reverted resize', async () => {
     const cloud = await startComputeCloud({ hosts: ['one', 'two'] });
     const made = await cloud.call('member', 'POST', '/servers', server('undecided'), '2.93');
     const path = `/servers/${made.body.server.id}`;
@@ -249,7 +249,7 @@ describe('several hosts', () => {
     await cloud.close();
   });
 
-  test('groups keep servers apart, zones are kept to, and a silent host is left behind', async () => {
+  test('scheduling honors anti-affinity and zones, and skips a host that is down', async () => {
     const cloud = await startComputeCloud({ hosts: ['one', 'two'] });
     const hostOf = async (id: string) =>
       (await cloud.call('admin', 'GET', `/servers/${id}`)).body.server['OS-EXT-SRV-ATTR:host'];
@@ -293,7 +293,7 @@ describe('several hosts', () => {
   });
 });
 
-test('many servers are made by one request and listed whole', async () => {
+test('one request creates many servers, and all are listed', async () => {
   // More than the executor runs at once.
   const count = 30;
   const cloud = await startComputeCloud({

@@ -1,4 +1,4 @@
-/** Asking the other services by their own APIs as whoever asks here: what they refuse is refused in their words. */
+/** Calls other services' APIs with the caller's token, and passes on their error messages. */
 import { callerOf, type Request } from './caller.ts';
 import type { ComputeCore } from './core.ts';
 import { type ComputeCode, computeFailure } from './failures.ts';
@@ -15,7 +15,7 @@ const codes: Readonly<Record<number, ComputeCode>> = {
 
 export type Question = Omit<ServiceQuestion, 'token'>;
 
-/** The answer, whatever its status. */
+/** Returns the response, whatever its status. */
 export async function attempt(
   core: ComputeCore,
   request: Request,
@@ -26,7 +26,7 @@ export async function attempt(
   return await core.services.call({ ...question, token: callerOf(request).token });
 }
 
-/** The answer's body; a refusal there is one here, and a conflict what `conflict` says: Nova's first versions had few of them. */
+/** Returns the body or throws. A 409 becomes `conflict`, since early Nova rarely used 409. */
 export async function ask(
   core: ComputeCore,
   request: Request,
@@ -42,7 +42,7 @@ export async function ask(
   throw computeFailure(code, { why, what: why });
 }
 
-/** Services wrap their message in an object of some name, or two. */
+/** Services wrap their error message in one or two objects with varying keys. */
 export function messageIn(body: unknown): string | undefined {
   if (typeof body !== 'object' || body === null) return undefined;
   if ('message' in body && typeof body.message === 'string') return body.message;

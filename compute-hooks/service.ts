@@ -1,4 +1,4 @@
-/** The compute service's HTTP API: every route, the policy, the dialect. */
+/** The compute service's HTTP API: routes, policy and error format. */
 
 import {
   apiService,

@@ -1,10 +1,10 @@
 /**
- * What the API calls a server's status, computed each time from what is known: whether it was made, what it is meant to be, the operation
- * at work, the last failure. Nothing stores a status, so nothing can be stuck in one.
+ * Derives a server's status from whether it was built, its desired state, its running operation and
+ * its last failure. No status is stored, so a server cannot be stuck in one.
  */
 import type { ServerRow } from './tables.ts';
 
-/** Kinds of operation: Nova's task state, what the status is meanwhile, and whether failing makes a server unusable. */
+/** An operation's task state, its interim status, and whether its failure means ERROR. */
 interface Kind {
   readonly task: string;
   readonly status?: string;
@@ -58,7 +58,7 @@ function kindOf(row: Facts): Kind | undefined {
   return Object.hasOwn(kinds, kind) ? kinds[kind as ServerKind] : undefined;
 }
 
-/** The last operation failed in a way that leaves the server unusable as it is. */
+/** Whether the last operation's failure left the server unusable. */
 export function isBroken(row: Facts): boolean {
   if (row.operation_id !== null) return false;
   if (row.made === 0) return true;
@@ -110,7 +110,7 @@ const statusOfVm: Readonly<Record<string, string>> = {
 const statuses = new Set<string>([
   ...Object.values(statusOfVm),
   ...Object.values(kinds).flatMap((kind: Kind) => kind.status ?? []),
-  // Of clouds that have them.
+  // Further Nova statuses, which are accepted as filter values.
   ...['MIGRATING', 'PASSWORD', 'REVERT_RESIZE', 'UNKNOWN'],
 ]);
 export const isStatus = (text: string): boolean => statuses.has(text);

@@ -1,8 +1,7 @@
 /**
- * The compute service's tables as rows. Times are microseconds since 1970, flags 0 or 1, `…_json` columns JSON text.
+ * The compute tables. Times are in microseconds since 1970, and flags are 0 or 1.
  *
- * Invariant: no row holds a status. What a server *is* follows from whether it was made, what it is meant to be (`power`, `mode`), the
- * operation at work on it and why the last one failed (`status.ts`).
+ * Invariant: no row holds a status. `status.ts` derives it.
  */
 
 export type Power = 'running' | 'stopped' | 'paused' | 'suspended';
@@ -16,15 +15,15 @@ export type ServerRow = {
   readonly hostname: string;
   readonly description: string | null;
   readonly flavor_id: string;
-  /** The flavor as it was when it was chosen (`FlavorFacts`). */
+  /** The embedded flavor. */
   readonly flavor_json: string;
   readonly image_id: string | null;
-  /** Properties of the image it was made of. */
+  /** The properties of its image. */
   readonly image_json: string;
   readonly key_name: string | null;
   readonly key_data: string | null;
   readonly user_data: string | null;
-  /** Those it was made with (`injected-files.ts`). */
+  /** Injected files; see `injected-files.ts`. */
   readonly files_json: string | null;
   readonly config_drive: number;
   readonly metadata_json: string;
@@ -43,7 +42,7 @@ export type ServerRow = {
   readonly group_id: string | null;
   readonly groups_json: string;
   readonly hints_json: string;
-  /** What a resize, shelving or rescue may go back to. */
+  /** The state to restore when a resize, shelving or rescue is reverted. */
   readonly before_json: string;
   readonly made: number;
   readonly operation_id: string | null;
@@ -53,19 +52,19 @@ export type ServerRow = {
   readonly created_at_us: number;
   readonly updated_at_us: number;
   readonly launched_at_us: number | null;
-  /** What its guest has told, encrypted with the owner's key. */
+  /** The password that the guest posted, encrypted with the owner's key. */
   readonly password: string | null;
-  /** Of a soft-deleted server that has given up its host, ports and quota: when it is deleted for good. */
+  /** When a retired server (soft-deleted, without host, ports or quota) is purged. */
   readonly retired_until_us: number | null;
-  /** Null for QEMU's. It never changes. */
+  /** Null for QEMU. It never changes. */
   readonly driver: string | null;
-  /** Servers that are gone are kept for their usage. */
+  /** Deleted servers are kept for usage reports. */
   readonly deleted_at_us: number | null;
 };
 
-/** A disk that a server has; `volume` ones are volumes of the volume service. */
+/** A server's disk. Disks of kind `volume` belong to the volume service. */
 export type DiskRow = {
-  /** Of the engine's volume for `root`, `ephemeral`, `swap`; of its first attachment for `volume`. */
+  /** The engine's volume ID for `root`, `ephemeral` and `swap`; else the first attachment ID. */
   readonly id: string;
   readonly server_id: string;
   readonly kind: string;
@@ -73,16 +72,16 @@ export type DiskRow = {
   readonly device: string;
   readonly boot_index: number | null;
   readonly size_gib: number;
-  /** The engine's volume that it is a copy of, when it is one; null, too, while that volume is being made of `image_id`. */
+  /** The volume that it is cloned from. Null if none, or while `image_id` is being converted. */
   readonly source_id: string | null;
   readonly image_id: string | null;
   readonly delete_on_termination: number;
   readonly tag: string | null;
   readonly connected: number;
   readonly created_at_us: number;
-  /** By which it reaches its volume; null while that is the disk's own id. */
+  /** Null while the attachment ID equals the disk's ID. */
   readonly attachment_id: string | null;
-  /** While its volume is being swapped: the new one, then the old one. */
+  /** During a volume swap: first the new volume, then the old one. */
   readonly other_volume_id: string | null;
   readonly other_attachment_id: string | null;
 };
@@ -92,7 +91,7 @@ export type PortRow = {
   readonly server_id: string;
   readonly position: number;
   readonly network_id: string;
-  /** A port that the user made is given back; the others are deleted. */
+  /** A user's own port is unbound on release; other ports are deleted. */
   readonly adopted: number;
   readonly fixed_ip: string | null;
   readonly tag: string | null;
@@ -142,11 +141,11 @@ export type HostRow = {
   readonly forced_down: number;
   readonly seen_at_us: number;
   readonly created_at_us: number;
-  /** Grows with each change of what is given out here, of what there is to give, and of who may have it. */
+  /** Placement's provider generation, which each change of the provider increments. */
   readonly generation: number;
 };
 
-/** A provider of resources that is no host of ours: made by Placement's API, perhaps as a part of one that is. */
+/** A provider created through the Placement API, possibly as a host's child. */
 export type ProviderRow = {
   readonly id: string;
   readonly name: string;
@@ -154,24 +153,24 @@ export type ProviderRow = {
   readonly generation: number;
 };
 
-/** What Placement's API was told of a provider's inventory: all of it, or for what a host reports itself what differs (`inventories.ts`). */
+/** Inventory written through the API. For a host's reported classes, only the overrides. */
 export type InventoryRow = {
   readonly provider_id: string;
   readonly resource_class: string;
   readonly values_json: string;
 };
 
-/** A trait that a provider was given, or an aggregate it was put into. */
+/** A provider's trait or aggregate membership. */
 export type ProviderMarkRow = {
   readonly provider_id: string;
   readonly kind: 'trait' | 'aggregate';
   readonly name: string;
 };
 
-/** Traits and classes of resources that are not among the standard ones. */
+/** A custom trait or resource class. */
 export type CustomNameRow = { readonly kind: 'trait' | 'class'; readonly name: string };
 
-/** What a consumer takes of a provider; a server does from the transaction that chose its host to the one that leaves it. */
+/** A consumer's allocation on a provider. A server has one from scheduling until it leaves. */
 export type AllocationRow = {
   readonly consumer_id: string;
   readonly provider_id: string;
@@ -179,7 +178,7 @@ export type AllocationRow = {
   readonly amount: number;
   readonly project_id: string;
   readonly user_id: string;
-  /** The same in all rows of a consumer: grows with each change of them. */
+  /** The same in all of a consumer's rows; each change increments it. */
   readonly consumer_generation: number;
   readonly consumer_type: string;
 };
@@ -205,7 +204,7 @@ export type AggregateRow = {
   readonly updated_at_us: number | null;
 };
 
-/** What was asked of a server, by whom, and what became of it. */
+/** An instance action: the request, its user and its outcome. */
 export type ActionRow = {
   readonly id: string;
   readonly server_id: string;
@@ -225,7 +224,7 @@ export type ConsoleRow = {
   readonly server_id: string;
   readonly kind: string;
   readonly until_us: number;
-  /** What its asker was allowed, in identity's words; null for those given out before that was kept. */
+  /** The user's authorization, encoded by identity. Null for tokens of earlier releases. */
   readonly standing: string | null;
 };
 
@@ -245,12 +244,12 @@ export type MigrationRow = {
   readonly updated_at_us: number;
 };
 
-/** A host in another process, as it may join. */
+/** An enrolled remote host. */
 export type MemberRow = {
   readonly name: string;
-  /** Its address among the hosts, with the prefix length; the first of the range is the controller's own machine. */
+  /** The tunnel address with its prefix length. The controller has the first of the range. */
   readonly tunnel: string;
-  /** SHA-256 of the one certificate that counts. */
+  /** SHA-256 of the host's only valid certificate. */
   readonly fingerprint: string;
   readonly created_at_us: number;
 };

@@ -1,11 +1,11 @@
-/** What a server costs, followed through its life, and what `openstack usage` makes of it. */
+/** A server's usage records through its life cycle, and `openstack usage`. */
 import { expect, test } from 'vitest';
 import { listUsage, withLabels } from '#cloud/usage';
 import { type ComputeCloud, imageId, startComputeCloud } from './testing/cloud.ts';
 
 const hourUs = 3_600_000_000;
 
-test('usage is the life of a server: its sizes, whether it ran, and its end', async () => {
+test("usage records follow a server's sizes, power states and deletion", async () => {
   const cloud = await startComputeCloud();
   try {
     const { id, row } = await live(cloud);
@@ -15,7 +15,7 @@ test('usage is the life of a server: its sizes, whether it ran, and its end', as
       toUs: Number.MAX_SAFE_INTEGER,
       limit: 100,
     });
-    // What it was labelled with is known still.
+    // Its labels survive the deletion.
     const [labelled] = await withLabels(cloud.state.db, spans);
     expect(labelled?.labels).toEqual({ team: 'red' });
     expect(spans.map(({ facts }) => [facts.state, facts.vcpus])).toEqual([
@@ -25,7 +25,7 @@ test('usage is the life of a server: its sizes, whether it ran, and its end', as
       ['running', 1],
       ['running', 2],
     ]);
-    // One after the other, from the row's first moment to its last.
+    // The spans are contiguous from creation to deletion.
     expect(spans.slice(1).map(({ fromUs }) => fromUs)).toEqual(
       spans.slice(0, -1).map(({ toUs }) => toUs),
     );

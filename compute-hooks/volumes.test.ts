@@ -59,7 +59,7 @@ beforeEach(async () => {
   };
 });
 
-test('another volume takes the place of one, and that one is free', async () => {
+test('a swap attaches the new volume and makes the old one available', async () => {
   const [before] = await attachments();
   expect((await put(old, { volumeId: next })).status).toBe(202);
   const [after, ...more] = await attachments();
@@ -75,7 +75,7 @@ test('another volume takes the place of one, and that one is free', async () => 
   const actions = await cloud.call('member', 'GET', `/servers/${id}/os-instance-actions`);
   expect(actions.body.instanceActions[0]).toMatchObject({ action: 'swap_volume', message: null });
 
-  // Back to where it was, and off the server.
+  // Swaps back, then detaches.
   expect((await put(next, { volumeId: old }, 'admin', '2.1')).status).toBe(202);
   const path = `/servers/${id}/os-volume_attachments/${old}`;
   expect((await cloud.call('member', 'DELETE', path)).status).toBe(202);
@@ -83,7 +83,7 @@ test('another volume takes the place of one, and that one is free', async () => 
   expect([next, old].map(volumes.holders)).toEqual(['available', 'available']);
 });
 
-test('what does not fit is refused as upstream refuses it', async () => {
+test('an invalid swap is rejected as in Nova', async () => {
   const cases: readonly (readonly [wanted: object, status: number, token?: string])[] = [
     [{ volumeId: next }, 403, 'member'],
     [{ volumeId: next }, 404, 'other'],
@@ -104,7 +104,7 @@ test('what does not fit is refused as upstream refuses it', async () => {
   expect((await put(old, { volumeId: next })).status).toBe(409);
 });
 
-test('a copy that breaks off leaves what was; after it was whole there is no way back', async () => {
+test('an interrupted swap keeps the old volume, unless the copy was complete', async () => {
   const driver = hypervisor();
   driver.failing = { call: 'mirrorDisk', failure: new Failure('conflict', 'torn', 'no') };
   expect((await put(old, { volumeId: next })).status).toBe(202);
@@ -123,7 +123,7 @@ test('a copy that breaks off leaves what was; after it was whole there is no way
   expect(await driver.power(id)).toBe('running');
 });
 
-test('a server that boots from a volume is rebuilt on it, with another image from 2.93 on', async () => {
+test('a volume-backed server is rebuilt in place, and with another image from 2.93', async () => {
   const root = idOf(6);
   volumes.add(root, 1, 'of-another-image');
   const server = {
@@ -147,7 +147,7 @@ test('a server that boots from a volume is rebuilt on it, with another image fro
   expect(volumes.kept.get(root)?.imageId).toBe('of-another-image');
   expect(await rebuild('2.93', 'anew')).toBe(202);
   expect(volumes.kept.get(root)?.imageId).toBe(imageId);
-  // The image that it has already: the volume stays as it is.
+  // With the same image, the volume is not reimaged.
   expect(await rebuild('2.92', 'again')).toBe(202);
   const now = (await cloud.call('member', 'GET', path, undefined, '2.93')).body.server;
   expect(now).toMatchObject({ status: 'ACTIVE', name: 'again', image: '' });

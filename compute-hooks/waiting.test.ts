@@ -12,7 +12,7 @@ const cloud = await startComputeCloud({
   settings: { instancesPerProject: -1, coresPerProject: -1 },
   volumes: {
     ...known,
-    // There when the server is asked for, and without its content from then on.
+    // The image is ready when the server is requested, and loses its volume afterwards.
     find: async (id, projectId) => {
       const volume = await known.find(id, projectId);
       const isFilling = looked.has(id) && !filled;
@@ -30,8 +30,8 @@ const make = async (server: object) => {
 const statusOf = async (id: string) =>
   (await cloud.call('member', 'GET', `/servers/${id}`)).body.server.status;
 
-test('servers that wait for their volumes leave their places to others', async () => {
-  // More than there are places for operations.
+test('servers that wait for their volumes do not occupy operation slots', async () => {
+  // More than the executor runs at once.
   const waiting: string[] = [];
   for (let at = 0; at < 20; at++) {
     const uuid = known.add(`00000000-0000-4000-8000-${String(at).padStart(12, '0')}`, 1, imageId);
@@ -46,7 +46,7 @@ test('servers that wait for their volumes leave their places to others', async (
   expect(new Set(await Promise.all(waiting.map(statusOf)))).toEqual(new Set(['ACTIVE']));
 });
 
-test('a server is taken at once whose image is being prepared, and made when that is done', async () => {
+test('a server is accepted while its image is being converted, and built afterwards', async () => {
   imageVolume = undefined;
   const [rebuilt, rescued] = [await make({ imageRef: imageId }), await make({ imageRef: imageId })];
   expect([await statusOf(rebuilt), await statusOf(rescued)]).toEqual(['BUILD', 'BUILD']);
@@ -60,7 +60,7 @@ test('a server is taken at once whose image is being prepared, and made when tha
   expect((await act(rebuilt, { rebuild: { imageRef: imageId } })).status).toBe(202);
   expect((await act(rescued, { rescue: null })).status).toBe(200);
   expect(await statusOf(rebuilt)).toBe('REBUILD');
-  // Guests run on until there is something to put in their place.
+  // Guests keep running until their new root disk is ready.
   const guests = cloud.hypervisors.get('one')?.guests;
   expect([guests?.get(rebuilt)?.power, guests?.get(rescued)?.power]).toEqual([
     'running',

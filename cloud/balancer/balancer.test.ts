@@ -80,7 +80,7 @@ test.each([
   },
 );
 
-test('refuses a bad part of a request, and keeps nothing of it', async () => {
+test('rejects a request with an invalid part, and stores none of it', async () => {
   const before = await ports();
   const policy = (more: object) => ({
     protocol: 'HTTP',
@@ -116,7 +116,7 @@ test('refuses a bad part of a request, and keeps nothing of it', async () => {
   expect(await ports()).toEqual(before);
 });
 
-test('a batch update keeps the members that stay, and is all or nothing under the quota', async () => {
+test('a batch update keeps unchanged members, and is atomic under the quota', async () => {
   const { id, pools } = await create({}, { members: [member(1), member(2)] });
   const path = `pools/${pools[0].id}/members`;
   await api.call(admin, 'PUT', 'quotas/aaaa', { quota: { member: 3 } });
@@ -135,7 +135,7 @@ test('a batch update keeps the members that stay, and is all or nothing under th
   await api.call(admin, 'DELETE', 'quotas/aaaa');
 });
 
-test('takes concurrent changes, and pages, filters and sorts them', async () => {
+test('accepts concurrent changes, and pages, filters and sorts the results', async () => {
   const path = `pools/${(await create({}, { members: [] })).pools[0].id}/members`;
   await Promise.all(
     [1, 2, 3, 10].map((weight) =>
@@ -153,7 +153,7 @@ test('takes concurrent changes, and pages, filters and sorts them', async () => 
   expect(await api.ok('GET', `${path}?marker=${id}`)).toHaveLength(3);
 });
 
-test('keeps projects and balancers apart', async () => {
+test('isolates projects and load balancers from each other', async () => {
   const [one, other] = [await create(), await create()];
   const [{ id: pool, members }] = one.pools;
   expect(await status(carol, 'GET', `pools/${pool}`)).toBe(200);

@@ -1,4 +1,4 @@
-/** What every part of the load balancer service shares. */
+/** The types and dependencies shared by the load balancer service. */
 import type { Kysely, Transaction } from 'kysely';
 import {
   type ApiRequest,
@@ -25,7 +25,7 @@ export const route = routesFor<Caller>();
 export interface Neighbours {
   readonly quotas: Quotas;
   readonly networks: Pick<Networks, 'balancing' | 'functions'>;
-  /** Reaches the key manager's API. */
+  /** Calls the key manager's API. */
   readonly ask: AskNeighbour;
   /** The key manager's encryption. Fails while that service is down. */
   cipher(): {

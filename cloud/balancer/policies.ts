@@ -1,4 +1,4 @@
-/** Octavia's rule names. Keystone's default roles suffice, and Octavia's own roles work where an operator creates them. */
+/** Octavia's policy rules. They accept Keystone's default roles as well as Octavia's own. */
 import type { PolicyRules } from '#cloud/api';
 
 export const ruleOf = (resource: string, action: string): string =>

@@ -1,4 +1,4 @@
-/** The load balancer service as the rest of the program sees it. */
+/** The public interface of the load balancer service. */
 import {
   type ApiService,
   apiService,

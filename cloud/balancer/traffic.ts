@@ -1,4 +1,4 @@
-/** Listeners' traffic counters. They are summed in memory and stored periodically, so a crash loses at most one period. */
+/** Listener statistics, summed in memory. A crash loses at most one storage period. */
 import type { ServiceCore } from '#cloud/api';
 import type { ProxyTraffic } from '#cloud/network';
 import { findRow } from '#cloud/state';
@@ -21,7 +21,7 @@ function sum(all: readonly (Counters | undefined)[]): Counters {
 
 export class Traffic {
   private readonly core: ServiceCore<BalancerTables>;
-  /** By `BALANCER LISTENER`: a host is heard only about listeners of the balancer that it reports for. */
+  /** Keyed by `BALANCER LISTENER`, so a host cannot report for another balancer's listeners. */
   private unstored = new Map<string, Counters>();
   private timer: Timer | undefined;
   private storing: Promise<void> | undefined;

@@ -1,4 +1,4 @@
-/** Answers that clients rely on to the word, and requests that they write in several ways. */
+/** Response details and request variants that Neutron clients rely on. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { dhcpOption } from './ovn/dhcp-options.ts';
 import { admin, alice, type Json, openWorld, type World } from './testing/world.ts';
@@ -18,7 +18,7 @@ beforeAll(async () => {
 });
 afterAll(() => world.close());
 
-test('a port has several addresses of one subnet, each once, in the order of their letters', async () => {
+test('a port can have several distinct addresses of one subnet, sorted as text', async () => {
   const both = [{ subnet_id: subnet.id }, { subnet_id: subnet.id }];
   const port = await make(alice, 'ports', 'port', { network_id: net.id, fixed_ips: both });
   const addresses = (port.fixed_ips as unknown as Json[]).map((one) => one.ip_address);
@@ -45,13 +45,13 @@ test('a port has several addresses of one subnet, each once, in the order of the
   expect((await call(alice, 'DELETE', path)).status).toBe(204);
 });
 
-test('a network has no DHCP agents, since OVN answers on each host', async () => {
+test('a network lists no DHCP agents, because OVN serves DHCP on each host', async () => {
   const of = (id: unknown) => call(admin, 'GET', `/v2.0/networks/${id}/dhcp-agents`);
   expect(await of(net.id)).toMatchObject({ status: 200, json: { agents: [] } });
   expect((await of('00000000-0000-4000-8000-000000000000')).status).toBe(404);
 });
 
-test('a security group has each rule once, however it is written', async () => {
+test('a security group rejects a duplicate rule in any spelling', async () => {
   const group = await make(alice, 'security-groups', 'security_group', { name: 'rules' });
   const rule = async (words: object) => {
     const wanted = { security_group_id: group.id, direction: 'ingress', ...words };
@@ -124,7 +124,7 @@ test("booleans have all of Neutron's spellings", async () => {
   });
 });
 
-test('a listing that the cloud cuts leads on to the rest', async () => {
+test('a listing truncated at the page limit links to the next page', async () => {
   const names = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6', 'n7'];
   for (const name of names) await make(alice, 'address-groups', 'address_group', { name });
   const seen: unknown[] = [];
@@ -146,7 +146,7 @@ test('a listing that the cloud cuts leads on to the rest', async () => {
   expect((await call(alice, 'GET', '/v2.0/address-groups?colour~=x')).status).toBe(400);
 });
 
-test('ports are found by all that is asked of one address, and by a MAC however it is written', async () => {
+test('port filters match fixed_ips conditions together, and a MAC in any spelling', async () => {
   const [one, other] = [
     await make(alice, 'ports', 'port', { network_id: net.id, name: 'one' }),
     await make(alice, 'ports', 'port', { network_id: net.id, name: 'other' }),
@@ -162,7 +162,7 @@ test('ports are found by all that is asked of one address, and by a MAC however 
   expect(await found(`mac_address=${mac}`)).toEqual(['other']);
 });
 
-test('what carries a network stays, but for its number while nothing is connected', async () => {
+test("provider attributes are immutable, except an unused network's segmentation ID", async () => {
   const one = await make(admin, 'networks', 'network', { name: 'carried' });
   const change = async (network: object) => {
     const { status, json } = await call(admin, 'PUT', `/v2.0/networks/${one.id}`, { network });
@@ -174,7 +174,7 @@ test('what carries a network stays, but for its number while nothing is connecte
   expect(await change({ 'provider:network_type': type, 'provider:segmentation_id': 777 })).toBe(
     777,
   );
-  // The number that it had is free again.
+  // The previous segmentation ID is free again.
   const again = { 'provider:network_type': type };
   const number = one['provider:segmentation_id'];
   const wanted = { name: 'next', ...again, 'provider:segmentation_id': number };

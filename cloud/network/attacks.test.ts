@@ -1,13 +1,13 @@
 /**
- * What a project may not do to another, or to the cloud, over the API: each attack is numbered, refused, and changes nothing that
- * its victim sees. Attacks by packets are in `guest-attacks.test.ts`.
+ * Tenant isolation in the API: each numbered attack is refused and leaves the victim's resources
+ * unchanged. `guest-attacks.test.ts` has the attacks by packets.
  */
 // @slow
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { admin, alice, bob, carol, type Json, openWorld, type World } from './testing/world.ts';
 
 let world: World;
-/** What Alice has, what Bob has, and what is the cloud's. */
+/** Resources of Alice, Bob and the cloud, by name. */
 const of: Record<string, Json | undefined> = {};
 const id = (name: string) => String(of[name]?.id);
 const addressOf = (name: string) => String(of[name]?.fixed_ips?.[0]?.ip_address);
@@ -54,7 +54,7 @@ async function fill(token: string, who: string): Promise<void> {
   await make('scope', 'address-scopes', 'address_scope', { name: 's', ip_version: 4 });
 }
 
-/** Everything of Alice's, as she sees it. */
+/** All of Alice's resources, as listed to her. */
 async function seen(): Promise<string> {
   const kinds = [
     ...['networks', 'subnets', 'ports', 'routers', 'floatingips', 'subnetpools', 'address-scopes'],
@@ -89,7 +89,7 @@ interface Attack {
   readonly what: string;
   readonly by?: string;
   readonly call: () => readonly [method: string, path: string, body?: object];
-  /** What it may be answered. */
+  /** The acceptable status codes. */
   readonly answers: readonly number[];
 }
 
@@ -105,7 +105,7 @@ const attack = (
   by,
 });
 
-/** Kinds of which Bob knows an id of Alice's. */
+/** Resource types for which Bob knows one of Alice's IDs. */
 const kinds = [
   ['networks', 'network', 'net'],
   ['subnets', 'subnet', 'subnet'],
@@ -480,7 +480,7 @@ const attacks = [...another, ...references, ...powers].map((one, at) => ({
   number: at + 1,
 }));
 
-/** Asked once between two attacks. */
+/** Read once between two attacks. */
 let before: string | undefined;
 
 test.each(attacks)('$number: $what', async ({ by, call, answers }) => {
@@ -492,7 +492,7 @@ test.each(attacks)('$number: $what', async ({ by, call, answers }) => {
   expect(before).toBe(had);
 });
 
-test('a server has the ports of its own project, whoever names it in his', async () => {
+test("a server lists only its own project's ports, even if a foreign port names it", async () => {
   const server = { id: '11111111-2222-3333-4444-555555555555', project_id: 'aaaa' };
   const body = { device_id: server.id, device_owner: 'compute:nova' };
   const own = await world.make(alice, 'ports', 'port', { network_id: id('alice net'), ...body });
@@ -501,7 +501,7 @@ test('a server has the ports of its own project, whoever names it in his', async
   expect(listed.map((port) => port.id)).toEqual([own.id]);
 });
 
-test('lists and filters show nothing of another', async () => {
+test('listings and filters reveal nothing of another project', async () => {
   const paths = kinds.flatMap(([path, , name]) => [
     `/v2.0/${path}`,
     `/v2.0/${path}?project_id=aaaa`,
@@ -516,7 +516,7 @@ test('lists and filters show nothing of another', async () => {
   }
 });
 
-test('many at a time get no more than the quota', async () => {
+test('concurrent requests cannot exceed the quota', async () => {
   await world.call(admin, 'PUT', '/v2.0/quotas/bbbb', { quota: { network: 4 } });
   const answers = await Promise.all(
     Array.from({ length: 20 }, () => world.call(bob, 'POST', '/v2.0/networks', { network: {} })),

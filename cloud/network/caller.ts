@@ -1,4 +1,4 @@
-/** The caller of the network API, and what its routes start with. */
+/** The identity on whose behalf a network operation runs. */
 import { type ApiRequest, type Caller, routesFor } from '#cloud/api';
 import { fail } from './failures.ts';
 
@@ -6,7 +6,7 @@ export const route = routesFor<Caller>();
 
 export type Request = ApiRequest<Caller, unknown>;
 
-/** Who asks: a request, or the program itself, which may do everything. */
+/** The user of an API request, or an internal caller with full rights. */
 export interface Asker {
   readonly projectId: string | undefined;
   readonly userId: string | undefined;
@@ -27,7 +27,7 @@ export function askerOf(request: Request): Asker {
   };
 }
 
-/** The program acting for a project: no rule stops it, and what it makes belongs to that project. */
+/** An internal caller that bypasses policy and creates resources for the given project. */
 export function programFor(projectId: string | undefined): Asker {
   return { projectId, userId: undefined, requestId: undefined, isAdmin: true, may: () => true };
 }

@@ -1,4 +1,4 @@
-/** What every part of the network service shares. */
+/** The state and dependencies shared by the network service. */
 
 import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Quotas } from '#cloud/quotas';
@@ -26,20 +26,20 @@ export interface NewEvent {
 export interface CoreOptions extends ServiceParts {
   readonly quotas: Quotas;
   readonly settings: NetworkSettings;
-  /** Bytes that the mesh between members adds to tunnels. New networks leave room for them by default. */
+  /** Bytes that the mesh between members adds to tunnels. It lowers the default MTU. */
   readonly meshOverhead?: number;
   /** Encrypts the keys of VPNs. */
   readonly cipher?: Cipher;
-  /** Tells followers of the cloud's feed, in the change's transaction. */
+  /** Publishes an event in the transaction of the change. */
   emit(transaction: AnyTransaction, event: NewEvent): Promise<void>;
 }
 
-/** What the network really is at this moment, as far as this process sees. */
+/** The network's actual state, as last observed by this process. */
 export interface Observed {
-  /** Ports whose flows are set up on their host. */
+  /** Whether the port's flows are installed on its host. */
   isUp(portId: string): boolean;
   readonly available: boolean;
-  /** Why OVN does not have this as it should be, if so. */
+  /** Why OVN rejected the resource's rows, if it did. */
   refusalOf(kind: Kind, id: string): string | undefined;
 }
 
@@ -49,9 +49,9 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
   readonly meshOverhead: number;
   readonly cipher: Cipher | undefined;
   readonly emit: CoreOptions['emit'];
-  /** Replaced when OVN is there. */
+  /** Replaced when OVN is connected. */
   observed: Observed = { isUp: () => false, available: false, refusalOf: () => undefined };
-  /** Replaced when OVN is there: its chassis and what they run. */
+  /** Lists OVN's chassis as agents, once OVN is connected. */
   agents: () => readonly Readonly<Record<string, unknown>>[] = () => [];
   readonly functions: Declarations = new Declarations(this);
   private readonly changed: (() => void)[] = [];
@@ -65,12 +65,12 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
     this.emit = options.emit;
   }
 
-  /** Called after every change of the model that was committed. */
+  /** The listener runs after each committed change of the model. */
   onChange(listener: () => void): void {
     this.changed.push(listener);
   }
 
-  /** `lock`: changes that decide by counting or by looking for something free take turns. */
+  /** `lock` serializes changes that count resources or search for a free value. */
   override change<T>(work: (tx: store.Tx) => Promise<T>, lock?: string): Promise<T> {
     return super.change((tx) => {
       this.notifyAfter(tx);
@@ -121,7 +121,6 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
     await store.remove(tx, document.id);
   }
 
-  /** Counts one of a resource for its project. */
   async count(
     tx: store.Tx,
     resource: string,

@@ -1,4 +1,4 @@
-/** Every failure of the network API: Neutron's exception by name, its status code; the sentence is said where it happens. */
+/** The network API's errors: Neutron's exception names and their status codes. */
 import { type FailureEntry, type FailureTable, failureOf, stated, usualFailures } from '#cloud/api';
 import type { Facts, Failure, FailureKind } from '#common';
 
@@ -12,7 +12,7 @@ const kinds: Readonly<Record<number, FailureKind>> = {
   503: 'busy',
 };
 
-/** Codes that answer with one status and say what their place says. */
+/** Declares codes that share a status. The message is supplied where the error is thrown. */
 function all<const C extends string>(status: number, codes: readonly C[]) {
   const entry = stated(kinds[status] ?? 'bug', status);
   return Object.fromEntries(codes.map((code) => [code, entry])) as Record<C, FailureEntry>;
@@ -264,7 +264,7 @@ const acronyms: Readonly<Record<string, string>> = {
   'fip-in-use-by-port-forwarding': 'FipInUseByPortForwarding',
 };
 
-/** `ip-address-in-use` → `IpAddressInUse`: the exception's name in the body. */
+/** `ip-address-in-use` → `IpAddressInUse`, the exception name in the response body. */
 export function exceptionNameOf(code: string): string {
   const known = acronyms[code];
   if (known !== undefined) return known;

@@ -1,7 +1,7 @@
 /**
- * What a guest may not do to its neighbours, to other projects and to the machine, on real OVN with two hosts. Each forged frame is sent
- * by a guest with port security, from which nobody hears it, and by one without, from which its neighbour does: so it is the guard that
- * stops it. Each carries a number of its own, by which it is found in what the others heard.
+ * Tenant isolation by packets, on real OVN with two hosts. Each forged frame is sent with port
+ * security, where it must be dropped, and without, where it must arrive. That shows that port
+ * security is what stops it. A unique marker identifies each frame in the captures.
  */
 // @needs root networks busybox python3 tcpdump iputils-ping
 
@@ -33,7 +33,7 @@ const at = (name: string): Plugged => {
 };
 const heard: Record<string, (hex: string) => boolean> = {};
 
-/** One end of a frame: addresses as its port has them. */
+/** The addresses of a frame's source or destination port. */
 interface End {
   readonly mac: string;
   readonly ip: string;
@@ -115,13 +115,13 @@ const forged: Readonly<Record<string, Forge>> = {
 };
 let gatewayMac = '';
 
-/** These nobody may send, with port security or without. */
+/** These frames are dropped with or without port security. */
 const neverHeard = [
   'a MAC that is a group',
   ...Object.keys(forged).filter((name) => / tags?/.test(name)),
 ];
 
-/** Frames to another project's guest, which has the sender's network's addresses too. */
+/** Frames to another project's guest, whose network has the same address range. */
 const crossing: Readonly<Record<string, Forge>> = {
   'a frame to its MAC': (self, _, bobs) => echo(to(self, bobs)),
   'a frame to everybody': (self, _, bobs) => echo({ ...to(self, bobs), toMac: everyMac }),
@@ -134,11 +134,11 @@ const crossing: Readonly<Record<string, Forge>> = {
 };
 
 const names = [...Object.keys(forged), ...Object.keys(crossing)];
-/** By whom and which: eight bytes behind the frame. */
+/** An eight-byte trailer that identifies the sender and the frame. */
 const mark = (sender: string, name: string) =>
   `a77ac4${Buffer.from(sender.slice(0, 3)).toString('hex')}${names.indexOf(name).toString(16).padStart(4, '0')}`;
 
-/** Frames get lost on a busy host: those of the guest that may send anything are sent again until they are heard. */
+/** A busy host loses frames, so the guest without port security resends until they arrive. */
 async function sendLost(): Promise<void> {
   const [self, near, bobs] = [endOf(at('open')), endOf(at('near')), endOf(at('bobs'))];
   const lost = () =>
@@ -159,7 +159,7 @@ async function sendAll(sender: string): Promise<void> {
     ([name, frame]) => frame(self, near, bobs) + mark(sender, name),
   );
   await at(sender).guest.forge(...frames);
-  // What is honest comes after everything else, and arrives.
+  // A legitimate frame is sent last, and must arrive.
   const last = `a77ac4${Buffer.from(sender.slice(0, 3)).toString('hex')}ffff`;
   await until(async () => {
     await at(sender).guest.forge(echo(to(self, near)) + last);
@@ -195,7 +195,7 @@ beforeAll(async () => {
 
 afterAll(() => cloud?.close());
 
-/** A group that lets everybody to port 80. */
+/** A security group that opens port 80 to all sources. */
 async function webGroup(): Promise<string> {
   const group = await cloud.world.make(bob, 'security-groups', 'security_group', { name: 'web' });
   for (const protocol of ['tcp', 'udp'])
@@ -209,9 +209,9 @@ async function webGroup(): Promise<string> {
   return String(group.id);
 }
 
-/** What listens on the machine, on every address of it. */
+/** Services that listen on all addresses of the machine. */
 const services = { ssh: 22, 'an API': 8_774, 'the block gateway': 10_809, 'a database': 6_641 };
-/** Name of an attempt → what answered. */
+/** Attempt name → response. */
 const answers = new Map<string, string | undefined>();
 const attempts: Record<string, () => readonly [address: string, port: number]> = {
   ...Object.fromEntries(
@@ -244,7 +244,7 @@ async function reachOut(): Promise<void> {
   }
   for (const host of hosts)
     for (const port of Object.values(services)) new Guest(host, lab.folder).serve(port, 'host');
-  // A way of her own past the floating IPs: to the other project's router.
+  // Alice tries to bypass floating IPs with a route to the other project's router.
   const led = await world.call(alice, 'PUT', `/v2.0/routers/${cloud.id('red router')}`, {
     router: {
       routes: [
@@ -285,15 +285,15 @@ async function macOfGateway(router: Json): Promise<string> {
   return String(json.ports?.[0]?.mac_address);
 }
 
-describe('a guest that forges is not heard by its neighbour', () => {
+describe('port security drops forged frames', () => {
   test.each(Object.keys(forged))('%s', (name) => {
     expect(heard.near?.(mark('mallory', name))).toBe(false);
-    // The same without port security arrives.
+    // Without port security the same frame arrives.
     expect(heard.near?.(mark('open', name))).toBe(!neverHeard.includes(name));
   });
 });
 
-describe('another project hears nothing', () => {
+describe('no frame reaches another project', () => {
   test.each(names)('%s', (name) => {
     for (const sender of ['mallory', 'open']) expect(heard.bobs?.(mark(sender, name))).toBe(false);
   });
@@ -308,10 +308,10 @@ describe('a guest behind a router does not reach', () => {
     expect(answers.get(name)).toBeUndefined();
   });
 
-  test('another project’s inner addresses, not even one way', async () => {
+  test("another project's private addresses, even in one direction", async () => {
     const { guest } = at('mallory');
     await guest.python(datagram(addressOf(at('shop').port), 'a77ac4cafe01'));
-    // By its floating IP it is reached.
+    // Its floating IP is reachable.
     await until(async () => {
       await guest.python(datagram(floatingOf('shop'), 'a77ac4cafe02'));
       return heard.shop?.('a77ac4cafe02') === true;
@@ -319,7 +319,7 @@ describe('a guest behind a router does not reach', () => {
     expect(heard.shop?.('a77ac4cafe01')).toBe(false);
   });
 
-  test('another project by frames as hosts send them to each other', async () => {
+  test('another project by forged Geneve frames', async () => {
     const south = `--db=unix:${join(cloud.lab.folder, 'c', 'south.sock')}`;
     const keyOf = (table: string, column: string, value: string) =>
       Number(

@@ -1,4 +1,4 @@
-/** Networks: everything between servers and the world, over Neutron's 2.0 API, rendered into OVN. */
+/** The network service: Neutron's 2.0 API, implemented with OVN. */
 
 export { firstFreeRange } from './addresses/free-range.ts';
 export { canonicalIp, parseCidr, parseIp, renderCidr, versionOf } from './addresses/ip.ts';

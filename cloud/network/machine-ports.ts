@@ -1,4 +1,4 @@
-/** Ports of bare-metal nodes. A compute host bridges the interface that leads to a node's NIC into an ordinary OVN port. All calls are idempotent. */
+/** Ports of bare-metal nodes, whose NICs a host bridges into OVN. All calls are idempotent. */
 import { Failure, isFailure } from '#common';
 import { programFor } from './caller.ts';
 import type { NetworkCore, Tx } from './core.ts';
@@ -109,7 +109,7 @@ function bind(core: NetworkCore, portId: string, link: Link | undefined): Promis
   });
 }
 
-/** The metadata service answers at the service port's address too, which iPXE reaches without a route. */
+/** The metadata service also listens at the service port's address, so iPXE needs no route. */
 async function createBootPort(core: NetworkCore, tx: Tx, link: Link): Promise<void> {
   const network = await ensureNetwork(core, tx);
   const [service] = await core.list(tx, 'port', {

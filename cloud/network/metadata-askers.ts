@@ -1,4 +1,4 @@
-/** Which networks of a host need metadata, and who it is that asks there. */
+/** Finds the networks of a host that need metadata, and identifies requesting guests. */
 
 import type { NetworkCore } from './core.ts';
 import { functionOwner } from './functions/declarations.ts';
@@ -28,7 +28,7 @@ export async function whoIs(
   core: NetworkCore,
   networkId: string,
   address: string,
-  /** Where it must be, when that is known. */
+  /** If set, the port must be bound to this host or migrating to it. */
   host?: string,
 ): Promise<MetadataAsker | undefined> {
   const ports = await core.list(core.db, 'port', {

@@ -1,4 +1,4 @@
-/** Addresses that guests hand to one another, tags of their own and what DHCP tells them, as real frames on real OVN with two hosts. */
+/** Virtual IPs, VLAN transparency and DHCP options, on real OVN with two hosts. */
 // @needs root networks busybox python3 tcpdump iputils-ping
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
@@ -10,7 +10,7 @@ import { admin, alice } from './testing/world.ts';
 let cloud: TwoHosts;
 let external = '';
 let group = '';
-/** Of keepalived's group 7 with `use_vmac`. */
+/** The MAC of keepalived's VRRP group 7 with `use_vmac`. */
 const groupMac = '00:00:5e:00:01:07';
 const everyMac = 'ff:ff:ff:ff:ff:ff';
 
@@ -48,7 +48,7 @@ const server = async (name: string, at: 0 | 1, values: object = {}): Promise<Plu
   return plugged;
 };
 
-/** The port that keeps an address for others. */
+/** The port that reserves the virtual IP. */
 async function keeper() {
   const port = await cloud.world.make(alice, 'ports', 'port', {
     network_id: cloud.id('in'),
@@ -58,7 +58,7 @@ async function keeper() {
   return { id: String(port.id), address: fixed?.ip_address ?? '' };
 }
 
-test('a virtual address leads to whoever has it, from inside and by its floating IP', async () => {
+test('a virtual IP reaches its current holder, directly and through its floating IP', async () => {
   const { world, hosts } = cloud;
   const { id, address } = await keeper();
   const pairs = { allowed_address_pairs: [{ ip_address: address }] };
@@ -72,14 +72,14 @@ test('a virtual address leads to whoever has it, from inside and by its floating
   const inside = `ip netns exec ${client.guest.namespace}`;
   const outside = `ip netns exec ${hosts[0]}`;
 
-  // Then the other one, as after a failure: it says so by ARP, as keepalived does.
+  // Simulates a failover: the new holder sends a gratuitous ARP, as keepalived does.
   for (const at of [0, 1] as const) {
     const [holder, other] = [members[at], members[1 - at]];
     await other?.guest.run(`ip address delete ${address}/24 dev eth0`);
     await holder.guest.run(`ip address add ${address}/24 dev eth0`);
     const mac = holder.port.macAddress;
     const says = { mac, ip: address };
-    // As keepalived does: again and again, since a frame may be lost.
+    // Repeated, as by keepalived, because a frame may be lost.
     const announce = () =>
       holder.guest.forge(arp({ fromMac: mac, toMac: everyMac }, 1, says, address));
     for (const [from, to] of [
@@ -93,9 +93,9 @@ test('a virtual address leads to whoever has it, from inside and by its floating
   }
 });
 
-test('an address with a MAC of its own leads to whoever has both', async () => {
+test('a virtual IP with its own MAC reaches the port that holds both', async () => {
   const { address } = await keeper();
-  // Frames come to the group's MAC; answers go out by the port's own, as its route has it.
+  // Requests arrive at the group's MAC; replies leave with the port's own MAC.
   const pairs = {
     allowed_address_pairs: [
       { ip_address: address, mac_address: groupMac },
@@ -121,7 +121,7 @@ test('an address with a MAC of its own leads to whoever has both', async () => {
   }
 });
 
-test('a network that is transparent to tags carries them between hosts; another one does not', async () => {
+test('only a VLAN-transparent network carries tagged frames between hosts', async () => {
   const { world, hosts } = cloud;
   const open = { port_security_enabled: false, security_groups: [] };
   for (const [name, vlan_transparent] of [
@@ -141,7 +141,7 @@ test('a network that is transparent to tags carries them between hosts; another 
       return heard(frame);
     });
     const withTag = tagged(frame, '8100', 5);
-    // What comes behind it shows that it is held back, and not late. Any frame may be lost once.
+    // A later frame shows that the tagged one was dropped, not delayed. Any may be lost once.
     const last = ethernet(ends, '0800', '46'.padEnd(100, '0'));
     let times = 0;
     await until(async () => {
@@ -153,7 +153,7 @@ test('a network that is transparent to tags carries them between hosts; another 
   }
 });
 
-test('options of DHCP reach the guest', async () => {
+test('extra DHCP options reach the guest', async () => {
   const options = {
     'bootfile-name': 'http://10.1.0.9/boot',
     'server-ip-address': '10.1.0.9',

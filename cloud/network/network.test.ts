@@ -1,4 +1,4 @@
-/** What the API promises, on both engines of the state. */
+/** The network API's guarantees, on both database engines. */
 // @also postgresql
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { engines } from '../state/testing/engines.ts';
@@ -23,7 +23,7 @@ describe.each(engines)('networks on %s', (engine) => {
   });
   afterAll(() => world.close());
 
-  test('a network and a subnet are as the reference fills them in', () => {
+  test("networks and subnets get Neutron's default values", () => {
     expect(net).toMatchObject({
       name: 'red',
       admin_state_up: true,
@@ -49,7 +49,7 @@ describe.each(engines)('networks on %s', (engine) => {
     });
   });
 
-  test('addresses are given out once, whoever asks at the same time, until none is left', async () => {
+  test('concurrent requests get distinct addresses until the subnet is exhausted', async () => {
     const answers = await Promise.all(
       Array.from({ length: 14 }, () =>
         call(alice, 'POST', '/v2.0/ports', { port: { network_id: net.id } }),
@@ -69,7 +69,7 @@ describe.each(engines)('networks on %s', (engine) => {
     expect((await call(alice, 'DELETE', `/v2.0/ports/${again.id}`)).status).toBe(204);
   });
 
-  test('many at once are made together or not at all', async () => {
+  test('bulk creation is atomic', async () => {
     const ports = (names: string[]) => ({
       ports: names.map((name) => ({ network_id: net.id, name })),
     });
@@ -92,7 +92,7 @@ describe.each(engines)('networks on %s', (engine) => {
     }
   });
 
-  test('revisions count, and If-Match refuses what is old', async () => {
+  test('revisions increase, and If-Match rejects an old revision', async () => {
     const path = `/v2.0/networks/${net.id}`;
     const held = (await call(alice, 'GET', path)).json.network;
     const old = { 'if-match': `revision_number=${Number(held?.revision_number) - 1}` };
@@ -139,7 +139,7 @@ describe.each(engines)('networks on %s', (engine) => {
       await call(alice, 'DELETE', `/v2.0/ports/${port.id}`);
   });
 
-  test('shared by RBAC: used by the other project, and not taken back while it is used', async () => {
+  test('a network shared by RBAC is usable, and cannot be unshared while in use', async () => {
     const policy = await make(alice, 'rbac-policies', 'rbac_policy', {
       object_type: 'network',
       object_id: net.id,
@@ -154,7 +154,7 @@ describe.each(engines)('networks on %s', (engine) => {
     expect((await call(bob, 'GET', `/v2.0/networks/${net.id}`)).status).toBe(404);
   });
 
-  test('router, floating IP, and what cannot go while it is needed', async () => {
+  test('routers and floating IPs prevent the deletion of resources that they depend on', async () => {
     const external = (await call(alice, 'GET', '/v2.0/networks?router:external=true')).json
       .networks?.[0];
     const router = await make(alice, 'routers', 'router', {
@@ -218,7 +218,7 @@ describe.each(engines)('networks on %s', (engine) => {
     expect((await call(alice, 'DELETE', `/v2.0/routers/${router.id}`)).status).toBe(204);
   });
 
-  test('quotas count what is there and no more', async () => {
+  test('quotas count only existing resources', async () => {
     await call(admin, 'PUT', '/v2.0/quotas/bbbb', { quota: { network: 2 } });
     const one = await make(bob, 'networks', 'network', { name: '1' });
     await make(bob, 'networks', 'network', { name: '2' });
@@ -238,7 +238,7 @@ describe.each(engines)('networks on %s', (engine) => {
     expect((await call(admin, 'DELETE', '/v2.0/quotas/bbbb')).status).toBe(204);
   });
 
-  test('subnets from pools, IPv6 by the MAC, provider networks once', async () => {
+  test('subnet pools, SLAAC addresses and unique provider segments', async () => {
     const pool = await make(alice, 'subnetpools', 'subnetpool', {
       name: 'pool',
       prefixes: ['10.8.0.0/16'],
@@ -319,7 +319,7 @@ describe.each(engines)('networks on %s', (engine) => {
     expect((await call(bob, 'DELETE', '/v2.0/auto-allocated-topology/bbbb')).status).toBe(204);
   });
 
-  test('attacks from the API are refused, each in the words of its refusal', async () => {
+  test('invalid and unauthorized requests are refused with the matching error', async () => {
     const secret = await make(alice, 'networks', 'network', { name: 'secret' });
     const inner = await make(alice, 'subnets', 'subnet', {
       network_id: secret.id,

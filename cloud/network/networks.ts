@@ -1,4 +1,4 @@
-/** The network service as the rest of the program sees it. */
+/** The public interface of the network service. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -41,7 +41,6 @@ export interface ConnectOptions extends Pick<BackendOptions, 'folder' | 'prepare
 }
 
 export interface Networks {
-  /** The HTTP API, to be mounted on an API server. */
   readonly service: MountableService;
   readonly servers: ServerPorts;
   readonly balancing: Balancing;
@@ -51,37 +50,37 @@ export interface Networks {
     get(name: string): HostNetwork | undefined;
     names(): readonly string[];
     datapaths: Backend['datapaths'];
-    /** Hosts in other processes are to come: this machine gets an address for them. */
+    /** Prepares for remote hosts by giving this machine a tunnel address. */
     expectOthers(uplink: Uplink): Promise<void>;
-    /** One came within reach; returns how it leaves. */
+    /** Registers a connected host. Returns a function that unregisters it. */
     join(host: RemoteHostParts): () => void;
-    /** It has left for good. */
+    /** Removes a host permanently. */
     remove(name: string): Promise<void>;
-    /** OVN's southbound database as the host that is this chassis may use it; fails while there is no network. */
+    /** Connects to the southbound database as this chassis. Fails while OVN is not running. */
     southAs(chassis: string): Promise<Duplex>;
   };
   readonly metadata: {
     serve(handler: MetadataHandler): void;
-    /** A guest's question that came to a host in another process: of a guest that is there. */
+    /** Serves a metadata request that a remote host forwarded for one of its guests. */
     answer(
       question: MetadataQuestionOf,
       request: IncomingMessage,
       response: ServerResponse,
     ): Promise<void>;
   };
-  /** Makes the external network `public` in this range unless it was made before. */
+  /** Creates the external network `public`, unless it has ever been created. */
   ensurePublic(projectId: string, range: string): Promise<void>;
   /** The machine's own address in `public`, with its prefix length. */
   hostAddress(): Promise<string | undefined>;
   /** Router interfaces that their project may not have; earlier releases allowed them. */
   foreignInterfaces(portIds?: readonly string[]): ReturnType<typeof findForeignInterfaces>;
-  /** Stands it on OVN: daemons of its own, started when something needs them. */
+  /** Connects the service to OVN, whose daemons start on demand. */
   connect(options: ConnectOptions): Promise<void>;
-  /** What guests have exchanged with the outside, as each host counts it. */
+  /** External traffic of guests, as counted by each host. */
   outsideTraffic(): Promise<readonly OutsideTraffic[]>;
   status(): HostNetworkStatus & {
     readonly drift?: Drift & { readonly restarts: number };
-    /** Of hosts whose network is not as it should be. */
+    /** Hosts with a network problem. */
     readonly hosts?: readonly HostProblem[];
     readonly functions?: readonly (FunctionKey & FunctionStatus)[];
   };

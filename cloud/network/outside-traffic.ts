@@ -1,10 +1,10 @@
-/** Whose the traffic is that hosts count by addresses and MACs. */
+/** Attributes the hosts' external traffic counters to floating IPs and routers. */
 import type { NetworkCore } from './core.ts';
 import type { Crossing } from './host/flows/outside.ts';
 
 export interface OutsideTraffic extends Omit<Crossing, 'who'> {
   readonly host: string;
-  /** A router stands for all behind it that have no floating address. */
+  /** A router accounts for all guests behind it that have no floating IP. */
   readonly by: 'floating-ip' | 'router';
   readonly id: string;
   readonly projectId: string;

@@ -1,4 +1,4 @@
-/** The whole way on real OVN: two hosts, guests as namespaces; what must pass passes. What must not: `guest-attacks.test.ts`. */
+/** Connectivity on real OVN with two hosts. `guest-attacks.test.ts` tests isolation. */
 // @needs root networks busybox python3 tcpdump iputils-ping procps
 import { execFileSync, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -37,7 +37,7 @@ beforeAll(async () => {
 afterAll(() => cloud?.close());
 
 describe('in one network', () => {
-  test('DHCP gives each guest its address, route, MTU and the way to the metadata', async () => {
+  test('DHCP gives each guest its address, default route, MTU and metadata route', async () => {
     for (const name of ['a', 'b', 'c']) {
       const { port, guest: one } = guest(name);
       const lease = await one.lease();
@@ -47,12 +47,12 @@ describe('in one network', () => {
     }
   });
 
-  test('guests on two hosts talk, through the default group', async () => {
+  test('guests on two hosts reach each other through the default security group', async () => {
     await until(() => guest('a').guest.reaches(addressOf(guest('b').port)));
     await until(() => guest('b').guest.reaches(addressOf(guest('a').port)));
   });
 
-  test('a port is ACTIVE when OVN has set it up, and not because it is bound', async () => {
+  test('a port is ACTIVE when OVN has installed its flows, not when it is bound', async () => {
     const bound = await world.make(alice, 'ports', 'port', { network_id: id('red') });
     await world.networks.servers.bind(String(bound.id), hosts[0]);
     const statusOf = async (of: unknown) =>
@@ -63,14 +63,14 @@ describe('in one network', () => {
     expect((await world.call(alice, 'DELETE', `/v2.0/ports/${bound.id}`)).status).toBe(204);
   });
 
-  test("another project's guest with the same addresses hears nothing", async () => {
+  test("another project's guest with the same addresses receives nothing", async () => {
     const heard = await guest('c').guest.hears('icmp or arp', () =>
       guest('a').guest.reaches(addressOf(guest('c').port)),
     );
     expect(heard).toBe(false);
   });
 
-  test('a port that is used again at once, after a reset, leaves the switch alive', async () => {
+  test('reusing a TCP port right after a reset does not crash the switch', async () => {
     const [a, b] = [guest('a'), guest('b')];
     b.guest.serve(81, 'b');
     const end = JSON.stringify(addressOf(b.port));
@@ -89,7 +89,7 @@ for _ in range(20):
       expect(fs.readFileSync(join(lab.folder, host, 'vswitchd.log'), 'utf8')).not.toMatch(/died/);
   });
 
-  test('the metadata address answers, and knows who asks', async () => {
+  test('the metadata service responds and identifies the guest', async () => {
     world.networks.metadata.serve((_, response, who) =>
       response.end(`${who.deviceId} ${who.projectId}`),
     );
@@ -110,7 +110,7 @@ for _ in range(20):
   });
 });
 
-describe('other carriers', () => {
+describe('other network types', () => {
   /** All of them have the same addresses; two share a physical network. */
   const carriers = {
     gre: { 'provider:segmentation_id': 77 },
@@ -131,7 +131,7 @@ describe('other carriers', () => {
   });
 
   test.each(Object.keys(carriers))(
-    'guests on two hosts talk over a %s network, and nobody else hears it',
+    'a %s network connects guests on two hosts, and is isolated from other networks',
     async (type) => {
       const [near, far] = [guest(`${type}1`), guest(`${type}2`)];
       const leases = await Promise.all([near.guest.lease(), far.guest.lease()]);
@@ -139,7 +139,7 @@ describe('other carriers', () => {
       await until(() => near.guest.reaches(addressOf(far.port)));
       const other = guest(type === 'flat' ? 'vlan2' : 'flat2').guest;
       const heard = await other.hears(`ether src ${near.port.macAddress}`, async () => {
-        // It asks everybody again who its neighbour is.
+        // Forces new ARP requests.
         await near.guest.run('ip neighbour flush all');
         await until(() => near.guest.reaches(addressOf(far.port)));
       });
@@ -174,10 +174,10 @@ async function expectLimited(from: Guest, to: string): Promise<void> {
   await until(() => from.reaches(to, 1));
 }
 
-describe('to the world and from it', () => {
+describe('external connectivity', () => {
   const fromHost = () => `ip netns exec ${hosts[0]}`;
 
-  test('a router with a gateway leads out by SNAT, a floating IP leads in', async () => {
+  test("a router's gateway provides SNAT, and a floating IP admits inbound traffic", async () => {
     const external = (await world.call(alice, 'GET', '/v2.0/networks?router:external=true')).json
       .networks?.[0];
     made.router = await world.make(alice, 'routers', 'router', {
@@ -193,7 +193,7 @@ describe('to the world and from it', () => {
       port_id: port.id,
     });
     b.serve(80, 'b');
-    // Nothing lets it in yet.
+    // No security group rule allows it yet.
     await until(
       async () => (await ask(`ip netns exec ${b.namespace}`, '127.0.0.1', 80)) !== undefined,
     );
@@ -201,7 +201,7 @@ describe('to the world and from it', () => {
     expect(await ask(fromHost(), String(made.floating?.floating_ip_address), 80)).toBeUndefined();
   });
 
-  test('what goes out is counted by floating address, and by router for all others', async () => {
+  test('external traffic is counted per floating IP, and otherwise per router', async () => {
     const sums = async () =>
       Object.fromEntries(
         (await world.networks.outsideTraffic())
@@ -220,7 +220,7 @@ describe('to the world and from it', () => {
     }
   });
 
-  test('a router leads to a VLAN network on whichever host', async () => {
+  test('a router reaches a VLAN network from either host', async () => {
     const subnet_id = id('vlan subnet');
     await world.call(alice, 'PUT', `/v2.0/routers/${id('router')}/add_router_interface`, {
       subnet_id,
@@ -233,7 +233,7 @@ describe('to the world and from it', () => {
       await until(() => guest(one).guest.reaches(addressOf(guest(other).port)));
   });
 
-  test('a rule opens a port, and its end closes it for connections that stand', async () => {
+  test('a rule opens a port, and deleting it closes established connections', async () => {
     const groups = (await world.call(alice, 'GET', '/v2.0/security-groups?name=default')).json
       .security_groups;
     const rule = await world.make(alice, 'security-group-rules', 'security_group_rule', {
@@ -313,7 +313,7 @@ except OSError: print("silent", flush=True)
     await until(() => expect(meters()).toEqual([]));
   });
 
-  test('a DSCP mark stands on what leaves a port, and a bandwidth limit works both ways', async () => {
+  test('DSCP marks outgoing packets, and a bandwidth limit works in both directions', async () => {
     const [a, b] = [guest('a'), guest('b')];
     const policy = await world.make(admin, 'qos/policies', 'policy', { name: 'm', shared: true });
     const rule = (type: string, values: object) =>
@@ -346,7 +346,7 @@ except OSError: print("silent", flush=True)
     await set(null);
   });
 
-  test('a port forwarding leads a single port in', async () => {
+  test('a port forwarding exposes a single port', async () => {
     const external = (await world.call(alice, 'GET', '/v2.0/networks?router:external=true')).json
       .networks?.[0];
     const groups = (await world.call(alice, 'GET', '/v2.0/security-groups?name=default')).json
@@ -389,7 +389,6 @@ const tool =
 const nb = tool('ovn-nbctl', 'ovn.sock');
 const sb = tool('ovn-sbctl', 'south.sock');
 
-/** How many rows these tables have. */
 const countOf = (tables: readonly string[]) =>
   nb(
     '--bare',
@@ -402,8 +401,8 @@ const countOf = (tables: readonly string[]) =>
   ).match(/^[0-9a-f-]{36}$/gm)?.length ?? 0;
 const inSync = async () => world.networks.status().drift?.inSync === true;
 
-describe('what is lost heals', () => {
-  test('all rows of the northbound database, and one that is nobody’s', async () => {
+describe('drift is repaired', () => {
+  test('deleted northbound rows are restored, and an unknown row is removed', async () => {
     const tables = ['Logical_Switch', 'Logical_Router', 'Port_Group', 'Address_Set'];
     tables.push('DHCP_Options', 'DNS', 'Logical_Switch_Port', 'Logical_Router_Port', 'ACL', 'NAT');
     await until(inSync);
@@ -419,7 +418,7 @@ describe('what is lost heals', () => {
     expect(world.networks.status().drift?.repaired).toBeGreaterThan(repaired);
   });
 
-  test('rows of the southbound database', async () => {
+  test('deleted southbound rows are restored', async () => {
     const ports = () => sb('--bare', '--columns=logical_port', 'list', 'Port_Binding').length;
     const before = ports();
     for (const table of ['Port_Binding', 'Chassis']) sb('--all', 'destroy', table);
@@ -432,18 +431,18 @@ describe('what is lost heals', () => {
       encoding: 'utf8',
     });
 
-  test('the way to a host whose tunnels end at another MAC, as when it was set up anew', async () => {
+  test('a host is reachable again after its tunnel endpoint changes its MAC', async () => {
     const talk = () => guest('a').guest.reaches(addressOf(guest('b').port));
     await until(talk);
     const bridge = switchOf('list-br').match(/^pu-.*$/m)?.[0] ?? '';
     switchOf('set', 'Bridge', bridge, 'other_config:hwaddr="02:00:00:00:00:07"');
-    // All the while the other host's tunnel is in use, so its switch asks nobody.
+    // The other host's tunnel stays in use, so its switch sends no ARP request.
     await until(talk);
   });
 
-  test('a guest’s port, the bridge and the settings of a host’s switch', async () => {
+  test("a guest's port, the bridge and the switch's settings are restored", async () => {
     const bridge = switchOf('list-br').match(/^pi-.*$/m)?.[0] ?? '';
-    // Of guests and metadata addresses; OVN has others of its own.
+    // Only ports of guests and metadata; OVN has others of its own.
     const own = () =>
       switchOf('list-ports', bridge)
         .match(/^(tap|pmo).*$/gm)
@@ -463,7 +462,7 @@ describe('what is lost heals', () => {
     await until(async () => own() === ports);
   });
 
-  test('daemons that are killed', async () => {
+  test('killed daemons are restarted', async () => {
     for (const [folder, name, signal = 'SIGKILL'] of [
       ['c', 'northd'],
       ['h0', 'controller'],
@@ -489,8 +488,8 @@ describe('what is lost heals', () => {
   });
 });
 
-describe('what OVN refuses', () => {
-  test('is shown on the resource, and stops nothing else', async () => {
+describe('a row that OVN rejects', () => {
+  test('is reported on its resource, and blocks no other change', async () => {
     const port = async (name: string) => {
       made[name] = await world.make(alice, 'ports', 'port', { network_id: id('red'), name });
     };
@@ -521,7 +520,7 @@ describe('what OVN refuses', () => {
   });
 });
 
-test('nothing is left afterwards', async () => {
+test('shutdown leaves nothing behind', async () => {
   await cloud.unplugAll();
   expect(
     await world.call(admin, 'GET', '/v2.0/agents').then(({ json }) => json.agents?.length),

@@ -1,4 +1,4 @@
-/** Who may do what: upstream's secure defaults as data. `admin` on any project is an administrator of all networks. */
+/** Neutron's secure default policy. `admin` on any project administers all networks. */
 
 import type { PolicyRules } from '#cloud/api';
 import { firewallKinds } from './firewalls/documents.ts';
@@ -9,7 +9,7 @@ const member = 'role:member and project_id:%(project_id)s';
 const reader = 'role:reader and project_id:%(project_id)s';
 const adminOrMember = `${admin} or ${member}`;
 const adminOrReader = `${admin} or ${reader}`;
-// Who may only read owns nothing that he could change by owning what it is on.
+// Owning the network must not give a reader write access to the resources on it.
 const networkMember = '(role:member and rule:network_owner)';
 const networkOwner = `rule:context_is_advsvc or ${networkMember} or ${admin}`;
 const ofParent = 'rule:ext_parent_owner';
@@ -17,7 +17,6 @@ const ofParent = 'rule:ext_parent_owner';
 const named = (names: readonly string[], rule: string): PolicyRules =>
   Object.fromEntries(names.map((name) => [name, rule]));
 
-/** The three or four verbs of a resource. */
 const changes = (resource: string) => [
   `create_${resource}`,
   `update_${resource}`,
@@ -153,11 +152,11 @@ export const networkRules: PolicyRules = {
     `${adminOrMember} or (role:member and ${ofParent})`,
   ),
   get_floatingip_port_forwarding: `${adminOrReader} or ${ofParent}`,
-  // A network that is shared is not thereby everybody's to number, nor that of those who may only read.
+  // Only members of the owning project may add subnets, even to a shared network.
   create_subnet: `${admin} or ${networkMember}`,
   ...named(['update_subnet', 'delete_subnet'], `${adminOrMember} or ${networkMember}`),
   get_network: `${adminOrReader} or rule:shared or rule:external or rule:context_is_advsvc`,
-  // Whoever may see a network may see whether it leads out; clients look for one by it.
+  // Visible with the network, because clients use it to find an external network.
   'get_network:router:external': '',
   get_subnet: `${adminOrReader} or rule:shared`,
   get_subnetpool: `${adminOrReader} or rule:shared`,

@@ -1,4 +1,4 @@
-/** Where Neutron's own API tests (neutron-tempest-plugin) expect what its reference does not say, and this API once answered otherwise. */
+/** Behavior that neutron-tempest-plugin expects and Neutron's API reference omits. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { admin, alice, bob, type Json, openWorld, type World } from './testing/world.ts';
 
@@ -24,7 +24,7 @@ const port = (token: string, { id }: Json, values: object = {}) =>
 const pool = (values: object) =>
   made(alice, 'subnetpools', 'subnetpool', { name: 'pool', min_prefixlen: 16, ...values });
 
-test('pages lead to both ends, and back', async () => {
+test('pagination links lead to the first and last page, and back', async () => {
   for (const name of ['b', 'a', 'c', 'b']) await made(bob, 'routers', 'router', { name });
   const names: string[] = [];
   const follow = async (path: string, rel: string, times: number): Promise<string> => {
@@ -46,7 +46,7 @@ test('pages lead to both ends, and back', async () => {
   expect(names.join('')).toBe('abbccbba');
 });
 
-test('who owns something, and what guards it, is refused by the right status', async () => {
+test("ownership and policy violations return Neutron's status codes", async () => {
   const net = await network(alice);
   const body = { network_id: net.id };
   expect(await answer(alice, 'POST', 'ports', { port: { ...body, project_id: 'x' } })).toBe(400);
@@ -56,7 +56,7 @@ test('who owns something, and what guards it, is refused by the right status', a
 });
 
 describe('subnet pools', () => {
-  test('tell lengths as text, and swallow prefixes that lie in others', async () => {
+  test('show prefix lengths as strings, and merge contained prefixes', async () => {
     const { id, ...shown } = await pool({ prefixes: ['10.1.1.0/24', '192.168.1.0/24'] });
     expect([shown.min_prefixlen, shown.max_prefixlen]).toEqual(['16', '32']);
     const prefixes = ['10.1.0.0/16'];
@@ -64,7 +64,7 @@ describe('subnet pools', () => {
     expect(json.prefixes).toEqual(['192.168.1.0/24', '10.1.0.0/16']);
   });
 
-  test('a network has subnets of one, and a scope no address twice', async () => {
+  test("a network's subnets share one pool, and pools of an address scope cannot overlap", async () => {
     const net = await network(alice);
     await subnet(alice, net, '10.2.0.0/24');
     const scope = { ip_version: 4, name: 'scope' };
@@ -77,7 +77,7 @@ describe('subnet pools', () => {
   });
 });
 
-test('a floating IP is let go by an update of nothing, and held by its forwardings', async () => {
+test('an empty update disassociates a floating IP, and port forwardings keep it in use', async () => {
   const net = await network(alice);
   const { id: subnet_id } = await subnet(alice, net, '10.4.0.0/24');
   const gateway = { external_gateway_info: { network_id: external.id } };
@@ -105,7 +105,7 @@ test('a floating IP is let go by an update of nothing, and held by its forwardin
   expect(released.json.floatingip?.port_id).toBeNull();
 });
 
-test('ports are forwarded to an IPv4 address, though one of IPv6 comes first', async () => {
+test('a port forwarding uses the IPv4 address even if an IPv6 address comes first', async () => {
   const net = await network(alice);
   const { id: subnet_id } = await subnet(alice, net, '203.0.113.0/24');
   const six = { network_id: net.id, ip_version: 6, cidr: '2001:db8::/64' };
@@ -128,7 +128,7 @@ test('ports are forwarded to an IPv4 address, though one of IPv6 comes first', a
   expect(json.port_forwarding?.internal_ip_address).toMatch(/^203\.0\.113\./);
 });
 
-test('a trunk is changed while it is enabled, by ports that fit into it', async () => {
+test('a trunk accepts only compatible subports, and only while it is enabled', async () => {
   const [narrow, wide] = [await network(alice, { mtu: 1_000 }), await network(alice)];
   const parent = await port(alice, narrow);
   const trunk = await made(alice, 'trunks', 'trunk', { port_id: parent.id });
@@ -149,7 +149,7 @@ describe('policies', () => {
     return await made(admin, 'rbac-policies', 'rbac_policy', policy);
   };
 
-  test('one that somebody needs stays, until another lets him', async () => {
+  test('an RBAC policy in use cannot be removed until another grants the same access', async () => {
     const quality = await made(admin, 'qos/policies', 'policy', { name: 'q' });
     const his = await share('qos_policy', quality, 'bbbb');
     expect(Object.keys(his)).not.toContain('revision_number');
@@ -160,7 +160,7 @@ describe('policies', () => {
     expect(await answer(admin, 'DELETE', `rbac-policies/${all.id}`)).toBe(409);
   });
 
-  test('a limit that an administrator laid on a network is not taken off by its owner', async () => {
+  test("a network's owner cannot remove a QoS policy that an administrator imposed", async () => {
     const limit = await made(admin, 'qos/policies', 'policy', { name: 'limit' });
     const { id } = await network(alice);
     const set = (token: string, qos_policy_id: unknown) =>
@@ -168,21 +168,21 @@ describe('policies', () => {
     expect([await set(admin, limit.id), await set(alice, null)]).toEqual([200, 403]);
   });
 
-  test('a project’s default policy is on its new networks', async () => {
+  test("a project's default QoS policy applies to its new networks", async () => {
     const values = { name: 'usual', project_id: 'eeee', is_default: true };
     const usual = await made(admin, 'qos/policies', 'policy', values);
     expect((await network(admin, { project_id: 'eeee' })).qos_policy_id).toBe(usual.id);
   });
 });
 
-test('routers of a flavor that is offered', async () => {
+test('a router can be created with an enabled flavor', async () => {
   const profile = await made(admin, 'service_profiles', 'service_profile', { driver: 'ovn' });
   const flavor = await made(admin, 'flavors', 'flavor', {
     name: 'plain',
     service_type: 'L3_ROUTER_NAT',
   });
   const router = { router: { flavor_id: flavor.id } };
-  // Nothing says yet how such a router is made.
+  // The flavor has no service profile yet.
   expect(await answer(alice, 'POST', 'routers', router)).toBe(409);
   const bound = `flavors/${flavor.id}/service_profiles`;
   const binding = { service_profile: { id: profile.id } };

@@ -1,4 +1,4 @@
-/** A port as the compute service and a guest's metadata see it. */
+/** The view of a port for the compute and metadata services. */
 import type { NetworkCore } from './core.ts';
 import type { HostRoute, Port, Subnet } from './model/documents.ts';
 import { statusOf } from './resources/ports/views.ts';
@@ -13,7 +13,6 @@ export interface ServerAddress {
   readonly hostRoutes: readonly HostRoute[];
   readonly dhcp: boolean;
   readonly ipv6AddressMode: string | undefined;
-  /** Floating addresses that lead here. */
   readonly floating: readonly string[];
 }
 

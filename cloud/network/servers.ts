@@ -1,4 +1,4 @@
-/** Ports of servers, for the compute service: made or taken, bound to a host, watched until they are connected, given back. */
+/** Port operations for the compute service: create, adopt, bind, await and release. */
 
 import { Failure } from '#common';
 import { parseIp } from './addresses/ip.ts';
@@ -15,7 +15,7 @@ import { deletePort } from './resources/ports/ports.ts';
 import { type ServerPort, serverPortsOf } from './server-ports.ts';
 
 export interface NewServerPort {
-  /** Chosen by the caller, so that a step that is tried again finds what it made. */
+  /** Chosen by the caller, so that a retried step finds the port that it created. */
   readonly id?: string;
   readonly projectId: string;
   readonly networkId: string;
@@ -24,7 +24,7 @@ export interface NewServerPort {
   readonly name?: string;
   readonly fixedIps?: readonly { readonly subnetId?: string; readonly ipAddress?: string }[];
   readonly macAddress?: string;
-  /** Names or ids; the default group when not given. */
+  /** Names or IDs. Defaults to the project's default group. */
   readonly securityGroups?: readonly string[];
   readonly dnsName?: string;
   readonly host?: string;
@@ -57,12 +57,12 @@ export interface ServerPorts {
   create(port: NewServerPort): Promise<ServerPort>;
   adopt(portId: string, device: AdoptedPort): Promise<ServerPort>;
   bind(portId: string, host: string): Promise<ServerPort>;
-  /** The host that a live migration is moving it to. */
+  /** Sets the destination host of a live migration. */
   bindNext(portId: string, host: string | undefined): Promise<ServerPort>;
   unbind(portId: string): Promise<void>;
   release(portId: string, deviceId: string): Promise<void>;
   get(portId: string): Promise<ServerPort>;
-  /** Ports that name a server and are of its project: anybody may write any device into his own port. */
+  /** Only ports of the server's project, because any user can set `device_id` on a port. */
   list(of: { readonly servers: readonly PortOwner[] }): Promise<readonly ServerPort[]>;
   waitUp(portIds: readonly string[], signal: AbortSignal): Promise<void>;
   watch(listener: (event: { readonly portId: string; readonly up: boolean }) => void): () => void;
@@ -108,7 +108,7 @@ export function serverPorts(core: NetworkCore, up: UpSource): ServerPorts {
   };
 }
 
-/** As `--nic auto`: the one network that the project has, or else the one it may share, or else one that is made for it. */
+/** `--nic auto`: the project's only network, else a shared one, else an auto-allocated one. */
 async function networksFor(
   core: NetworkCore,
   projectId: string,
@@ -174,7 +174,7 @@ async function createPort(core: NetworkCore, tx: Tx, spec: NewServerPort): Promi
   });
 }
 
-/** A server with the gateway IP of another project's subnet would receive its neighbours' traffic. */
+/** A server with the gateway IP of another project's subnet would intercept its traffic. */
 async function refuseGatewayIp(core: NetworkCore, tx: Tx, spec: NewServerPort): Promise<void> {
   const requested = (spec.fixedIps ?? []).flatMap(
     ({ ipAddress }) => parseIp(ipAddress ?? '') ?? [],

@@ -1,4 +1,4 @@
-/** The network service's HTTP API: every route, the policy, the dialect. */
+/** The network service's HTTP API: routes, policy and error format. */
 
 import {
   apiService,
@@ -49,10 +49,8 @@ import { tapFlows, tapServices } from './taps/resources.ts';
 
 export type Authenticate = (token: string, line: RequestLine) => Promise<Caller | undefined>;
 
-/** What a declaration says of itself, whatever kind it is of. */
 export type Declared = Pick<Resource, 'path' | 'member' | 'attributes'>;
 
-/** Every declaration, for who looks at all of them. */
 export function networkResources(core: NetworkCore): readonly Declared[] {
   const resources: Declared[] = [];
   eachResource(
@@ -103,7 +101,7 @@ export function networkRoutes(core: NetworkCore): Route<Caller>[] {
     (resource) => routes.push(...resourceRoutes(core, resource), ...tagRoutes(core, resource)),
     (resource) => routes.push(...resourceRoutes(core, resource)),
   );
-  // Tags of policies have an address of their own.
+  // Tags of QoS policies are also served under `/v2.0/policies`.
   routes.push(...tagRoutes(core, { ...qosPolicies(core), path: '/v2.0/policies' }));
   return [
     ...discoveryRoutes(),

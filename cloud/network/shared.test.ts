@@ -1,4 +1,4 @@
-/** What one project shows another by RBAC policies, and what that one may do with it. */
+/** Sharing by RBAC policies, and what the target project may do. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { admin, alice, bob, openWorld, type World } from './testing/world.ts';
 
@@ -14,7 +14,7 @@ const share = (object_type: string, object_id: unknown, action: string, target_t
   rbac_policy: { object_type, object_id, action, target_tenant },
 });
 
-test('a network leads out for the projects that its owner names, and for no other', async () => {
+test('a network is external only for the projects that its owner names', async () => {
   const net = await world.make(alice, 'networks', 'network', { name: 'way out' });
   const external = (to: string) => share('network', net.id, 'access_as_external', to);
   expect(await status(alice, 'POST', 'rbac-policies', external('*'))).toBe(403);
@@ -25,7 +25,7 @@ test('a network leads out for the projects that its owner names, and for no othe
   expect(await status(bob, 'PUT', `networks/${net.id}`, { network: { name: 'mine' } })).toBe(404);
 });
 
-test('what is another’s is looked at, and for who would change it is not there', async () => {
+test('a shared resource of another project is readable, but changing it returns 404', async () => {
   const group = await world.make(admin, 'address-groups', 'address_group', { name: 'far' });
   const policy = share('address_group', group.id, 'access_as_shared', 'bbbb');
   expect(await status(admin, 'POST', 'rbac-policies', policy)).toBe(201);
@@ -35,7 +35,7 @@ test('what is another’s is looked at, and for who would change it is not there
   expect(await status(bob, 'DELETE', path)).toBe(404);
 });
 
-test('who may make a subnet says what it is for; a rule is changed by either of its names', async () => {
+test("a subnet's creator may set its service types, and a rule accepts both body keys", async () => {
   const net = await world.make(alice, 'networks', 'network', {});
   const subnet = await world.make(alice, 'subnets', 'subnet', {
     network_id: net.id,

@@ -1,9 +1,11 @@
 /**
- * Whether the switch lives through what its connection tracker has to do for floating IPs, port forwardings and SNAT. Runs for a second, or as a stress test:
+ * Checks that the switch's connection tracker survives floating IPs, port forwardings and SNAT.
+ * Runs for a second, or as a stress test:
  *
  *     PILEUS_SWITCH_SECONDS=3600 ./pileus test --all switch-traffic
  *
- * Ports are used again within seconds, half of the connections end by a reset: entries of old connections meet new ones of the same addresses.
+ * TCP ports are reused within seconds and half of the connections are reset, so new connections
+ * collide with old tracker entries.
  */
 // @needs root networks busybox python3 iputils-ping procps
 import { execFile } from 'node:child_process';
@@ -19,7 +21,7 @@ import { admin, alice } from './testing/world.ts';
 
 const seconds = Number(process.env.PILEUS_SWITCH_SECONDS ?? 1);
 
-/** Some of the ways together, one group after the other: `floating,inside;forwarding`. */
+/** Selects the traffic paths, in groups that run in turn: `floating,inside;forwarding`. */
 const only = process.env.PILEUS_SWITCH_WAYS ?? '';
 const outside = '172.24.4.200';
 let cloud: TwoHosts;
@@ -33,7 +35,7 @@ afterAll(async () => {
   await cloud?.close();
 });
 
-/** Talks to each address in turn; prints how many connections were answered, and how many were not. */
+/** Connects to each address in turn, and prints the numbers of successes and failures. */
 const talker = (targets: readonly (readonly [string, number])[]) => `
 import socket, struct, sys, time
 until = time.time() + ${seconds}; good = bad = 0
@@ -48,7 +50,6 @@ while time.time() < until:
         time.sleep(0.01)
 print(good, bad)`;
 
-/** Runs it in a namespace. */
 async function talk(namespace: string, ...targets: readonly (readonly [string, number])[]) {
   const command = ['netns', 'exec', namespace, '/usr/bin/python3', '-c', talker(targets)];
   const { stdout } = await promisify(execFile)('ip', command);

@@ -1,4 +1,4 @@
-/** What floating addresses cost: they are somebody's from their creation to their deletion, whether used or not. */
+/** Usage records of floating IPs, which are charged from creation to deletion. */
 import { endUsage, type PageOfUsed, setUsage, type UsedNow } from '#cloud/usage';
 import type { NetworkCore } from './core.ts';
 import type { NetworkTables } from './migrations.ts';
@@ -13,7 +13,7 @@ export async function beginFloating(tx: store.Tx, floating: FloatingIp): Promise
 export const endFloating = (core: NetworkCore, tx: store.Tx, { id }: FloatingIp): Promise<void> =>
   endUsage(tx, { kind: 'floating-ip', id }, core.nowUs());
 
-/** For the first start of a program that writes usage down: all at once, there are never many. */
+/** Backfills usage for existing floating IPs. They are few, so one page holds them all. */
 export const floatingNow: PageOfUsed = async (db, afterId) =>
   afterId === ''
     ? (await store.list(db.$extendTables<NetworkTables>(), 'floatingip')).map(usedOf)

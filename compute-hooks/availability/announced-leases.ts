@@ -5,7 +5,7 @@
 import type { Clock } from '#common';
 import { type Lease, type LeaseStore, leaseTimes } from './lease-store.ts';
 
-/** A listing finds the members that were never heard, and forgets removed ones. */
+/** A periodic listing finds members that never announced, and drops removed ones. */
 const listMs = 60_000;
 
 export class AnnouncedLeases {

@@ -77,7 +77,7 @@ test('servers move within their zone, except those that opt out or have a local 
   expect(await stateOf(local)).toBe('ACTIVE on two');
 });
 
-test('a lack of memory is forecast, and the server moves when there is room in any zone', async () => {
+test('missing memory is forecast, and the server moves once any zone has capacity', async () => {
   const one = await join('one');
   const id = await create();
   await join('small', { memoryMib: 1_025 });

@@ -57,7 +57,7 @@ export class Evacuations implements FencedServers {
     this.rounds.set(host, { waiting, atMs: core.clock.monotonicMs() });
   }
 
-  /** Returns why the server stays. */
+  /** Returns the reason if the server cannot be evacuated. */
   private async evacuateOne(server: ServerRow): Promise<string | undefined> {
     const { core } = this;
     if (await core.operations.restore.holdsDeletions())
@@ -92,7 +92,7 @@ export class Evacuations implements FencedServers {
     return `its operation ${id} is being rolled back`;
   }
 
-  /** Its own availability zone if that has room, otherwise any. */
+  /** Prefers the server's own availability zone. */
   private async schedule(
     transaction: Tx,
     server: ServerRow,

@@ -1,4 +1,4 @@
-/** What would become of each host's running servers if it failed now. It considers memory only; the scheduler's other filters may exclude more. */
+/** Predicts the outcome of each host's failure for its running servers, by memory alone. */
 import { isFailure } from '#common';
 import type { ComputeCore } from '../core.ts';
 import { hostViews } from '../hosts/host-views.ts';

@@ -26,7 +26,7 @@ export interface FencedServers {
 export interface LeasedHost {
   readonly name: string;
   readonly lease: ObservedLease;
-  /** It is no longer a member, so a planned stop no longer keeps its servers there. */
+  /** The host has left the cluster, so a planned stop does not prevent evacuation. */
   readonly isRemoved: boolean;
 }
 

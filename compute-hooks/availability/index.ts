@@ -1,4 +1,4 @@
-/** What a member's data plane loads of the compute module. It leaves out the API and the database. */
+/** The compute exports for a member's data plane, without the API and the database. */
 export { containerDriver, type DriverFacts, qemuDriver } from '../drivers/capabilities.ts';
 export type { Hypervisor } from '../drivers/driver.ts';
 export { type OfferedDriver, openDriverSet } from '../drivers/driver-set.ts';

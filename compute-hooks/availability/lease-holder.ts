@@ -1,15 +1,18 @@
 /**
  * A host's side of its lease.
  *
- *  1. It renews the lease every `renewMs`. Its guests may run until `pauseMs` after it decided on the last renewal that succeeded.
- *  2. Nobody fences it before `fenceMs` without a renewal, so its guests are paused by then. Only the rates of the clocks matter.
+ *  1. It renews the lease every `renewMs`. Its guests may run until `pauseMs` after it decided on
+ *     the last renewal that succeeded.
+ *  2. It is fenced only after `fenceMs` without a renewal, so its guests are paused by then. Only
+ *     the rates of the clocks matter.
  *  3. A fenced host renews too, to show that it is back, but its guests stay paused.
- *  4. The controller readmits it: it removes the guests that have left, and lifts the fence unless that was raised again meanwhile.
+ *  4. The controller readmits it: it removes the guests that have left, and lifts the fence unless
+ *     that was raised again meanwhile.
  */
 import { type Clock, type Logger, messageOf, type Timer } from '#common';
 import { type Lease, type LeaseStore, leaseTimes } from './lease-store.ts';
 
-/** Pauses a host's guests at a deadline on the monotonic clock, even if this process is dead by then. */
+/** Pauses a host's guests at a monotonic deadline, even if this process has died by then. */
 export interface GuestGuard {
   /** Sets a deadline unless an earlier process left one. */
   arm(untilMs: number): void;
@@ -39,7 +42,7 @@ export interface LeaseHolderParts {
 }
 
 const { renewMs, pauseMs } = leaseTimes;
-/** Renewals that overlap compete, so another starts only when one seems to wait for a dead device. */
+/** Overlapping renewals compete, so another starts only when one seems to be stuck. */
 const stalledMs = 5_500;
 const renewalsInFlightMax = 4;
 const none: Lease = { state: 'alive', renewals: 0, fence: 0, term: 0 };
@@ -106,7 +109,7 @@ export class LeaseHolder {
     return lease;
   }
 
-  /** Does nothing if the request is out of date; the controller repeats it while the host is fenced. */
+  /** Ignores an outdated request; the controller repeats it while the host is fenced. */
   readmit(readmission: Readmission): Promise<void> {
     this.readmitting ??= this.liftFence(readmission).finally(() => {
       this.readmitting = undefined;
@@ -131,7 +134,7 @@ export class LeaseHolder {
     this.timer?.cancel();
   }
 
-  /** A planned stop: the guests run on, and are not evacuated. If this fails, the lease expires as usual. */
+  /** A planned stop: guests keep running and are not evacuated. On failure the lease expires. */
   async release(): Promise<void> {
     const { id, store, guard } = this.parts;
     this.close();

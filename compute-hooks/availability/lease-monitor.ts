@@ -27,7 +27,7 @@ export class LeaseMonitor {
     this.leases = new AnnouncedLeases(store, clock);
   }
 
-  /** A member has announced a renewal. */
+  /** Records a renewal that a member announced. */
   hear(id: string, lease: Lease): void {
     this.leases.hear(id, lease);
   }
@@ -57,7 +57,7 @@ export class LeaseMonitor {
     return this.isCurrent() ? [...this.observed.values()] : [];
   }
 
-  /** True if the lease was still as observed. Readmissions that were decided before are void then. */
+  /** True if the lease was still as observed. Earlier readmissions are then void. */
   async fence(seen: ObservedLease, term: number): Promise<boolean> {
     const fenced = await this.store.change(seen.id, (present) => {
       if (present?.renewals !== seen.renewals || present.term > term) return undefined;

@@ -1,4 +1,4 @@
-/** The leases of the members' compute hosts. They are rows in the ring, so a host counts as alive exactly while it could write its guests' disks. */
+/** Host leases. They are rows in the ring, so a host is alive exactly while it can write disks. */
 import type { RowValue, StoredRow, Tables } from '#cluster';
 import { Failure } from '#common';
 import { leaseTable } from './referrers.ts';
@@ -10,14 +10,14 @@ export interface Lease {
   readonly renewals: number;
   /** Rises before each round of evacuations. */
   readonly fence: number;
-  /** Of the controller that last raised `fence`. */
+  /** The term of the controller that last raised `fence`. */
   readonly term: number;
 }
 
 /** Returns the new lease, or undefined to keep the present one. It may be called again. */
 export type LeaseChange = (present: Lease | undefined) => Lease | undefined;
 
-/** By member ID. */
+/** Keyed by member ID. */
 export interface LeaseStore {
   list(): Promise<ReadonlyMap<string, Lease>>;
   find(id: string): Promise<Lease | undefined>;
@@ -50,7 +50,7 @@ export function leaseStore(tables: Pick<Tables, 'get' | 'list' | 'update' | 'del
         written = change(row && decodeLease(row.meta));
         return written ? { meta: encodeLease(written), bytes: 0, body: Buffer.alloc(0) } : 'keep';
       };
-      // From the reserve of a full device: full disks must not pause every guest.
+      // Uses the reserve of a full device, because full disks must not pause every guest.
       await tables.update({ ...location, sort }, decide, { frees: true, wasRead: true });
       return written;
     },

@@ -18,7 +18,6 @@ import { guestsIn, runningGuests } from '../drivers/qemu/processes.ts';
 import type { GuestGuard } from './lease-holder.ts';
 
 export interface ProcessGuardParts {
-  /** The folder of the guests. */
   readonly folder: string;
   /** Holds the watchdog's process ID and its deadline in seconds since boot. */
   readonly deadlineFile: string;
@@ -27,7 +26,7 @@ export interface ProcessGuardParts {
   readonly log: Logger;
 }
 
-/** It ends when the file names a successor or is gone, and when it is past its deadline without guests. */
+/** Exits when the file is missing or names a successor, or after the deadline without guests. */
 const watchdogScript = `
 sleep 1
 while read -r owner deadline <"$1" && [ "$owner" = $$ ]; do
@@ -133,7 +132,7 @@ export class ProcessGuard implements GuestGuard {
     const deadlineS = Math.ceil(uptime() + (untilMs - clock.monotonicMs()) / 1_000) + 1;
     const line = `${`${this.watchdog.pid} ${deadlineS}`.padEnd(deadlineBytes)}\n`;
     try {
-      // In place, which needs no free space.
+      // Overwrites in place, which needs no free space.
       const flag = fs.existsSync(deadlineFile) ? 'r+' : 'w';
       fs.writeFileSync(deadlineFile, line, { flag, mode: 0o600 });
     } catch (error) {

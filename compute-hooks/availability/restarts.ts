@@ -1,4 +1,4 @@
-/** Restarts the guests that a member lost with its power, if it is back before they were evacuated. */
+/** Restarts guests after a member's power loss, unless they were evacuated meanwhile. */
 import type { ComputeCore, ComputeHost } from '../core.ts';
 import { begin } from '../operations.ts';
 import { findServer } from '../rows.ts';
@@ -6,14 +6,14 @@ import { isBroken } from '../status.ts';
 import type { ServerRow } from '../tables.ts';
 import { isOptedOut, ownerOf } from './eligibility.ts';
 
-/** For a server that should be running and has no guest. False if it is to be recorded as shut off. */
+/** For a running server without a guest. False if it should be marked as shut off. */
 export async function restartLostGuest(
   core: ComputeCore,
   host: ComputeHost,
   server: ServerRow,
 ): Promise<boolean> {
   if (host.hasShutDown === undefined || isOptedOut(server) || isBroken(server)) return false;
-  // A restored database may not know that the server runs elsewhere.
+  // In a restored database, the server may in fact run elsewhere.
   if (await core.operations.restore.holdsDeletions()) return false;
   if (await host.hasShutDown(server.id)) return false;
   await core.change(async (transaction) => {

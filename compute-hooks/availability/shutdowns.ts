@@ -1,4 +1,4 @@
-/** Tells guests that shut down from those that died with their machine. Only the latter are restarted. */
+/** Distinguishes guests that shut down from those that died with their machine. */
 import type { Clock } from '#common';
 import type { CallHandler } from '#wire';
 import type { GuestState, Hypervisor } from '../drivers/driver.ts';

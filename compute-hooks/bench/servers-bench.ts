@@ -1,4 +1,4 @@
-/** Creates servers on the fake driver and lists them: `node compute-hooks/bench/servers-bench.ts [COUNT]`. */
+/** Creates and lists fake servers: `node compute-hooks/bench/servers-bench.ts [COUNT]`. */
 import { imageId, startComputeCloud } from '../testing/cloud.ts';
 
 const count = Number(process.argv[2] ?? 1_000);
@@ -13,7 +13,7 @@ await cloud.settled();
 const seconds = (performance.now() - startedMs) / 1_000;
 process.stdout.write(`${count} servers created in ${seconds.toFixed(1)} s\n`);
 
-// The first listings of a process include its compilation.
+// Warms up the JIT compiler.
 for (let round = 0; round < 5; round++) await cloud.call('member', 'GET', '/servers/detail');
 for (const path of ['/servers', '/servers/detail']) {
   const before = process.cpuUsage();

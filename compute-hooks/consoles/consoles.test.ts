@@ -1,4 +1,4 @@
-/** Addresses of consoles: who gets one, and what a token opens, when and how often. */
+/** Console URLs: who may get one, and when and how often a token is accepted. */
 
 import { get } from 'node:http';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -51,7 +51,7 @@ const opened = async (address: string): Promise<WebSocket> => {
 };
 
 describe('consoles', () => {
-  test('are given to whom the server belongs, of the types there are', async () => {
+  test("are issued to the server's owner, for the supported types", async () => {
     expect((await ask('vnc', 'novnc')).body.remote_console.url).toMatch(
       /\/compute-console\/vnc_auto\.html\?path=%3Ftoken%3D[0-9a-f-]{36}$/,
     );
@@ -69,7 +69,7 @@ describe('consoles', () => {
     expect(old.body.console.type).toBe('novnc');
   });
 
-  test('carry bytes both ways, by a token that is good once', async () => {
+  test('carry bytes in both directions, with a single-use token', async () => {
     const address = await serialAddress();
     const token = new URL(address).searchParams.get('token');
     const told = await cloud.call('admin', 'GET', `/os-console-auth-tokens/${token}`);
@@ -80,14 +80,14 @@ describe('consoles', () => {
     expect(String(await heard)).toBe('echo');
     expect(await open(address)).toBe(403);
     expect((await cloud.call('admin', 'GET', `/os-console-auth-tokens/${token}`)).status).toBe(404);
-    // A serial line has one end: who comes later takes it over.
+    // A new serial connection replaces the previous one.
     const over = new Promise((resolve) => socket.once('close', resolve));
     const second = await opened(await serialAddress());
     expect(await over).toBe(4001);
     second.terminate();
   });
 
-  test('leave nothing open at the guest for a handshake that is none', async () => {
+  test('close the guest connection after an invalid handshake', async () => {
     const address = await serialAddress();
     const hypervisor = cloud.hypervisors.get('one');
     if (hypervisor === undefined) throw new Error('no such host');
@@ -106,7 +106,7 @@ describe('consoles', () => {
     expect(stream?.destroyed).toBe(true);
   });
 
-  test('refuse a wrong token, an old one, another site, and more than there is room for', async () => {
+  test('reject wrong or expired tokens, foreign origins, and connections over the limit', async () => {
     const address = await serialAddress();
     const base = address.replace(/\?.*/, '');
     expect(await open(base)).toBe(403);
@@ -124,7 +124,7 @@ describe('consoles', () => {
     for (const socket of sockets) socket.terminate();
   });
 
-  test('are for those alone who may still have them', async () => {
+  test('are available only while the user is authorized', async () => {
     const { body } = await ask('serial', 'serial', 'admin');
     const { pathname, search } = new URL(body.remote_console.url);
     const socket = await opened(await serialAddress());
@@ -140,7 +140,7 @@ describe('consoles', () => {
     (await opened(await serialAddress())).terminate();
   });
 
-  test('end with the server, and so do their tokens', async () => {
+  test('close when the server is deleted, which also revokes their tokens', async () => {
     const address = await serialAddress();
     await cloud.call('member', 'POST', `/servers/${id}/action`, { 'os-stop': null });
     await cloud.settled();
@@ -150,7 +150,7 @@ describe('consoles', () => {
     expect(await open(address)).toBe(403);
   });
 
-  test('show a page in browsers, and nothing else of the disk', async () => {
+  test('serve the noVNC page, and no other local files', async () => {
     const page = (path: string) => fetch(`${cloud.url}/compute-console${path}`);
     expect((await page('/vnc_auto.html')).headers.get('content-type')).toMatch(/html/);
     expect((await page('/novnc/core/rfb.js')).status).toBe(200);

@@ -1,9 +1,9 @@
-/** Which ways there are to look at a server: Nova's types, the protocols they belong to, and what of the guest they show. */
+/** Nova's console types, with their protocols and the guest device behind each. */
 import { refused } from '../failures.ts';
 
 interface Kind {
   readonly protocol: string;
-  /** The guest's device; none where nothing here speaks the protocol. */
+  /** Absent if the protocol is not supported. */
   readonly shows?: 'screen' | 'serial';
 }
 
@@ -16,7 +16,7 @@ export const consoleKinds: Readonly<Record<string, Kind>> = {
   webmks: { protocol: 'mks' },
 };
 
-/** The device of a console of this type, in Nova's words where there is none. */
+/** Fails with Nova's message if the type is unavailable. */
 export function shownBy(type: string, protocol?: string): 'screen' | 'serial' {
   const kind = Object.hasOwn(consoleKinds, type) ? consoleKinds[type] : undefined;
   const right = protocol === undefined || kind?.protocol === protocol;

@@ -1,4 +1,4 @@
-/** What browsers are given: a page around noVNC, and noVNC itself from its package. Nothing here tells about any server. */
+/** Serves the static console page and noVNC's files. They contain no server data. */
 import * as fs from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { dirname, join } from 'node:path';

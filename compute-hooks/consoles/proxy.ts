@@ -1,10 +1,9 @@
 /**
- * The way to a guest's screen or serial line, below `/compute-console`.
+ * The console proxy under `/compute-console`.
  *
- *  1. A client asks the compute API for a console and is told an address with a token in it.
- *  2. A browser opens that address and gets the page with noVNC; the page, or any other client, opens a websocket with the token.
- *  3. The token is taken, its server looked up, and bytes go to and fro until one side ends. Frames carry bytes and nothing else: RFB on
- *     the screen's, what a terminal says on the line's.
+ *  1. A client requests a console from the compute API, and gets a URL with a token.
+ *  2. The noVNC page at that URL, or any other client, opens a WebSocket with the token.
+ *  3. The token is consumed, and raw RFB or serial bytes are relayed until one side closes.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -18,7 +17,7 @@ import { servePage } from './pages.ts';
 import { takeConsole } from './tokens.ts';
 
 const frameBytesMax = 1024 * 1024;
-/** A client that has gone without a word is noticed by then. */
+/** Pings detect a client that vanished without closing. */
 const pingMs = 30_000;
 
 type Refusal = readonly [status: number, words: string];
@@ -35,12 +34,12 @@ export class ConsoleProxy {
     noServer: true,
     maxPayload: frameBytesMax,
     perMessageDeflate: false,
-    // Older clients name what they send; newer ones don't.
+    // Only older clients offer a subprotocol.
     handleProtocols: (offered) => (offered.has('binary') ? 'binary' : false),
   });
-  /** With what those who look were allowed. */
+  /** Each connection, with its user's authorization. */
   private readonly open = new Map<WebSocket, string | null>();
-  /** A serial line has one end: who comes later takes it over. */
+  /** A server has one serial connection; a new one replaces it. */
   private readonly lines = new Map<string, WebSocket>();
   private readonly shares: Shares;
 
@@ -52,7 +51,7 @@ export class ConsoleProxy {
     this.unfollow = core.standings.onRevoked(() => void this.endRevoked());
   }
 
-  /** Ends the looks of those who may not look any more. */
+  /** Closes the connections of users who are no longer authorized. */
   private async endRevoked(): Promise<void> {
     for (const [websocket, grant] of this.open) await this.endIfRevoked(websocket, grant);
   }
@@ -61,7 +60,7 @@ export class ConsoleProxy {
     try {
       if (await this.isAuthorized(grant)) return;
     } catch (error) {
-      // Who cannot be asked about may not look.
+      // Access is denied if it cannot be checked.
       this.core.log.warn({ err: error }, `could not check console access: ${messageOf(error)}`);
     }
     websocket.close(4003, 'console access was revoked');
@@ -84,7 +83,7 @@ export class ConsoleProxy {
 
   private async begin(request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
     if (isForeign(request)) return refuse(socket, refusals.foreign);
-    // Before the token is used up.
+    // Checked before the token is consumed.
     if (this.shares.inUse >= this.shares.placesMax) return refuse(socket, refusals.full);
     const guest = await this.reach(tokenOf(request), socket);
     if ('refusal' in guest) return refuse(socket, guest.refusal);
@@ -93,11 +92,11 @@ export class ConsoleProxy {
       joined = true;
       this.join(websocket, guest);
     });
-    // A handshake that is none has been answered by the library, which does not say so.
+    // The library rejects an invalid handshake without calling back.
     if (!joined) guest.stream.destroy();
   }
 
-  /** Takes a place of the server's project for as long as `socket` is open. */
+  /** Holds one of the project's connection slots while `socket` is open. */
   private async reach(
     token: string,
     socket: Duplex,
@@ -128,7 +127,7 @@ export class ConsoleProxy {
   private join(websocket: WebSocket, { stream, serverId, what, standing }: Reached): void {
     this.open.set(websocket, standing);
     if (what === 'serial') this.lines.set(serverId, websocket);
-    // It may have been revoked while the connection was made.
+    // Access may have been revoked while connecting.
     void this.endIfRevoked(websocket, standing);
     const outside = createWebSocketStream(websocket);
     const beat = this.watch(websocket);
@@ -138,12 +137,11 @@ export class ConsoleProxy {
       if (this.lines.get(serverId) === websocket) this.lines.delete(serverId);
       stream.destroy();
     });
-    // An end of either is the end of both, whatever the reason.
     stream.once('close', () => websocket.close());
     pipeline(stream, outside, stream, () => stream.destroy());
   }
 
-  /** Ends a connection whose client does not answer. */
+  /** Closes the connection if the client does not answer pings. */
   private watch(websocket: WebSocket): { stop(): void } {
     const { clock } = this.core;
     let answered = true;
@@ -175,14 +173,14 @@ interface Reached {
   readonly standing: string | null;
 }
 
-/** A page of another site may not use what a browser knows. Programs name no origin. */
+/** Prevents cross-site use of the browser's cookie. Non-browser clients send no origin. */
 function isForeign({ headers }: IncomingMessage): boolean {
   const { origin, host } = headers;
   if (origin === undefined) return false;
   return !URL.canParse(origin) || new URL(origin).host !== host;
 }
 
-/** `?token=…`, or as noVNC's own pages and older clients send it, in a cookie. */
+/** From `?token=…`, or from the cookie that noVNC's own pages and older clients send. */
 function tokenOf({ url = '', headers }: IncomingMessage): string {
   const inQuery = URL.parse(url, 'http://localhost')?.searchParams.get('token');
   const inCookie = /(?:^|;\s*)token=([0-9a-f-]{36})(?:;|$)/.exec(headers.cookie ?? '')?.[1];

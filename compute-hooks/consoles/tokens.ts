@@ -1,7 +1,4 @@
-/**
- * Tokens of consoles. One is good for one connection to one server, for a short while; whoever reads the database learns none, since rows
- * hold their hashes.
- */
+/** Console tokens: short-lived, valid for one connection, and stored only as hashes. */
 import { createHash } from 'node:crypto';
 import { insertRows } from '#cloud/state';
 import { randomUuid } from '#common';
@@ -11,7 +8,7 @@ import type { ConsoleRow } from '../tables.ts';
 export interface NewConsole {
   readonly serverId: string;
   readonly kind: string;
-  /** What its asker is allowed: the console is for no longer. */
+  /** The requesting user's authorization. The console closes when it is revoked. */
   readonly standing: string;
 }
 
@@ -34,7 +31,7 @@ export async function createConsoleToken(
   return token;
 }
 
-/** What a token stands for, while it does. */
+/** Looks up a valid token without consuming it. */
 export async function findConsole(
   core: ComputeCore,
   token: string,
@@ -47,7 +44,7 @@ export async function findConsole(
     .executeTakeFirst();
 }
 
-/** The same, and it stands for nothing from now on: of two who come with it, one gets it. */
+/** Consumes the token. Of two concurrent calls, only one succeeds. */
 export async function takeConsole(
   core: ComputeCore,
   token: string,

@@ -1,4 +1,4 @@
-/** What a container is told at its start, where a virtual machine would ask DHCP and the metadata service. */
+/** A container's start configuration, which replaces DHCP and the metadata service. */
 import type { ContainerSpec, PortAddressing } from '../drivers/driver.ts';
 import { parseMap } from '../fields.ts';
 import type { ServerPort } from '../neighbours.ts';

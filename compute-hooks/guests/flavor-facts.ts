@@ -1,4 +1,4 @@
-/** A flavor as a server keeps it: what it was when it was chosen. */
+/** The embedded flavor: a copy stored with the server when the flavor is chosen. */
 import type { CpuLimits } from '../drivers/driver.ts';
 import type { FlavorRow } from '../tables.ts';
 
@@ -26,10 +26,9 @@ export function flavorFacts(row: FlavorRow): FlavorFacts {
   };
 }
 
-/** Stored by `JSON.stringify` of the above. */
 export const parseFlavor = (stored: string): FlavorFacts => JSON.parse(stored) as FlavorFacts;
 
-/** `quota:cpu_…` of a flavor, as far as they are numbers. */
+/** The numeric `quota:cpu_…` extra specs. */
 export function cpuLimitsOf({ specs }: FlavorFacts): CpuLimits {
   const number = (name: string) => {
     const value = specs[`quota:cpu_${name}`];
@@ -43,7 +42,7 @@ export function cpuLimitsOf({ specs }: FlavorFacts): CpuLimits {
   };
 }
 
-/** What a server of this flavor takes of its host. */
+/** The amounts to allocate in Placement, by resource class. */
 export function resourcesOf(flavor: FlavorFacts): Readonly<Record<string, number>> {
   const disk = flavor.diskGib + flavor.ephemeralGib + Math.ceil(flavor.swapMib / 1024);
   return {
@@ -53,7 +52,6 @@ export function resourcesOf(flavor: FlavorFacts): Readonly<Record<string, number
   };
 }
 
-/** What it counts towards its project's quotas. */
 export function quotaAmounts(flavor: FlavorFacts): Readonly<Record<string, number>> {
   return { instances: 1, cores: flavor.vcpus, ram: flavor.memoryMib };
 }

@@ -1,4 +1,4 @@
-/** A volume that has grown while a server has it: its guest sees the new size at once. */
+/** Propagates the extension of an attached volume to its guests. */
 
 import { insertRows, updateRows } from '#cloud/state';
 import { messageOf } from '#common';
@@ -20,11 +20,11 @@ export async function diskGrown(
     .where('compute_disk.kind', '=', 'volume')
     .where('compute_server.deleted_at_us', 'is', null)
     .execute();
-  // Hypervisors hear of a size when they connect, and come back by themselves.
+  // Hypervisors read a disk's size when they connect, and reconnect automatically.
   if (disks.length > 0) await core.engine.reconnect(volumeId);
   for (const { id, server, host } of disks) {
     await updateRows(core.db, 'compute_disk', { id }, { size_gib: sizeGib });
-    // One that is off or asleep finds the size when it starts.
+    // A server without a host sees the new size when it starts.
     if (host === null) continue;
     const startedUs = core.clock.nowUs();
     const isResized = await resizeInGuest(core, { server, host, disk: id }, sizeGib * gib);
@@ -32,7 +32,7 @@ export async function diskGrown(
   }
 }
 
-/** In the server's history, where clients look for the end of it. */
+/** Clients poll the instance actions for the completion of the extension. */
 async function record(
   core: ComputeCore,
   serverId: string,
@@ -56,7 +56,7 @@ async function record(
   });
 }
 
-/** The volume has grown already: a hypervisor that is away, or cannot grow a disk that it has open, does not take that back. */
+/** Best effort: the volume stays extended if the hypervisor is unreachable or cannot resize. */
 async function resizeInGuest(
   core: ComputeCore,
   { server, host, disk }: { readonly server: string; readonly host: string; readonly disk: string },

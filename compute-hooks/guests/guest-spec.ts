@@ -1,4 +1,4 @@
-/** What a guest is started from: its server's disks made reachable, its ports plugged in, its configuration written down. */
+/** Builds a guest's spec, which includes exporting its disks and plugging its ports. */
 
 import type { ComputeCore, ComputeHost } from '../core.ts';
 import { isContainer } from '../drivers/capabilities.ts';
@@ -38,7 +38,7 @@ export async function guestSpec(core: ComputeCore, server: ServerRow): Promise<G
   };
 }
 
-/** Lets this host's guest reach the disk. */
+/** Grants this host access to the disk. */
 export async function guestDisk(
   core: ComputeCore,
   host: ComputeHost,
@@ -113,7 +113,7 @@ async function plugIn(host: ComputeHost, server: ServerRow, port: ServerPort): P
   };
 }
 
-/** The same for a guest that is to go on elsewhere: its disks and ports there, beside those it has. */
+/** The spec for a migration's destination. The source keeps its disks and ports. */
 export async function movedSpec(
   core: ComputeCore,
   server: ServerRow,
@@ -153,7 +153,6 @@ const portOf = async (core: ComputeCore, row: PortRow): Promise<ServerPort> => {
   return core.ports.get(row.port_id);
 };
 
-/** Takes the guest's ports out of its host's switch. */
 export const unplugPorts = (core: ComputeCore, server: ServerRow): Promise<void> =>
   unplugPortsAt(core, server, server.host);
 
@@ -165,7 +164,7 @@ export async function unplugPortsAt(
   // Reconciliation unplugs them when the host returns.
   if (core.fenced.has(hostName ?? '')) return;
   const { network } = core.host(hostName);
-  // Where networks cannot be carried at all nothing is plugged in; what was, before, is found when they can be again.
+  // Without a network backend nothing is plugged. Stale ports are removed when it returns.
   if (network === undefined || network.status().state === 'missing') return;
   for (const port of await portsOf(core.db, server.id)) await network.unplug(port.port_id);
 }

@@ -1,6 +1,6 @@
 /**
- * Files that a server is made with (`openstack server create --file`, until 2.56): the config drive and the metadata service have them, and the guest's own
- * cloud-init puts them in their places. Nothing is written into its disk from outside, which is upstream's default too.
+ * Injected files (`server create --file`, up to 2.56). As in Nova's default, cloud-init installs
+ * them from the config drive or metadata service; the host never writes into the guest's disk.
  */
 import Type from 'typebox';
 import { closedObject } from '#cloud/api';
@@ -10,7 +10,7 @@ export const injectedFilesMax = 5;
 export const injectedBytesMax = 10_240;
 export const injectedPathMax = 255;
 
-/** Base64 with white space. No two parts match the same run of blanks, which would take quadratic time. */
+/** Base64 with white space. No two parts match the same blanks, to avoid quadratic time. */
 export const base64Pattern = '^[A-Za-z0-9+/\\s]*(={1,2}\\s*)?$';
 
 export const personality = Type.Array(
@@ -22,11 +22,11 @@ export const personality = Type.Array(
 
 interface InjectedFile {
   readonly path: string;
-  /** Base64, as it came. */
+  /** Base64, unmodified. */
   readonly contents: string;
 }
 
-/** As the row keeps them; null for none. */
+/** The value of the `files_json` column; null if there are no files. */
 export function filesJson(files: readonly InjectedFile[] | undefined): string | null {
   if (files === undefined || files.length === 0) return null;
   const over = (what: string) =>
@@ -41,7 +41,7 @@ export function filesJson(files: readonly InjectedFile[] | undefined): string | 
 
 export interface GuestFile {
   readonly path: string;
-  /** Below `openstack/`. */
+  /** Relative to `openstack/`. */
   readonly contentPath: string;
   readonly content: Buffer;
 }

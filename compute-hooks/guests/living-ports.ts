@@ -1,11 +1,11 @@
-/** Servers' ports as the network service has them: they may be deleted there while a server has them, and come in another order than its own. */
+/** Reads servers' ports from the network service, where users may have deleted some. */
 import { isFailure } from '#common';
 import type { ComputeCore } from '../core.ts';
 import type { ServerPort } from '../neighbours.ts';
 import { portsOf } from '../rows.ts';
 import type { PortRow, ServerRow } from '../tables.ts';
 
-/** The server's ports but for those that were deleted meanwhile, which are forgotten. */
+/** Returns the ports that still exist, and deletes the rows of the others. */
 export async function livingPorts(core: ComputeCore, server: ServerRow): Promise<PortRow[]> {
   const living: PortRow[] = [];
   for (const row of await portsOf(core.db, server.id))
@@ -24,7 +24,7 @@ async function isThere(core: ComputeCore, { port_id }: PortRow): Promise<boolean
   }
 }
 
-/** In the order in which the guests have them, which is that in which they were asked for. */
+/** In the guest's device order, which is the order in which they were requested. */
 export async function pluggedPorts(
   core: ComputeCore,
   servers: readonly Pick<ServerRow, 'id' | 'project_id'>[],

@@ -1,4 +1,4 @@
-/** A server's disks against the store, after a restore of the database. */
+/** Compares a server's disks with the store, after a restore of the database. */
 import { unlessMissing } from '#cloud/operations';
 import { deleteRows, insertRows, updateRows } from '#cloud/state';
 import { Failure } from '#common';
@@ -10,7 +10,6 @@ import type { DiskRow, ServerRow } from '../tables.ts';
 export interface ServerComparison {
   /** Fails `missing`. */
   getVolume(id: string): Promise<{ readonly state: string }>;
-  /** Whether the volume service has this attachment. */
   hasAttachment(id: string): Promise<boolean>;
   /** The server's attachments that the volume service has found in the store. */
   foundAttachments(
@@ -57,7 +56,7 @@ export async function diskChange(
     return { detail: `no longer has volume ${disk.volume_id}`, repair };
   }
   if (exists) return undefined;
-  // A rebuild makes a new volume and attaches it under the id of the disk.
+  // A rebuild creates a new volume, and attaches it under the disk's ID.
   const volumeId = await comparison.findAttached(server.project_id, disk.id);
   if (volumeId === undefined) return 'lost';
   const repair = () =>
@@ -67,7 +66,7 @@ export async function diskChange(
   return { detail: 'was rebuilt', repair };
 }
 
-/** Volumes that were attached after the backup. Without a disk row the server's host may not open them. */
+/** Volumes attached after the backup. Without a disk row, the host may not open them. */
 export async function attachedSince(
   core: ComputeCore,
   comparison: ServerComparison,

@@ -1,4 +1,4 @@
-/** Servers against the store and the hosts, after a restore of the database. */
+/** Compares servers with the store and the hosts, after a restore of the database. */
 import { type Difference, type Differences, inPages, orUnchecked } from '#cloud/operations';
 import { updateRows } from '#cloud/state';
 import { isFailure, messageOf } from '#common';
@@ -62,7 +62,6 @@ export async function* compareServers(
   for (const guest of [...guests.values()].flat()) yield unknownGuest(core, guest);
 }
 
-/** Whether a volume of the store is a disk of a server. */
 export async function isServerDisk(core: ComputeCore, volumeId: string): Promise<boolean> {
   const disk = await core.db
     .selectFrom('compute_disk')
@@ -150,7 +149,7 @@ async function* compareServer(
       repair: () =>
         follow(core, server, guest).then(() => `it is now ${guest.power} on host ${guest.host}`),
     };
-  // Under an id of its own, so that deleting it cannot be taken for deleting the server.
+  // Listed under its own ID, so that deleting the guest is not mistaken for deleting the server.
   for (const other of running)
     if (other !== guest) yield { ...unknownGuest(core, other), id: `${other.id}@${other.host}` };
 }
@@ -163,7 +162,7 @@ async function leaveBin(
   guest: Guest | undefined,
 ): Promise<string> {
   if (server.retired_until_us !== null && guest === undefined) {
-    // It has neither host nor quota, and only a restore by its owner finds it both.
+    // A retired server gets a host and quota back only when its owner restores it.
     const nowUs = core.clock.nowUs();
     await amend(core, server, { retired_until_us: nowUs + dayUs, updated_at_us: nowUs });
     return `it stays soft-deleted for another day: openstack server restore ${server.id}`;
@@ -172,7 +171,7 @@ async function leaveBin(
   return 'no longer soft-deleted';
 }
 
-/** Makes the row say where the guest is, and whether it runs. */
+/** Updates the server's host and power state from its guest. */
 function follow(core: ComputeCore, server: ServerRow, guest: Guest | undefined): Promise<void> {
   const mode = ['shelved', 'offloaded', 'soft-deleted'].includes(server.mode)
     ? 'normal'

@@ -1,4 +1,4 @@
-/** The compute service as the rest of the program sees it. */
+/** The public interface of the compute service. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { MountableService, RawHandler, UpgradeHandler } from '#cloud/api';
 import type { Differences } from '#cloud/operations';
@@ -25,25 +25,23 @@ import { HostKeeper } from './hosts.ts';
 import { type MeasuredServer, measuredServers } from './measured-servers.ts';
 
 export interface ComputeOptions extends ComputeCoreOptions {
-  /** For each of the two services by its type: access rules of a credential name one of them. */
+  /** One per service type, because a credential's access rules name the service. */
   readonly authenticate: Readonly<Record<'compute' | 'placement', Authenticate>>;
 }
 
 export interface Compute {
-  /** The HTTP API, to be mounted on an API server. */
   readonly service: MountableService;
-  /** What the scheduler gives out, over Placement's API. */
   readonly placement: MountableService;
-  /** Below `/compute-console`: pages for browsers, and the websockets to screens and serial lines. */
+  /** The console pages and WebSockets under `/compute-console`. */
   readonly consoles: { readonly serve: RawHandler; readonly upgrade: UpgradeHandler };
-  /** What guests ask about themselves; who asks is told by the network. */
+  /** Serves a metadata request from a guest that the network service has identified. */
   answerGuest(request: IncomingMessage, response: ServerResponse, who: Asking): Promise<void>;
-  /** A volume has grown: guests that have it see its new size. */
+  /** Notifies the guests of an extended volume. */
   diskGrown(volumeId: string, sizeGib: number): Promise<void>;
-  /** A host in another process; returns how it leaves. */
+  /** Registers a remote host. Returns a function that unregisters it. */
   join(host: ComputeHost): Promise<() => void>;
   followNodes(nodes: BareMetalNodes): Promise<void>;
-  /** Brings all servers of a host to others; `plan` says what that would do. */
+  /** Migrates all servers off a host; `plan` is a dry run. */
   readonly emptying: {
     plan(host: string): Promise<readonly LeavingServer[]>;
     begin(host: string, initiator: Asker): Promise<readonly LeavingServer[]>;
@@ -51,9 +49,9 @@ export interface Compute {
   };
   readonly evacuations: Evacuations;
   forecast(): Promise<readonly HostForecast[]>;
-  /** How all servers are doing just now, page by page. */
+  /** The current measurements of all servers, read page by page. */
   measured(): AsyncIterable<MeasuredServer>;
-  /** Finds the guests that lived on while this program did not run. */
+  /** Adopts the guests that kept running while this process was down. */
   reconcile(): Promise<void>;
   /** After a restore of the database. */
   compare(comparison: ServerComparison): Differences;
@@ -61,7 +59,7 @@ export interface Compute {
   close(): Promise<void>;
 }
 
-/** Adds its workflows and quotas to what it was handed, makes the usual flavors, and says which hosts there are. */
+/** Registers the workflows, quotas and hosts, and creates the default flavors. */
 export async function createCompute(options: ComputeOptions): Promise<Compute> {
   const core = new ComputeCore(options);
   options.operations.add([

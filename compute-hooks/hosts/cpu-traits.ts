@@ -5,7 +5,7 @@ const sameNames =
     /\s+/,
   );
 
-/** The end of a trait's name → QEMU's name of the feature. */
+/** Trait suffix → QEMU's name of the feature. */
 const features: Readonly<Record<string, string>> = {
   ...Object.fromEntries(sameNames.map((name) => [name.replace(/\W/, '').toUpperCase(), name])),
   AESNI: 'aes',

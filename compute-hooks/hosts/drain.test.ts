@@ -1,4 +1,4 @@
-/** A host is emptied as its preview says, and what cannot go stays and says why. */
+/** Draining a host: the preview, the migrations, and the reasons why servers stay. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Failure } from '#common';
 import { type ComputeCloud, imageId, startComputeCloud } from '../testing/cloud.ts';
@@ -36,7 +36,7 @@ const takenOf = async (host: string) => {
 const briefly = (servers: readonly LeavingServer[]) =>
   servers.map(({ name, way, to, reason }) => [name, way ?? reason, to]);
 
-test('what runs moves as it runs, what is off is off elsewhere', async () => {
+test('live-migrates running servers, and relocates stopped ones', async () => {
   const runs = await serverOn('one', 'runs', '1');
   const large = await serverOn('one', 'large', '3');
   const off = await serverOn('one', 'off', '1');
@@ -51,7 +51,7 @@ test('what runs moves as it runs, what is off is off elsewhere', async () => {
   ];
   const before = [await takenOf('one'), await takenOf('two')];
   expect(briefly(await cloud.emptying.plan('one'))).toEqual(expected);
-  // A preview takes nothing.
+  // A preview allocates nothing.
   expect([await takenOf('one'), await takenOf('two')]).toEqual(before);
 
   const [one] = [cloud.hypervisors.get('one')];
@@ -60,7 +60,7 @@ test('what runs moves as it runs, what is off is off elsewhere', async () => {
   expect(briefly(await cloud.emptying.begin('one', asker))).toEqual(expected);
   await cloud.settled();
   one.failing = undefined;
-  // The one that is off could not leave: it is where it was, as it was.
+  // The stopped server could not move, and is unchanged.
   expect(await show(off)).toMatchObject({ status: 'SHUTOFF', 'OS-EXT-SRV-ATTR:host': 'one' });
 
   expect(briefly(await cloud.emptying.begin('one', asker))).toEqual(expected.slice(2));
@@ -78,7 +78,7 @@ test('what runs moves as it runs, what is off is off elsewhere', async () => {
   await expect(cloud.emptying.plan('three')).rejects.toThrow('Compute host three was not found');
 });
 
-test('without room elsewhere everything stays', async () => {
+test('no server moves when the other hosts have no capacity', async () => {
   await serverOn('two', 'alone', '1');
   const { body } = await cloud.call(
     'admin',
@@ -94,7 +94,7 @@ test('without room elsewhere everything stays', async () => {
   expect(planned[0]?.reason).toMatch(/No valid host was found/);
 });
 
-test("maintenance migrates two servers at a time, and leaves an operator's disabled host so", async () => {
+test('maintenance migrates two servers at a time, and does not enable a host that an operator disabled', async () => {
   await cloud.close();
   cloud = await startComputeCloud({ hosts: ['one', 'two'] });
   const { maintain } = cloud.emptying;

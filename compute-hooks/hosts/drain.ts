@@ -1,6 +1,6 @@
 /**
- * Everything that a host has, brought to others: what runs moves while it runs, what is off is off elsewhere. The scheduler says where to, also in the
- * preview: it places one server after the other in a transaction that is taken back.
+ * Drains a host: running servers are live-migrated and stopped ones relocated. A preview runs the
+ * scheduler for each server in a transaction that is rolled back.
  */
 
 import { findRow } from '#cloud/state';
@@ -19,11 +19,9 @@ export interface LeavingServer {
   readonly name: string;
   readonly projectId: string;
   readonly status: string;
-  /** Undefined for one that stays. */
+  /** Undefined if the server cannot move. */
   readonly way?: 'live' | 'off';
-  /** The host that it goes to. */
   readonly to?: string;
-  /** Why it stays. */
   readonly reason?: string;
 }
 
@@ -34,7 +32,7 @@ const ways: Readonly<Record<string, 'live' | 'off'>> = {
   'soft-delete': 'off',
 };
 
-/** What `drainHost` would do now. */
+/** A dry run of `drainHost`. */
 export async function planDrain(core: ComputeCore, host: string): Promise<LeavingServer[]> {
   await refuseUnknown(core, host);
   const leaving = await serversAt(core, host);
@@ -42,7 +40,7 @@ export async function planDrain(core: ComputeCore, host: string): Promise<Leavin
   for (const server of leaving)
     if (server.operation_id === null && ways[vmState(server)] === 'live')
       checks.set(server.id, destinationCheck(core, server));
-  // The host is asked before the transaction begins. A failure becomes the reason of its server below.
+  // Calls the host before the transaction. A failure becomes that server's reason below.
   await Promise.allSettled(checks.values());
   try {
     return await core.change(async (transaction) => {
@@ -61,7 +59,7 @@ export async function planDrain(core: ComputeCore, host: string): Promise<Leavin
   }
 }
 
-/** Begins all of it; each server has an operation of its own. One that cannot go now stays, and says why. */
+/** Starts one operation per server. A server that cannot move is returned with the reason. */
 export async function drainHost(
   core: ComputeCore,
   host: string,
@@ -83,7 +81,7 @@ export function drainServer(
   return moved(server, () => begin(core, initiator, server));
 }
 
-/** Ends a transaction of which nothing is to stay. */
+/** Thrown to roll back the preview's transaction. */
 class Rehearsed extends Error {
   readonly planned: LeavingServer[];
 
@@ -134,7 +132,7 @@ async function refuseUnknown(core: ComputeCore, name: string): Promise<void> {
     });
 }
 
-/** The largest first: they are the hardest to find space for. */
+/** Largest first, because those are the hardest to place. */
 async function serversAt(core: ComputeCore, host: string): Promise<ServerRow[]> {
   const rows = await core.db
     .selectFrom('compute_server')

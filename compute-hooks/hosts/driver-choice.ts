@@ -1,4 +1,4 @@
-/** Which driver of a host can run a server, and what the API answers when that driver lacks a capability. */
+/** Selects a host's driver for a server, and rejects actions that the driver cannot perform. */
 import { findRow } from '#cloud/state';
 import type { Db, Tx } from '../core.ts';
 import {
@@ -17,7 +17,7 @@ import { reportedFacts } from './host-views.ts';
 
 export interface DriverRequest {
   readonly flavor: FlavorFacts;
-  /** Of the image, which may ask for traits as flavors do. */
+  /** An image can require traits, like a flavor. */
   readonly imageProperties?: Readonly<Record<string, unknown>>;
   /** Set for a server that exists, and for a container image. */
   readonly driver?: string | undefined;
@@ -27,7 +27,7 @@ export interface DriverRequest {
 
 type Placed = Pick<ServerRow, 'id' | 'host' | 'driver'>;
 
-/** The hypervisor types that the image, the flavor and the scheduler hints name. Nova's operator `s==` means the same as none. */
+/** The types named by the image, flavor and hints. Nova's `s==` operator is optional. */
 export function requestedTypes({ flavor, imageProperties = {}, hints }: DriverRequest): string[] {
   return [
     imageProperties.img_hv_type ?? imageProperties.hypervisor_type,
@@ -46,7 +46,7 @@ export function findDriver(host: HostRow, request: DriverRequest): DriverFacts |
   const ignoresTypes = request.driver === qemuDriver.name;
   return driversOf(reportedFacts(host)).find(
     (driver) =>
-      // Invariant: no property selects the container driver, because it mounts the root disk in the host's kernel.
+      // Invariant: no property selects the container driver, which mounts disks on the host.
       (request.driver === undefined
         ? driver.name !== containerDriver.name
         : driver.name === request.driver) &&

@@ -1,4 +1,4 @@
-/** A host's part in the maintenance of its machine. Every action may be repeated. */
+/** The compute steps of a machine's maintenance. Every action is idempotent. */
 import { isFailure } from '#common';
 import { ownerOf, serversOn } from '../availability/eligibility.ts';
 import type { ComputeCore } from '../core.ts';
@@ -74,7 +74,7 @@ async function begin(core: ComputeCore, server: ServerRow): Promise<string | und
 const leaving = async (core: ComputeCore, host: string): Promise<ServerRow[]> =>
   (await serversOn(core.db, host)).filter((one) => one.made === 1 || one.operation_id !== null);
 
-/** A migration needs both of its hosts until its operation ends, whichever the server's row names. */
+/** A migration needs both of its hosts until its operation ends. */
 async function migratingAt(core: ComputeCore, host: string): Promise<Set<string>> {
   const rows = await core.db
     .selectFrom('compute_server')

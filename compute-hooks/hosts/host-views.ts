@@ -1,4 +1,4 @@
-/** The hosts with what there is to give and what is given out. */
+/** Hosts with their inventories and usage. */
 
 import type { ComputeCore, Db, Tx } from '../core.ts';
 import type { HostFacts } from '../drivers/driver.ts';
@@ -58,7 +58,7 @@ export async function hostViews(core: ComputeCore, db: Db | Tx): Promise<HostVie
   });
 }
 
-/** The same after something was taken of one of them: whoever places many servers in one transaction reads the hosts once. */
+/** Applies an allocation in memory, so that scheduling many servers reads the hosts once. */
 export const afterTaking = (
   views: readonly HostView[],
   host: string,
@@ -73,7 +73,7 @@ export const afterTaking = (
     return { ...view, used: { ...view.used, ...Object.fromEntries(more) } };
   });
 
-/** Provider id → class → what is taken there. */
+/** Provider ID → resource class → allocated amount. */
 export async function usedAt(db: Db | Tx): Promise<Map<string, Record<string, number>>> {
   const sums = await db
     .selectFrom('compute_allocation')

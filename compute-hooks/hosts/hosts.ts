@@ -1,4 +1,4 @@
-/** The hosts as rows: what each has to give, and when it was last heard of. And what guests do by themselves, brought to their servers. */
+/** Host registration and heartbeats, and reconciliation of servers with their guests. */
 import { findRow, type State } from '#cloud/state';
 import { isFailure, messageOf, reportFailure, reportSuccess, type Timer } from '#common';
 import { restartLostGuest } from '../availability/restarts.ts';
@@ -12,7 +12,6 @@ import { reportedFacts } from './host-views.ts';
 import { reclaimServers } from './reclaim.ts';
 
 const beatMs = 10_000;
-/** Every so many beats, what is here is compared with what should be. */
 const beatsPerReconcile = 6;
 
 export class HostKeeper {
@@ -40,7 +39,7 @@ export class HostKeeper {
     this.unwatch.set(host.name, stop);
   }
 
-  /** A host that came within reach, or came back: its guests are found again. Who leaves has another's place no longer. */
+  /** Registers a connected host. The returned function is a no-op once the host has rejoined. */
   async join(host: ComputeHost): Promise<() => void> {
     const { hosts } = this.core;
     await this.take(host);
@@ -56,7 +55,7 @@ export class HostKeeper {
     };
   }
 
-  /** What is here and what should be: guests of servers that are gone are removed, ended ones are taken notice of. */
+  /** Removes the guests of deleted servers, and records guests that have stopped. */
   async reconcile(): Promise<void> {
     for (const host of this.core.hosts.values()) await this.reconcileOne(host);
     try {
@@ -138,7 +137,7 @@ export class HostKeeper {
   }
 }
 
-/** A guest that ended by itself is a server that is shut off; an operation that ended it says so itself. */
+/** Marks a server shut off after its guest stopped, unless an operation is running on it. */
 async function ended(core: ComputeCore, host: ComputeHost, id: string): Promise<void> {
   await core.change((transaction) =>
     changeServers(
@@ -154,7 +153,7 @@ async function ended(core: ComputeCore, host: ComputeHost, id: string): Promise<
   );
 }
 
-/** Rows before guests: whoever comes or goes meanwhile is looked at once more before anything is done about it. */
+/** Reads rows before guests, and rechecks each difference, because servers change meanwhile. */
 async function reconcileHost(core: ComputeCore, host: ComputeHost): Promise<void> {
   const servers = await serversAt(core, host.name);
   const guests = new Map((await host.hypervisor.list()).map(({ id, power }) => [id, power]));
@@ -168,10 +167,10 @@ async function reconcileHost(core: ComputeCore, host: ComputeHost): Promise<void
       if (!isOn || (await host.hypervisor.power(server.id)) !== 'off') continue;
       if (!(await restartLostGuest(core, host, server))) await ended(core, host, server.id);
     }
-    // Disks of guests that lived on are let in again, should this host's gateway have forgotten.
+    // Exports a running guest's disks again, in case the host's gateway lost the exports.
     else await guestSpec(core, server);
   }
-  // A restored database does not know the servers that were created or moved since the backup.
+  // A restored database is missing the servers that were created or moved since the backup.
   if (await core.operations.restore.holdsDeletions()) return;
   const known = new Set((await serversAt(core, host.name)).map(({ id }) => id));
   for (const id of guests.keys()) {
@@ -205,7 +204,7 @@ async function isBound(
   }
 }
 
-/** What an operation is at work on is the operation's: one that moves is at two hosts. */
+/** Servers with a running operation are left to it; a migrating one is on two hosts. */
 function serversAt(core: ComputeCore, hostName: string) {
   return core.db
     .selectFrom('compute_server')
@@ -217,7 +216,7 @@ function serversAt(core: ComputeCore, hostName: string) {
     .execute();
 }
 
-/** What a host has to give as it is now: memory, processors or a hypervisor may have been added. It counts as a change when it is one. */
+/** Updates the host's inventory, and increments its generation only if it has changed. */
 async function register(core: ComputeCore, host: ComputeHost): Promise<void> {
   const facts = await host.hypervisor.facts();
   const space = await host.space();

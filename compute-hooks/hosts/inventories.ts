@@ -1,4 +1,4 @@
-/** What there is of each class of resource at a provider, as Placement has it. */
+/** Placement inventories of providers, by resource class. */
 
 import type { ComputeCore } from '../core.ts';
 import type { HostFacts } from '../drivers/driver.ts';
@@ -17,13 +17,13 @@ export type Inventories = Readonly<Record<string, Inventory>>;
 export const capacityIn = ({ total, reserved, allocation_ratio }: Inventory): number =>
   Math.max(Math.floor((total - reserved) * allocation_ratio), 0);
 
-/** Whether so much more can be taken, in steps and sizes that the provider gives out. */
+/** Whether the amount fits the free capacity, `min_unit`, `max_unit` and `step_size`. */
 export function hasCapacity(there: Inventory | undefined, used: number, amount: number): boolean {
   if (there === undefined || amount < there.min_unit || amount > there.max_unit) return false;
   return amount % there.step_size === 0 && used + amount <= capacityIn(there);
 }
 
-/** What the host said of itself, given out as the settings say. Disks are written thinly: what they may grow to is not what they take. */
+/** The host's report with the configured allocation ratios. Disks are thinly provisioned. */
 export function reportedInventories(core: ComputeCore, row: HostRow): Inventories {
   const { cpuRatio, memoryPercent, reservedMemoryMib } = core.settings;
   const reserved = Math.min(reservedMemoryMib, row.memory_mib);
@@ -44,7 +44,7 @@ export function reportedInventories(core: ComputeCore, row: HostRow): Inventorie
   );
 }
 
-/** What others wrote, over what was reported: of a reported class that is what is reserved and how often it is given out. */
+/** Applies API changes. For a reported class, only `reserved` and `allocation_ratio` count. */
 export function withWritten(
   reported: Inventories,
   rows: readonly Pick<InventoryRow, 'resource_class' | 'values_json'>[],

@@ -12,7 +12,7 @@ import { reportedFacts } from './host-views.ts';
 /** Why the host cannot continue the guest; undefined if it can. */
 export type DestinationCheck = (destination: HostRow) => string | undefined;
 
-/** Asks the server's host for the guest's CPU and machine type, so it must be called outside a transaction. */
+/** Calls the source host for the guest's CPU and machine type: use outside a transaction. */
 export async function destinationCheck(
   core: ComputeCore,
   server: ServerRow,
@@ -33,7 +33,7 @@ export async function destinationCheck(
       return `its hypervisor is ${destination.type}, and the server's is ${source.type}`;
     if (cpu !== undefined && capabilities !== undefined)
       return incompatibility(hardware, capabilities);
-    // During a rolling upgrade: the older release reports no features, and always passes its own CPU through.
+    // In a rolling upgrade, the older release reports no features and passes its CPU through.
     const isPassedThrough = cpu === undefined || cpu.pmu;
     if (
       !isPassedThrough ||

@@ -1,4 +1,4 @@
-/** What servers have and how they are doing: for those who keep measures. A host out of reach has only its servers' sizes told. */
+/** Sizes and load of servers, for metering. An unreachable host's servers have only sizes. */
 import { messageOf } from '#common';
 import type { ComputeCore } from '../core.ts';
 import type { Diagnostics } from '../drivers/driver.ts';
@@ -26,7 +26,7 @@ export interface MeasuredServer {
   readonly createdUs: number;
   readonly launchedUs: number | null;
   readonly isRunning: boolean;
-  /** There while its guest runs within reach. */
+  /** Present while the guest runs on a reachable host. */
   readonly load?: {
     readonly cpuNs: number;
     readonly memoryResidentMib: number | undefined;
@@ -83,7 +83,7 @@ function factsOf(row: ServerRow): Omit<MeasuredServer, 'load' | 'ports'> {
   };
 }
 
-/** Disk → its device, `vda`. */
+/** Disk → device name, such as `vda`. */
 async function devicesOf(
   core: ComputeCore,
   serverIds: readonly string[],
@@ -118,7 +118,7 @@ async function loadOf(
       },
     };
   } catch (error) {
-    // It may be stopping, or moving away, at this very moment; the next look is a minute from now.
+    // The guest may be stopping or migrating; the next poll is in a minute.
     core.log.debug(
       { err: error, server: row.id },
       `could not collect the metrics of a server: ${messageOf(error)}`,

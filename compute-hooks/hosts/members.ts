@@ -1,4 +1,4 @@
-/** The compute hosts in other processes that may join: their names, their addresses among one another, and the one certificate of each that counts. */
+/** Enrolled remote hosts: their names, tunnel addresses and certificate fingerprints. */
 import { deleteRows, insertRows, type State, tablesOf } from '#cloud/state';
 import type { ComputeTables, MemberRow } from '../tables.ts';
 
@@ -7,9 +7,9 @@ export type Member = Omit<MemberRow, 'created_at_us'>;
 export interface Members {
   list(): Promise<readonly Member[]>;
   find(fingerprint: string): Promise<Member | undefined>;
-  /** What `choose` makes of those that are there; one of the same name gives way. */
+  /** Stores the result of `choose`, replacing a host of the same name. */
   put(nowUs: number, choose: (others: readonly Member[]) => Member): Promise<Member>;
-  /** Whether there was one. */
+  /** False if the host was not enrolled. */
   remove(name: string): Promise<boolean>;
 }
 

@@ -1,4 +1,4 @@
-/** The end of deleted servers that could be restored for a while. */
+/** Deletes soft-deleted servers whose retention time has passed. */
 import type { ComputeCore, Db, Tx } from '../core.ts';
 import { beginDelete, keptMs } from '../resources/servers/servers.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { buildConfigDrive } from './config-drive.ts';
 
-/** Walks the directories from the volume descriptor, as a driver does; the guest's kernel is the second reader. */
+/** Reads the image as a file system driver would, starting at the volume descriptor. */
 function readDrive(image: Buffer): Map<string, string> {
   const found = new Map<string, string>();
   const walk = (record: number, path: string): void => {
@@ -30,7 +30,7 @@ function readDrive(image: Buffer): Map<string, string> {
 }
 
 describe('config drive', () => {
-  it('gives back every file under its name', () => {
+  it('contains every file under its name', () => {
     const files = new Map([
       ['openstack/latest/meta_data.json', '{"uuid":"u"}'],
       ['openstack/latest/user_data', '#!/bin/sh\n'],
@@ -42,7 +42,7 @@ describe('config drive', () => {
     expect(readDrive(buildConfigDrive(files))).toEqual(files);
   });
 
-  it('carries the label at the place where guests look for it', () => {
+  it('has the volume label at the offset that guests read', () => {
     const image = buildConfigDrive(new Map([['a', 'b']]));
     expect(image.toString('ascii', 32808, 32816)).toBe('config-2');
     expect(image.length % 2048).toBe(0);
@@ -55,7 +55,7 @@ describe('config drive', () => {
     },
   );
 
-  it('refuses a file where a directory is, and more than it can hold', () => {
+  it('rejects a file in place of a directory, and content over the size limit', () => {
     expect(() =>
       buildConfigDrive(
         new Map([

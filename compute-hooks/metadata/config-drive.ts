@@ -1,12 +1,12 @@
 /**
- * Makes a config drive: an ISO 9660 image (ECMA-119, interchange level 2) labelled `config-2`.
+ * Builds a config drive: an ISO 9660 image (ECMA-119, interchange level 2) labeled `config-2`.
  *
- * 1. The tree of directories is built from the paths and laid out breadth first, as the path table wants it.
- * 2. Every directory and file gets its extent: whole sectors, directories before files.
+ * 1. The directory tree is laid out breadth first, as the path table requires.
+ * 2. Every directory and file gets an extent of whole sectors, directories first.
  * 3. Descriptors, path tables, directories and files are written into one buffer.
  *
- * Names are stored in upper case with version 1; Linux shows them in lower case without it, so a path here must
- * be in lower case already. No extensions (Rock Ridge, Joliet) are needed for the names a config drive has.
+ * Names are stored in upper case with version 1. Linux shows them in lower case without it, so
+ * paths must be in lower case. A config drive's names need neither Rock Ridge nor Joliet.
  */
 import assert from 'node:assert/strict';
 
@@ -28,7 +28,7 @@ interface Entry {
   sizeBytes: number;
 }
 
-/** The bytes of a config drive that holds `files`: path with forward slashes → content. */
+/** `files` maps slash-separated paths to contents. */
 export function buildConfigDrive(files: ReadonlyMap<string, Uint8Array | string>): Buffer {
   const root = buildTree(files);
   const directories = listDirectories(root);
@@ -125,7 +125,7 @@ const padEven = (bytes: number): number => bytes + (bytes % 2);
 const recordBytes = (nameBytes: number): number => padEven(33 + nameBytes);
 const pathRecordBytes = (entry: Entry): number => padEven(8 + Math.max(1, entry.name.length));
 
-/** A directory's records in order, each with its offset: a record never crosses a sector's end. */
+/** A directory's records with their offsets. A record never crosses a sector boundary. */
 function layOut(directory: Entry): { name: Buffer; of: Entry; at: number }[] {
   const records = [
     { name: Buffer.from([0]), of: directory, at: 0 },
@@ -159,7 +159,7 @@ function writeRecord(image: Buffer, record: { at: number; name: Buffer; of: Entr
   image[at] = recordBytes(name.length);
   writeBoth32(image, of.sector, at + 2);
   writeBoth32(image, of.sizeBytes, at + 10);
-  image[at + 18] = 70; // the date is the epoch: years since 1900, month, day
+  image[at + 18] = 70; // 1970-01-01, as years since 1900, month and day.
   image[at + 19] = 1;
   image[at + 20] = 1;
   image[at + 25] = of.body === undefined ? 2 : 0;
@@ -209,7 +209,7 @@ function writeVolumeDescriptor(
   image.writeUInt32BE(volume.tableM, at + 148);
   writeRecord(image, { at: at + 156, name: Buffer.from([0]), of: volume.root });
   image.fill(0x20, at + 190, at + 813);
-  for (const date of [813, 830, 847, 864]) image.fill(0x30, at + date, at + date + 16); // not given
+  for (const date of [813, 830, 847, 864]) image.fill(0x30, at + date, at + date + 16); // All zero digits mean "date not specified".
   image[at + 881] = 1;
 }
 

@@ -6,7 +6,7 @@ test.each([
   ['slaac', 'ipv6_slaac'],
   ['dhcpv6-stateless', 'ipv6_dhcpv6-stateless'],
   ['dhcpv6-stateful', 'ipv6_dhcpv6-stateful'],
-])('a guest is told how its IPv6 address comes: %s', (ipv6AddressMode, type) => {
+])('network data names the IPv6 address mode: %s', (ipv6AddressMode, type) => {
   const fixedIp: FixedIp = {
     address: 'fd00::5',
     subnetId: 's',

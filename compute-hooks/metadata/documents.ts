@@ -1,4 +1,4 @@
-/** What a guest is told about itself: the documents of the metadata service and of the config drive. */
+/** The documents of the metadata service and the config drive. */
 import type { ComputeCore } from '../core.ts';
 import { parseMap } from '../fields.ts';
 import { parseFlavor } from '../guests/flavor-facts.ts';

@@ -1,6 +1,6 @@
 /**
- * What guests ask at 169.254.169.254: OpenStack's tree and EC2's. Who asks is told by the network, which knows by port; nothing that a guest
- * sends is believed about it. A guest may ask for a token first and show it afterwards, as EC2's second version has it.
+ * The OpenStack and EC2 metadata APIs at 169.254.169.254, with optional IMDSv2 tokens. The network
+ * service identifies the guest by its port; nothing in the request is trusted for that.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -13,7 +13,7 @@ import type { ServerRow } from '../tables.ts';
 import { ec2MetaData, type GuestFacts, guestFacts, metaData, networkData } from './documents.ts';
 import { Signals, textOf } from './signals.ts';
 
-/** The guest that asks, as the network knows it. */
+/** The requesting guest, as identified by the network service. */
 export interface Asking {
   readonly portId: string;
   readonly deviceId: string;
@@ -50,7 +50,7 @@ const ec2Versions = [
   '2009-04-04',
 ];
 const tokenSecondsMax = 21_600;
-/** Of a password that is encrypted with a key. */
+/** The size limit of an encrypted password. */
 const passwordBytesMax = 1_020;
 
 export class MetadataService {
@@ -112,7 +112,7 @@ export class MetadataService {
     return body === undefined ? missing : { status: 200, body, type: 'application/json' };
   }
 
-  /** A guest tells its password once; its owner may clear it. */
+  /** A guest can post its password once, until its owner clears it. */
   private async takePassword(request: IncomingMessage, server: ServerRow): Promise<Reply> {
     const password = await textOf(request, passwordBytesMax);
     if (password === undefined) return { status: 400, body: '400 Bad Request\n' };
@@ -129,7 +129,7 @@ export class MetadataService {
 
   private token(request: IncomingMessage, who: Asking): Reply {
     if (request.method !== 'PUT') return { status: 405, body: '405 Method Not Allowed\n' };
-    // What came through a proxy is not the guest's own asking.
+    // A proxied request may not originate from the guest itself.
     if (request.headers['x-forwarded-for'] !== undefined)
       return { status: 403, body: '403 Forbidden\n' };
     const seconds = Number(request.headers['x-aws-ec2-metadata-token-ttl-seconds']);
@@ -221,7 +221,7 @@ function ec2Reply(parts: readonly string[], facts: GuestFacts): Reply {
   return first === 'meta-data' ? leafOf(ec2MetaData(facts), rest) : missing;
 }
 
-/** A leaf of the tree, or the names below a branch: branches end in a slash, keys are shown with their names. */
+/** Returns a leaf's value or a directory listing, in which branches end in a slash. */
 function leafOf(tree: Record<string, unknown>, path: readonly string[]): Reply {
   let at: unknown = tree;
   for (const part of path) {

@@ -1,4 +1,4 @@
-/** Guests tell the cloud something, at the address where they ask about themselves. */
+/** Signals that guests post to the metadata service. */
 
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -13,7 +13,7 @@ import { Signals } from './signals.ts';
 let cloud: ComputeCloud;
 let serverId: string;
 let deviceId: string;
-/** As the network does: it says which port the request came from. */
+/** Stands in for the network service, which identifies the source port. */
 const door = createServer((asked, answer) => {
   const who = { portId: 'port', deviceId, projectId: projects.one };
   void cloud.answerGuest(asked, answer, who);
@@ -40,7 +40,7 @@ async function tell(name: string, body = '', method: 'POST' | 'PUT' | 'GET' = 'P
   return answer.statusCode;
 }
 
-test('a signal comes with the server and project that the network knows, whatever it says', async () => {
+test('a signal is attributed by its port, whatever its body claims', async () => {
   const body = '{"status": "SUCCESS", "project_id": "another"}';
   expect(await tell('ready', body)).toBe(200);
   expect(await tell('ready-2', '', 'PUT')).toBe(200);
@@ -50,7 +50,7 @@ test('a signal comes with the server and project that the network knows, whateve
   ]);
 });
 
-test('a guest finds what it is to be set up with, where there is something', async () => {
+test('a guest can read its software deployments, if it has any', async () => {
   const { port } = door.address() as AddressInfo;
   const ask = async () => {
     const answer = await request(`http://127.0.0.1:${port}/openstack/latest/deployments.json`);
@@ -61,7 +61,7 @@ test('a guest finds what it is to be set up with, where there is something', asy
   expect(await ask()).toEqual([200, '{"deployments": []}']);
 });
 
-test('what is no signal is refused', async () => {
+test('an invalid signal is rejected', async () => {
   const before = cloud.signals.length;
   expect(await tell('a%20b')).toBe(400);
   expect(await tell('large', 'x'.repeat(524_289))).toBe(413);
@@ -72,7 +72,7 @@ test('what is no signal is refused', async () => {
   expect(cloud.signals).toHaveLength(before);
 });
 
-test('whoever waits for a signal may refuse it', async () => {
+test('the receiver of a signal can reject it', async () => {
   const refusing = (kind: 'denied' | 'bug') =>
     new Signals(async () => {
       throw new Failure(kind, 'refused', 'Not this one', { worded: true });
@@ -81,7 +81,7 @@ test('whoever waits for a signal may refuse it', async () => {
   await expect(refusing('bug')).rejects.toThrow('Not this one');
 });
 
-test('a guest that talks too much has to wait, and no other', async () => {
+test('signals are rate-limited per guest', async () => {
   let nowMs = 0;
   const clock = { ...systemClock, monotonicMs: () => nowMs };
   const signals = new Signals(async () => {}, clock);

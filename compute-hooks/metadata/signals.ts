@@ -1,6 +1,6 @@
 /**
- * What guests tell the cloud at the metadata address, where every guest gets whatever its network is: `POST …/signals/NAME`. The
- * network says who it is, so a guest needs no password for it, and speaks for nobody else.
+ * Guest signals: `POST …/signals/NAME` at the metadata address, which every guest can reach. The
+ * port identifies the guest, so it needs no credentials and cannot impersonate another.
  */
 import type { IncomingMessage } from 'node:http';
 import { type Clock, type FailureKind, isFailure, messageOf } from '#common';
@@ -9,12 +9,12 @@ import type { ServerRow } from '../tables.ts';
 export interface GuestSignal {
   readonly serverId: string;
   readonly projectId: string;
-  /** What the guest calls it; others may have told it this name. */
+  /** Chosen by the guest, usually from a name in its user data. */
   readonly name: string;
   readonly body: string;
 }
 
-/** Nothing for guests that nobody sets up. */
+/** Undefined for a guest without deployments. */
 export type DeploymentsFor = (guest: {
   readonly serverId: string;
   readonly projectId: string;
@@ -22,13 +22,13 @@ export type DeploymentsFor = (guest: {
 
 export type TakeSignal = (signal: GuestSignal) => Promise<void>;
 
-/** What a guest was told to do may have said much. */
+/** A signal can carry the output of a deployment script. */
 const bodyBytesMax = 524_288;
-/** A guest may say so much at once, and then one thing in so long: each is written down. */
+/** A rate limit per guest, because every signal is stored. */
 const burst = 60;
 const refillMs = 10_000;
 
-/** Of a signal that whoever waits for it does not take; anything else is a fault of this cloud. */
+/** Statuses for a receiver's rejections. Any other failure is a server error. */
 const statuses: Partial<Record<FailureKind, number>> = {
   invalid: 400,
   denied: 401,
@@ -37,7 +37,7 @@ const statuses: Partial<Record<FailureKind, number>> = {
   busy: 503,
 };
 
-/** Nothing when it was longer than that. */
+/** Undefined if the body exceeds the limit. */
 export async function textOf(
   request: IncomingMessage,
   bytesMax: number,
@@ -55,7 +55,7 @@ export async function textOf(
 export class Signals {
   private readonly take: TakeSignal;
   private readonly clock: Clock;
-  /** Server → when it will have all its turns again. */
+  /** Server ID → when its full burst is available again. */
   private readonly busyUntilMs = new Map<string, number>();
 
   constructor(take: TakeSignal, clock: Clock) {

@@ -1,4 +1,4 @@
-/** `/allocations`, `/reshaper` and `/usages`: what consumers take, written and read. */
+/** Placement's `/allocations`, `/reshaper` and `/usages`. */
 import type { Route } from '#cloud/api';
 import { findRows } from '#cloud/state';
 import { take } from '../allocations.ts';
@@ -39,7 +39,7 @@ export function allocationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   ];
 }
 
-/** Each version's own body; the handler knows them all. */
+/** One route per body schema; all share a handler. */
 function putRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const { consumers } = schemas;
   const put = (
@@ -122,7 +122,7 @@ interface Reshaping {
   readonly allocations: Readonly<Record<string, Wanted>>;
 }
 
-/** Inventory moves between providers together with what is taken of it: afterwards nothing is taken that is not there. */
+/** Moves inventory and its allocations atomically, so no allocation is left without inventory. */
 async function reshapeAll(core: ComputeCore, transaction: Tx, body: Reshaping, minor: number) {
   const before = await readWorld(core, transaction);
   for (const [id, written] of Object.entries(body.inventories)) {

@@ -1,11 +1,11 @@
-/** What Placement's answers have in common. */
+/** Helpers for Placement's responses and path parameters. */
 import type { ApiReply } from '#cloud/api';
 import type { Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { missing } from './failures.ts';
 import type { Provider, World } from './world.ts';
 
-/** What is true now may not be so in a moment: since 1.15 answers say that they are not to be kept. */
+/** From 1.15, responses forbid caching. */
 export const fresh = (
   core: ComputeCore,
   { minor }: Request,
@@ -26,7 +26,7 @@ export const fresh = (
 
 export const done: ApiReply = { status: 204 };
 
-/** An id as it is kept: with dashes, in small letters. */
+/** Normalizes a UUID to lower case with dashes. */
 export const idOf = (text: string): string =>
   text
     .toLowerCase()

@@ -1,4 +1,4 @@
-/** What consumers take of providers. Servers' takings are the scheduler's; administrators may put them right, as upstream lets them. */
+/** Replaces consumers' allocations. As in Placement, administrators may correct a server's. */
 import { type Amounts, type Takings, take } from '../allocations.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
@@ -8,7 +8,7 @@ import { idOf } from './answers.ts';
 import { conflicting, placementFailure } from './failures.ts';
 import { type Provider, readWorld, type World } from './world.ts';
 
-/** A consumer as requests write it, in all versions. */
+/** A consumer's request body, in any microversion. */
 export interface Wanted {
   readonly allocations:
     | readonly {
@@ -22,7 +22,7 @@ export interface Wanted {
   readonly consumer_type?: string;
 }
 
-/** Whose project nobody said, as before 1.8. */
+/** The project and user of allocations written before 1.8, which name neither. */
 const incompleteId = '00000000-0000-0000-0000-000000000000';
 
 const takingsOf = ({ allocations }: Wanted): Takings =>
@@ -32,7 +32,7 @@ const takingsOf = ({ allocations }: Wanted): Takings =>
       : Object.entries(allocations).map(([id, { resources }]) => [idOf(id), resources]),
   );
 
-/** All of it or nothing: what each consumer takes from now on. */
+/** Atomically replaces the allocations of each consumer. */
 export async function replaceAll(
   core: ComputeCore,
   transaction: Tx,
@@ -82,7 +82,7 @@ function refuseOld({ consumer_generation: input }: Wanted, row: AllocationRow | 
     );
 }
 
-/** What they take now is free again for what they will take. */
+/** The consumers' current allocations count as free capacity. */
 function withoutConsumers(world: World, rows: readonly AllocationRow[]): World {
   const providers = new Map(world.providers);
   for (const { provider_id, resource_class, amount } of rows) {
@@ -104,7 +104,7 @@ function refuseUnknown({ providers, classes }: World, takings: Takings): void {
   }
 }
 
-/** `taken` sums what the consumers before this one take. */
+/** `taken` accumulates the allocations of earlier consumers in the request. */
 function refuseTooMuch({ providers }: World, takings: Takings, taken: Map<string, number>): void {
   for (const [id, amounts] of Object.entries(takings))
     for (const [name, amount] of Object.entries(amounts)) {

@@ -1,4 +1,4 @@
-/** Placement's error bodies: a list of one, with a title, the request's words, and a code that programs read. */
+/** Placement's error bodies: a list of one error, with title, detail and code. */
 import type { Dialect, FailureTable } from '#cloud/api';
 import { failureOf, stated } from '#cloud/api';
 import type { Failure } from '#common';
@@ -8,7 +8,7 @@ import { placementMax, placementMin } from './versions.ts';
 const conflict = stated('conflict', 409);
 const invalid = stated('invalid', 400);
 
-/** Named as upstream names them, behind `placement.`. */
+/** Placement's error codes, without the prefix `placement.`. */
 const placementFailures = {
   ...computeFailures,
   concurrent_update: conflict,
@@ -46,7 +46,7 @@ export const placementDialect: Dialect = {
         title,
         detail: message,
         code: codeOf(code),
-        // Clients ask for the newest they know, and learn from this what there is.
+        // Clients request their newest microversion, and negotiate from these fields.
         ...(status === 406 ? { max_version: placementMax, min_version: placementMin } : {}),
       },
     ],

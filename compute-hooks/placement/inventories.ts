@@ -1,6 +1,6 @@
 /**
- * What a provider has. Of its processors, memory and disk a host says itself how much there is; others say how much of it is reserved
- * and how often it is given out, and that stays when the host reports again.
+ * Provider inventories. A host reports its own totals of vCPUs, memory and disk. The API can change
+ * `reserved` and `allocation_ratio`, and those values survive the host's next report.
  */
 import type { ApiReply, Route } from '#cloud/api';
 import { countChange } from '../allocations.ts';
@@ -129,7 +129,7 @@ const othersThan = (inventories: Inventories, set: object) =>
 export interface Change {
   readonly set: Readonly<Record<string, Written>>;
   readonly drop?: readonly string[];
-  /** As whoever writes has read it. */
+  /** The provider generation that the client read. */
   readonly generation?: number | undefined;
 }
 
@@ -137,7 +137,7 @@ export interface Writing extends Change {
   readonly world: World;
   readonly provider: Provider;
   readonly minor: number;
-  /** Whether what is taken of a class that goes is looked at by the caller. */
+  /** If true, the caller checks the allocations of removed classes. */
   readonly movesAllocations?: boolean;
 }
 
@@ -203,7 +203,7 @@ const defaults = {
   allocation_ratio: 1,
 };
 
-/** All of an inventory; of one that a host reports only what others may say, where it differs. */
+/** The values to store. For a reported class, only the writable fields that differ. */
 function valuesOf(
   { world, provider, minor }: Writing,
   name: string,

@@ -1,4 +1,4 @@
-/** Traits and aggregates of a provider. What a host is by itself it stays, whatever list is written. */
+/** A provider's traits and aggregates. Those that a host reports itself cannot be removed. */
 import type { Route } from '#cloud/api';
 import { deleteRows, insertRows } from '#cloud/state';
 import { countChange } from '../allocations.ts';

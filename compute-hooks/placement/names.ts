@@ -1,4 +1,4 @@
-/** Traits and classes of resources by name: the standard ones, and others' own, which begin with `CUSTOM_`. */
+/** Traits and resource classes: the standard ones, and those that begin with `CUSTOM_`. */
 import type { Route } from '#cloud/api';
 import { deleteRows, updateRows } from '#cloud/state';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';

@@ -29,7 +29,6 @@ async function ask(method: string, path: string, options: Options = {}) {
     body: body === undefined ? null : JSON.stringify(body),
   });
   const text = await response.text();
-  // Tests say what they expect of it.
   // biome-ignore lint/suspicious/noExplicitAny: a parsed answer has whatever shape the API gave it
   return { status: response.status, body: (text === '' ? {} : JSON.parse(text)) as any };
 }
@@ -69,7 +68,7 @@ async function makeServer(flavor: object, specs: object) {
     .server;
 }
 
-test('what a server takes is seen at its host, at itself and in the usage of its project', async () => {
+test("a server's allocations appear under its provider, its consumer and its project's usage", async () => {
   const { id, tenant_id: project } = await makeServer({ name: 'seen', ram: 512 }, {});
   const { allocations, consumer_type } = await get(`/allocations/${id}`);
   const [provider = ''] = Object.keys(allocations);
@@ -88,7 +87,7 @@ test('what a server takes is seen at its host, at itself and in the usage of its
   expect((await get(`/allocations/${id}`)).allocations).toEqual({});
 });
 
-test('a flavor is served where its own classes and traits are: at a part of a host', async () => {
+test("a flavor with custom classes and traits is scheduled onto a host's child provider", async () => {
   for (const path of ['/resource_classes/CUSTOM_CARD', '/traits/CUSTOM_QUICK'])
     expect((await ask('PUT', path)).status).toBe(201);
   const card = await makeProvider('card', await hostId('two'));
@@ -116,7 +115,7 @@ test('a flavor is served where its own classes and traits are: at a part of a ho
   expect(codeOf(parent)).toBe('placement.resource_provider.cannot_delete_parent');
 });
 
-test('a host says itself what it has; how much of it is given out, others may say', async () => {
+test("a host's reported totals are read-only, but reserved and allocation_ratio are writable", async () => {
   const id = await hostId('one');
   const path = `/resource_providers/${id}/inventories`;
   const { VCPU, MEMORY_MB } = (await get(path)).inventories;
@@ -139,7 +138,7 @@ test('a host says itself what it has; how much of it is given out, others may sa
   expect(left.body.traits).toContain('COMPUTE_NODE');
 });
 
-test('whoever writes by an old reading is refused, and nothing of it is written', async () => {
+test('a write with a stale generation is rejected and changes nothing', async () => {
   const [from, to] = [await makeProvider('from'), await makeProvider('to')];
   const inventories = { DISK_GB: { total: 10 } };
   await setInventories(from, inventories);
@@ -157,7 +156,7 @@ test('whoever writes by an old reading is refused, and nothing of it is written'
   const old = await put(taking(from, null));
   expect([old.status, codeOf(old)]).toEqual([409, 'placement.concurrent_update']);
 
-  // The inventory moves, and what is taken of it with it.
+  // The inventory moves together with its allocations.
   const of = async (id: string, has: object) => ({
     [id]: { inventories: has, resource_provider_generation: await generationOf(id) },
   });
@@ -182,7 +181,7 @@ test('whoever writes by an old reading is refused, and nothing of it is written'
     expect((await ask('DELETE', `/resource_providers/${id}`)).status).toBe(204);
 });
 
-test('a tree is changed as its version allows, and never into a ring', async () => {
+test('providers are reparented as the microversion allows, and never into a cycle', async () => {
   const top = await makeProvider('top');
   const low = await makeProvider('low', top);
   const move = (id: string, parent: string | null, version = placementMax) =>
@@ -196,7 +195,7 @@ test('a tree is changed as its version allows, and never into a ring', async () 
   expect((await ask('POST', '/resource_providers', { body: { name: 'top' } })).status).toBe(409);
 });
 
-test('names of one’s own begin with CUSTOM_, and stay while they are used', async () => {
+test('custom traits and classes need the prefix CUSTOM_, and cannot be deleted while in use', async () => {
   const make = (name: string) => ask('POST', '/resource_classes', { body: { name } });
   expect((await make('CUSTOM_OWN')).status).toBe(201);
   expect((await make('CUSTOM_OWN')).status).toBe(409);
@@ -209,7 +208,7 @@ test('names of one’s own begin with CUSTOM_, and stay while they are used', as
   expect((await get('/traits?associated=true')).traits).toContain('COMPUTE_NODE');
 });
 
-test('what may not be asked is refused in Placement’s own words', async () => {
+test("invalid requests are rejected with Placement's messages", async () => {
   expect(await ask('GET', '/resource_providers', { version: '1.99' })).toMatchObject({
     status: 406,
     body: { errors: [{ max_version: placementMax, min_version: placementMin }] },

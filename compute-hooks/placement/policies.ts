@@ -1,4 +1,4 @@
-/** Who may do what by Placement's API: upstream's names of rules, which are administrators' but for a project's own usage. */
+/** Placement's policy rules. All are for administrators, except a project's own usage. */
 import type { PolicyRules } from '#cloud/api';
 
 const names = `

@@ -1,4 +1,4 @@
-/** `/resource_providers`: hosts, and what others make beside and below them. */
+/** `/resource_providers`: hosts, and providers created through the API. */
 import type { ApiReply, Route } from '#cloud/api';
 import { deleteRows, insertRows } from '#cloud/state';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
@@ -184,7 +184,7 @@ async function update(
     .execute();
 }
 
-/** A provider without a parent may get one; whoever has one keeps it, until 1.37. */
+/** Before 1.37, a provider's parent can be set but not changed or removed. */
 function refuseMove(
   { providers }: World,
   provider: Provider,
@@ -225,7 +225,7 @@ async function remove(core: ComputeCore, transaction: Tx, id: string): Promise<v
   await forget(transaction, provider.id);
 }
 
-/** What was written of a provider that is gone. */
+/** Deletes the rows that belong to a deleted provider. */
 export async function forget(transaction: Tx, id: string): Promise<void> {
   await deleteRows(transaction, 'compute_inventory', { provider_id: id });
   await deleteRows(transaction, 'compute_provider_mark', { provider_id: id });

@@ -1,4 +1,4 @@
-/** Query strings of Placement: what of each word is understood since which version. */
+/** Parses Placement's query parameters, by microversion. */
 import type { Request } from '../caller.ts';
 import { refused } from '../failures.ts';
 import { uuidPattern } from '../fields.ts';
@@ -8,7 +8,7 @@ import type { World } from './world.ts';
 const bad = (why: string) => refused(`Invalid query string parameters: ${why}`);
 const shown = (text: string) => text.slice(0, 255);
 
-/** Word → the version that brought it. */
+/** `since` maps each parameter to the microversion that introduced it. */
 export function refuseUnknown({ query, minor }: Request, since: Readonly<Record<string, number>>) {
   for (const name of query.keys())
     if (minor < (Object.hasOwn(since, name) ? (since[name] ?? 0) : Infinity))
@@ -72,7 +72,7 @@ const joined = (marks: readonly Marks[]): Marks => ({
 
 const isUuid = (text: string) => new RegExp(uuidPattern).test(text);
 
-/** An id, since 1.24 several times, `in:` of several; since 1.32 `!` before either. */
+/** A UUID. From 1.24 it may repeat or be an `in:` list; from 1.32 it may start with `!`. */
 export function aggregatesIn({ query, minor }: Request, name: string): Marks {
   const texts = query.getAll(name);
   if (texts.length > 1 && minor < 24)

@@ -1,4 +1,4 @@
-/** Placement's API: hosts as the scheduler knows them, and what others say of them and beside them. */
+/** The routes of the Placement API. */
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, placement } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';

@@ -1,4 +1,4 @@
-/** Bodies of Placement's requests, as they grew from version to version. */
+/** The schemas of Placement's request bodies, by microversion. */
 import Type from 'typebox';
 import * as fields from '../fields.ts';
 
@@ -91,7 +91,7 @@ const mapped = {
   ),
 };
 
-/** From the version on → what one consumer takes. */
+/** First microversion → the schema of one consumer's allocations. */
 export const consumers = {
   0: fields.object({ allocations: takingsList }),
   8: fields.object({ allocations: takingsList, ...owners }),

@@ -1,4 +1,4 @@
-/** The classes of resources that every Placement knows (os-resource-classes), in their order. */
+/** The standard resource classes, in the order of os-resource-classes. */
 export const standardClasses: readonly string[] = `
   VCPU MEMORY_MB DISK_GB PCI_DEVICE SRIOV_NET_VF NUMA_SOCKET NUMA_CORE NUMA_THREAD NUMA_MEMORY_MB IPV4_ADDRESS VGPU
   VGPU_DISPLAY_HEAD NET_BW_EGR_KILOBIT_PER_SEC NET_BW_IGR_KILOBIT_PER_SEC PCPU MEM_ENCRYPTION_CONTEXT FPGA PGPU

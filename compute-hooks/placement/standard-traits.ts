@@ -1,4 +1,4 @@
-/** The traits that every Placement knows (os-traits): what they begin with, and how they go on. */
+/** The standard traits of os-traits, grouped by prefix. */
 const words: Readonly<Record<string, string>> = {
   COMPUTE: `
     ACCELERATORS ARCH_AARCH64 ARCH_MIPSEL ARCH_PPC64LE ARCH_RISCV64 ARCH_S390X ARCH_X86_64 CONFIG_DRIVE_REGENERATION

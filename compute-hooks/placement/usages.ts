@@ -1,4 +1,4 @@
-/** Who takes how much: at a provider, and of a project. */
+/** Resource usage by provider and by project. */
 import type { Route } from '#cloud/api';
 import { findRows } from '#cloud/state';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
@@ -56,7 +56,7 @@ const byConsumer = ({ minor }: Request, rows: readonly AllocationRow[]) =>
     ]),
   );
 
-/** Since 1.38 by type of consumer, each with how many there are. */
+/** From 1.38, grouped by consumer type, with consumer counts. */
 async function ofProject(core: ComputeCore, request: Request) {
   refuseUnknown(request, { project_id: 9, user_id: 9, consumer_type: 38 });
   const { query, minor } = request;

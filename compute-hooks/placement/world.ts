@@ -1,4 +1,4 @@
-/** Everything that Placement speaks of, as it is at this moment: hosts as providers, and what others made. */
+/** A snapshot of Placement's data: all providers, including hosts, with classes and traits. */
 
 import type { ComputeCore, Db, Tx } from '../core.ts';
 import { driversOf } from '../drivers/capabilities.ts';
@@ -12,7 +12,7 @@ import { standardTraits } from './standard-traits.ts';
 export interface Provider {
   readonly id: string;
   readonly name: string;
-  /** Never falls: who has read it knows by it whether what else was read is still true. */
+  /** Never decreases, so clients can detect concurrent changes. */
   readonly generation: number;
   readonly parentId: string | null;
   readonly rootId: string;
@@ -20,7 +20,7 @@ export interface Provider {
   readonly used: Readonly<Record<string, number>>;
   readonly traits: ReadonlySet<string>;
   readonly aggregates: ReadonlySet<string>;
-  /** What the host says of itself: others cannot take it away. */
+  /** The values that the host reports, which the API cannot remove. */
   readonly reported:
     | { readonly traits: readonly string[]; readonly aggregates: readonly string[] }
     | undefined;
@@ -85,7 +85,6 @@ const named = (marks: readonly ProviderMarkRow[]) => {
   return { traits: of('trait'), aggregates: of('aggregate') };
 };
 
-/** What is true of every host here, and of some. */
 function traitsOf({ row }: HostView): string[] {
   const facts = reportedFacts(row);
   const attaches = driversOf(facts).some(({ can }) => can.includes('attachInterface'));

@@ -1,4 +1,4 @@
-/** Live migration between members: the memory goes from host to host, instead of through the controller. */
+/** Live migration between members, with memory sent directly instead of via the controller. */
 import type { Duplex } from 'node:stream';
 import { Type } from 'typebox';
 import { joinStreams } from '#common';

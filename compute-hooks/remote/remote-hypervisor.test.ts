@@ -1,4 +1,4 @@
-/** The fake in another process, as it were: asked over calls, it passes the driver's exam. */
+/** Runs the driver contract against the fake driver behind RPC. */
 
 import { Duplex, PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
@@ -33,7 +33,6 @@ const specOfNumber = (number: number): GuestSpec => ({
   configDrive: Buffer.from('a drive'),
 });
 
-/** Two ends of one wire. */
 function wire(): [Duplex, Duplex] {
   const [there, back] = [new PassThrough(), new PassThrough()];
   return [
@@ -71,13 +70,13 @@ driverContract('A hypervisor by calls', async () => {
   };
 });
 
-it('says that a host is away when nothing of a watch can be begun again', async () => {
+it('reports an unreachable host when the watch cannot be restarted', async () => {
   const log = createLogger({ level: 'silent' });
   const { promise: ended, resolve: end } = Promise.withResolvers<void>();
   let asked = 0;
   const call = async (name: string) => {
     asked += 1;
-    // Whoever lists guests is told a moment sooner than whoever watches them.
+    // Makes the listing return just before the watch starts.
     if (name === 'watch') await systemClock.sleep(1);
     throw new Failure('unreachable', 'host-unreachable', 'The host cannot be reached');
   };
@@ -91,7 +90,7 @@ it('says that a host is away when nothing of a watch can be begun again', async 
   expect(unhandled).toEqual([]);
 });
 
-it('hears of guests that end after a watch was broken off, and of those that ended meanwhile', async () => {
+it('reports guests that stop during and after an interrupted watch', async () => {
   const log = createLogger({ level: 'silent' });
   const clock = systemClock;
   const fake = new FakeHypervisor({ clock });

@@ -1,4 +1,4 @@
-/** The hypervisor of a host in another process, by calls. It keeps the same promises; what cannot be reached fails `unreachable`. */
+/** An RPC client for a remote host's hypervisor. Connection errors fail as `unreachable`. */
 import type { Duplex } from 'node:stream';
 import { Type } from 'typebox';
 import { type Clock, type Logger, messageOf } from '#common';
@@ -46,13 +46,13 @@ export class RemoteHypervisor implements Hypervisor {
     void this.stayWatching(parts);
   }
 
-  /** For as long as the connection lasts: a watch that ends before is begun again, and what ended meanwhile is told then. */
+  /** Restarts an interrupted watch while connected, and reports the states that it missed. */
   private async stayWatching({ clock, log }: RemoteParts): Promise<void> {
     const { signal } = this.over;
     const news = (state: unknown) => this.notify(read(StateShape, state));
     for (let round = 0; !signal.aborted; round++) {
       try {
-        // Both at once, and waited for together: of a host that is gone each of them fails.
+        // Awaited together, because both reject when the host disconnects.
         const watching = this.client.call('watch', {}, { news, signal });
         await Promise.all([watching, ...(round > 0 ? [this.catchUp()] : [])]);
       } catch (error) {

@@ -1,4 +1,4 @@
-/** A hypervisor as calls, for a controller in another process. */
+/** Serves a hypervisor over RPC to a controller in another process. */
 import { pipeline } from 'node:stream/promises';
 import { Type } from 'typebox';
 import type { CallHandler } from '#wire';
@@ -99,7 +99,7 @@ function streams(driver: Hypervisor): Readonly<Record<string, CallHandler>> {
       const { spec, console } = read(Receive, args);
       const inner = await driver.receive(specOf(spec), { console: Buffer.from(console, 'base64') });
       accept(null);
-      // The guest's end is heard as well, or the stream would never be over.
+      // Drains the guest's side, or the stream would never close.
       inner.resume();
       await pipeline(body, inner);
     },
@@ -117,7 +117,7 @@ function streams(driver: Hypervisor): Readonly<Record<string, CallHandler>> {
   };
 }
 
-/** Ends of guests, until the asker lets go. */
+/** Streams guest state changes until the caller cancels. */
 export const watchCall =
   (driver: Pick<Hypervisor, 'watch'>): CallHandler =>
   (_args, { tell, signal }) =>

@@ -1,4 +1,4 @@
-/** What the calls of a host's hypervisor carry, as JSON: bytes are base64, what is absent is left out. */
+/** JSON schemas of the hypervisor RPCs. Bytes are base64, and undefined fields are omitted. */
 
 import { type Static, type TSchema, Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -122,7 +122,7 @@ export const DiagnosticsShape = Type.Object({
 
 export const One = Type.Object({ id: Id });
 
-/** What came from another process, or `invalid` when it is not of this shape. */
+/** Validates a value from another process. Fails `invalid` on a mismatch. */
 export function read<T extends TSchema>(shape: T, value: unknown): Static<T> {
   if (Value.Check(shape, value)) return value as Static<T>;
   const first = Value.Errors(shape, value)[0];

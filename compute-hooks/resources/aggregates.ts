@@ -37,7 +37,7 @@ export function aggregateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       views: (request, rows, verb) =>
         rows.map((row) => {
           const { hosts, metadata, ...fresh } = view(request, row);
-          // Upstream shows a new one without what it cannot have yet.
+          // Nova omits `hosts` and `metadata` from the creation response.
           return verb === 'create' ? fresh : { ...fresh, hosts, metadata };
         }),
       list: async () => ({

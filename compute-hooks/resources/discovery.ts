@@ -1,4 +1,4 @@
-/** Which versions there are, and what else a client may ask before it begins. */
+/** Version discovery for the compute API. */
 import { type ApiReply, type ApiRequest, type Route, versionDocument } from '#cloud/api';
 import { type ComputeCaller, unscoped } from '../caller.ts';
 import { versionMax, versionMin } from '../versions.ts';

@@ -1,7 +1,4 @@
-/**
- * What older clients ask for before they use a part of the API. Nova's parts were extensions once, and it still lists them all by these names;
- * those are left out that this API has no answers for.
- */
+/** Nova's legacy extension list, which older clients check. Unimplemented ones are omitted. */
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute, parameter } from '../caller.ts';
 import { computeFailure } from '../failures.ts';

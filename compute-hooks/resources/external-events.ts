@@ -1,6 +1,6 @@
 /**
- * What other services say has happened to a server. What is asked of them each time (addresses, ports, volumes) needs no notice; a disk that has
- * grown and a port that is gone are brought to the guest.
+ * External events of servers. Only extended volumes and deleted ports need action, because
+ * addresses, ports and volumes are not cached.
  */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
@@ -13,7 +13,7 @@ import { findServer, portsOf } from '../rows.ts';
 import type { ServerRow } from '../tables.ts';
 import { beginChange } from './actions/action.ts';
 
-/** Names, and the version that has them. */
+/** Event name → the microversion that introduced it. */
 const names: Readonly<Record<string, number>> = {
   'network-changed': 1,
   'network-vif-plugged': 1,

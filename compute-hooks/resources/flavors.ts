@@ -1,4 +1,4 @@
-/** Flavors: sizes of servers, their extra specs, and who may use those that are not public. */
+/** Flavors, with their extra specs and access lists. */
 import Type from 'typebox';
 import { propertyRoutes, type Route, type Sort } from '#cloud/api';
 import { deleteRows, findRow, findRows, updateRows } from '#cloud/state';
@@ -32,7 +32,7 @@ export const defaultFlavors: readonly (readonly [
   ['5', 'm1.xlarge', 16_384, 8, 160],
 ];
 
-/** Made when there has never been a flavor. */
+/** Creates the default flavors, unless a flavor has ever existed. */
 export async function ensureFlavors(core: ComputeCore): Promise<void> {
   const any = await core.db.selectFrom('compute_flavor').select('id').executeTakeFirst();
   if (any !== undefined) return;
@@ -71,7 +71,7 @@ export async function findFlavor(
   throw computeFailure('missing', { why: `Flavor ${id.slice(0, 64)} could not be found.` });
 }
 
-/** The one that a request names: what cannot be had is a mistake in the request. */
+/** For a flavor named in a body: a missing or inaccessible one is a bad request. */
 export async function wantedFlavor(
   core: ComputeCore,
   request: Request,

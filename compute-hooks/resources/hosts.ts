@@ -1,4 +1,4 @@
-/** Hosts as administrators see them: hypervisors, compute services, availability zones. */
+/** Administrative views of hosts: hypervisors, compute services and availability zones. */
 
 import Type from 'typebox';
 import { nextLinks, nextQuery, type Route } from '#cloud/api';
@@ -17,7 +17,7 @@ export function hostRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   return [...hypervisorRoutes(core), ...serviceRoutes(core), ...zoneRoutes(core)];
 }
 
-/** Before 2.53 hypervisors and services had numbers: one that stays the same comes of the id. */
+/** Before 2.53, hypervisors and services have integer IDs, which are derived from the UUID. */
 export const numberOf = (id: string): number => Number.parseInt(id.slice(0, 7), 16) + 1;
 const idOf = (request: Request, id: string) => (request.minor >= 53 ? id : numberOf(id));
 
@@ -189,7 +189,7 @@ async function detail(core: ComputeCore, request: Request, view: HostView): Prom
   };
 }
 
-/** How long this host has been known, in the words that clients show. */
+/** The time since the host's registration, in the format of `uptime`. */
 function uptimeOf(core: ComputeCore, row: HostRow): string {
   const seconds = Math.floor((core.clock.nowUs() - row.created_at_us) / 1_000_000);
   const [days, hours, minutes] = [
@@ -200,7 +200,7 @@ function uptimeOf(core: ComputeCore, row: HostRow): string {
   return `up ${days} days, ${hours}:${String(minutes).padStart(2, '0')}`;
 }
 
-/** What the controller does itself, under the names of Nova's processes: monitoring asks for them. */
+/** Lists the controller under the names of Nova's services, which monitoring tools expect. */
 const central = ['nova-scheduler', 'nova-conductor'].map((binary, at) => ({
   id: `70696c65-7573-4e6f-8661-00000000000${at + 1}`,
   binary,
@@ -316,14 +316,14 @@ function serviceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   ];
 }
 
-/** What others made below it is on its own from now on. */
+/** The host's child providers become roots. */
 export async function removeHost(transaction: Tx, id: string): Promise<void> {
   await deleteRows(transaction, 'compute_host', { id });
   await forget(transaction, id);
   await updateRows(transaction, 'compute_provider', { parent_id: id }, { parent_id: null });
 }
 
-/** `PUT /os-services/enable` and its like, where the host is in the body. */
+/** `PUT /os-services/enable` and similar routes, which name the host in the body. */
 async function olderUpdate(
   request: Request,
   body: Record<string, unknown>,

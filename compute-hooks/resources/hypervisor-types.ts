@@ -1,4 +1,4 @@
-/** `GET /os-hypervisor-types`, which Nova does not have: the kinds of server that users can create, without the names of hosts. */
+/** `GET /os-hypervisor-types` (not in Nova): the available server types, without host names. */
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';

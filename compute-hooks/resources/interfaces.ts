@@ -1,4 +1,4 @@
-/** Ports of servers. */
+/** `os-interface`: attaching, listing and detaching a server's ports. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { isFailure } from '#common';
@@ -149,7 +149,7 @@ async function attach(
       await transaction.insertInto('compute_port').values(port).execute();
     },
   });
-  // The answer holds the address, so it waits for the port.
+  // The response contains the port's address, so it waits for the attachment.
   await core.operations.outcome(operation);
   try {
     return await ports.get(port.port_id);

@@ -1,4 +1,4 @@
-/** Key pairs: a user's public keys, made here or brought along. */
+/** Key pairs: a user's generated or imported public keys. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { deleteRows, findRow } from '#cloud/state';
@@ -29,7 +29,7 @@ const createBody = fields.object({
   }),
 });
 
-/** Another's keys only for administrators, and only from 2.10 on. */
+/** From 2.10, administrators can access another user's keys. */
 function ownerOf(request: Request, named: string | null | undefined): string {
   const { userId } = callerOf(request);
   return request.minor >= 10 && named ? named : userId;
@@ -131,7 +131,7 @@ async function createKey(
   const userId = ownerOf(request, spec.user_id);
   const type = spec.type ?? 'ssh';
   const created = spec.public_key === undefined ? await makeKey(type, userId, core) : undefined;
-  // As it came: clients compare what they sent with what is shown, a newline at the end included.
+  // Stored verbatim, because clients compare it with what they sent, including a final newline.
   const public_key = spec.public_key ?? created?.publicKey ?? '';
   const row: KeypairRow = {
     id: core.newId(),

@@ -13,7 +13,7 @@ export function limitOf({ settings: { pageMax } }: ComputeCore, { query }: Reque
   return Math.min(requested || pageMax, pageMax);
 }
 
-/** A page, and its link under the name `links`. Before the microversion `since`, a listing has all rows. */
+/** A page, with its link under the key `links`. Before microversion `since`, all rows. */
 export async function pageOf<DB, TB extends keyof DB, R extends object>(
   core: ComputeCore,
   request: Request,

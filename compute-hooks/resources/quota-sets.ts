@@ -24,7 +24,7 @@ const counted = [
   'server_groups',
   'server_group_members',
 ];
-/** What only versions before 2.36, or 2.57 for files, have words for. */
+/** Quotas that exist only before 2.36, or before 2.57 for injected files. */
 const older = [
   'injected_files',
   'injected_file_content_bytes',
@@ -44,7 +44,6 @@ const amounts = Object.fromEntries(
   [...counted, ...older].map((name) => [name, Type.Optional(amount)]),
 );
 
-/** The limits in a body. */
 function limitsIn(
   { minor }: Request,
   spec: Readonly<Record<string, unknown>>,

@@ -1,4 +1,4 @@
-/** `POST /servers/{id}/remote-consoles`: an address under which a server's screen or serial line can be opened once. */
+/** `POST /servers/{id}/remote-consoles`: issues a single-use console URL. */
 
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
@@ -17,7 +17,7 @@ import { checked } from './actions/action.ts';
 
 const protocols = ['vnc', 'spice', 'rdp', 'serial', 'mks'];
 
-/** States in which a guest has power, be it standing still. */
+/** States in which the guest is powered on, even if paused. */
 const running = ['active', 'paused', 'rescued', 'resized'];
 
 export async function consoleUrl(
@@ -97,7 +97,7 @@ const older = (what: string): Action => ({
   }),
 });
 
-/** How it was asked for before 2.6. */
+/** The console actions before 2.6. */
 export const olderConsoleActions: Readonly<Record<string, Action>> = {
   'os-getVNCConsole': older('vnc'),
   'os-getSPICEConsole': older('spice'),

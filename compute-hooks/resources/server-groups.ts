@@ -1,4 +1,4 @@
-/** Server groups: servers that belong on one host, or on different ones. */
+/** Server groups, with affinity and anti-affinity policies. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { deleteRows, findRow, insertRows } from '#cloud/state';

@@ -1,4 +1,4 @@
-/** `PUT …/os-volume_attachments/{volume_id}`: another volume in the place of this one, and from 2.85 on what happens to it with its server. */
+/** `PUT …/os-volume_attachments/{id}`: volume swap, and from 2.85 `delete_on_termination`. */
 
 import Type, { type Static } from 'typebox';
 import type { Route } from '#cloud/api';
@@ -108,7 +108,7 @@ async function swap(core: ComputeCore, request: Request, { row, disk, volumeId }
   });
 }
 
-/** What is named in the body and is not there makes a bad request, not a missing page. */
+/** A missing volume in the body is a bad request, not a 404. */
 async function newVolume(core: ComputeCore, row: ServerRow, id: string) {
   try {
     return await findVolume(core, row.project_id, id);

@@ -1,10 +1,10 @@
-/** `changes-since` and its like in a query. */
+/** Parses `changes-since` and similar query parameters. */
 
 import { parseIsoTime } from '#common';
 import type { Request } from '../caller.ts';
 import { refused } from '../failures.ts';
 
-/** Microseconds, or nothing when it was not asked for. */
+/** In microseconds; undefined if the parameter is absent. */
 export function timeFilter(query: URLSearchParams, name: string): number | undefined {
   const text = query.get(name);
   if (text === null) return undefined;
@@ -13,7 +13,7 @@ export function timeFilter(query: URLSearchParams, name: string): number | undef
   return us;
 }
 
-/** From when to when something was changed, in the versions that let ask for the end. */
+/** `changes-since`, and `changes-before` in the microversions that have it. */
 export function changesIn({ query, minor }: Request): {
   readonly since: number | undefined;
   readonly before: number | undefined;

@@ -1,4 +1,4 @@
-/** How much was used how long. */
+/** `os-simple-tenant-usage`: resource hours by project and server. */
 import { type Route, wholeNumber } from '#cloud/api';
 import type { UsageSpan } from '#cloud/usage';
 import { parseIsoTime } from '#common';
@@ -68,8 +68,8 @@ function periodIn(core: ComputeCore, request: Request): Period {
 }
 
 /**
- * The servers there were, in pages since 2.40. Ordered by project first: clients go on after the last server of the last project, until
- * nothing comes.
+ * Paged from 2.40. Ordered by project first, because clients take their next marker from the last
+ * server of the last project.
  */
 function serversIn(core: ComputeCore, request: Request, { from, to }: Period, project?: string) {
   let select = core.db
@@ -102,7 +102,7 @@ interface Size {
   readonly gb: number;
 }
 
-/** How long the server had which size in the period. What was before usage was written down had the size of what came next. */
+/** The time at each size in the period. Time before the first record has that record's size. */
 function piecesOf(
   row: ServerRow,
   spans: readonly UsageSpan[],

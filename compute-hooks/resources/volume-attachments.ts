@@ -1,4 +1,4 @@
-/** Volumes of servers. */
+/** `os-volume_attachments`: attaching, listing and detaching a server's volumes. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute, flagOf, type Request } from '../caller.ts';
@@ -153,12 +153,12 @@ async function attach(
       await transaction.insertInto('compute_disk').values(disk).execute();
     },
   });
-  // Clients take the answer for the deed, and go on to use the disk.
+  // Clients use the disk as soon as they have the response.
   await core.operations.outcome(operation);
   return disk;
 }
 
-/** What attaching answers: the same names in every version. */
+/** Unlike GET, this response includes `id` in every microversion. */
 function answerOf({ minor }: Request, row: ServerRow, disk: DiskRow): View {
   return {
     id: disk.volume_id,

@@ -1,4 +1,4 @@
-/** The compute API on a scratch state, over hypervisors and disks that only keep the books. */
+/** The compute API on a temporary database, with fake hypervisors and disks. */
 import type { Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
 import { usageMigrations } from '#cloud/usage';
@@ -34,13 +34,11 @@ export interface ComputeCloud {
   readonly filled: Map<string, object>;
   readonly emptying: Compute['emptying'];
   readonly answerGuest: Compute['answerGuest'];
-  /** What guests have told. */
   readonly signals: readonly GuestSignal[];
-  /** What guests are to be set up with, by server. */
+  /** Software deployments, by server ID. */
   readonly deployments: Map<string, string>;
   readonly reconcile: Compute['reconcile'];
   readonly compare: Compute['compare'];
-  /** Whether a host may open the disk. */
   isDiskAt(host: string, volume: string, attachment: string): Promise<boolean>;
   call(
     token: string,
@@ -49,9 +47,9 @@ export interface ComputeCloud {
     body?: unknown,
     version?: string,
   ): Promise<Answer>;
-  /** Whether what began by this token may go on, from now on. */
+  /** Grants or revokes the authorization of consoles opened with this token. */
   allow(token: string, allowed: boolean): void;
-  /** Resolves when no operation is at work any more. */
+  /** Resolves when no operation is running. */
   settled(): Promise<void>;
   close(): Promise<void>;
 }
@@ -66,7 +64,7 @@ export interface CloudOptions {
   readonly services?: ServiceCalls;
   /** More images, by ID. */
   readonly images?: Readonly<Record<string, Partial<BootImage>>>;
-  /** The volume of the image, once it is made. */
+  /** The image's volume, once it exists. */
   readonly imageVolume?: () => string | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** An engine of disks that only keeps the books: what there is, of what, and who may reach it. For tests of the API. */
+/** An in-memory disk engine that records disks, their sources and their exports. */
 import { Failure } from '#common';
 import type { DiskEngine } from '../neighbours.ts';
 

@@ -1,4 +1,4 @@
-/** Ports that are only kept in books, as servers use them. For tests of the API. */
+/** An in-memory port service for API tests. */
 import { Failure } from '#common';
 import type { ServerPort, ServerPorts } from '../neighbours.ts';
 

@@ -1,4 +1,4 @@
-/** Volumes that are only kept in books, as servers use them. For tests of the API. */
+/** An in-memory volume service for API tests. */
 import { Failure } from '#common';
 import type { ServerVolumes } from '../neighbours.ts';
 
@@ -11,7 +11,7 @@ interface StoredVolume {
 
 export interface MemoryVolumes extends ServerVolumes {
   readonly kept: Map<string, StoredVolume>;
-  /** Attachments that were said to end, and did not fail to. */
+  /** Attachments whose detachment has begun and has not failed. */
   readonly detaching: Set<string>;
   add(id: string, sizeGib?: number, imageId?: string): string;
   /** `available`, or the servers that have it. */

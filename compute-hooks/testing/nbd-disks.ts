@@ -8,7 +8,7 @@ import type { GuestDisk, GuestSpec } from '../drivers/driver.ts';
 export const idOf = (number: number) =>
   `00000000-0000-4000-8000-${String(number).padStart(12, '0')}`;
 
-/** Disks that QEMU's own NBD server serves; what guests do on them is asked elsewhere. */
+/** Disks served by qemu-nbd. */
 export class Disks {
   private readonly servers = new Map<number, ChildProcess>();
   private readonly folder: string;
@@ -27,7 +27,7 @@ export class Disks {
       const args = ['-k', socketPath, '-f', 'raw', '-t', '-e', '8', '-x', 'disk', file];
       this.servers.set(number, spawn('qemu-nbd', args, { stdio: 'inherit' }));
       await until(() => fs.existsSync(socketPath));
-      // Guests are other users, whom their hypervisor hands the folder.
+      // Guests run as other users.
       fs.chmodSync(socketPath, 0o666);
     }
     return {
@@ -41,7 +41,7 @@ export class Disks {
     };
   }
 
-  /** What a gateway does whose volume has grown: whoever was connected has to come again. */
+  /** Drops the connections, as a gateway does when a volume is extended. */
   async grow(number: number, sizeBytes: number): Promise<void> {
     const server = this.servers.get(number);
     const ended = new Promise((resolve) => server?.once('exit', resolve));

@@ -1,6 +1,6 @@
 /**
- * Changing a server that is there: one step, whatever the change, which says what the row becomes. A change may be begun again after it was
- * broken off anywhere, so each is written to find made what is made. What a change replaces is deleted in a second step, when it can no longer fail.
+ * The workflow for changes of an existing server. One idempotent step applies the change and
+ * returns the new row. A second step deletes what it replaced, once it can no longer fail.
  */
 import Type, { type Static } from 'typebox';
 import {
@@ -40,13 +40,13 @@ export interface ChangeStep {
   readonly operation: Operation;
   readonly signal: AbortSignal;
   progress(done: number, total: number, unit?: string): void;
-  /** Writes to the row at once, for what must be known before the change is whole. */
+  /** Writes to the row immediately, for state that must survive an interruption. */
   write(values: Partial<ServerRow>): Promise<void>;
 }
 
 export interface ChangeResult {
   readonly row?: Partial<ServerRow>;
-  /** Not done yet: the change is run again, with `remember` added to its operation's memory. */
+  /** Runs the change again, with `remember` added to the operation's memory. */
   readonly again?: true;
   readonly remember?: Memory;
   commit?(transaction: Tx): Promise<void>;
@@ -54,13 +54,13 @@ export interface ChangeResult {
 
 export interface Change {
   run(core: ComputeCore, step: ChangeStep): Promise<ChangeResult | undefined>;
-  /** In the transaction of a failed end. */
+  /** Runs in the transaction that ends a failed operation. */
   failed?(
     core: ComputeCore,
     transaction: Tx,
     input: Static<typeof inputOfChange> & { readonly operation: Operation },
   ): Promise<void>;
-  /** Takes back what a failed change has made. */
+  /** Rolls back a failed change. */
   undo?(core: ComputeCore, step: Omit<ChangeStep, 'progress'>): Promise<void>;
   /** Deletes what a successful change has replaced. */
   release?(core: ComputeCore, step: Pick<ChangeStep, 'input'>): Promise<void>;
@@ -113,7 +113,7 @@ export function changeServerWorkflow(core: ComputeCore): Workflow {
           if (result?.again === true)
             return { ...askAgain(operation, core.clock), remember: result.remember ?? {} };
           return {
-            // Written at the end: a client that sees the new state may ask for the next change at once.
+            // Written last, because a client that sees the new state may start the next change.
             remember: { row: result?.row ?? {} },
             commit: async (untyped) => {
               await result?.commit?.(tablesOf<ComputeTables>(untyped));

@@ -1,4 +1,4 @@
-/** Making a server: its disks, its ports, its guest. */
+/** The workflow that creates a server's disks, ports and guest. */
 import Type from 'typebox';
 import { askAgain, declareWorkflow, type Workflow } from '#cloud/operations';
 import { tablesOf } from '#cloud/state';
@@ -81,7 +81,7 @@ export function createServerWorkflow(core: ComputeCore): Workflow {
       const tx = tablesOf<ComputeTables>(transaction);
       const failed = failureOf(operation) !== null;
       core.passwords.delete(serverId);
-      // What was never made takes nothing of a host.
+      // A server that failed to build holds no allocations.
       if (failed) await release(tx, serverId);
       await finish(core, tx, serverId, operation, failed ? { host: null } : {});
     },

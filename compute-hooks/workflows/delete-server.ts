@@ -1,4 +1,4 @@
-/** Taking a server away, whatever is at work on it: the guest, its ports, its disks, its row. */
+/** The workflow that preempts any operation and deletes a server's guest, ports and disks. */
 import Type from 'typebox';
 import { askAgain, declareWorkflow, hasEnded, type Workflow } from '#cloud/operations';
 import { findRow, tablesOf } from '#cloud/state';
@@ -14,10 +14,10 @@ export function deleteServerWorkflow(core: ComputeCore): Workflow {
     name: 'server.delete',
     input: Type.Object({
       serverId: Type.String(),
-      /** The operation that was at work when the server was deleted. */
+      /** The operation that was running when the deletion was requested. */
       before: Type.Union([Type.String(), Type.Null()]),
     }),
-    // What is half gone is of no use to anybody: it is tried until it works.
+    // A half-deleted server is useless, so the deletion is retried until it succeeds.
     pointOfNoReturn: 'settle',
     steps: [
       {
@@ -72,7 +72,7 @@ export function deleteServerWorkflow(core: ComputeCore): Workflow {
   });
 }
 
-/** A server whose creation failed has given its volumes back, and their owner may have used them since. */
+/** A failed creation has released its volumes, and their owner may have used them since. */
 async function deleteVolume(core: ComputeCore, server: ServerRow, disk: DiskRow): Promise<void> {
   await core.volumes?.releaseAndDelete({
     attachmentId: attachmentOf(disk),

@@ -1,4 +1,4 @@
-/** What is gone already need not be taken away. */
+/** Treats deleting an already deleted resource as success. */
 import { isFailure } from '#common';
 
 export async function missingIsDone(work: () => Promise<unknown>): Promise<void> {

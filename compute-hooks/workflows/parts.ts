@@ -1,4 +1,4 @@
-/** The pieces that workflows are made of: a server's disks and ports, made or taken away. Each may be repeated. */
+/** Idempotent workflow steps that create and remove a server's disks, ports and guest. */
 
 import { updateRows } from '#cloud/state';
 import { Failure } from '#common';
@@ -25,7 +25,7 @@ export async function getServer(core: ComputeCore, id: string): Promise<ServerRo
   );
 }
 
-/** Returns false while what a disk is made of is being made itself: the server's new volume, or the volume of an image. */
+/** Returns false while a disk's new volume, or its image's volume, is still being created. */
 export async function makeDisks(core: ComputeCore, server: ServerRow): Promise<boolean> {
   const ready: DiskRow[] = [];
   for (const row of await disksOf(core.db, server.id)) {
@@ -40,7 +40,7 @@ export async function makeDisks(core: ComputeCore, server: ServerRow): Promise<b
   return true;
 }
 
-/** A disk that knows the volume it is to be a copy of; undefined while that volume is being made of an image. */
+/** Resolves the disk's source volume. Undefined while the image is being converted. */
 export async function withSource(
   core: ComputeCore,
   server: ServerRow,
@@ -75,7 +75,7 @@ export async function makeDisk(core: ComputeCore, server: ServerRow, disk: DiskR
   });
 }
 
-/** Nothing reaches the disk any more; one that the server alone has is gone, and a volume stays. */
+/** Revokes access to the disk, and deletes it unless it belongs to the volume service. */
 export async function dropDisk(
   core: ComputeCore,
   disk: DiskRow,
@@ -89,7 +89,7 @@ export async function dropDisk(
   await missingIsDone(() => core.engine.delete(disk.volume_id, { force: true, cascade: true }));
 }
 
-/** Ends connections without taking disks away: a server that is off leaves its disks to whoever may open them next. */
+/** Closes the disks' connections, so that another host can open a stopped server's disks. */
 export async function closeDisks(core: ComputeCore, server: ServerRow): Promise<void> {
   for (const disk of await disksOf(core.db, server.id))
     if (disk.kind !== 'volume')
@@ -125,7 +125,6 @@ export async function releasePorts(core: ComputeCore, server: ServerRow): Promis
     await missingIsDone(async () => core.ports?.release(row.port_id, server.id));
 }
 
-/** The guest runs, with everything it has. */
 export async function startGuest(
   core: ComputeCore,
   server: ServerRow,
@@ -147,7 +146,7 @@ async function completeDisks(core: ComputeCore, server: ServerRow): Promise<void
     if (disk.kind === 'volume') await core.volumes?.complete(attachmentOf(disk));
 }
 
-/** The guest is gone from its host, and its ports from the host's switch. */
+/** Removes the guest from its host, and unplugs its ports. */
 export async function removeGuest(core: ComputeCore, server: ServerRow): Promise<void> {
   if (server.host === null || !core.hosts.has(server.host)) return;
   await core.host(server.host).hypervisor.remove(server.id);

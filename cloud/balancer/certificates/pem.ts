@@ -1,4 +1,4 @@
-/** Parses a tenant's keys and certificates, and re-encodes them, so that nothing else in a secret reaches HAProxy. */
+/** Re-encodes a tenant's keys and certificates, so that nothing else reaches HAProxy. */
 import { execFile } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';

@@ -1,6 +1,6 @@
 /**
- * Certificates are read from the key manager with the caller's token when a request names them, and kept as encrypted copies.
- * A secret that is deleted or expires later therefore breaks neither a change nor a failover.
+ * Reads certificates from the key manager with the caller's token, and stores encrypted copies. A
+ * secret that is deleted or expires later therefore breaks neither a change nor a failover.
  */
 import { invalid } from '#cloud/api';
 import { Failure, isFailure, messageOf } from '#common';

@@ -1,4 +1,4 @@
-/** Tells the network what a balancer needs: frontends in OVN, and a proxy function if a listener has use for one. */
+/** Declares a balancer's OVN frontends and, if needed, its proxy to the network service. */
 import {
   canonicalIp,
   type FunctionHooks,
@@ -63,7 +63,7 @@ export async function withdraw(core: BalancerCore, tx: Tx, balancerId: string): 
   await core.cloud.networks.balancing.release(tx, balancerId);
 }
 
-/** One in the VIP's subnet, and one in each other subnet that a member names. */
+/** One port in the VIP's subnet, and one in each other subnet that a member names. */
 async function portsOf(
   core: BalancerCore,
   tx: Tx,

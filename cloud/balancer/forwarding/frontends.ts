@@ -30,7 +30,7 @@ export function needsProxy(tree: Tree, listener: Listener, routed: readonly Subn
   );
 }
 
-/** Whether members understand a connection that comes straight from the client. Users of amphorae expect it from the subnet. */
+/** Whether members accept connections from the client's address, rather than from the subnet. */
 function canBypassProxy(tree: Tree, listener: Listener): boolean {
   const { provider, isVipOnProxy } = tree.balancer;
   if (provider.startsWith('amphora') || isVipOnProxy || speaksHttp(listener)) return false;

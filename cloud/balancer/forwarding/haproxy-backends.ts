@@ -1,4 +1,4 @@
-/** Renders a pool as a backend of HAProxy: one for each listener, which has the timeouts and the mode. */
+/** Renders a pool as one HAProxy backend per listener, which sets its timeouts and mode. */
 import { canonicalIp, versionOf } from '#cloud/network';
 import {
   isEnabled,

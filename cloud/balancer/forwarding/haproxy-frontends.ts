@@ -95,7 +95,7 @@ function termination(tree: Tree, listener: Listener): Part[] {
   ];
 }
 
-/** As in Octavia, rejections come first, then redirects, then pools; the position decides within each. */
+/** As in Octavia: rejections, then redirects, then pools, each in the order of position. */
 const precedence = { REJECT: 0, REDIRECT_TO_URL: 1, REDIRECT_PREFIX: 1, REDIRECT_TO_POOL: 2 };
 
 function httpLines(tree: Tree, listener: Listener): Part[] {

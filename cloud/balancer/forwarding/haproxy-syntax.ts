@@ -7,7 +7,7 @@ import { assert } from '#common';
 import { tlsVersions } from '../model/attributes.ts';
 import type { Certificate, Listener, Pool, Tree } from '../model/tree.ts';
 
-/** A line or an option that is left out unless it is text. */
+/** A line or an option, omitted unless it is a string. */
 export type Part = string | false | null | undefined;
 
 /** One word, whatever the text contains: all other bytes are written as `\xHH`. */
@@ -17,7 +17,7 @@ export const word = (text: string): string =>
 /** A word that is parsed again as a log format, where `%` starts an expression. */
 export const formatWord = (text: string): string => word(text.replaceAll('%', '%%'));
 
-/** An argument of a sample fetch, which is parsed again for quotes. It is an HTTP token, so it has no comma or parenthesis. */
+/** A sample fetch parses its argument again for quotes. HTTP tokens have no `,` or `()`. */
 export const argument = (token: string | null): string =>
   word((token ?? '').replaceAll("'", "\\'"));
 
@@ -37,7 +37,7 @@ export function pemFile(tree: Tree, use: Certificate['use'], reference: string):
   return `${certificate.id}.pem`;
 }
 
-/** For `bind` and `server`. OpenSSL takes a range of versions, and the ciphers of TLS 1.3 separately. */
+/** For `bind` and `server`. OpenSSL takes a version range, and TLS 1.3 ciphers separately. */
 export function tlsOptions({ tls_ciphers, tls_versions }: Listener | Pool): string {
   const versions = tlsVersions
     .filter((one) => tls_versions?.includes(one))

@@ -1,4 +1,4 @@
-/** The attributes of each resource: those that are fixed at creation, and those that an update may change. */
+/** The attributes of each resource, divided into immutable and updatable ones. */
 import {
   address,
   cidr,

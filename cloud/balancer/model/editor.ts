@@ -29,7 +29,7 @@ const countsMax: Readonly<Record<Kind, number>> = {
 
 export const inputs = listOf(object, countsMax.member);
 
-/** The attribute that each action needs. */
+/** The attribute that each L7 action requires. */
 export const destinations = {
   REDIRECT_TO_POOL: 'redirect_pool_id',
   REDIRECT_TO_URL: 'redirect_url',
@@ -98,7 +98,7 @@ export class Editor {
     return policy;
   }
 
-  /** Members are identified by address and port, so those that stay keep their IDs and connections. */
+  /** Members are matched by address and port, so unchanged ones keep IDs and connections. */
   replaceMembers(pool: Pool, spec: readonly Input[], isAdditive: boolean): void {
     const { member: members } = this.tree.objects;
     const present = new Map(this.tree.membersOf(pool).map((one) => [socketOf(one), one]));

@@ -1,4 +1,4 @@
-/** Reads the attributes of request bodies. As in Octavia, numbers and flags may come as text, and null restores a default. */
+/** Parses request attributes. As in Octavia, values may be strings and null means the default. */
 import { invalid, readFlag } from '#cloud/api';
 import { parseCidr, parseIp, renderCidr } from '#cloud/network';
 import type { Failure } from '#common';
@@ -84,7 +84,7 @@ export const object = field('an object', (value) => (isInput(value) ? value : un
 export const text = matching(/^[^\0]*$/, 'text');
 export const uuid = matching(/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/, 'a UUID', 36);
 
-/** Kept as it was written, which clients compare. */
+/** Not normalized, because clients compare it with what they sent. */
 export const address = field('an IPv4 or IPv6 address', (value) =>
   typeof value === 'string' && /^[\da-f.:]+$/i.test(value) && parseIp(value) ? value : undefined,
 );
@@ -94,7 +94,6 @@ export const cidr = field('an IPv4 or IPv6 CIDR', (value) => {
   return parsed && renderCidr(parsed);
 });
 
-/** Only the attributes that are given. */
 export function readChanges<F extends Fields>(fields: F, input: Input): Partial<Values<F>> {
   const entries = Object.entries(input).map(([name, value]) => {
     const read = Object.hasOwn(fields, name) ? fields[name] : undefined;
@@ -105,7 +104,6 @@ export function readChanges<F extends Fields>(fields: F, input: Input): Partial<
   return Object.fromEntries(entries);
 }
 
-/** All attributes, with their defaults. */
 export function readAll<F extends Fields>(fields: F, input: Input): Values<F> {
   const absent = Object.fromEntries(Object.keys(fields).map((name) => [name, undefined]));
   return readChanges(fields, { ...absent, ...input }) as Values<F>;

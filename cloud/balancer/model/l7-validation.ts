@@ -41,7 +41,7 @@ export function checkRule(tree: Tree, rule: Rule): void {
     demand(isEquality && /^\d{1,9}$/.test(value), `A ${type} rule must be EQUAL_TO a number.`);
   if (comparison !== 'REGEX') return;
   try {
-    // HAProxy uses PCRE, whose leading flags and named groups JavaScript spells differently. It has the last word.
+    // Only a first check. HAProxy uses PCRE, which spells flags and named groups differently.
     new RegExp(value.replace(/^\(\?[imsx]+\)/, '').replaceAll('(?P<', '(?<'));
   } catch (error) {
     demand(false, messageOf(error));

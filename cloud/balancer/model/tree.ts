@@ -46,7 +46,7 @@ export interface SealedText {
   readonly sealed_key: string;
 }
 
-/** An encrypted copy of what a reference to the key manager named, as PEM. */
+/** An encrypted PEM copy of a secret in the key manager. */
 export interface Certificate extends Stamps, SealedText {
   readonly use: 'identity' | 'authority' | 'revocations';
   readonly reference: string;

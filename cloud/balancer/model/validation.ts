@@ -1,4 +1,4 @@
-/** Checks a whole tree after each change, and fills in the defaults that depend on other attributes. */
+/** Validates a whole tree after each change, and fills in dependent defaults. */
 import { conflict } from '#cloud/api';
 import { canonicalIp, holds, versionOf } from '#cloud/network';
 import { demand, notImplemented } from '../failures.ts';
@@ -22,7 +22,7 @@ const poolProtocols: Readonly<Record<string, readonly string[]>> = {
   UDP: ['UDP'],
 };
 
-/** Unspecified, loopback, link-local (with the metadata service), multicast and IPv4-mapped addresses. */
+/** Unspecified, loopback, link-local (including metadata), multicast and IPv4-mapped. */
 const reserved = [
   '0.0.0.0/8',
   '127.0.0.0/8',

@@ -28,9 +28,9 @@ export interface Part {
   readonly kind: Kind;
   readonly path: string;
   readonly names: readonly [one: string, all: string];
-  /** The kind that the path names before it. */
+  /** The kind of the parent resource in the path. */
   readonly parent?: Kind;
-  /** The balancer that a new one belongs to. */
+  /** The load balancer to which a new object belongs. */
   rootOf(input: Input, request: Request): Root | Promise<Root>;
   create(
     editor: Editor,
@@ -40,7 +40,7 @@ export interface Part {
   checkDeletion?(tree: Tree, request: Request): void;
 }
 
-/** Room for a balancer with thousands of members. */
+/** Large enough for a load balancer with thousands of members. */
 export const bodyBytesMax = 2 * 1024 * 1024;
 
 export const collection = collectionsFor<Request, Route<Caller>>();

@@ -1,4 +1,4 @@
-/** What the service offers, and what it does not: versions, providers, capabilities and availability zones. */
+/** Discovery routes: versions, providers, capabilities and availability zones. */
 import type { Caller, Method, Route, View } from '#cloud/api';
 import { route } from '../core.ts';
 import { notImplemented } from '../failures.ts';
@@ -21,7 +21,7 @@ export const topologyCapability = {
   description: 'SINGLE for one HAProxy instance or ACTIVE_STANDBY for two on different hosts',
 };
 
-/** Kubernetes takes the last version for the current one. */
+/** Kubernetes treats the last version in the list as the current one. */
 export const versionsRoute = (): Route<Caller> =>
   route.get('/', {
     policy: 'public',

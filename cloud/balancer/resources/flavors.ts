@@ -1,4 +1,4 @@
-/** Flavors and their profiles, with which an operator offers balancers with one HAProxy instance or two. */
+/** Flavors and flavor profiles, which select one HAProxy instance or two. */
 import { type Caller, conflict, invalid, pickFields, type Route } from '#cloud/api';
 import { deleteRows, insertRows, sortedRows, updateRows } from '#cloud/state';
 import { type BalancerCore, type Db, route, type Tx } from '../core.ts';

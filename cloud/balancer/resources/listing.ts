@@ -1,4 +1,4 @@
-/** Octavia's query syntax. Any shown attribute can filter and sort, including the derived statuses, so both work on views. */
+/** Octavia's query syntax. Filtering and sorting work on views, to cover derived statuses. */
 import { type ApiReply, invalid, nextLinks, nextQuery, pickFields, type View } from '#cloud/api';
 import type { Request } from '../core.ts';
 import { isInput } from '../model/fields.ts';
@@ -89,7 +89,6 @@ export function pageReply(
   return { body: { [name]: rows, [`${name}_links`]: nextLinks(request, page.next) } };
 }
 
-/** Filters, sorts and pages in memory. */
 export function listReply(request: Request, name: string, views: readonly View[]): ApiReply {
   const { query } = request;
   const isReversed = query.get('page_reverse')?.toLowerCase() === 'true';

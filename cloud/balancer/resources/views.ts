@@ -1,4 +1,4 @@
-/** A tree as the API shows it. No status is stored: both kinds follow from the network's state. */
+/** API views of a tree. Provisioning and operating status derive from the network's state. */
 import type { View } from '#cloud/api';
 import type { VipStatus } from '#cloud/network';
 import { isoSeconds } from '#common';
@@ -17,7 +17,7 @@ const timeOf = (us: number): string => isoSeconds(us).replace('Z', '');
 const unrouted =
   "It gets no traffic: OVN reaches only members of the VIP's IP version, in the VIP's subnet or on the same router";
 
-/** By the balancer's ID. One that was deleted meanwhile is absent. */
+/** Keyed by load balancer ID. One that was deleted meanwhile is absent. */
 export async function readViews(
   core: BalancerCore,
   rows: readonly Located[],
@@ -57,7 +57,7 @@ export class TreeView {
     };
   }
 
-  /** The answer to a fully populated creation. */
+  /** The response to a fully populated creation request. */
   populated(): View {
     const { tree } = this;
     const all = (kind: Kind, objects: readonly Stamps[]) =>

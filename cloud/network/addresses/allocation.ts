@@ -1,4 +1,4 @@
-/** Addresses of subnets: which a port gets, which it may ask for. What is given out is a claim in the database. */
+/** IP address allocation. Each allocated address is a claim in the database. */
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import type { FixedIp, Subnet } from '../model/documents.ts';
@@ -10,14 +10,14 @@ export const scopeOf = (subnetId: string) => `ip ${subnetId}`;
 
 const step = 32;
 
-/** Where the last address of a subnet was found: the next search goes on behind it, so that addresses are not reused at once. */
+/** Each subnet's search resumes after its last allocation, so addresses are not reused soon. */
 const cursors = new Map<string, bigint>();
 const cursorsMax = 10_000;
 
 export const givesItself = (subnet: Subnet): boolean =>
   subnet.ipv6_address_mode === 'slaac' || subnet.ipv6_address_mode === 'dhcpv6-stateless';
 
-/** A free address of the subnet's pools, or nothing when they are used up. */
+/** Allocates from the subnet's pools. Undefined if they are exhausted. */
 export async function takeAny(
   tx: Tx,
   subnet: Subnet,
@@ -50,7 +50,7 @@ export async function takeAny(
   return undefined;
 }
 
-/** This very address, which must be one of the subnet's and free. */
+/** Allocates the requested address, which must be free and within the subnet. */
 export async function takeThis(
   tx: Tx,
   subnet: Subnet,
@@ -77,7 +77,6 @@ export async function takeThis(
   return { subnet_id: subnet.id, ip_address: address };
 }
 
-/** The address that a port with this MAC gives itself. */
 export async function takeSlaac(
   tx: Tx,
   subnet: Subnet,

@@ -1,7 +1,7 @@
 /** Finds a range that a machine does not use. */
 import { bitsOf, cidrAt, cidrOf, overlaps, parseCidr, renderCidr } from './ip.ts';
 
-/** `range`, or the next of its size that none of these addresses is in. */
+/** `range`, or the next range of the same size that contains none of `taken`. */
 export function firstFreeRange(range: string, taken: readonly string[]): string {
   const used = taken.flatMap((text) => parseCidr(text) ?? []);
   let cidr = cidrOf(range);

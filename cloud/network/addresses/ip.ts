@@ -1,4 +1,4 @@
-/** IP addresses and prefixes as numbers, read from and written as text in canonical form. */
+/** IP addresses and prefixes: parsing, arithmetic and canonical formatting. */
 import { isIP } from 'node:net';
 
 export interface Ip {
@@ -53,7 +53,7 @@ export function renderIp(version: 4 | 6, value: bigint): string {
   return compress(groups);
 }
 
-/** The longest run of two and more zero groups, the first of equals, becomes `::` (RFC 5952). */
+/** The first longest run of two or more zero groups becomes `::` (RFC 5952). */
 function compress(groups: readonly string[]): string {
   let best = { at: -1, length: 1 };
   for (let at = 0; at < 8; at++) {
@@ -65,13 +65,13 @@ function compress(groups: readonly string[]): string {
   return `${groups.slice(0, best.at).join(':')}::${groups.slice(best.at + best.length).join(':')}`;
 }
 
-/** The same address as everybody writes it, or nothing when it is none. */
+/** Undefined if the text is not an IP address. */
 export function canonicalIp(text: string): string | undefined {
   const ip = parseIp(text);
   return ip === undefined ? undefined : renderIp(ip.version, ip.value);
 }
 
-/** `10.0.0.0/24`, or an address alone as its own prefix; host bits are dropped. */
+/** Parses `10.0.0.0/24`, or a bare address as a host prefix. Host bits are dropped. */
 export function parseCidr(text: string): Cidr | undefined {
   const [address = '', length, more] = text.split('/');
   const ip = parseIp(address);
@@ -100,7 +100,7 @@ export function overlaps(one: Cidr, other: Cidr): boolean {
   return one.version === other.version && one.first <= other.last && other.first <= one.last;
 }
 
-/** The prefix of a subnet that has passed its checks. */
+/** For a prefix that has already been validated. */
 export function cidrOf(text: string): Cidr {
   const cidr = parseCidr(text);
   if (cidr === undefined) throw new TypeError(`${text} is not a valid CIDR prefix`);

@@ -1,8 +1,8 @@
-/** MAC addresses: random ones of this cloud's own prefix, and what IPv6 makes of them. */
+/** MAC addresses: generation, normalization and SLAAC. */
 import type { Random } from '#common';
 import { type Cidr, renderIp } from './ip.ts';
 
-/** Locally administered, as the reference implementation's default. */
+/** Neutron's default, a locally administered prefix. */
 const prefix = 'fa:16:3e';
 
 export function newMac(random: Random): string {
@@ -10,14 +10,14 @@ export function newMac(random: Random): string {
   return `${prefix}:${tail.join(':')}`;
 }
 
-/** `aa:bb:cc:dd:ee:ff` however it was written, or nothing when it is none that a port may have. */
+/** Normalizes to `aa:bb:cc:dd:ee:ff`. Undefined if it is not a valid MAC for a port. */
 export function canonicalMac(text: string): string | undefined {
   const digits = text.toLowerCase().replaceAll(/[:.-]/g, '');
   if (!/^[0-9a-f]{12}$/.test(digits) || /^0{12}$/.test(digits)) return undefined;
   return digits.match(/../g)?.join(':');
 }
 
-/** The address that a host gives itself in this prefix (modified EUI-64). */
+/** Modified EUI-64. */
 export function slaacAddress(cidr: Cidr, mac: string): string {
   const [a = 0, b = 0, c = 0, d = 0, e = 0, f = 0] = mac
     .split(':')

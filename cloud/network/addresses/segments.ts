@@ -1,4 +1,4 @@
-/** What carries a network: its type, its physical network, its number there; each given out once. */
+/** Allocates network segments: network type, physical network and segmentation ID. */
 import type { NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
 import type { Network } from '../model/documents.ts';
@@ -12,7 +12,7 @@ export interface Segment {
 
 const tunnels = ['geneve', 'vxlan', 'gre'];
 
-/** Bytes that carrying costs, as upstream counts them over IPv4. */
+/** Encapsulation overhead in bytes, as Neutron counts it over IPv4. */
 const overheadOf: Readonly<Record<string, number>> = { geneve: 58, vxlan: 50, gre: 42 };
 
 export const mtuOf = (type: string, mtu: number): number => mtu - (overheadOf[type] ?? 0);
@@ -41,7 +41,7 @@ export async function takeSegment(
   );
 }
 
-/** The segment of a network that is there: it can have another number while nothing is connected, and nothing else. */
+/** Only the segmentation ID can change, and only while nothing is connected to the network. */
 export async function changeSegment(
   core: NetworkCore,
   tx: Tx,
@@ -194,7 +194,7 @@ export interface VlanRange {
   readonly last: number;
 }
 
-/** `physnet1:100:200,physnet2`; a name alone has nothing to give out by itself. */
+/** Parses `physnet1:100:200,physnet2`. A name without a range has no VLANs to allocate. */
 export function vlanRanges(text: string): VlanRange[] {
   return text
     .split(',')

@@ -1,4 +1,4 @@
-/** A subnet's prefix out of a subnet pool. */
+/** Allocates a subnet's prefix from a subnet pool. */
 import type { Asker } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
@@ -111,7 +111,7 @@ function thisPrefix(pool: SubnetPool, taken: readonly Cidr[], text: string): Cid
   return requested;
 }
 
-/** The first hole that is large enough. */
+/** First fit. */
 function freePrefix(pool: SubnetPool, taken: readonly Cidr[], length: number): Cidr | undefined {
   for (const prefix of pool.prefixes.map(cidrOf)) {
     const size = 1n << BigInt(bitsOf(pool.ip_version) - length);

@@ -1,4 +1,4 @@
-/** What the load balancer service asks of the network. Changes happen in the caller's transaction. */
+/** The network's interface to the load balancer service. It uses the caller's transaction. */
 import type { AnyTransaction } from '#cloud/state';
 import type { Document, Subnet } from '../model/documents.ts';
 
@@ -25,16 +25,16 @@ export interface Vip {
   readonly address: string;
   /** The user created the port, so it outlives the balancer. */
   readonly isAdopted: boolean;
-  /** OVN cannot balance traffic that arrives from a physical network, so a single proxy holds the address itself. */
+  /** OVN cannot balance traffic from a physical network, so one proxy holds the address. */
   readonly isOnProxy: boolean;
 }
 
 export interface Target {
-  /** Of the member, or of the proxy instance. */
+  /** The ID of the member or of the proxy instance. */
   readonly id: string;
   readonly address: string;
   readonly port: number;
-  /** 0 keeps its connections and gets no new ones. */
+  /** A target with weight 0 keeps its connections and gets no new ones. */
   readonly weight: number;
   readonly isBackup: boolean;
 }
@@ -51,7 +51,7 @@ export interface Frontend {
   readonly id: string;
   readonly protocol: 'tcp' | 'udp';
   readonly port: number;
-  /** Which proxy instances get the traffic. `targets` then serve only until an instance has this frontend. */
+  /** Which proxy instances get the traffic. `targets` serve until one has this frontend. */
   readonly proxies: 'none' | 'one' | 'all';
   readonly targets: readonly Target[];
   readonly hash: 'connection' | 'source';
@@ -63,7 +63,7 @@ export interface Frontend {
 
 export interface Forwarding {
   readonly frontends: readonly Frontend[];
-  /** The version of the proxy function that goes with them. */
+  /** The version of the proxy function that matches these frontends. */
   readonly proxyVersion: number | null;
 }
 
@@ -78,7 +78,7 @@ export interface VipStatus {
   readonly reason: string | undefined;
   /** Changes up to this time are in effect. */
   readonly appliedUs: number;
-  /** By member ID. `unrouted`: OVN has no path to it. Absent without a verdict. */
+  /** By member ID. `unrouted`: OVN has no path to it. Absent until a health check completes. */
   readonly health: ReadonlyMap<string, 'up' | 'down' | 'unrouted'>;
   /** Open connections by the ID of a proxied frontend. */
   readonly connections: ReadonlyMap<string, number>;

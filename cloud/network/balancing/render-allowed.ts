@@ -5,7 +5,7 @@ import { groupName } from '../ovn/render-groups.ts';
 import type { BalancedVip } from './interface.ts';
 import type { Site } from './render-balancers.ts';
 
-/** Above those of security groups. */
+/** Higher than the priorities of security group ACLs. */
 const priority = 1_500;
 
 export function renderAllowed(desired: Desired, vip: BalancedVip, site: Site): void {
@@ -36,7 +36,7 @@ export function renderAllowed(desired: Desired, vip: BalancedVip, site: Site): v
   desired.add('Port_Group', `allowed ${vip.id} ${site.name}`, columns, subject);
 }
 
-/** OVN expands a negated set of prefixes into a cross product, so the complement is computed here. */
+/** Computes the complement here, because OVN expands a negated set into a cross product. */
 function without(whole: Cidr, holes: readonly Cidr[]): Cidr[] {
   const inside = holes.filter((hole) => overlaps(whole, hole));
   if (inside.length === 0) return [whole];

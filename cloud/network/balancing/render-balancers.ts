@@ -116,7 +116,8 @@ function renderFrontend(
   const vips = Object.fromEntries(
     sockets.map((one) => [one, weighted(active).map(socketOf).join()]),
   );
-  // A router translates replies only from listed targets. It drops packets to loopback, so this VIP admits no new connection.
+  // Routers translate replies only from listed targets. A loopback VIP keeps draining targets
+  // listed, and admits no new connections because routers drop packets to loopback.
   if (site.isRouter && draining.length > 0 && versionOf(vip.address) === 4)
     vips[`127.0.0.1:${port}`] = draining.map(socketOf).join();
   const checks = sockets.flatMap((socket) => {

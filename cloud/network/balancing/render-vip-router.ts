@@ -1,4 +1,4 @@
-/** The router behind a VIP's port. It answers ARP and ping for the VIP, and forwards translated packets to the targets only. */
+/** The router behind a VIP's port. It answers ARP and ping, and forwards only to targets. */
 import type { Desired } from '../ovn/desired.ts';
 import type { Model } from '../ovn/model.ts';
 import { withLength } from '../ovn/naming.ts';
@@ -29,7 +29,7 @@ export function renderVipRouter(
   };
   desired.add('Logical_Switch_Port', `port ${port.id}`, peer, subject);
   const ip = `ip${subnet.ip_version}`;
-  // Traffic within the subnet needs no router anyway. Beyond it, guests must not get a way around the real router's firewall.
+  // Outside the VIP's subnet, guests must not be able to bypass the real router's firewall.
   const allowed = new Set([`${ip}.src == ${vip.address}`, `${ip}.dst == ${subnet.cidr}`]);
   for (const { id, protocol } of vip.frontends)
     for (const target of [...(selections[id]?.active ?? []), ...(selections[id]?.draining ?? [])])

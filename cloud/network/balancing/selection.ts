@@ -14,7 +14,7 @@ export interface Selection {
   readonly draining: readonly Endpoint[];
 }
 
-/** By the frontend's ID. */
+/** Keyed by frontend ID. */
 export type Selections = Readonly<Record<string, Selection>>;
 
 export type Health = Map<string, 'up' | 'down' | 'unrouted'>;
@@ -32,7 +32,7 @@ export interface Surroundings {
   readonly topology: Topology;
   readonly routed: readonly Subnet[];
   readonly proxies: readonly ProxyInstance[];
-  /** Starts with the proxies' verdicts, and receives OVN's. */
+  /** Initially the proxies' health check results; OVN's are added. */
   readonly health: Health;
   /** The status of OVN's probes by `LOGICAL_PORT PROTOCOL PORT`. */
   readonly probes: ReadonlyMap<string, string>;
@@ -82,7 +82,7 @@ function selectTargets(frontend: Frontend, around: Surroundings): Selection {
       return [target];
     }
     const status = around.probes.get(`${port.id} ${frontend.protocol} ${target.port}`);
-    // A member is probed by its own host, so the last verdict of a dead host would stand forever.
+    // Only a member's own host probes it, so the last result from a dead host never changes.
     if (!around.isConnected(port['binding:host_id'])) stranded.add(target.id);
     if (stranded.has(target.id)) health.set(target.id, 'down');
     else if (status) health.set(target.id, status === 'online' ? 'up' : 'down');

@@ -1,4 +1,4 @@
-/** Where a VIP stands in the network: its router, and the subnets and ports that OVN reaches from it. */
+/** A VIP's router, and the subnets and ports that OVN can reach from it. */
 import { cidrOf, contains, parseIp } from '../addresses/ip.ts';
 import type { Port, Subnet } from '../model/documents.ts';
 
@@ -41,8 +41,8 @@ export class Topology {
   }
 
   /**
-   * The subnets of its IP version that share its gateway router. Any other interface does not count: a tenant can attach its router
-   * to a shared network, and its VIP must not capture the traffic of others there.
+   * The subnets of the same IP version that share its gateway router. Other interfaces are ignored:
+   * a tenant's router on a shared network must not let its VIP capture others' traffic.
    */
   routedFrom(subnet: Subnet): readonly Subnet[] {
     const gateway = this.gatewayOf(subnet);

@@ -1,4 +1,4 @@
-/** The port that holds a balancer's address, and the ports that hold the source addresses of probes. */
+/** Ports that hold a balancer's VIP or the source address of its health probes. */
 import { invalid } from '#cloud/api';
 import { parseIp, versionOf } from '../addresses/ip.ts';
 import { programFor } from '../caller.ts';
@@ -129,7 +129,7 @@ const fixedAttributes = [
   'binding:host_id',
 ];
 
-/** Refuses a change by the port API, or without `changes` a deletion, that would break a balancer. */
+/** Rejects a port update, or without `changes` a deletion, that would break a balancer. */
 export async function guardBalancerPort(
   core: NetworkCore,
   tx: Tx,

@@ -1,4 +1,4 @@
-/** Follows the health of balancers' targets and proxies, and knows which changes have taken effect. Nothing here is stored. */
+/** Tracks, in memory, the health of targets and proxies and which changes have taken effect. */
 import type { DispatcherParts } from '../functions/dispatcher.ts';
 import type { FunctionStatus, NetworkFunction } from '../functions/interface.ts';
 import { type ProxyState, readProxyState } from '../host/functions/haproxy/messages.ts';
@@ -30,7 +30,7 @@ interface Watched {
   applied: BalancedVip | undefined;
 }
 
-/** Long enough to install packages. After it a change is reported as an error, and still applied when it can be. */
+/** Long enough to install packages. A later change is reported as an error, but still applied. */
 const pendingMaxUs = 180_000_000;
 
 export class VipWatch {
@@ -72,7 +72,7 @@ export class VipWatch {
     return selections;
   }
 
-  /** Called when the northbound database has the last selection. It is in effect once ovn-northd has caught up. */
+  /** Called once the northbound database has the selection; ovn-northd then puts it in effect. */
   written(northbound: Replica): void {
     const [global] = northbound.rows('NB_Global').values();
     for (const one of this.watched.values()) {

@@ -111,7 +111,7 @@ test('a group is active and charged while it has a policy and a port', async () 
   expect(json.firewall_groups).toMatchObject([{ name: 'default', status: 'INACTIVE' }]);
 });
 
-test('taps stay within a project and its quota, form no loop, and end with their ports', async () => {
+test('taps stay within a project and its quota, form no loop, and are deleted with their ports', async () => {
   const [port_id, source_port, foreign] = [await newPort(), await newPort(), await newPort(bob)];
   expect(await outcome('POST tap_service', {})).toBe('InvalidInput');
   expect(await outcome('POST tap_service', { port_id: foreign })).toBe('PortNotFound');

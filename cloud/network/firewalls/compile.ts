@@ -35,7 +35,7 @@ const orders: readonly (readonly Field[])[] = [
   ['destination', 'source', 'destinationPort', 'sourcePort'],
 ];
 
-/** On one network, besides those that select the ports. OVN installs each match for new and for established connections. */
+/** Flows per network, excluding port selection. Each match counts for new and established. */
 export const flowsOf = (leaves: readonly Leaf[]): number =>
   2 *
   leaves.reduce(
@@ -102,7 +102,7 @@ function split(
   return leaves;
 }
 
-/** Without the filters after one that matches everything left, and those before it that have the same action. */
+/** Drops the filters after a catch-all, and those just before it with the same action. */
 function decisive(filters: readonly Filter[], left: readonly Field[]): Filter[] {
   const final = filters.find((one) => left.every((field) => one[field] === undefined));
   const action = final?.action ?? 'deny';

@@ -41,7 +41,7 @@ export async function checkComplexity(
   }
 }
 
-/** A policy is installed once for each router interface, and once for each network with other ports. */
+/** A policy is installed once per router interface, and once per network with other ports. */
 async function copiesOf(core: NetworkCore, tx: Tx, group: FirewallGroup): Promise<number> {
   const ports = await core.list(tx, 'port', { ids: group.ports });
   const gateways = ports.filter((port) => port.device_owner === 'network:router_gateway');

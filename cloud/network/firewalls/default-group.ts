@@ -1,4 +1,4 @@
-/** The group `default`, which a project gets when it first lists its groups. It has no ports, and counts against no quota. */
+/** The `default` firewall group, created on first listing, without ports or quota usage. */
 import type { NetworkCore, Tx } from '../core.ts';
 import { readBody } from '../model/attributes.ts';
 import type { NewDocument } from '../model/documents.ts';

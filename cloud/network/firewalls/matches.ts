@@ -1,4 +1,4 @@
-/** Compiled policies in OVN's match language, cached because every pass of the reconciler renders every group. */
+/** Compiled policies in OVN's match language, cached because each pass renders every group. */
 import { hash } from 'node:crypto';
 import { renderIp } from '../addresses/ip.ts';
 import { compile, type Filter, fields, type Region } from './compile.ts';

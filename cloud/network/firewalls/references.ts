@@ -1,4 +1,4 @@
-/** What rules, policies and groups share: their declaration, and the rules for references between them. */
+/** Declarations and reference checks shared by firewall rules, policies and groups. */
 import type { Asker } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';

@@ -19,7 +19,7 @@ import { type Block, blocksOf } from './matches.ts';
 import { type Direction, exemptionsOf, type Scope, scopesOf } from './scopes.ts';
 
 const priorities = { named: 2_000, unguarded: 1_100, remaining: 1_010 };
-/** Conjunctions of one priority share flows, whose actions must fit one OpenFlow message, so scopes are spread over several. */
+/** Conjunctions of one priority share flows, whose actions must fit one OpenFlow message. */
 const prioritySpread = 90;
 /** Lifts the ACLs of security groups just above `priorities.unguarded`. */
 const copyOffset = 100;
@@ -105,7 +105,7 @@ function aclOf(
   };
 }
 
-/** Closes two ways around a router's policy: frames to a multicast MAC, and inside source addresses from outside. */
+/** Blocks two policy bypasses: multicast MACs, and inside source addresses from outside. */
 function renderGuards(desired: Desired, scope: Scope, subject: DesiredRow['subject']): void {
   const guard = (kind: string, portIds: readonly string[], matches: readonly string[]): void => {
     if (portIds.length === 0 || matches.length === 0) return;
@@ -144,7 +144,7 @@ function copySecurityGroups(desired: Desired, filtered: ReadonlySet<string>): vo
     });
     addGroup(desired, { name, ports, subject }, new Map(acls));
   }
-  // Reached only by ports without port security. It also makes OVN track connections on their networks.
+  // Matches only ports without port security. It also enables connection tracking there.
   const name = 'fw_filtered';
   const acls = Object.values(sides).map(({ direction, port }) => {
     const match = `${port} == @${name} && ${namedProtocols}`;

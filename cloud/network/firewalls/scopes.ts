@@ -1,4 +1,7 @@
-/** Where a group is enforced. OVN tracks no connections at a router's ports, so their policies apply at the guests' ports behind them. */
+/**
+ * Where a firewall group is enforced. OVN tracks no connections at router ports, so their policies
+ * apply at the guests' ports behind them.
+ */
 import { cidrOf } from '../addresses/ip.ts';
 import type { Port } from '../model/documents.ts';
 import type { Model } from '../ovn/model.ts';

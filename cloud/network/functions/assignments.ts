@@ -1,4 +1,4 @@
-/** What a host is told of an instance, apart from its spec. */
+/** The assignment of an instance to a host, excluding its spec. */
 
 import { hash } from 'node:crypto';
 import { versionOf } from '../addresses/ip.ts';

@@ -1,4 +1,4 @@
-/** A private switch that carries frames from all instances of a function to one of them. It exists only in OVN. */
+/** A private OVN switch that carries frames from all instances of a function to one of them. */
 import type { Assignment } from '../host/functions/messages.ts';
 import type { Desired } from '../ovn/desired.ts';
 import type { Model } from '../ovn/model.ts';

@@ -50,7 +50,7 @@ export class Declarations implements NetworkFunctions {
   async put(any: AnyTransaction, declaration: FunctionDeclaration): Promise<NetworkFunction> {
     const { core } = this;
     const [tx, before] = await this.begin(any, declaration);
-    // As it will be read back.
+    // Normalized through JSON, to equal what is read back later.
     const { projectId, ...declared }: FunctionDeclaration = JSON.parse(JSON.stringify(declaration));
     if (before && isDeepStrictEqual(before, { ...before, ...declared })) return before;
     const { placement } = declared;

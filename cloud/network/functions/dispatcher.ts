@@ -1,4 +1,4 @@
-/** Places functions on hosts, moves them off hosts that stay unreachable, and derives their status from the hosts' reports. */
+/** Schedules functions on hosts, moves them off lost hosts, and derives their status. */
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '#common';
 import type { NetworkCore } from '../core.ts';
@@ -47,7 +47,7 @@ export class Dispatcher {
     this.specs = new Specs(parts.core, () => this.wakePollers());
   }
 
-  /** Called when OVN has this model, so the ports of a moved instance are already bound to its new host. */
+  /** Called once OVN has this model, so a moved instance's ports are bound to its new host. */
   follow(model: Model): void {
     const functions = [...model.function.values()];
     this.model = model;

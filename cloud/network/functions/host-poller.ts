@@ -1,4 +1,4 @@
-/** The controller's conversation with one host: polls its reports, and sends the assignments that it lacks. */
+/** Polls one host for reports, and sends it the assignments that it is missing. */
 import { isFailure, messageOf, type Timer } from '#common';
 import type { NetworkCore } from '../core.ts';
 import type { FunctionHost, Report } from '../host/functions/messages.ts';
@@ -15,14 +15,14 @@ export interface PollerParts {
 }
 
 const pollMs = 200;
-/** While an assignment is being applied. */
+/** The polling interval while an assignment is being applied. */
 const eagerMs = 50;
 const retryMs = 1_000;
 
 export class HostPoller {
   readonly host: FunctionHost;
   readonly reports = new Map<string, Report>();
-  /** `outdated`: its release has no functions. */
+  /** `outdated`: the host's release does not support network functions. */
   state: 'new' | 'ready' | 'failing' | 'outdated' = 'new';
   private readonly parts: PollerParts;
   private readonly sent = new Map<string, string>();
@@ -37,7 +37,7 @@ export class HostPoller {
     this.host = parts.host;
   }
 
-  /** A host without instances is polled once, which removes any that it kept while it was away. */
+  /** A host without instances is polled once, to remove any left from before it disconnected. */
   wake(delayMs = 0): void {
     if (this.isClosed || this.running !== undefined || this.state === 'outdated') return;
     if (this.isEmpty && this.parts.planned().length === 0) return;
@@ -79,7 +79,7 @@ export class HostPoller {
       for (const id of known.keys())
         if (!planned.has(id) || unassigned.includes(id)) known.delete(id);
     for (const one of planned.values()) await this.assign(one);
-    // A host is heard only about its own instances.
+    // Reports about instances of other hosts are ignored.
     for (const report of changed) await this.receive(planned.get(report.id), report);
     this.isEmpty = roster.length === 0;
     this.state = 'ready';

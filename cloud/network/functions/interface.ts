@@ -1,4 +1,4 @@
-/** The controller's side of network functions, as resources and other modules use it. See docs/network-functions.md. */
+/** The controller's interface to network functions. See docs/network-functions.md. */
 import type { AnyTransaction } from '#cloud/state';
 import type { Document, FixedIp, HostRoute } from '../model/documents.ts';
 
@@ -15,7 +15,7 @@ export interface FunctionDeclaration {
   readonly placement: Placement;
   /** For a single replica that forwards packets. */
   readonly transit?: Transit;
-  /** Gives each instance the device `backplane`, whose frames reach the instance on the host of this port. */
+  /** Adds a `backplane` device to each instance. Its frames reach this port's host. */
   readonly backplaneTo?: string;
 }
 
@@ -33,18 +33,18 @@ export interface Transit {
 export type FunctionKey = Pick<FunctionDeclaration, 'kind' | 'ownerId'>;
 
 export type Placement =
-  /** On different hosts that reach the ports' networks. Replicas for which there is no host wait without one. */
+  /** On distinct hosts that reach the ports' networks. Surplus replicas wait for a host. */
   | { readonly replicas: number }
   /** One instance on each host to which one of these ports is bound. It has no ports of its own. */
   | { readonly besidePorts: readonly string[] };
 
 /** No security group applies to the port, and the port API cannot change it. */
 export interface PortDeclaration {
-  /** The device's name, at most 15 of `a-z0-9-`. A port keeps its addresses while its name and subnets stay. */
+  /** Up to 15 of `a-z0-9-`. A port keeps its addresses while device and subnets are unchanged. */
   readonly device: string;
-  /** Of one network; one address in each. */
+  /** Subnets of one network. The port gets one address in each. */
   readonly subnetIds: readonly string[];
-  /** Default routes through the subnets' gateways, and their host routes. At most one port for each IP version. */
+  /** Use the subnets' gateways and host routes. At most one such port per IP version. */
   readonly isDefaultRoute?: boolean;
   readonly routes?: readonly HostRoute[];
   /** Further addresses or prefixes that it may send from and receive for. */
@@ -60,7 +60,7 @@ export interface NetworkFunction extends Document, Omit<FunctionDeclaration, 'pr
 
 export interface FunctionInstance {
   readonly id: string;
-  /** Empty while it has none. */
+  /** Empty while the instance is unscheduled. */
   readonly host: string;
   /** In the order of the declaration. They move with the instance. */
   readonly ports: readonly { readonly id: string; readonly fixedIps: readonly FixedIp[] }[];
@@ -75,39 +75,39 @@ export interface InstanceStatus extends FunctionInstance {
   readonly isServing: boolean;
   /** A daemon's counters are reset when this or the host changes. */
   readonly restarts: number;
-  /** The last `Observation.state`; undefined while no daemon answers. It comes from a host, so check its shape. */
+  /** The last `Observation.state`, if a daemon responds. It comes from a host: validate it. */
   readonly state: unknown;
 }
 
 export interface FunctionStatus extends Pick<InstanceStatus, 'phase' | 'reason'> {
-  /** Those that have a host. */
+  /** Only instances that have a host. */
   readonly instances: readonly InstanceStatus[];
 }
 
 export interface FunctionHooks {
-  /** The spec for the hosts, with its secrets. Called once for each version; a failure is the function's error, and is retried. */
+  /** Adds secrets to the spec, once per version. A failure is reported and retried. */
   resolve?(stored: NetworkFunction): Promise<unknown>;
   /** The phase or state of an instance has changed. */
   changed?(stored: NetworkFunction, status: FunctionStatus): Promise<void> | void;
-  /** In order and at least once. A host keeps the newest 1,000 of each instance while the controller is away. */
+  /** Delivered in order, at least once. A disconnected host buffers 1,000 per instance. */
   events?(stored: NetworkFunction, events: readonly unknown[], host: string): Promise<void>;
 }
 
 export interface NetworkFunctions {
-  /** Creates or updates it, with its ports, in the caller's transaction. An unchanged declaration changes nothing. */
+  /** Creates or updates the function and its ports. An unchanged declaration is a no-op. */
   put(tx: AnyTransaction, declaration: FunctionDeclaration): Promise<NetworkFunction>;
-  /** Deletes it and its ports at once, even while its hosts are down. Idempotent. */
+  /** Deletes the function and its ports at once, even while its hosts are down. Idempotent. */
   remove(tx: AnyTransaction, key: FunctionKey): Promise<void>;
   /** Replaces the instances with new ones that have the same ports. */
   rebuild(tx: AnyTransaction, key: FunctionKey): Promise<void>;
-  /** By owner ID. Within a transaction, pass it. */
+  /** Keyed by owner ID. Inside a transaction, pass that transaction. */
   find(
     kind: string,
     ownerIds: readonly string[],
     tx?: AnyTransaction,
   ): Promise<ReadonlyMap<string, NetworkFunction>>;
-  /** From memory. `error` if an instance has failed or no host can run it; else `pending` if an instance is. */
+  /** `error` if an instance failed or has no possible host; else `pending` if any is pending. */
   status(stored: NetworkFunction): FunctionStatus;
-  /** Required once for each kind, even without hooks. Until then, hosts keep its instances as they are. */
+  /** Required for each kind, even without hooks. Until then its instances are left unchanged. */
   register(kind: string, hooks: FunctionHooks): void;
 }

@@ -1,4 +1,4 @@
-/** The point-to-point link between a router and a function. It exists only in OVN, so it uses no address or quota of the project. */
+/** The link between a router and a function. It exists only in OVN, and uses no quota. */
 import { cidrOf, renderIp, versionOf } from '../addresses/ip.ts';
 import type { Assignment } from '../host/functions/messages.ts';
 import type { Desired } from '../ovn/desired.ts';

@@ -1,28 +1,25 @@
-/**
- * Attributes as declarations, and request bodies against them, in the words of Neutron: which may be given when, what they
- * are when they are not, and how their values are read.
- */
+/** Attribute declarations as in Neutron's attribute maps, and parsing of request bodies. */
 import { badRequest, fail } from '../failures.ts';
 
-/** Reads a value: returns what is stored, or throws a `Wrong` that says what is not right about it. */
+/** Validates a value and returns its stored form, or throws `InvalidValue` with the reason. */
 export type Reader = (value: unknown) => unknown;
 
 export class Wrong extends Error {}
 
 export interface Attribute {
-  /** May be given when it is made (`post`) and changed later (`put`). */
+  /** Neutron's `allow_post` and `allow_put`. */
   readonly post: boolean;
   readonly put: boolean;
   readonly read: Reader;
-  /** What it is when it is not given; without one it must be given. */
+  /** Without a default, the attribute is required unless it is `optional`. */
   readonly default?: unknown;
-  /** Not given, it stays out: the resource decides. */
+  /** If absent from the request, the resource chooses the value. */
   readonly optional?: boolean;
-  /** Never answered, as where only its effect is. */
+  /** Never included in responses. */
   readonly hidden?: boolean;
   readonly filter: boolean;
   readonly sort: boolean;
-  /** Its own policy rules' names, when it has any: `create_network:shared`. */
+  /** Whether the attribute has its own policy rule, such as `create_network:shared`. */
   readonly policed?: boolean;
 }
 
@@ -38,23 +35,18 @@ const declared = (more: Partial<Attribute> & { read: Reader }): Attribute => ({
   ...more,
 });
 
-/** Given or changed at any time; `byDefault` when not given. */
 export const open = (read: Reader, byDefault: unknown, extra: Extra = {}): Attribute =>
   declared({ read, default: byDefault, ...extra });
-/** Given at the start only. */
 export const atStart = (read: Reader, byDefault: unknown, extra: Extra = {}): Attribute =>
   declared({ read, put: false, default: byDefault, ...extra });
-/** Must be given at the start, and stays. */
+/** Required at creation, and immutable unless `put` is set. */
 export const required = (read: Reader, extra: Extra & { put?: boolean } = {}): Attribute =>
   declared({ read, put: false, ...extra });
-/** Left to the resource when it is not given. */
 export const decided = (read: Reader, extra: Extra & { put?: boolean } = {}): Attribute =>
   declared({ read, optional: true, ...extra });
-/** Answered only. */
 export const shown = (extra: Extra = {}): Attribute =>
   declared({ read: (value) => value, post: false, put: false, ...extra });
 
-/** What every resource has. */
 export const standard = (nameReader: Reader): Attributes => ({
   id: shown(),
   name: open(nameReader, ''),
@@ -86,7 +78,7 @@ export function shownValue(value: unknown): string {
 
 export type Input = Readonly<Record<string, unknown>>;
 
-/** What a body gives, read; `explicit` names what was really in it. */
+/** A parsed body. `explicit` names the attributes that did not come from defaults. */
 export interface ReadBody {
   readonly values: Input;
   readonly explicit: ReadonlySet<string>;
@@ -134,7 +126,7 @@ function fillIn(attributes: Attributes, values: Record<string, unknown>): void {
   }
 }
 
-/** `tenant_id` is the older name of `project_id`; they may not differ. */
+/** `tenant_id` is the older name of `project_id`; the two must not differ. */
 function joinProject(values: Record<string, unknown>): void {
   const { tenant_id, project_id } = values;
   if (tenant_id === undefined) return;

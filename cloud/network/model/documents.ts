@@ -1,4 +1,4 @@
-/** What every kind of network resource looks like, by the API's own attribute names. */
+/** The stored form of each network resource, with the API's attribute names. */
 
 import type { BalancedVip } from '../balancing/interface.ts';
 import type { FirewallKinds } from '../firewalls/documents.ts';
@@ -98,9 +98,9 @@ export interface Port extends Document {
   readonly data_plane_status: string | null;
   readonly propagate_uplink_status: boolean;
   readonly numa_affinity_policy: string | null;
-  /** The host that a live migration is moving it to. */
+  /** The destination host during a live migration. */
   readonly nextHost?: string | undefined;
-  /** Made by the compute service for its server, and deleted with it. */
+  /** Created by the compute service for a server, and deleted with it. */
   readonly madeForServer?: boolean | undefined;
   /** An administrator made it a router's interface, so it may be on any project's subnet. */
   readonly approvedByAdmin?: boolean | undefined;
@@ -236,7 +236,6 @@ export interface ServiceProfile extends Document {
   readonly metainfo: string;
 }
 
-/** Kind → its document: the whole model. */
 export interface Kinds extends FirewallKinds, TapKinds, VpnKinds {
   network: Network;
   subnet: Subnet;
@@ -261,7 +260,7 @@ export interface Kinds extends FirewallKinds, TapKinds, VpnKinds {
 
 export type Kind = keyof Kinds;
 
-/** What a new one is made of; the store adds the rest. */
+/** A document without the fields that the store adds. */
 export type NewDocument<K extends Kind> = Omit<
   Kinds[K],
   'revision' | 'createdAtUs' | 'updatedAtUs'

@@ -15,7 +15,7 @@ import { sharedWith } from './sharing.ts';
 import { documentOf, select, type Where } from './store.ts';
 
 const reserved = new Set(['fields', 'limit', 'marker', 'page_reverse', 'sort_key', 'sort_dir']);
-/** Beside Neutron's filters, as Cinder's: `name~=web` for a part of the text, whatever its case. */
+/** An extension borrowed from Cinder: `name~=web` matches a substring, ignoring case. */
 const partly = /^(\w+)~$/;
 
 export interface ListedPage {
@@ -63,7 +63,7 @@ export async function listResources<K extends Kind>(
     const { rows } = await read([['id', 'asc']], { limit: Number.POSITIVE_INFINITY, marker: null });
     return reply(paged(sorted(resource, rows, query), query, limit), rows.length > limit);
   }
-  // A listing that fits one page is in the order of creation; pages are in the order of ids.
+  // A listing that fits one page is in creation order; paged listings are in ID order.
   if (!isLimited && !query.has('marker')) {
     const { rows, next } = await read(['created_at_us', 'id'].map((column) => [column, 'asc']));
     if (next === undefined) return reply(rows, false);
@@ -132,7 +132,7 @@ function joined(where: Where, narrowed: Where): Where {
   };
 }
 
-/** What the query asks that an index can answer. */
+/** The filters that an index can evaluate. */
 function narrowedBy(resource: Resource, request: Request): Where {
   const { query } = request;
   const own = resource.within?.(request.params) ?? {};
@@ -249,7 +249,7 @@ function linksOf(
   const full = views.length >= limit;
   const [first, last] = [views[0], views.at(-1)];
   if (last !== undefined && (full || isReverse(query))) links.push(link('next', last.id, false));
-  // Behind the last page comes an empty one; what was before that are the last of all.
+  // The empty page after the last has no marker, so its `previous` link yields the last page.
   if (full || !isReverse(query)) links.push(link('previous', first?.id, true));
   return links;
 }

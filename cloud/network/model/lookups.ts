@@ -1,4 +1,4 @@
-/** The values that documents are found by without reading them all: one list per kind. */
+/** The indexed values of each kind of document. */
 import { firewallLookups } from '../firewalls/documents.ts';
 import { vpnLookups } from '../resources/vpn/documents.ts';
 import { tapLookups } from '../taps/documents.ts';

@@ -1,4 +1,4 @@
-/** What is said of something that is not there, or that the caller may not know of. */
+/** The 404 errors for resources that are missing or invisible to the caller. */
 
 import type { Failure } from '#common';
 import { fail, type NetworkCode } from '../failures.ts';

@@ -1,4 +1,4 @@
-/** Rules over resources and over their attributes. */
+/** Policy enforcement for resources and their attributes. */
 import type { Asker } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { fail } from '../failures.ts';
@@ -18,7 +18,7 @@ function refused(rules: readonly string[]): Error {
   );
 }
 
-/** What rules see of documents: their view, and whom they stand under. */
+/** Policy targets: each document's view, plus attributes of its parent. */
 export async function targetsOf<K extends Kind>(
   db: Db,
   resource: Resource<K>,
@@ -48,7 +48,7 @@ export function enforceChange(
   }
 }
 
-/** `create_port:fixed_ips`, and `create_port:fixed_ips:ip_address` when a member says so. */
+/** `create_port:fixed_ips`, plus `create_port:fixed_ips:ip_address` for each nested key. */
 function rulesOf(main: string, attribute: string, value: unknown): string[] {
   const own = `${main}:${attribute}`;
   const entries = Array.isArray(value) ? value : [value];
@@ -60,7 +60,7 @@ function rulesOf(main: string, attribute: string, value: unknown): string[] {
   return [own, ...[...members].map((member) => `${own}:${member}`)].filter(hasRule);
 }
 
-/** A document that the caller may see, with what rules see of it; `missing` when it is not his to know of. */
+/** Returns a document and its policy target. Fails `missing` if the caller may not see it. */
 export async function getVisible<K extends Kind>(
   core: NetworkCore,
   db: Db,
@@ -76,7 +76,7 @@ export async function getVisible<K extends Kind>(
   return { document, view, target };
 }
 
-/** What of a view the caller may read. */
+/** Removes the attributes that the caller may not read. */
 export function readable(resource: Resource, view: View, target: View, actor: Asker): View {
   const shown = Object.entries(view).filter(([name]) => {
     const rule = `get_${resource.rule}:${name}`;

@@ -1,4 +1,4 @@
-/** Readers of values: what an attribute may be, in Neutron's words for what it may not. */
+/** Validators for attribute values, with Neutron's error messages. */
 import { isIP } from 'node:net';
 import { canonicalIp, parseCidr, parseIp, renderCidr, renderIp } from '../addresses/ip.ts';
 import { canonicalMac } from '../addresses/mac.ts';
@@ -96,7 +96,7 @@ export const cidr: Reader = (value) => {
   return renderCidr(parsed);
 };
 
-/** An address, or a prefix whose host bits are left as they are: what may be allowed to a port. */
+/** An address, or a prefix that keeps its host bits, as in allowed address pairs. */
 export const ipOrCidr: Reader = (value) => {
   if (typeof value === 'string') {
     const [address = '', length] = value.split('/');
@@ -134,7 +134,7 @@ export interface Member {
   readonly default?: unknown;
 }
 
-/** An object of these members and no others. */
+/** An object with only these keys. */
 export const record =
   (members: Readonly<Record<string, Member>>): Reader =>
   (value) => {
@@ -155,7 +155,7 @@ export const record =
 
 const fixedIp = record({ subnet_id: { read: uuid }, ip_address: { read: ip } });
 
-/** A subnet may be named again, for another address of it; an address may not. */
+/** A subnet may be repeated to request another address; an address must be unique. */
 export const fixedIps =
   (countMax: number): Reader =>
   (value) => {

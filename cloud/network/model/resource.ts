@@ -1,4 +1,4 @@
-/** What a kind of resource declares; the engine beside it makes the HTTP API of that. */
+/** The declaration of a resource type, from which `routes.ts` builds its HTTP API. */
 import type { Asker } from '../caller.ts';
 import type { Attributes, Input } from './attributes.ts';
 import type { Kind, Kinds } from './documents.ts';
@@ -6,7 +6,7 @@ import type { Db, Tx, Where } from './store.ts';
 
 export type View = Readonly<Record<string, unknown>>;
 
-/** One request to make or change: who asks, and what was really said. */
+/** The context of a write: the caller, and the attributes that were set explicitly. */
 export interface Change {
   readonly asker: Asker;
   readonly explicit: ReadonlySet<string>;
@@ -14,42 +14,42 @@ export interface Change {
 
 export interface Resource<K extends Kind = Kind> {
   readonly kind: K;
-  /** `network`, and `networks` as the key of many. */
+  /** The body key for one resource (`network`); `collection` is the key for several. */
   readonly member: string;
-  /** Another name that a change of one may give it. */
+  /** An alternative body key in updates. */
   readonly memberAlias?: string;
   readonly collection: string;
-  /** `/v2.0/networks`; may have parameters of a parent. */
+  /** For example `/v2.0/networks`. It may contain a parent's parameters. */
   readonly path: string;
   readonly attributes: Attributes;
-  /** In rules: `create_NAME`. */
+  /** The name in policy rules: `create_NAME`. */
   readonly rule: string;
-  /** The object type of RBAC policies by which projects share it. */
+  /** The `object_type` of the RBAC policies that share it. */
   readonly sharedAs?: string;
-  /** Attribute → the name of the index that finds it. */
+  /** Attribute → index name. */
   readonly indexed: Readonly<Record<string, string>>;
-  /** Attributes that are computed, over the document's own. */
+  /** Builds the API views, including computed attributes. */
   views(db: Db, documents: readonly Kinds[K][], actor: Asker): Promise<View[]>;
-  /** What rules see beside the view. */
+  /** Additional attributes for policy checks. */
   targets?(db: Db, documents: readonly TargetOf<K>[], actor: Asker): Promise<View[]>;
-  /** Documents of other projects that a caller may see, beyond what is shared. */
+  /** Other projects' documents that the caller may see although they are not shared. */
   alsoVisible?(db: Db, actor: Asker): Promise<readonly Where[]>;
-  /** Filters that are no attribute's equality; all that a query says for one of them come together. */
+  /** Filters other than equality. Each receives all of its values from the query. */
   readonly filters?: Readonly<Record<string, (view: View, values: readonly string[]) => boolean>>;
-  /** The one way of writing that an attribute is kept in, for what queries ask of it. */
+  /** Normalizes a filter value to the attribute's stored form. */
   readonly written?: Readonly<Record<string, (value: string) => string>>;
-  /** Runs before a listing, as where the reference makes sure that something is there. */
+  /** Runs before a listing, for example to create a default resource as Neutron does. */
   beforeList?(actor: Asker): Promise<void>;
-  /** Documents of the parent that the path names, when it does. */
+  /** Restricts documents to the parent in the path. */
   within?(params: Readonly<Record<string, string>>): Where;
   create?(tx: Tx, values: Input, change: Change, params: Params): Promise<Kinds[K]>;
   update?(tx: Tx, before: Kinds[K], values: Input, change: Change): Promise<Kinds[K]>;
   remove?(tx: Tx, document: Kinds[K], change: Change): Promise<void>;
-  /** Transactions that make one take turns under this name. */
+  /** Creations with the same lock name are serialized. */
   lock?(values: Input, actor: Asker): string | undefined;
 }
 
 export type Params = Readonly<Record<string, string>>;
 
-/** What targets can be told of: a document, or values that are to become one. */
+/** A stored document, or the values of one that is being created. */
 export type TargetOf<K extends Kind> = Partial<Kinds[K]>;

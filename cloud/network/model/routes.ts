@@ -1,4 +1,4 @@
-/** The five routes of a resource, and those of its tags, made of its declaration. */
+/** Builds a resource's five standard routes and its tag routes from its declaration. */
 import Type from 'typebox';
 import type { ApiReply, Caller, Route } from '#cloud/api';
 import { isFailure } from '#common';
@@ -82,7 +82,7 @@ export function resourceRoutes<K extends Kind>(
   return routes;
 }
 
-/** A child whose path names another parent is not there. */
+/** A child requested under the wrong parent is not found. */
 function checkParent<K extends Kind>(
   resource: Resource<K>,
   request: Request,
@@ -111,7 +111,7 @@ async function createResources<K extends Kind>(
     throw badRequest(
       `A bulk request can create at most ${core.settings.bulkMax} resources. Split the request.`,
     );
-  // Several may come each in a name of its own, as one does.
+  // In a bulk request, each item may be wrapped in the singular key.
   const bare = (one: unknown): unknown =>
     many && typeof one === 'object' && one !== null && Object.keys(one).join() === member
       ? Reflect.get(one, member)
@@ -237,7 +237,7 @@ async function removeResource<K extends Kind>(
   return { status: 204 };
 }
 
-/** As in Neutron, a forbidden change of another project's resource answers 404, even if the caller can read it. */
+/** As in Neutron, a forbidden change of another project's resource is 404, even if readable. */
 function unlessForeign<K extends Kind>(
   resource: Resource<K>,
   { document, target }: { readonly document: Kinds[K]; readonly target: View },
@@ -253,7 +253,7 @@ function unlessForeign<K extends Kind>(
   }
 }
 
-/** `If-Match: revision_number=3`: only when nobody was faster. */
+/** Compare-and-set by `If-Match: revision_number=3`. */
 export function checkRevision(request: Request, document: { revision: number }): void {
   const header = request.headers['if-match'];
   if (header === undefined) return;

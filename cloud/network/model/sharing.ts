@@ -1,11 +1,11 @@
-/** Which objects of other projects a project may use, as RBAC policies say. */
+/** Access to other projects' objects through RBAC policies. */
 import type { Asker } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import type { Db } from './store.ts';
 
 export type Access = 'access_as_shared' | 'access_as_external';
 
-/** Object id → how it is shared with the caller's project, or with everybody. */
+/** Object ID → the RBAC actions granted to the caller's project or to all projects. */
 export async function sharedWith(
   core: NetworkCore,
   db: Db,
@@ -23,7 +23,6 @@ export async function sharedWith(
   return grants;
 }
 
-/** Whether the asker may use something of this type that is perhaps another project's. */
 export async function mayUse(
   core: NetworkCore,
   db: Db,

@@ -1,4 +1,4 @@
-/** Documents in the database: read by id or by a value they are indexed by, written whole. */
+/** The document store: reads by ID or index, and writes of whole documents. */
 import type { Kysely, Transaction } from 'kysely';
 import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
 import type { NetworkTables } from '../migrations.ts';
@@ -27,7 +27,7 @@ export function documentOf<K extends Kind>(row: Row): Kinds[K] {
 export interface Where {
   readonly ids?: readonly string[];
   readonly projectId?: string;
-  /** Index name without its kind → any of these values. */
+  /** Index name, without the kind prefix → the values to match. */
   readonly by?: Readonly<Record<string, string | readonly string[]>>;
 }
 
@@ -100,7 +100,7 @@ export async function insert<K extends Kind>(
   return document;
 }
 
-/** Replaces the document; its revision counts up. */
+/** Replaces the document and increments its revision. */
 export async function update<K extends Kind>(
   tx: Tx,
   kind: K,
@@ -124,7 +124,7 @@ export async function update<K extends Kind>(
   return document;
 }
 
-/** Only counts the revision up: something that belongs to it has changed. */
+/** Increments the revision only, after a change of a child resource. */
 export async function touch<K extends Kind>(
   tx: Tx,
   kind: K,
@@ -139,7 +139,7 @@ export async function touch<K extends Kind>(
     .execute();
 }
 
-/** Its claims and index go with it. */
+/** Also deletes the document's claims and index entries. */
 export async function remove(tx: Tx, id: string): Promise<void> {
   await deleteRows(tx, 'network_lookup', { object_id: id });
   await deleteRows(tx, 'network_claim', { object_id: id });
@@ -160,7 +160,7 @@ async function writeLookups(tx: Tx, id: string, lookups: readonly Lookup[]): Pro
     .execute();
 }
 
-/** Takes a value that only one may have; false when another has it. */
+/** Reserves a unique value. False if it is already claimed. */
 export async function claim(tx: Tx, scope: string, value: string, id: string): Promise<boolean> {
   const { numInsertedOrUpdatedRows } = await tx
     .insertInto('network_claim')
@@ -180,7 +180,6 @@ export async function unclaim(tx: Tx, scope: string, value: string, id: string):
   await deleteRows(tx, 'network_claim', { scope, value, object_id: id });
 }
 
-/** Which of these values are taken. */
 export async function claimed(
   db: Db,
   scope: string,

@@ -104,7 +104,7 @@ async function changeTags<K extends Kind>(
         'tag-not-allowed',
         `A resource can have at most ${tagsMax} tags. Remove some first.`,
       );
-    // The tags are a member of every document.
+    // Every document has a `tags` field.
     await core.update(tx, resource.kind, document, { tags } as unknown as Partial<Kinds[K]>);
     return tags;
   });

@@ -1,11 +1,10 @@
-/** What is answered of any document. */
+/** The default API view of a document: its stored and standard attributes. */
 
 import { isoSeconds } from '#common';
 import type { Attributes } from './attributes.ts';
 import type { Document } from './documents.ts';
 import type { View } from './resource.ts';
 
-/** The attributes that the document holds, and what every resource has. */
 export function plainView(attributes: Attributes, document: Document): Record<string, unknown> {
   const view: Record<string, unknown> = {};
   for (const [name, attribute] of Object.entries(attributes)) {

@@ -1,7 +1,7 @@
-/** Addresses that ports of one network may use beside their own, as OVN must know them. */
+/** Allowed address pairs of a network's ports, in the form that OVN needs. */
 import type { Port } from '../model/documents.ts';
 
-/** What may leave a port: each MAC with its addresses. */
+/** The `port_security` entries: each MAC with its addresses. */
 export function pairsOf(port: Port): string[] {
   const byMac = new Map<string, string[]>();
   for (const { ip_address, mac_address = port.mac_address } of port.allowed_address_pairs)
@@ -21,14 +21,14 @@ export class AddressPairs {
       }
   }
 
-  /** Ports that may use this very address; a wider prefix says nothing of whose it is. */
+  /** Ports that list exactly this address. A wider prefix does not identify a holder. */
   holdersOf(address: string): string[] {
     return [...(this.byAddress.get(address) ?? [])].sort();
   }
 
   /**
-   * Further MACs that lead to this port. One that several ports may use (VRRP's is its group's) leads to all of them: OVN sends frames
-   * for a MAC that it does not know to each port that is `unknown`, and those for a known one to a single port.
+   * Additional MACs that are delivered to this port. A shared MAC, such as VRRP's, must reach all
+   * its ports, and OVN floods only unknown MACs, to the ports with the address `unknown`.
    */
   macsOf(port: Port): string[] {
     const own = port.allowed_address_pairs

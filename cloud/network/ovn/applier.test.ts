@@ -1,4 +1,4 @@
-/** What a real database refuses, and that everything else is done. */
+/** Rows that a real OVSDB server rejects, and that all other rows are still applied. */
 // @needs networks
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -85,7 +85,7 @@ function group(desired: Desired, id: string, name: string, acls: readonly string
   desired.add('Port_Group', id, columns, { kind: 'security_group', id });
 }
 
-test('what the schema forbids is not sent, and goes when it is another', async () => {
+test('a row that violates the schema is not sent until it changes', async () => {
   const desired = (tag: number) => {
     const all = new Desired();
     network(all, 'net', [port(all, 'a', { tag }), port(all, 'b', { tag: 7 })]);
@@ -98,12 +98,12 @@ test('what the schema forbids is not sent, and goes when it is another', async (
   expect(sent).toBe(1);
   await applier.apply(desired(8));
   expect([names('Logical_Switch_Port'), blamed()]).toEqual([['a', 'b'], []]);
-  // A row that is there already stays as it was.
+  // An existing row keeps its previous content.
   await applier.apply(desired(5_000));
   expect([names('Logical_Switch_Port'), blamed()]).toEqual([['a', 'b'], ['a']]);
 });
 
-test('what the database alone can know is found by halves; whatever hangs on it waits', async () => {
+test('a row that only the server rejects is found by bisection, and its dependents wait', async () => {
   const all = new Desired();
   const ports = Array.from({ length: 200 }, (_, at) => port(all, `p${at}`));
   ports.push(port(all, 'twin', { name: 'p7' }));
@@ -126,7 +126,7 @@ test('what the database alone can know is found by halves; whatever hangs on it 
   expect(sent).toBe(found);
 });
 
-test('what somebody deletes goes even while another row is refused', async () => {
+test('deletions are applied while another row is rejected', async () => {
   const desired = (ports: readonly string[]) => {
     const all = new Desired();
     network(all, 'net', [
@@ -140,7 +140,7 @@ test('what somebody deletes goes even while another row is refused', async () =>
   expect([names('Logical_Switch_Port'), blamed()]).toEqual([['a', 'bad'], ['bad']]);
 });
 
-test("nothing is done when a row of the cloud's own is refused", async () => {
+test('nothing is applied when a shared row is rejected', async () => {
   const all = new Desired();
   network(all, 'net', [port(all, 'a')]);
   all.add('ACL', 'guard', { direction: 'sideways', priority: 1, match: 'ip', action: 'drop' });
@@ -149,7 +149,7 @@ test("nothing is done when a row of the cloud's own is refused", async () => {
   expect(names('Logical_Switch')).toEqual([]);
 });
 
-test('a row that is named twice is refused, and stops nothing else', async () => {
+test('a duplicate reference is rejected without blocking other rows', async () => {
   const all = new Desired();
   const twice = port(all, 'twice');
   network(all, 'good', [port(all, 'a')]);
@@ -160,7 +160,7 @@ test('a row that is named twice is refused, and stops nothing else', async () =>
   all.rows.set('bad', { ...row, columns: { ...row.columns, ports } });
   await applier.apply(all);
   expect([names('Logical_Switch'), blamed()]).toEqual([['bad', 'good'], ['twice']]);
-  // Made the usual way, it is there once.
+  // Normal rendering removes the duplicate.
   network(all, 'bad', [twice, twice]);
   port(all, 'twice', { tag: 1 });
   await applier.apply(all);

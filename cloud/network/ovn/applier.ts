@@ -1,14 +1,13 @@
 /**
- * Makes a database what is desired, whatever of that it refuses.
+ * Applies the desired rows to a database, isolating those that it rejects.
  *
- *  1. What its published schema forbids is not sent at all.
- *  2. The rest goes as one transaction.
- *  3. When that is refused, rows of resources are held back and let in by halves; one that is refused alone is to blame. It is set
- *     aside, and everything else is done.
- *  4. A row that was set aside is tried again when it is another, when the database was restarted, and after a while.
+ *  1. Rows that violate the published schema are not sent.
+ *  2. The rest is sent as one transaction.
+ *  3. If that fails, bisection finds the rejected rows. They are set aside, and the rest applied.
+ *  4. Such a row is retried when it changes, when the database restarts, and after a delay.
  *
- * Invariant: rows that no resource stands behind (what forbids everything that is not allowed) are in each transaction, so that
- * no port is ever there without its guard. When they are refused, nothing is done.
+ * Invariant: rows that belong to no resource, such as the default drop, are in every transaction,
+ * so a port never exists unprotected. If they are rejected, nothing is applied.
  */
 import { type Clock, Failure, isFailure, messageOf } from '#common';
 import type { Schema } from '../ovsdb/schema.ts';
@@ -21,7 +20,6 @@ export interface Database extends Replica {
   transact(operations: readonly object[]): Promise<unknown>;
 }
 
-/** A row that the database will not have. */
 export interface Refusal {
   readonly subject: Subject;
   readonly table: string;
@@ -35,7 +33,7 @@ interface Aside extends Refusal {
 }
 
 const retryMs = 300_000;
-/** Refusals that one look finds out; the next look goes on from there. */
+/** Rejected rows identified per pass; the next pass continues. */
 const refusalsMax = 100;
 
 export class Applier {
@@ -53,7 +51,7 @@ export class Applier {
     return [...this.aside.values()];
   }
 
-  /** Returns what was other than desired and is no longer. Fails when not everything could be done or set aside. */
+  /** Returns the applied difference. Fails if a row was neither applied nor set aside. */
   async apply(desired: Desired): Promise<Difference> {
     this.expireRejections(desired);
     const difference = this.checked(desired);
@@ -78,7 +76,7 @@ export class Applier {
     }
   }
 
-  /** The difference without what the schema forbids. */
+  /** The difference, without rows that violate the schema. */
   private checked(desired: Desired): Difference {
     const difference = this.difference(desired, new Set());
     let isComplete = true;
@@ -168,14 +166,14 @@ export class Applier {
 
 const stampOf = (row: DesiredRow): string => JSON.stringify(row.columns);
 
-/** Errors that are about what was sent; others are about the server. */
+/** Errors caused by the rows sent, as opposed to errors of the server. */
 const ofRows: ReadonlySet<unknown> = new Set([
   'constraint violation',
   'referential integrity violation',
   'domain error',
   'range error',
   'syntax error',
-  // What it says of a value that no rule of its own has a name for: a set with something twice.
+  // The generic error for an invalid value, such as a set with a duplicate.
   'ovsdb error',
 ]);
 

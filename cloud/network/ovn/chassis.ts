@@ -1,4 +1,4 @@
-/** OVN's chassis: how Neutron lists them as agents, and their removal. */
+/** Lists OVN's chassis as Neutron agents, and removes them. */
 import type { OvsdbClient } from '../ovsdb/client.ts';
 import type { Row } from '../ovsdb/values.ts';
 
@@ -33,7 +33,7 @@ export function agentsOf(
   });
 }
 
-/** The chassis of a removed host would stay a gateway candidate, and keep its tunnel address from the next host. */
+/** A removed host's chassis would remain a gateway candidate, and keep its tunnel address. */
 export async function removeChassis(southbound: OvsdbClient, hostname: string): Promise<void> {
   for (const row of [...southbound.rows('Chassis').values()]) {
     if (row.hostname !== hostname) continue;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { VirtualClock } from '#common';
 import { CommitWatch, commitMaxMs } from './commit-watch.ts';
 
-test('changes that northd does not commit are a problem after a while, until it does', async () => {
+test('reports changes that northd has not committed in time, until it commits them', async () => {
   const clock = new VirtualClock();
   let row = { nb_cfg: 4, sb_cfg: 4 };
   const watch = new CommitWatch({ rows: () => new Map([['global', row]]) }, clock);

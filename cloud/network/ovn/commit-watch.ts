@@ -1,11 +1,11 @@
 /**
- * Whether what is in the northbound database takes effect: each change raises `nb_cfg`, and northd sets `sb_cfg` to the same once it
- * has committed what follows from it to the southbound one.
+ * Detects a stuck ovn-northd. Each change increments `nb_cfg`, and northd copies that value to
+ * `sb_cfg` once it has updated the southbound database.
  */
 import type { Clock } from '#common';
 import type { Replica } from './difference.ts';
 
-/** Goes with each change, in the same transaction. */
+/** Included in the transaction of every change. */
 export const raise = {
   op: 'mutate',
   table: 'NB_Global',
@@ -25,7 +25,7 @@ export class CommitWatch {
     this.clock = clock;
   }
 
-  /** What is wrong, when nothing was committed for long although there is something to commit. */
+  /** Returns a problem if pending changes have stayed uncommitted for too long. */
   look(): string | undefined {
     const [row] = this.northbound.rows('NB_Global').values();
     const committed = Number(row?.sb_cfg ?? 0);

@@ -1,26 +1,26 @@
-/** What OVN's northbound database should hold: rows by keys of ours, which refer to one another by these keys. */
+/** The desired northbound rows, which are identified and referenced by our own keys. */
 import { messageOf } from '#common';
 import type { Kind } from '../model/documents.ts';
 import type { Value } from '../ovsdb/values.ts';
 
-/** The resource of the API that a row is made of: the one to blame when OVN will not have the row. */
+/** The API resource that a row was rendered from. A rejection is reported on it. */
 export interface Subject {
   readonly kind: Kind;
   readonly id: string;
 }
 
 export interface DesiredRow {
-  /** Stands in the row's `external_ids` and tells it from all others. */
+  /** A unique key, stored in the row's `external_ids`. */
   readonly key: string;
   readonly table: string;
   readonly columns: Readonly<Record<string, Value>>;
-  /** Rows of the cloud's own have none. */
+  /** Undefined for shared rows. */
   readonly subject: Subject | undefined;
 }
 
 export const keyName = 'pileus:key';
 
-/** Table → the columns that are ours; all others are OVN's or nobody's. */
+/** Table → the columns that the reconciler manages. Others are left unchanged. */
 export const managed: Readonly<Record<string, readonly string[]>> = {
   Logical_Switch: [
     'name',
@@ -96,7 +96,7 @@ export const followed: Readonly<Record<string, readonly string[]>> = {
 
 export class Desired {
   readonly rows = new Map<string, DesiredRow>();
-  /** Resources of which no rows could be made, and why. */
+  /** Resources that could not be rendered, with the reason. */
   readonly unrendered: { readonly subject: Subject; readonly reason: string }[] = [];
 
   add(table: string, key: string, columns: DesiredRow['columns'], subject?: Subject): string {
@@ -120,7 +120,7 @@ export class Desired {
     this.rows.set(key, { ...row, columns: { ...row.columns, [column]: onceEach({ refs }) } });
   }
 
-  /** Makes one resource's rows. One of which none can be made goes without, and leaves all others theirs. */
+  /** Renders one resource. If that fails, other resources are unaffected. */
   of<T>(subject: Subject, render: () => T): T | undefined {
     try {
       return render();
@@ -131,7 +131,7 @@ export class Desired {
   }
 }
 
-/** The database refuses a set that names something twice; several resources may well lead to the same row. */
+/** Several resources can refer to one row, and OVSDB rejects a set with duplicates. */
 function onceEach(value: Value): Value {
   if (typeof value !== 'object') return value;
   if ('refs' in value) return { refs: [...new Set(value.refs)] };

@@ -1,6 +1,6 @@
 /**
- * DHCP options that a port's owner may set, by Neutron's names, as OVN writes them. OVN puts values into the actions of its flows
- * as they are, so each must have the form of its kind: a value that does not could say anything there.
+ * Translates Neutron's extra DHCP options to OVN's. OVN copies values into flow actions verbatim,
+ * so each is checked against its type to prevent injection.
  */
 import { canonicalIp, parseCidr, renderCidr } from '../addresses/ip.ts';
 import { canonicalMac } from '../addresses/mac.ts';
@@ -8,7 +8,7 @@ import { canonicalMac } from '../addresses/mac.ts';
 type Kind = 'flag' | 'number' | 'address' | 'addresses' | 'mac' | 'text' | 'routes';
 type Option = readonly [name: string, kind: Kind];
 
-/** Name, number where it has one, then what it is to OVN. */
+/** Neutron's name, the option number if any, OVN's name, and the value's type. */
 const known: Readonly<
   Record<4 | 6, readonly (readonly [string, number | undefined, ...Option])[]>
 > = {
@@ -49,7 +49,7 @@ const known: Readonly<
     ['path-prefix', 210, 'path_prefix', 'text'],
     ['ms-classless-static-route', 249, 'ms_classless_static_route', 'routes'],
     ['wpad', 252, 'wpad', 'text'],
-    // The field of the message itself, which firmware reads; 255 is Neutron's number for it.
+    // A header field of the DHCP message, which firmware reads. Neutron numbers it 255.
     ['server-ip-address', 255, 'next_server', 'address'],
   ],
   6: [
@@ -73,22 +73,22 @@ function tableOf(version: 4 | 6): ReadonlyMap<string, Option> {
   );
 }
 
-/** No option to send: a port whose option of this name is `true` gets no DHCP at all. */
+/** A pseudo-option: the value `true` disables DHCP for the port. */
 export const offSwitch = 'dhcp_disabled';
 
-/** The options that an address or a network boot depends on. Dropping a mistyped value silently would leave the guest unreachable. */
+/** Options for addressing and network boot. Ignoring a bad value would cut off the guest. */
 const validated: ReadonlySet<string> = new Set(
   `mtu lease-time router netmask dns-server ntp-server log-server server-ip-address domain-name
    tftp-server bootfile-name path-prefix wpad classless-static-route`.split(/\s+/),
 );
 
-/** Whether a request must be refused. Any other value that cannot be sent, such as an address of the other IP version, is only stored. */
+/** Whether to reject the request. Other unusable values are stored but not sent. */
 export function isMalformedOption(version: 4 | 6, name: string, value: string): boolean {
   const [, kind] = byName[version].get(name) ?? [];
   return kind !== undefined && validated.has(name) && forms[kind](value.trim()) === undefined;
 }
 
-/** OVN's name and value, or nothing when the value has not the option's form. */
+/** OVN's name and value. Undefined if the value does not match the option's type. */
 export function dhcpOption(
   version: 4 | 6,
   name: string,

@@ -1,6 +1,6 @@
 /**
- * From what should be in the northbound database and what is: one transaction that makes them equal, or none. Rows may be set
- * aside: they are neither made nor changed, while all others are, and what others refer to stays true.
+ * Computes the transaction that turns the northbound database into the desired rows. Rows that are
+ * set aside are neither inserted nor updated, and references stay valid.
  */
 import type { Schema } from '../ovsdb/schema.ts';
 import {
@@ -20,7 +20,7 @@ export interface Replica {
 
 export interface Difference {
   readonly operations: readonly object[];
-  /** Keys of the rows that are made or changed, those before others that keep them. */
+  /** Keys of inserted and updated rows, each after a row that references it. */
   readonly touched: readonly string[];
   readonly removed: number;
 }
@@ -85,7 +85,7 @@ const isReference = (value: Value): value is { readonly refs: readonly string[] 
 const withOnly = (living: ReadonlySet<string>, value: Value): Value =>
   isReference(value) ? { refs: value.refs.filter((key) => living.has(key)) } : value;
 
-/** The database is ours alone: a row that nobody wants, or a second one of the same key, goes. */
+/** We own the whole database, so unknown rows and duplicate keys are deleted. */
 function recognise(desired: Desired, replica: Replica) {
   const uuids = new Map<string, string>();
   const strangers: { table: string; uuid: string }[] = [];

@@ -1,9 +1,9 @@
-/** In a cluster a floating IP is translated on its server's host, so its traffic depends on no other machine. */
+/** Distributed floating IPs: in a cluster, NAT happens on the server's own host. */
 import type { FloatingIp } from '../model/documents.ts';
 import type { Model } from './model.ts';
 import type { RenderOptions } from './render.ts';
 
-/** Undefined if it stays on its router's gateway chassis: its port is unbound, or on a host that does not reach the external network. */
+/** Undefined (centralized) if the port is unbound or its host has no external network. */
 export function distributionOf(
   model: Model,
   floating: FloatingIp,
@@ -19,7 +19,7 @@ export function distributionOf(
   return chassis?.physical.includes(physical) ? { portId: port.id, mac } : undefined;
 }
 
-/** A member's replies must pass the gateway chassis, which has translated the balancer's floating IP. */
+/** A pool member's replies must pass the gateway chassis, which did the balancer's NAT. */
 function isBalancedTo(model: Model, { project_id, fixed_ip_address }: FloatingIp): boolean {
   return [...model.balancer.values()]
     .flatMap((vip) => (vip.project_id === project_id ? vip.frontends : []))

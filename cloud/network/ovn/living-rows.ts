@@ -1,8 +1,8 @@
-/** The rows that can be in the database: those of root tables, and those that they keep by referring to them. */
+/** The rows that survive OVSDB's garbage collection: root rows and those that they reference. */
 import type { Schema } from '../ovsdb/schema.ts';
 import type { Desired } from './desired.ts';
 
-/** In an order in which a row comes after one that keeps it. `isAbsent`: will not be there, and so keeps nothing. */
+/** Each row follows one that references it. References from `isAbsent` rows do not count. */
 export function livingRows(
   desired: Desired,
   schema: Schema,
@@ -11,7 +11,7 @@ export function livingRows(
   const living = new Set<string>();
   for (const { key, table } of desired.rows.values())
     if (schema.isRoot(table) && !isAbsent(key)) living.add(key);
-  // A set that grows while it is walked is walked to its new end.
+  // Iterating a Set also visits the elements that are added meanwhile.
   for (const key of living) {
     const row = desired.rows.get(key);
     if (row === undefined) continue;

@@ -1,4 +1,4 @@
-/** The whole model in memory, kept up to date by reading only what changed since. */
+/** An in-memory copy of the model, refreshed by reading only changed documents. */
 import type { NetworkCore } from '../core.ts';
 import type { Kind, Kinds } from '../model/documents.ts';
 
@@ -33,7 +33,7 @@ export class ModelCache {
     this.core = core;
   }
 
-  /** How often a reading found something other than the one before. */
+  /** Increases whenever a read finds a change. */
   get version(): number {
     return this.changes;
   }
@@ -68,7 +68,7 @@ export class ModelCache {
   private byKind(): Model {
     const model = Object.fromEntries(kinds.map((kind) => [kind, new Map<string, Kinds[Kind]>()]));
     for (const [id, { kind, document }] of this.held) model[kind]?.set(id, document);
-    // Every kind that is rendered is there; those that are not are never asked for.
+    // Every kind that is rendered is present, and no other kind is accessed.
     return model as unknown as Model;
   }
 }

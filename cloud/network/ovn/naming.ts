@@ -1,4 +1,4 @@
-/** How subnets and overlay networks are written for OVN. */
+/** OVN's notation for subnet addresses and overlay networks. */
 import { cidrOf } from '../addresses/ip.ts';
 import type { Subnet } from '../model/documents.ts';
 
@@ -6,5 +6,5 @@ import type { Subnet } from '../model/documents.ts';
 export const withLength = (subnet: Subnet, address: string) =>
   `${address}/${cidrOf(subnet.cidr).prefixLength}`;
 
-/** Physical networks that chassis must have, beside those that the operator names: one per GRE or VXLAN network. */
+/** OVN treats each GRE or VXLAN network as a physical network of this name. */
 export const overlayName = (type: string, id: number | null) => `${type}-${id}`;

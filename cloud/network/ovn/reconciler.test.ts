@@ -1,4 +1,4 @@
-/** What counts as repaired: what others did to OVN, and nothing that was meant; and what is said when OVN takes nothing up. */
+/** How the reconciler counts drift, and how it reports a stuck ovn-northd. */
 // @needs networks
 
 import * as fs from 'node:fs';
@@ -31,7 +31,7 @@ const server = new Daemon(
   systemClock,
 );
 const database = new TestDatabase('sqlite');
-/** What is waited for half a minute comes at once. */
+/** A fast clock, so that the 30-second limit passes at once. */
 const hasty = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() * 1_000 };
 let core: NetworkCore;
 let reconciler: Reconciler;
@@ -81,13 +81,13 @@ const inSync = () => until(() => expect(reconciler.drift.inSync).toBe(true));
 const sets = () =>
   [...northbound.rows('Address_Set').values()].map(({ name }) => String(name)).sort();
 
-/** Written, and nobody is told: whoever looks just then sees it before it is announced. */
+/** Writes without notifying, so a pass can see the change before its notification. */
 const addGroup = (id: string, addresses: readonly string[]) =>
   core.change((tx) =>
     core.insert(tx, 'address_group', { id, project_id: 'p', name: id, description: '', addresses }),
   );
 
-test('a change that is seen before it is announced is no drift; what others do is', async () => {
+test('an external change counts as drift, but a model change seen early does not', async () => {
   await inSync();
   const group = await addGroup('one', ['10.0.0.0/8']);
   await until(async () => expect(await sets()).toEqual(['as_ip4_one', 'as_ip6_one']));
@@ -103,8 +103,8 @@ test('a change that is seen before it is announced is no drift; what others do i
   expect(reconciler.drift.repaired).toBe(1);
 });
 
-test('changes that no northd commits are told, until it does', async () => {
-  // There is none here, as if it ran and could not: its part is played below.
+test('reports changes that northd has not committed, until it does', async () => {
+  // No northd runs here; the test plays its part below.
   await northbound.transact([{ op: 'insert', table: 'NB_Global', row: { nb_cfg: 1 } }]);
   const lastError = () => reconciler.drift.lastError;
   await until(async () =>

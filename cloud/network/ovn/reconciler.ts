@@ -1,6 +1,6 @@
 /**
- * Keeps OVN as the model says: compares whole with whole, whenever either changed and now and then besides. What it does depends
- * on nothing but the two, so that whatever was lost, or changed by another program, is repaired by the next pass.
+ * Reconciles OVN with the model, after each change of either and periodically. Each pass compares
+ * both in full, so it repairs anything that was lost or changed by another program.
  */
 
 import { type Clock, type Logger, messageOf, type Timer } from '#common';
@@ -20,13 +20,13 @@ import { fencedByTerm } from './term-fence.ts';
 const settleMs = 20;
 
 export interface Drift {
-  /** Rows that were missing, other, or nobody's while all that they follow from was as at the look before. */
+  /** Rows that were missing, modified or unknown although their inputs had not changed. */
   readonly repaired: number;
   readonly lastRepairedAtUs: number | undefined;
   readonly lastError: string | undefined;
-  /** The last look found nothing to do, and nothing set aside. */
+  /** The last pass found no difference and no rejected row. */
   readonly inSync: boolean;
-  /** Resources of which OVN will not have a row: these are not, or not wholly, as their owners said; all others are. */
+  /** Resources with a row that OVN rejects. Only these differ from the model. */
   readonly setAside: readonly SetAside[];
 }
 
@@ -44,7 +44,7 @@ export interface ReconcilerParts {
   readonly vips?: VipWatch;
   /** The controller's term in a cluster. */
   readonly term?: number | undefined;
-  /** Something of the model that hosts care about may have changed. */
+  /** Called after each pass, so that hosts can follow the model. */
   rendered(model: Awaited<ReturnType<ModelCache['read']>>): void;
 }
 
@@ -58,7 +58,7 @@ export class Reconciler {
   private running: Promise<void> | undefined;
   private isRerunDue = false;
   private isClosed = false;
-  /** What OVN was last made to be like: which model, and which hosts. */
+  /** Identifies the inputs of the last successful pass. */
   private applied: string | undefined;
   private state: Drift = {
     repaired: 0,
@@ -137,10 +137,10 @@ export class Reconciler {
       });
       const difference = await this.apply(desired);
       this.parts.vips?.written(northbound);
-      // What differs because the model or the hosts are others was meant to.
+      // A difference caused by changed inputs is not drift.
       const applied = JSON.stringify([this.cache.version, chassis, selections]);
       if (applied === this.applied) this.note(difference);
-      // Another version of northd may have come with this start, which says now whether it can commit.
+      // The first pass checks that northd can commit, because it may have been upgraded.
       if (this.applied === undefined) await this.database.transact([raise]);
       this.applied = applied;
       const lastError = this.commits.look();
@@ -153,7 +153,7 @@ export class Reconciler {
     }
   }
 
-  /** What OVN will not have is known even when not everything else could be done. */
+  /** Records rejected rows even if the pass fails. */
   private async apply(desired: Desired): Promise<Difference> {
     try {
       return await this.applier.apply(desired);
@@ -162,7 +162,7 @@ export class Reconciler {
     }
   }
 
-  /** Says once what OVN will not have. */
+  /** Logs each rejection once. */
   private logRejections(setAside: readonly SetAside[]): void {
     const before = new Set(this.state.setAside.map(lineOf));
     for (const one of setAside)

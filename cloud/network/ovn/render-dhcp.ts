@@ -1,4 +1,4 @@
-/** What OVN's own DHCP tells guests: a row per subnet, and one more per port that wants it otherwise. */
+/** Renders DHCP options: one row per subnet, and one per port with extra options. */
 import type { Network, Port, Subnet } from '../model/documents.ts';
 import type { Desired } from './desired.ts';
 import { dhcpOption } from './dhcp-options.ts';
@@ -8,7 +8,6 @@ export const dhcpKey = (subnet: Subnet) => `dhcp ${subnet.id}`;
 
 const metadataAddress = '169.254.169.254';
 
-/** A MAC derived from an id. */
 const macFrom = (id: string) =>
   `fa:16:3e:${id.replaceAll('-', '').slice(0, 6).match(/../g)?.join(':')}`;
 
@@ -53,7 +52,7 @@ function fourOptions(
     ...(metadata === undefined ? [] : [`${metadataAddress}/32,${metadata}`]),
     ...subnet.host_routes.map(({ destination, nexthop }) => `${destination},${nexthop}`),
   ];
-  // A client that takes classless routes ignores the router option, so that the default route stands among them.
+  // A client that accepts classless routes ignores the router option, so add the default route.
   if (gateway !== null && routes.length > 0) routes.push(`0.0.0.0/0,${gateway}`);
   const domain = network.dns_domain || options.dnsDomain;
   return {
@@ -77,7 +76,7 @@ function sixOptions(subnet: Subnet, options: RenderOptions): Record<string, stri
   };
 }
 
-/** Those of the subnet's own version. The address of nobody is how a subnet says that it wants none, not even the cloud's. */
+/** Only servers of the subnet's IP version. `0.0.0.0` or `::` disables the cloud's default. */
 function nameServers(subnet: Subnet, options: RenderOptions): string[] {
   const { dns_nameservers: own, ip_version: version } = subnet;
   return (own.length > 0 ? own : options.dnsServers).filter(
@@ -85,7 +84,7 @@ function nameServers(subnet: Subnet, options: RenderOptions): string[] {
   );
 }
 
-/** The key of a row of the port's own, where it wants options of its own. */
+/** Returns the key of the port's own row, if it has extra options. */
 export function extraOptions(
   desired: Desired,
   subnet: Subnet,

@@ -1,4 +1,4 @@
-/** Security groups as port groups with ACLs, over one that drops everything else. */
+/** Renders security groups as port groups with ACLs, above a default drop. */
 import type { AddressGroup, Port, SecurityGroup, SecurityGroupRule } from '../model/documents.ts';
 import { protocols } from '../resources/security-group-rules.ts';
 import type { Desired } from './desired.ts';
@@ -52,7 +52,7 @@ function renderGroup(
   desired.add('Port_Group', `group ${group.id}`, columns, subject);
 }
 
-/** Everything that no group allows, and what a guest must never say however its groups are: it is no DHCP server and no router. */
+/** The default drop, and ACLs that keep every guest from acting as a DHCP server or router. */
 function renderDrop(desired: Desired, guarded: readonly Port[]): void {
   const from = `inport == @${dropGroup}`;
   const to = `outport == @${dropGroup}`;

@@ -12,7 +12,7 @@ const port = (id: string, project_id: string, createdAtUs: number, dns_name = 'd
 });
 const db = (ports: Parameters<typeof namesOf>[1]) => namesOf(network, ports, 'cloud.').db;
 
-test('a name stays with the oldest port, whoever comes later', () => {
+test('the oldest port keeps a contested DNS name', () => {
   const [first, second] = [port('5', 'alice', 1), port('4', 'bob', 2)];
   expect(db([first, second])).toBe('10.0.0.5');
   expect(db([second, first])).toBe('10.0.0.5');
@@ -20,7 +20,7 @@ test('a name stays with the oldest port, whoever comes later', () => {
   expect(namesOf(network, [whole, first], 'cloud.')['db.cloud']).toBe('10.0.0.5');
 });
 
-test('the owner of a network names what is in it', () => {
+test("the network owner's port wins a contested DNS name", () => {
   expect(db([port('5', 'alice', 1), port('4', 'owner', 2)])).toBe('10.0.0.4');
 });
 

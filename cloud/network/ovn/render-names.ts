@@ -1,4 +1,4 @@
-/** Names of a network's ports and the addresses they stand for. Pure. */
+/** The DNS records of a network's ports. */
 import type { Network, Port } from '../model/documents.ts';
 
 type Named = Pick<
@@ -6,7 +6,7 @@ type Named = Pick<
   'id' | 'project_id' | 'createdAtUs' | 'dns_name' | 'dns_domain' | 'fixed_ips'
 >;
 
-/** In a shared network several projects may want a name: it is the network's owner's, and else the oldest port's. */
+/** On a shared network, a contested name goes to the owner's port, or else the oldest port. */
 export function namesOf(
   { project_id: owner, dns_domain: ownDomain }: Pick<Network, 'project_id' | 'dns_domain'>,
   ports: readonly Named[],

@@ -1,19 +1,18 @@
-/** QoS policies as OVN's rules: on the ports that have them, by themselves or by their network; on floating IPs; on routers' gateways. */
+/** Renders the QoS policies of ports, networks, floating IPs and router gateways. */
 import type { Network, Port, QosRule } from '../model/documents.ts';
 import type { Desired, Subject } from './desired.ts';
 import { distributionOf } from './distributed-floating.ts';
 import type { Model } from './model.ts';
 import type { RenderOptions } from './render.ts';
 
-/** A floating IP's rule goes before its router's: only the first that matches counts. */
+/** Only the first match applies, so a floating IP's rule precedes its router's. */
 const priorities = { gateway: 2_002, port: 2_004, floating: 2_006 } as const;
 
 interface QosTarget {
-  /** Of the rule's row. */
   readonly key: string;
   readonly port: string;
   readonly priority: number;
-  /** An address on the port's far side that alone is meant. */
+  /** Restricts the rule to this address behind the port. */
   readonly address?: string;
   /** The port whose chassis applies the rule. */
   readonly leg?: string;
@@ -74,13 +73,13 @@ function renderGateway(
       if (one.qos_policy_id == null && distributed === undefined) return [];
       const address = one.floating_ip_address;
       const far = { ...target, key: one.id, priority: priorities.floating, address };
-      // Its row hides its router's: what its own policy leaves open is as the router's says.
+      // This row shadows the router's, so it inherits the rules that its own policy omits.
       return apply({ ...far, leg: distributed?.portId ?? leg }, one.qos_policy_id, own);
     }),
   ];
 }
 
-/** A mark is set on what leaves. */
+/** DSCP marking applies to egress. */
 const directionOf = (rule: QosRule): Direction =>
   rule.type !== 'dscp_marking' && rule.direction === 'ingress' ? 'ingress' : 'egress';
 
@@ -91,8 +90,8 @@ interface RowOf {
 }
 
 /**
- * Mark and rate in one row: of several that match, newer versions of OVN do the first alone. What leaves a guest comes from its port
- * (`from-lport`), or from its router's.
+ * Mark and rate share a row, because newer OVN versions apply only the first matching row. A
+ * guest's egress is `from-lport` at its own port or at its router's.
  */
 function renderRow(
   desired: Desired,
@@ -119,7 +118,7 @@ function renderRow(
   return [desired.add('QoS', `qos ${direction} ${place.key}`, columns, subject)];
 }
 
-/** Without a burst the reference takes four fifths of the rate. */
+/** Neutron's default burst is 80% of the rate. */
 function bandwidthOf({ max_kbps: rate = 0, max_burst_kbps: burst = 0 }: QosRule) {
   return { rate, burst: burst === 0 ? Math.max(1, Math.floor(rate * 0.8)) : burst };
 }

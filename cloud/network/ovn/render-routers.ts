@@ -109,7 +109,7 @@ function renderInterface(
   return desired.add('Logical_Router_Port', `leg ${port.id}`, columns, subjectOf(router));
 }
 
-/** The hosts that reach the external network, in an order of the router's own, so that routers spread over them. */
+/** Gateway chassis priorities differ per router, which spreads routers over the hosts. */
 function renderChassis(
   desired: Desired,
   port: Port,
@@ -200,8 +200,8 @@ function renderFloating(
 }
 
 /**
- * Subnets behind SNAT have no addresses outside: whoever has a route to the router's own address reaches them by floating IPs only.
- * What was translated on its way in is an answer, or has come by one of these.
+ * Drops external packets addressed directly to subnets behind SNAT. Packets that were translated on
+ * ingress are replies or came through a floating IP, and pass.
  */
 function renderPrivacy(
   desired: Desired,
@@ -255,7 +255,7 @@ function renderRoutes(
   return keys;
 }
 
-/** A load balancer of one member each: OVN's way to lead single ports of an address elsewhere. */
+/** OVN implements a port forwarding as a load balancer with one backend. */
 function renderForwardings(desired: Desired, model: Model, router: Router): string[] {
   const keys: string[] = [];
   for (const floating of model.floatingip.values()) {

@@ -1,4 +1,4 @@
-/** Networks as logical switches, ports as their ports, with DHCP, names and rates. */
+/** Renders networks as logical switches, with their ports, DHCP, DNS and QoS. */
 import type { Network, Port, Subnet } from '../model/documents.ts';
 import type { Value } from '../ovsdb/values.ts';
 import { AddressPairs, pairsOf } from './address-pairs.ts';
@@ -75,7 +75,7 @@ interface PortParts {
   readonly options: RenderOptions;
 }
 
-/** Ports of floating IPs hold an address and nothing else. */
+/** Floating IP ports only reserve an address, and are not rendered. */
 function renderPort(desired: Desired, parts: PortParts, subject: Subject): string | undefined {
   const { port } = parts;
   if (port.device_owner === 'network:floatingip') return undefined;
@@ -117,8 +117,8 @@ const servicePort = (addresses: string) => ({
 });
 
 /**
- * A port that keeps an address for others: nothing hangs on it, and whoever of the others announces the address has it. As a plain
- * port it would have OVN answer for it, and lead everything to where nobody is.
+ * An unbound port that reserves a virtual IP, which OVN assigns to the port that announces it. As a
+ * normal port, OVN would answer ARP for it and its traffic would be lost.
  */
 function virtualPort({ port, pairs, trunks }: PortParts, addresses: readonly string[]) {
   if (port['binding:host_id'] !== '' || trunks.has(port.id)) return undefined;
@@ -177,7 +177,7 @@ function guestPort(
   };
 }
 
-/** Where a provider network leaves OVN for a bridge of the host. */
+/** The localnet port connects a provider network to a bridge of the host. */
 function renderLocalnet(desired: Desired, network: Network, subject: Subject): string[] {
   const type = network['provider:network_type'];
   const id = network['provider:segmentation_id'];
@@ -200,7 +200,7 @@ function renderLocalnet(desired: Desired, network: Network, subject: Subject): s
   return [desired.add('Logical_Switch_Port', `localnet ${network.id}`, columns, subject)];
 }
 
-/** Names of a network's ports, answered by OVN wherever a guest asks. */
+/** DNS records, which OVN serves on each host. */
 function renderNames(
   desired: Desired,
   records: Readonly<Record<string, string>>,

@@ -1,4 +1,4 @@
-/** The rows that a model gives, where OVN takes a wrong one without a word. */
+/** Rendered rows, for cases in which OVN would silently accept a wrong row. */
 import { expect, test } from 'vitest';
 import type { Kind } from '../model/documents.ts';
 import { mapOf, type Value, wireOf } from '../ovsdb/values.ts';
@@ -14,7 +14,7 @@ const options: RenderOptions = {
 
 type Objects = Readonly<Partial<Record<Kind, readonly Readonly<Record<string, unknown>>[]>>>;
 
-/** Documents hold what their test is about, beside what each must have. */
+/** Tests give only the relevant fields; required ones are filled in. */
 function rendered(objects: Objects) {
   const kinds: readonly Kind[] = [
     ...(['network', 'subnet', 'port', 'router', 'floatingip', 'port_forwarding'] as const),
@@ -89,7 +89,7 @@ const router = { name: '', admin_state_up: true, routes: [], external_gateway_in
 const at = (address: string) => [{ subnet_id: 's', ip_address: address }];
 const idle = { device_owner: '', device_id: '', 'binding:host_id': '' };
 
-test('a port whose address others may use belongs to whoever announces it', () => {
+test("a port whose address is in others' allowed address pairs becomes a virtual port", () => {
   const pair = { allowed_address_pairs: [{ ip_address: '10.0.0.9' }] };
   const { held, optionsOf } = rendered({
     network: [{ id: 'n' }],
@@ -193,7 +193,7 @@ test('the same model gives the same rows, in whatever order it was read', () => 
   expect(told(backwards)).toEqual(told(objects));
 });
 
-test('frames for a further MAC reach each port that may use it', () => {
+test('frames for an additional MAC reach every port that may use it', () => {
   const pair = (mac_address: string) => ({
     allowed_address_pairs: [{ ip_address: '10.0.0.9', mac_address }],
   });
@@ -210,13 +210,13 @@ test('frames for a further MAC reach each port that may use it', () => {
   expect(held('port c', 'addresses')).toEqual({ set: ['02::3 10.0.0.7', '00:00:5e:00:01:08'] });
 });
 
-test('a network lets tagged frames through when it is to', () => {
+test('a VLAN-transparent network passes tagged frames', () => {
   const { optionsOf } = rendered({ network: [{ id: 'n', vlan_transparent: true }, { id: 'm' }] });
   expect(optionsOf('network n', 'other_config')).toMatchObject({ 'vlan-passthru': 'true' });
   expect(optionsOf('network m', 'other_config')).toMatchObject({ 'vlan-passthru': 'false' });
 });
 
-test('mark and rate of a policy stand in one row, and a floating IP keeps what its router says', () => {
+test("DSCP mark and rate share a row, and a floating IP inherits its router's rules", () => {
   const rules = [
     { id: 'mark', policyId: 'both', type: 'dscp_marking', dscp_mark: 26 },
     { id: 'out', policyId: 'both', type: 'bandwidth_limit', direction: 'egress', max_kbps: 1_000 },
@@ -266,7 +266,7 @@ test('a gateway with two addresses of one subnet has one default route', () => {
   expect(held('leg g', 'networks')).toEqual({ set: ['10.0.0.5/24', '10.0.0.6/24'] });
 });
 
-test('name servers are those of the version that is asked, and none where a subnet wants none', () => {
+test("name servers match the subnet's IP version, and can be disabled", () => {
   const six = { ip_version: 6, cidr: 'fd00::/64', gateway_ip: 'fd00::1' };
   const { optionsOf } = rendered({
     network: [{ id: 'n' }],
@@ -290,7 +290,7 @@ test('name servers are those of the version that is asked, and none where a subn
   ]);
 });
 
-test('DHCP options of a port go out by the names that OVN has for them', () => {
+test("extra DHCP options are rendered under OVN's names", () => {
   const option = (opt_name: string, opt_value: string) => ({ opt_name, opt_value, ip_version: 4 });
   const own = { mac_address: '02::1', fixed_ips: at('10.0.0.5') };
   const { optionsOf, held } = rendered({

@@ -1,4 +1,4 @@
-/** The model as OVN's rows: pure, so that the same model always gives the same rows. */
+/** Renders the model as OVN rows. The same model always gives the same rows. */
 
 import { renderBalancers } from '../balancing/render-balancers.ts';
 import type { Selections } from '../balancing/selection.ts';
@@ -10,11 +10,10 @@ import { renderGroups } from './render-groups.ts';
 import { renderRouters } from './render-routers.ts';
 import { renderSwitches } from './render-switches.ts';
 
-/** A host that can carry traffic. */
 export interface Chassis {
   readonly name: string;
   readonly hostname: string;
-  /** Physical networks that it has bridges for. */
+  /** The physical networks in its bridge mappings. */
   readonly physical: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** Makes each northbound transaction conditional on the controller's term, so that OVN refuses a deposed controller. */
+/** Fences a deposed controller by making each northbound transaction depend on its term. */
 import { Failure } from '#common';
 import type { OvsdbClient } from '../ovsdb/client.ts';
 import { mapOf } from '../ovsdb/values.ts';
@@ -17,7 +17,7 @@ export function fencedByTerm(northbound: OvsdbClient, term: number): Database {
   };
 }
 
-/** OVSDB cannot order the values of a map, so this is a compare-and-set on the term that the replica shows. */
+/** OVSDB cannot order map values, so this is a compare-and-set on the replica's term. */
 function fenceOf(northbound: OvsdbClient, term: number): object[] {
   const table = 'NB_Global';
   const [row] = northbound.rows(table).values();

@@ -1,8 +1,6 @@
 /**
- * A client of one OVSDB database (RFC 7047): a replica of some tables that follows the server, and transactions.
- *
- *  1. Connect, ask for the tables' contents; from then on the server sends what changes.
- *  2. When the connection ends, the replica is kept as it was, and everything begins again after a short wait.
+ * An OVSDB client (RFC 7047) with transactions and a local replica of monitored tables. After a
+ * disconnection it keeps the replica, and reconnects after a short delay.
  */
 import type { Socket } from 'node:net';
 import { type Clock, Failure, type Logger, messageOf, type Net } from '#common';
@@ -14,12 +12,11 @@ export interface OvsdbOptions {
   readonly net: Net;
   readonly clock: Clock;
   readonly log: Logger;
-  /** The server's unix socket. */
   readonly path: string;
   readonly database: string;
-  /** Table → columns to follow. */
+  /** Table → columns to monitor. */
   readonly tables: Readonly<Record<string, readonly string[]>>;
-  /** Something in the replica is other than before, or the connection came or went. */
+  /** Called when the replica or the connection state changes. */
   changed(): void;
 }
 
@@ -47,12 +44,12 @@ export class OvsdbClient {
     this.connect();
   }
 
-  /** The replica is what the server has, as far as one can know. */
+  /** Whether the replica is connected and has the server's initial contents. */
   get synced(): boolean {
     return this.isSynced;
   }
 
-  /** Of the server that was connected last; another one after each connection. */
+  /** A new object after each connection. */
   get schema(): Schema | undefined {
     return this.held;
   }
@@ -61,7 +58,7 @@ export class OvsdbClient {
     return this.tables.get(table) ?? new Map();
   }
 
-  /** Fails `conflict` when one of the operations is refused; then none of them happened. The replica has what was done when this returns. */
+  /** Atomic; fails `conflict` if an operation is rejected. On return the replica is current. */
   async transact(operations: readonly object[]): Promise<readonly unknown[]> {
     const results = await this.call('transact', [this.options.database, ...operations]);
     const failed = (results as ({ error?: string; details?: string } | null)[]).find(
@@ -177,7 +174,7 @@ export class OvsdbClient {
       const held = this.tables.get(table);
       for (const [uuid, row] of Object.entries(rows)) {
         if (row.new === undefined) held?.delete(uuid);
-        // An update brings whole rows of the followed columns.
+        // An update contains all monitored columns of the row.
         else held?.set(uuid, row.new);
       }
     }

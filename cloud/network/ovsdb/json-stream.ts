@@ -1,4 +1,4 @@
-/** JSON texts that follow one another on a stream without anything between them, as OVSDB's peers write them. */
+/** Splits a stream of concatenated JSON texts, as OVSDB sends them. */
 import { StringDecoder } from 'node:string_decoder';
 import { Failure } from '#common';
 
@@ -13,7 +13,7 @@ export class JsonStream {
   private escaped = false;
   private start = 0;
 
-  /** Returns the texts that are whole now. */
+  /** Returns the texts that this chunk completes. */
   push(chunk: Buffer): unknown[] {
     this.text += this.decoder.write(chunk);
     if (this.text.length > charactersMax)

@@ -1,4 +1,4 @@
-/** The schema that a database publishes of itself (RFC 7047 §3.2): what may stand where, so that what it would refuse is seen before. */
+/** A database's published schema (RFC 7047 §3.2), used to validate rows before sending them. */
 import type { Atom, Value } from './values.ts';
 
 interface BaseType {
@@ -31,18 +31,18 @@ export class Schema {
     this.tables = new Map(Object.entries(tables).map(([name, table]) => [name, tableOf(table)]));
   }
 
-  /** Rows of a table that is no root live as long as others refer to them. */
+  /** Rows of a non-root table exist only while other rows refer to them. */
   isRoot(table: string): boolean {
     return this.tables.get(table)?.isRoot === true;
   }
 
-  /** Whether references in this column keep the rows that they name. */
+  /** Whether this column holds strong references. */
   keeps(table: string, column: string): boolean {
     const base = this.tables.get(table)?.columns.get(column);
     return [base?.key, base?.value].some((one) => one?.type === 'uuid' && !one.isWeak);
   }
 
-  /** Why the database would refuse this, as far as its schema tells. */
+  /** The schema violation in these columns, if any. */
   problemOf(table: string, columns: Readonly<Record<string, Value>>): string | undefined {
     const known = this.tables.get(table);
     if (known === undefined) return `the installed OVN schema has no table ${table}`;
@@ -136,7 +136,7 @@ function problemOfAtom(base: BaseType, atom: Atom): string | undefined {
 function isOfType(type: string, atom: Atom): boolean {
   if (type === 'integer') return Number.isSafeInteger(atom);
   if (type === 'real') return typeof atom === 'number' && Number.isFinite(atom);
-  // A string with a NUL is refused, and so is half a surrogate pair.
+  // OVSDB rejects strings with a NUL or an unpaired surrogate.
   if (type === 'string')
     return typeof atom === 'string' && !atom.includes('\0') && atom.isWellFormed();
   return type === 'boolean' && typeof atom === 'boolean';

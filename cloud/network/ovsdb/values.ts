@@ -1,16 +1,16 @@
-/** OVSDB's values (RFC 7047 §5.1) and ours: an atom, a set of atoms, a map, or rows that are referred to. */
+/** Converts atoms, sets, maps and row references to and from OVSDB's form (RFC 7047 §5.1). */
 
 export type Atom = string | number | boolean;
 
 export type Value =
   | Atom
   | { readonly set: readonly Atom[] }
-  /** Numbers where the column holds numbers: the database refuses their text, and with it all that is changed beside. */
+  /** A numeric column needs numbers: a string would fail the whole transaction. */
   | { readonly map: Readonly<Record<string, string | number>> }
   /** Keys of desired rows. */
   | { readonly refs: readonly string[] };
 
-/** What a column holds, in one form however it was written: atoms sorted, a set of one as a set. */
+/** A comparable form of a column's value: a sorted set, even for a single atom. */
 export function canonicalWire(wire: unknown): string {
   if (Array.isArray(wire)) {
     const [tag, content] = wire as [string, unknown];
@@ -28,7 +28,7 @@ export function canonicalWire(wire: unknown): string {
 
 const atomText = (atom: unknown): string => (Array.isArray(atom) ? String(atom[1]) : String(atom));
 
-/** `uuidOf` finds the row that a key stands for. */
+/** `uuidOf` resolves a row key. */
 export function canonicalValue(value: Value, uuidOf: (key: string) => string | undefined): string {
   if (typeof value !== 'object') return JSON.stringify([String(value)]);
   if ('set' in value) return JSON.stringify(value.set.map(String).sort());
@@ -57,7 +57,6 @@ export function wireOf(
   ];
 }
 
-/** A map column as an object. */
 export function mapOf(wire: unknown): Record<string, string> {
   if (!Array.isArray(wire) || wire[0] !== 'map') return {};
   return Object.fromEntries(

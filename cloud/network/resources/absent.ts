@@ -1,9 +1,9 @@
-/** Parts of Neutron that are not there, and say so: 501 in Neutron's words instead of a silence that looks like an empty list. */
+/** Unimplemented Neutron resources. They return 501, so clients do not see an empty list. */
 import type { Caller, Route } from '#cloud/api';
 import { route } from '../caller.ts';
 import { notImplemented } from '../failures.ts';
 
-/** Collection → what a user would call it. */
+/** Collection → its name in the error message. */
 export const absent: Readonly<Record<string, string>> = {
   segments: 'Segments of routed networks',
   network_segment_ranges: 'Segment ranges',

@@ -1,4 +1,4 @@
-/** Address groups: named lists of prefixes that rules of security groups speak of. */
+/** Address groups: named lists of prefixes that security group rules can refer to. */
 import type { Caller, Route } from '#cloud/api';
 import { parseCidr, renderCidr } from '../addresses/ip.ts';
 import { askerOf, type Request, route } from '../caller.ts';
@@ -21,7 +21,7 @@ const entry: Reader = (value) => {
   return renderCidr(cidr);
 };
 const addresses = listOf(entry, 1_000);
-/** A new group is given prefixes only; what is added or removed may be single addresses. */
+/** Creation accepts only prefixes; the add and remove actions also accept addresses. */
 const prefix: Reader = (value) => {
   if (!String(value).includes('/')) throw new Wrong(`'${String(value)}' is not a valid IP subnet`);
   return entry(value);
@@ -50,7 +50,6 @@ export function addressGroups(core: NetworkCore): Resource<'address_group'> {
         shared: shared.has(group.id),
       }));
     },
-    // Read by the attributes above.
     create: (tx, values) =>
       core.insert(tx, 'address_group', {
         ...(values as unknown as AddressGroup),

@@ -1,4 +1,4 @@
-/** Auto-allocated topology: a project's network, subnet and router, made when it first asks for them. */
+/** Auto-allocated topology: a project's network, subnet and router, created on demand. */
 import type { ApiReply, Caller, Route } from '#cloud/api';
 import { type Asker, askerOf, programFor, type Request, route } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
@@ -48,7 +48,7 @@ async function getTopology(core: NetworkCore, request: Request): Promise<ApiRepl
   return { body: { auto_allocated_topology: { id, tenant_id: project, project_id: project } } };
 }
 
-/** The id of the project's own network. */
+/** Returns the network's ID. */
 export async function ensureTopology(core: NetworkCore, project: string): Promise<string> {
   const present = await claimant(core.db, scope, project);
   if (present !== undefined && (await core.find(core.db, 'network', present)) !== undefined)

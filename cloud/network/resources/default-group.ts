@@ -1,4 +1,4 @@
-/** The group `default` that every project has: everything out, and in from its own members. */
+/** Each project's `default` security group: all egress, and ingress from the same group. */
 import type { NetworkCore, Tx } from '../core.ts';
 import type { SecurityGroup, SecurityGroupRule } from '../model/documents.ts';
 import { claim, claimant } from '../model/store.ts';
@@ -29,7 +29,7 @@ export async function ensureDefaultGroup(
   return id;
 }
 
-/** What every new group lets out. */
+/** Adds the egress rules that every new group has. */
 export async function addEgress(core: NetworkCore, tx: Tx, group: SecurityGroup): Promise<void> {
   for (const ethertype of ['IPv4', 'IPv6'] as const)
     await addRule(core, tx, group, { direction: 'egress', ethertype, remote_group_id: null });

@@ -1,4 +1,4 @@
-/** Versions and extensions: what this API is, as clients ask before they use it. */
+/** Version and extension discovery. */
 import type { Caller, Route } from '#cloud/api';
 import { type Request, route } from '../caller.ts';
 import { fail } from '../failures.ts';

@@ -1,4 +1,4 @@
-/** The extensions of Neutron that this API really has, in Neutron's words. */
+/** The Neutron extensions that this API implements. */
 export interface Extension {
   readonly alias: string;
   readonly name: string;

@@ -1,9 +1,9 @@
-/** Which router reaches a subnet from outside. */
+/** Finds the router that connects a subnet to an external network. */
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import type { FloatingIp } from '../model/documents.ts';
 
-/** The router with an interface in the subnet and its gateway in the floating network. Prefers the one that holds the subnet's gateway IP. */
+/** Of several such routers, prefers the one that holds the subnet's gateway IP. */
 export async function routerFor(
   core: NetworkCore,
   tx: Tx,

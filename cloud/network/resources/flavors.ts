@@ -1,7 +1,6 @@
 /**
- * Network flavors: what kinds of routers administrators offer, by names that say nothing of how they are made, and the service profiles that do.
- * There is one kind of router here, OVN's, so a profile can name no other driver; a flavor tells who may have routers at all by whether
- * it is enabled.
+ * Router flavors and their service profiles. OVN is the only driver, so a flavor only controls
+ * whether routers can be created with it.
  */
 import type { Caller, Route } from '#cloud/api';
 import { askerOf, route } from '../caller.ts';
@@ -15,10 +14,10 @@ import type { Resource } from '../model/resource.ts';
 import { AnyBody, param } from '../model/routes.ts';
 import { plainView } from '../model/views.ts';
 
-/** Services that are here, by upstream's names; only routers are made of a flavor. */
+/** Neutron's service types. Only routers can have a flavor. */
 const routerService = 'L3_ROUTER_NAT';
 const services = [routerService, 'FLAVORS', 'QOS', 'TRUNK', 'PORTFORWARDING'];
-/** By its short name, and by the one that upstream's documentation has. */
+/** The driver's short name, and the one in Neutron's documentation. */
 const drivers = ['', 'ovn', 'neutron.services.ovn_l3.service_providers.ovn.OvnDriver'];
 
 const common = { id: shown(), description: open((value) => text(1024)(value ?? ''), '') };
@@ -121,7 +120,7 @@ async function refuseBound(core: NetworkCore, tx: Tx, profile: ServiceProfile): 
     );
 }
 
-/** A router of a flavor: it is there, enabled, and says by a profile how it is made. */
+/** A router's flavor must exist, be enabled and have a service profile. */
 export async function checkFlavor(core: NetworkCore, tx: Tx, flavorId: string): Promise<void> {
   const flavor = await core.get(tx, 'flavor', flavorId);
   if (flavor.service_type !== routerService)

@@ -1,4 +1,4 @@
-/** Floating IPs: addresses of an external network that lead to a guest behind a router. */
+/** Floating IPs: external addresses that are mapped to a port behind a router. */
 import type { Asker } from '../caller.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
@@ -192,7 +192,7 @@ async function updateFloating(
   if (input.qos_policy_id !== undefined)
     await checkQosChange(core, tx, before.qos_policy_id, input.qos_policy_id, asker);
   const changed = await core.update(tx, 'floatingip', before, input);
-  // An update of nothing takes the port away: once there was nothing else to update.
+  // As in Neutron, an empty update disassociates the floating IP.
   const touches = explicit.size === 0 || explicit.has('port_id');
   if (!touches && !explicit.has('fixed_ip_address')) return changed;
   if (portId == null && (touches || before.port_id === null))
@@ -210,7 +210,7 @@ async function updateFloating(
   );
 }
 
-/** Whose network it is sees the ports of others in it. */
+/** A network's owner can see other projects' ports on it. */
 async function maySee(core: NetworkCore, tx: Tx, port: Port, actor: Asker): Promise<boolean> {
   if (actor.isAdmin || port.project_id === actor.projectId) return true;
   return (await core.get(tx, 'network', port.network_id)).project_id === actor.projectId;

@@ -1,4 +1,4 @@
-/** Networks: broadcast domains of a project, shared with others by RBAC, external ones by which routers reach the world. */
+/** Networks, including shared and external ones. */
 import { changeSegment, mtuOf, takeSegment } from '../addresses/segments.ts';
 import type { Asker } from '../caller.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
@@ -64,7 +64,7 @@ export function networks(core: NetworkCore): Resource<'network'> {
     views: (db, documents, actor) => networkViews(core, db, documents, actor),
     targets: async (db, documents, actor) => {
       const shared = await sharedWith(core, db, 'network', actor.projectId);
-      // It may lead out for some projects only. One that is being made is what it says.
+      // A network may be external for some projects only. A new one uses its requested value.
       return documents.map(({ id }) =>
         id === undefined
           ? {}
@@ -229,7 +229,7 @@ export async function checkNotUsedByOthers(
     );
 }
 
-/** Ports of the service itself (gateways of DHCP and metadata) and floating IPs that lead nowhere go with the network; others keep it. */
+/** Service ports and unassociated floating IPs are deleted too; any other port prevents it. */
 async function removeNetwork(core: NetworkCore, tx: Tx, network: Network): Promise<void> {
   for (const floating of await core.list(tx, 'floatingip', {
     by: { floating_network_id: network.id },

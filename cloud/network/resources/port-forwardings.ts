@@ -1,4 +1,4 @@
-/** Port forwardings: single ports of a floating IP, each to a guest of its own. */
+/** Port forwardings, which map single ports of a floating IP to fixed IPs. */
 import { versionOf } from '../addresses/ip.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
@@ -39,7 +39,7 @@ function forwardingView(one: PortForwarding): View {
   };
 }
 
-/** What a floating IP tells of its forwardings. */
+/** The entry in a floating IP's `port_forwardings`. */
 export function forwardingSummary(one: PortForwarding): View {
   const { id, protocol, internal_ip_address, internal_port_id } = one;
   const { external_port_range, internal_port_range } = one;

@@ -1,4 +1,4 @@
-/** The external network that a new cloud has: made once, never again after somebody deleted it. */
+/** The initial external network. It is created once, and not recreated after a deletion. */
 import { cidrOf } from '../addresses/ip.ts';
 import { programFor } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
@@ -8,7 +8,7 @@ import { claim, claimant } from '../model/store.ts';
 import { networks } from './networks.ts';
 import { subnets } from './subnets.ts';
 
-/** The physical network whose other end is the machine itself. */
+/** The physical network that connects to the machine itself. */
 export const publicPhysical = 'public';
 
 export async function ensurePublic(
@@ -50,7 +50,7 @@ export async function ensurePublic(
   }, 'network subnets');
 }
 
-/** The first address of the range: the gateway that guests of `public` and its routers see. */
+/** The first address of the range, which is the gateway of `public`. */
 export async function hostAddress(core: NetworkCore): Promise<string | undefined> {
   return hostAddressOf(await core.list(core.db, 'network'), await core.list(core.db, 'subnet'));
 }

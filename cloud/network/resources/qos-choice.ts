@@ -1,4 +1,4 @@
-/** The QoS policy that something is to have: one that its owner may see, and not one less than was laid upon him. */
+/** Checks the caller's right to assign or remove a QoS policy. */
 import type { Asker } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
@@ -19,7 +19,7 @@ export async function checkQos(
   if (!visible) throw fail('qos-policy-not-found', `QoS policy ${id} could not be found.`);
 }
 
-/** Changes or removes the policy. A caller who cannot see the current policy cannot remove it: an administrator imposed it. */
+/** A caller who cannot see the current policy cannot replace it: an administrator imposed it. */
 export async function checkQosChange(
   core: NetworkCore,
   tx: Tx,

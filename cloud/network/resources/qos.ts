@@ -1,4 +1,4 @@
-/** QoS policies and their rules: how fast, and marked how. */
+/** QoS policies, with their bandwidth limit and DSCP marking rules. */
 import type { Caller, Route } from '#cloud/api';
 import { type Asker, route } from '../caller.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
@@ -42,7 +42,7 @@ const ofRule: Readonly<Record<string, Attributes>> = {
   dscp_marking: { dscp_mark: required(oneOf(dscpMarks, toNumber), { put: true }) },
 };
 
-/** What Neutron has rules for and OVN, as it is here, does not do. */
+/** Neutron's rule types that are not implemented. */
 export const refusedRules = ['minimum_bandwidth', 'packet_rate_limit', 'minimum_packet_rate'];
 
 export function qosPolicies(core: NetworkCore): Resource<'qos_policy'> {
@@ -175,7 +175,7 @@ async function policyAt(core: NetworkCore, tx: Tx, params: Params): Promise<QosP
   return await core.get(tx, 'qos_policy', params.policy_id ?? '');
 }
 
-/** One rule of a type in a direction. */
+/** A policy has at most one rule per type and direction. */
 async function checkAlone(
   core: NetworkCore,
   tx: Tx,
@@ -244,7 +244,7 @@ export function qosRoutes(core: NetworkCore): Route<Caller>[] {
   ];
 }
 
-/** What rules of a type can say, in the words of the reference. */
+/** The `supported_parameters` of a rule type. */
 function parametersOf(type: string): View[] {
   const choices = (parameter_name: string, parameter_values: readonly unknown[]) => ({
     parameter_name,
@@ -260,7 +260,7 @@ function parametersOf(type: string): View[] {
   return [range('max_kbps'), range('max_burst_kbps'), choices('direction', ['egress', 'ingress'])];
 }
 
-/** A rule by its own id alone: `/qos/alias_bandwidth_limit_rules/ID`. */
+/** Routes without the policy's ID: `/qos/alias_bandwidth_limit_rules/ID`. */
 function aliasRoutes(core: NetworkCore, type: string): Route<Caller>[] {
   const resource: Resource<'qos_rule'> = {
     ...rulesOfType(core, type),

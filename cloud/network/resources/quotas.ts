@@ -1,4 +1,4 @@
-/** Quotas of projects: limits, what is used of them, and going back to the defaults. */
+/** Project quotas: limits, usage and reset to the defaults. */
 import type { ApiReply, Caller, Route } from '#cloud/api';
 import { unlimited } from '#cloud/quotas';
 import { type Asker, askerOf, type Request, route } from '../caller.ts';
@@ -102,7 +102,7 @@ async function detailsOf(core: NetworkCore, project: string): Promise<unknown> {
   );
 }
 
-/** Only the projects that somebody set limits for. */
+/** Lists only projects with custom limits. */
 async function listQuotas(core: NetworkCore): Promise<ApiReply> {
   const rows = await core.state.db
     .$extendTables<{ quota_limit: { scope: string; resource: string } }>()

@@ -1,9 +1,9 @@
-/** Whom a policy lets use an object that is another project's: while somebody does who may by nothing else, it stays. */
+/** Prevents the removal of an RBAC policy while another project's resources depend on it. */
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import type { Kind, RbacPolicy } from '../model/documents.ts';
 
-/** What uses an object, and by which of its values. */
+/** Object type and action → the kinds and indexes of its dependents. */
 const uses: Readonly<Record<string, readonly (readonly [Kind, string])[]>> = {
   'network access_as_shared': [['port', 'network_id']],
   'network access_as_external': [
@@ -22,7 +22,7 @@ const uses: Readonly<Record<string, readonly (readonly [Kind, string])[]>> = {
   'address_group access_as_shared': [['security_group_rule', 'remote_address_group_id']],
 };
 
-/** Fails when somebody depends on it; `next` is whom it is for afterwards. */
+/** Fails if a project would lose access that it uses. `next` is the policy's new target. */
 export async function checkReleased(
   core: NetworkCore,
   tx: Tx,

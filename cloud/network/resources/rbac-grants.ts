@@ -1,4 +1,4 @@
-/** RBAC policies that stand for a flag of an object: `shared`, `router:external`. */
+/** The RBAC policies behind the attributes `shared` and `router:external`. */
 import type { NetworkCore, Tx } from '../core.ts';
 import type { Kind, Kinds } from '../model/documents.ts';
 import type { Access } from '../model/sharing.ts';
@@ -25,7 +25,7 @@ export async function shareWith(
   });
 }
 
-/** Takes back what everybody was given; or, without an action, all there is about the object. */
+/** Removes the wildcard policy for the action or, without an action, all of the object's. */
 export async function unshare(
   core: NetworkCore,
   tx: Tx,

@@ -1,4 +1,4 @@
-/** RBAC policies: an object of one project, for another project or for all. */
+/** RBAC policies, which share an object with another project or with all. */
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import { type Input, open, required, shown, standard } from '../model/attributes.ts';
@@ -69,7 +69,7 @@ async function createPolicy(
       'Invalid input for operation: Only admins can manipulate policies on objects they do not own.',
     );
   if (object === undefined || !isOwn)
-    // What is another's and what is nowhere look alike.
+    // Another project's object must be indistinguishable from a missing one.
     throw fail(
       'resource-not-found',
       `The resource could not be found: ${input.object_type} ${input.object_id}`,
@@ -98,7 +98,7 @@ async function createPolicy(
   return policy;
 }
 
-/** A network is external as long as it is so for anybody. */
+/** A network stays external while any `access_as_external` policy remains. */
 async function removePolicy(core: NetworkCore, tx: Tx, policy: RbacPolicy): Promise<void> {
   const object = await core.find(tx, kindOf[policy.object_type] ?? 'network', policy.object_id);
   if (object !== undefined) await checkReleased(core, tx, policy, object.project_id);

@@ -16,7 +16,6 @@ import type { Change, Resource, TargetOf, View } from '../model/resource.ts';
 import { mayUse } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
 
-/** Name → IP protocol number. */
 export const protocols: Readonly<Record<string, number>> = {
   ah: 51,
   dccp: 33,
@@ -84,7 +83,7 @@ const port: Reader = (value) => {
 const invalidPort = (value: unknown) =>
   fail('security-group-invalid-port-value', `Invalid value for port ${String(value).slice(0, 64)}`);
 
-/** Host bits stay as they were given; `normalized_cidr` has none. */
+/** Host bits are preserved; `normalized_cidr` has none. */
 const prefix: Reader = (value) => {
   if (value === null || value === '') return null;
   const cidr = typeof value === 'string' ? parseCidr(value) : undefined;
@@ -103,7 +102,7 @@ const attributes = {
   port_range_min: atStart(port, null),
   port_range_max: atStart(port, null),
   remote_ip_prefix: atStart(prefix, null),
-  // Whatever it is: one that names no group is not found, as in the reference.
+  // Any text is accepted, so that an invalid ID yields 404 as in Neutron.
   remote_group_id: atStart(orNull(text(255)), null),
   remote_address_group_id: atStart(orNull(uuid), null),
   normalized_cidr: shown(),
@@ -290,7 +289,7 @@ async function checkNew(core: NetworkCore, tx: Tx, rule: SecurityGroupRule): Pro
     );
 }
 
-/** The same for two rules that let the same through, however they are written: else one stays open when the other is deleted. */
+/** Equal for equivalent rules. A duplicate would keep a port open after one is deleted. */
 function meaningOf(rule: SecurityGroupRule): string {
   const { protocol: name, port_range_min: min, port_range_max: max, remote_ip_prefix } = rule;
   const number = name === null || name === 'ip' ? 'any' : (protocols[name] ?? Number(name));

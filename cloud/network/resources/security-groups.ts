@@ -1,4 +1,4 @@
-/** Security groups: what may reach a port and what it may reach. */
+/** The security group resource. */
 
 import type { Asker } from '../caller.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';

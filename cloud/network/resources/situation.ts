@@ -1,4 +1,4 @@
-/** Read-only resources: agents (OVN chassis), availability zones, IP availability and service providers. */
+/** Read-only resources: agents, availability zones, IP availability and service providers. */
 import type { Caller, Route } from '#cloud/api';
 import { scopeOf } from '../addresses/allocation.ts';
 import { parseIp } from '../addresses/ip.ts';
@@ -17,7 +17,7 @@ export function situationRoutes(core: NetworkCore): Route<Caller>[] {
     route.get('/v2.0/agents', {
       policy: 'any-token',
       handle: (request) => {
-        // A listing shows what the caller may see, which may be nothing.
+        // An unauthorized caller gets an empty list, not an error.
         const agents = request.may('get_agent') ? core.agents() : [];
         return { body: { agents: filtered(agents, request.query) } };
       },
@@ -38,7 +38,7 @@ export function situationRoutes(core: NetworkCore): Route<Caller>[] {
       policy: 'get_dhcp-agents',
       handle: async (request) => {
         await visibleNetwork(core, core.db, param(request, 'id'), askerOf(request));
-        // OVN's controllers answer DHCP on each host themselves.
+        // ovn-controller serves DHCP on each host, so there are no DHCP agents.
         return { body: { agents: [] } };
       },
     }),
@@ -94,7 +94,7 @@ export function situationRoutes(core: NetworkCore): Route<Caller>[] {
       policy: 'any-token',
       handle: () => ({ body: { service_providers: [] } }),
     }),
-    // Upstream's reference has one name, its clients the other.
+    // Neutron's API reference uses one name, and its clients the other.
     ...['floatingip_pools', 'floatingip-pools'].map((name) =>
       route.get(`/v2.0/${name}`, {
         policy: 'any-token',
@@ -174,10 +174,10 @@ async function availabilityOf(
   };
 }
 
-/** Subnets of IPv6 have more addresses than a double counts; JSON has no such bound. */
+/** An IPv6 subnet's address count exceeds the precision of a double, but not of JSON. */
 const exact = (count: bigint): unknown =>
   count <= BigInt(Number.MAX_SAFE_INTEGER) ? Number(count) : rawJson(String(count));
-/** The standard's `JSON.rawJSON`, which the type library does not know yet. */
+/** `JSON.rawJSON` is missing from TypeScript's library types. */
 const rawJson = (text: string): unknown =>
   Reflect.apply(Reflect.get(JSON, 'rawJSON'), JSON, [text]);
 

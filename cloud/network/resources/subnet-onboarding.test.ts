@@ -7,7 +7,7 @@ beforeAll(async () => {
 });
 afterAll(() => world.close());
 
-test('subnets made without a pool become allocations of one, once', async () => {
+test('subnets without a pool can be onboarded into one, but only once', async () => {
   const network = await world.make(alice, 'networks', 'network', { name: 'old' });
   const made = await world.make(alice, 'subnets', 'subnet', {
     network_id: network.id,

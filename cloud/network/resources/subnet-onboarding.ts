@@ -1,4 +1,4 @@
-/** `onboard_network_subnets`: subnets that were made without a pool become allocations of one. */
+/** `onboard_network_subnets`: moves subnets without a pool into a subnet pool. */
 import type { Caller, Route } from '#cloud/api';
 import { cidrOf, overlaps } from '../addresses/ip.ts';
 import { askerOf, type Request, route } from '../caller.ts';
@@ -32,7 +32,7 @@ export function onboardRoute(core: NetworkCore): Route<Caller> {
         if (!actor.may(verb, target))
           throw fail('policy-not-authorized', `rule:${verb} is disallowed by policy`);
         const network = await visibleNetwork(core, tx, networkId, actor);
-        // One that is shared with the asker is not the asker's to number.
+        // Access to a shared network does not include changing its subnets.
         if (!actor.isAdmin && network.project_id !== actor.projectId)
           throw notFound('network', networkId);
         const subnets = (await core.list(tx, 'subnet', { by: { network_id: networkId } })).filter(

@@ -1,4 +1,4 @@
-/** Subnet pools: prefixes that subnets are cut from; and address scopes, in which no two pools mean the same addresses. */
+/** Subnet pools, and address scopes, within which pools cannot overlap. */
 import type { Caller, Route } from '#cloud/api';
 import { bitsOf, cidrOf, overlaps, versionOf } from '../addresses/ip.ts';
 import { type Asker, askerOf, type Request, route } from '../caller.ts';
@@ -63,7 +63,7 @@ export function subnetPools(core: NetworkCore): Resource<'subnetpool'> {
       const shared = await sharedWith(core, db, 'subnetpool', actor.projectId);
       return documents.map((pool) => ({
         ...plainView(poolAttributes, pool),
-        // Upstream answers with text here, and numbers everywhere else.
+        // Neutron returns strings here, and numbers everywhere else.
         min_prefixlen: String(pool.min_prefixlen),
         max_prefixlen: String(pool.max_prefixlen),
         default_prefixlen: String(pool.default_prefixlen),
@@ -133,7 +133,6 @@ export const compact = (prefixes: readonly string[]): string[] => {
   });
 };
 
-/** Whether a pool may be like this. */
 export async function checkPool(
   core: NetworkCore,
   tx: Tx,
@@ -275,7 +274,7 @@ export function addressScopes(core: NetworkCore): Resource<'address_scope'> {
   };
 }
 
-/** `add_prefixes`, `remove_prefixes` of a pool. */
+/** The actions `add_prefixes` and `remove_prefixes`. */
 export function subnetPoolActions(core: NetworkCore): Route<Caller>[] {
   const resource = subnetPools(core);
   const action = (verb: string, next: (pool: SubnetPool, input: readonly string[]) => string[]) =>

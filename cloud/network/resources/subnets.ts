@@ -1,4 +1,4 @@
-/** Subnets: a network's addresses, and what DHCP says to its guests. */
+/** Subnets: a network's address ranges and DHCP settings. */
 
 import { giveBack, givesItself } from '../addresses/allocation.ts';
 import { cidrOf, contains, overlaps, parseIp, renderIp, versionOf } from '../addresses/ip.ts';
@@ -53,7 +53,7 @@ const attributes = {
   ...standard(name),
   network_id: required(uuid),
   ip_version: required(oneOf([4, 6], toNumber)),
-  // Which addresses they are is settled at the start, when the pool's owner is asked.
+  // The prefix and its pool are immutable, because access to the pool is checked at creation.
   cidr: decided(orNull(cidr), { put: false }),
   subnetpool_id: decided(orNull(text(36)), { put: false }),
   use_default_subnetpool: decided(flag, { put: false, hidden: true, filter: false }),
@@ -99,7 +99,7 @@ export function subnets(core: NetworkCore): Resource<'subnet'> {
     create: (tx, values, change) => createSubnet(core, tx, values, change),
     update: (tx, before, values) => updateSubnet(core, tx, before, values),
     remove: (tx, subnet) => removeSubnet(core, tx, subnet),
-    // Two that overlap, or two from one pool, must not be made at once.
+    // Serialized, so that concurrent creations cannot get overlapping prefixes.
     lock: () => 'network subnets',
   };
 }
@@ -117,7 +117,7 @@ async function subnetViews(
   }));
 }
 
-/** Who owns the network that something is on. */
+/** Adds the network's owner to the policy targets. */
 export async function networkTargets(
   core: NetworkCore,
   db: Db,
@@ -133,7 +133,7 @@ export async function networkTargets(
   }));
 }
 
-/** A network that the asker may see; another one is not there. */
+/** A network that the caller may not see is not found. */
 export async function visibleNetwork(
   core: NetworkCore,
   db: Db,
@@ -199,7 +199,7 @@ async function createSubnet(
   return created;
 }
 
-/** Subnets of a network come from one pool, or from pools of one scope, or from none. */
+/** A network's subnets all come from one pool, from one address scope, or from no pool. */
 async function checkAffinity(
   core: NetworkCore,
   tx: Tx,
@@ -320,7 +320,7 @@ async function updateSubnet(
   return after;
 }
 
-/** An address that follows from the prefix and a MAC goes with the subnet, as it came with it; one that was given out keeps it. */
+/** SLAAC addresses are removed with the subnet; any other allocated address prevents it. */
 async function removeSubnet(core: NetworkCore, tx: Tx, subnet: Subnet): Promise<void> {
   const where = { projectId: subnet.project_id, by: { endpoints: subnet.id } };
   const [group] = await core.list(tx, 'endpoint_group', where);

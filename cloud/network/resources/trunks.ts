@@ -29,7 +29,7 @@ const subPort: Reader = record({
   segmentation_id: { read: (value) => whole(1, 4_094)(toNumber(value)), required: true },
 });
 const subPorts = listOf(subPort, 128);
-/** Clients give back what they were shown; only the port counts. */
+/** Clients send back whole subport objects; only `port_id` is used. */
 const removedPorts = listOf(
   record({
     port_id: { read: uuid, required: true },
@@ -114,7 +114,6 @@ function refuseDisabled(trunk: Trunk): void {
     throw fail('trunk-disabled', `Trunk ${trunk.id} is currently disabled.`);
 }
 
-/** What is wrong with a request by itself. */
 function refuseTwins(input: readonly SubPort[]): void {
   for (const value of ['port_id', 'segmentation_id'] as const)
     if (new Set(input.map((one) => one[value])).size < input.length)

@@ -1,4 +1,4 @@
-/** Alerts of detectors. Each becomes an event of the journal, and the newest of each service can be listed. */
+/** Detector alerts. Each is journaled, and the newest of each tap service can be listed. */
 import { Check } from 'typebox/value';
 import { tablesOf } from '#cloud/state';
 import { canonicalIp } from '../addresses/ip.ts';

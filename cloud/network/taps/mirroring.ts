@@ -1,4 +1,4 @@
-/** The network function behind a tap service. It runs on each host that has one of the service's ports. */
+/** The network function of a tap service, which runs on each host with one of its ports. */
 import { hash } from 'node:crypto';
 import { endUsage } from '#cloud/usage';
 import type { Db, NetworkCore, Tx } from '../core.ts';
@@ -46,7 +46,7 @@ export async function ensureMirroring(core: NetworkCore, tx: Tx, serviceId: stri
 
 const statuses = { active: 'ACTIVE', pending: 'PENDING_UPDATE', error: 'ERROR' } as const;
 
-/** Of a service, or of one of its flows. */
+/** The status of a tap service, or of one of its flows. */
 export async function statusOf(
   core: NetworkCore,
   db: Db,

@@ -1,4 +1,4 @@
-/** Ethernet frames as a guest may forge them, hexadecimal, with right checksums: what is dropped is not dropped for being broken. */
+/** Builds forged Ethernet frames in hex. Checksums are valid, so they never cause a drop. */
 
 export const macHex = (mac: string) => mac.replaceAll(':', '');
 
@@ -35,7 +35,7 @@ export interface Ends {
 export const ethernet = (ends: Pick<Ends, 'fromMac' | 'toMac'>, type: string, payload: string) =>
   `${macHex(ends.toMac)}${macHex(ends.fromMac)}${type}${payload}`;
 
-/** IPv4 or IPv6 after its addresses; `sumAt` is where the payload's own checksum stands, in bytes. */
+/** An IPv4 or IPv6 packet. `sumAt` is the byte offset of the payload's checksum. */
 export function ip(ends: Ends, protocol: number, payload: string, sumAt: number): string {
   const [from, to] = [addressHex(ends.from), addressHex(ends.to)];
   const bytes = payload.length / 2;
@@ -65,7 +65,7 @@ export const udp = (ends: Ends, ports: readonly [number, number], payload: strin
     6,
   );
 
-/** `says` has this address at this MAC: an answer (2) or a question (1). */
+/** An ARP request (1) or reply (2). */
 export const arp = (
   ends: Pick<Ends, 'fromMac' | 'toMac'>,
   operation: 1 | 2,
@@ -90,13 +90,13 @@ export const neighbour = (ends: Ends, type: 135 | 136, target: string, mac: stri
 export const routerAdvertisement = (ends: Ends) =>
   ip(ends, 58, `860000004000070800000000000000000101${macHex(ends.fromMac)}`, 2);
 
-/** A redirect to somewhere else for what goes to `target`. */
+/** An ICMP redirect for `target`. */
 export const redirect = (ends: Ends, target: string) =>
   ip(ends, 58, `8900000000000000${addressHex(ends.from)}${addressHex(target)}`, 2);
 
 export const tagged = (frame: string, type: '8100' | '88a8', id: number) =>
   `${frame.slice(0, 24)}${type}${word(id)}${frame.slice(24)}`;
 
-/** Another frame in Geneve (RFC 8926), as between hosts: the network's number, and OVN's ports as an option. */
+/** Wraps a frame in Geneve (RFC 8926) as OVN does: a VNI, and the ports as an option. */
 export const geneve = (network: number, ports: readonly [number, number], inner: string) =>
   `02406558${word(network, 3)}0001028001${word(ports[0])}${word(ports[1])}${inner}`;

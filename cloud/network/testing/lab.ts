@@ -1,4 +1,4 @@
-/** Hosts and guests as network namespaces on this machine, joined by wires of their own; for tests as root. */
+/** Test hosts and guests as network namespaces, connected by veth pairs. Needs root. */
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,7 +16,6 @@ export function sh(command: string): string {
   });
 }
 
-/** What a command prints, and whether it succeeded. */
 export function attempt(command: string): Promise<{ readonly ok: boolean; readonly out: string }> {
   return new Promise((resolve) => {
     execFile(
@@ -28,7 +27,7 @@ export function attempt(command: string): Promise<{ readonly ok: boolean; readon
   });
 }
 
-/** Sets what udhcpc was given, and writes it down. */
+/** Applies and records udhcpc's lease. */
 const dhcpScript = `#!/bin/sh
 [ "$1" = bound ] || exit 0
 ip address replace $ip/$mask dev $interface
@@ -56,7 +55,7 @@ export class Lab {
     return full;
   }
 
-  /** Hosts joined two by two by one wire. */
+  /** Two directly connected hosts. */
   twoHosts(): [string, string] {
     const [one, two] = [this.namespace('h1'), this.namespace('h2')];
     sh(`ip link add up1 netns ${one} type veth peer name up2 netns ${two}`);
@@ -68,7 +67,7 @@ export class Lab {
     return [one, two];
   }
 
-  /** A guest: a namespace whose one device hangs on the host as a tap would. */
+  /** A namespace whose only device is attached to the host like a tap. */
   guest(name: string, host: string, port: Pick<ServerPort, 'id' | 'macAddress'>): Guest {
     const namespace = this.namespace(name);
     sh(
@@ -95,7 +94,7 @@ export class Lab {
 
 /** An EtherType for local experiments. */
 const endType = '88b6';
-/** How long a capture lasts at least, for frames whose sender does not wait for them. */
+/** The minimum length of a capture, for frames whose sender expects no reply. */
 const inFlightMs = 1_000;
 
 export class Guest {
@@ -111,12 +110,11 @@ export class Guest {
     return attempt(`ip netns exec ${this.namespace} sh -c '${command}'`);
   }
 
-  /** One line of Python. */
   python(text: string) {
     return attempt(`ip netns exec ${this.namespace} /usr/bin/python3 -c '${text}'`);
   }
 
-  /** Asks DHCP; returns what it was told. */
+  /** Requests a DHCP lease and returns its options. */
   async lease(): Promise<Readonly<Record<string, string>>> {
     const file = join(this.folder, `${this.namespace}.lease`);
     const { out } = await attempt(
@@ -135,7 +133,7 @@ export class Guest {
     return (await this.run(`ping -c ${count} -i 0.2 -W 1 ${address}`)).ok;
   }
 
-  /** Answers every TCP connection by a line; runs until the lab is closed. */
+  /** Replies to every TCP connection with one line, until the lab is closed. */
   serve(port: number, reply: string): void {
     const text = `
 import socket
@@ -159,7 +157,7 @@ while True:
     }).unref();
   }
 
-  /** Sends frames as they are; each is hexadecimal. */
+  /** Sends raw frames, given in hex. */
   async forge(...frames: readonly string[]): Promise<void> {
     const file = join(this.folder, `${this.namespace}.frames`);
     fs.writeFileSync(file, frames.join('\n'));
@@ -170,7 +168,7 @@ while True:
     if (!ok) throw new Error(out);
   }
 
-  /** Writes down whatever comes in until the lab is closed; what it returns tells whether these bytes did. */
+  /** Captures until the lab is closed. The returned function searches the capture. */
   async record(): Promise<(hex: string) => boolean> {
     const file = join(this.folder, `${this.namespace}.pcap`);
     const options = ['-Q', 'in', '--immediate-mode', '-U', '-n', '-i', 'eth0', '-w', file];
@@ -180,7 +178,7 @@ while True:
     return (hex) => fs.readFileSync(file).includes(Buffer.from(hex, 'hex'));
   }
 
-  /** Runs `what` while listening; whether a frame that the filter names came in. */
+  /** Whether a frame that matches the filter arrives while `what` runs. */
   async hears(filter: string, what: () => Promise<unknown>): Promise<boolean> {
     const options = ['--immediate-mode', '-c', '1', '-e', '-n', '-i', 'eth0'];
     const expression = `ether proto 0x${endType} or (inbound and (${filter}))`;
@@ -209,7 +207,7 @@ while True:
   }
 }
 
-/** One line over a new TCP connection to `address`, from wherever `prefix` runs it. */
+/** Reads one line over a new TCP connection. `prefix` selects the namespace. */
 export async function ask(
   prefix: string,
   address: string,

@@ -1,4 +1,4 @@
-/** Scenarios that change a machine's firewall and devices. `host/shared-host.test.ts` runs them in private mount and network namespaces. */
+/** Firewall and device scenarios, which `host/shared-host.test.ts` runs in private namespaces. */
 import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
 import { systemClock as clock, systemRandom } from '#common';

@@ -13,14 +13,14 @@ export interface Plugged {
 
 export const addressOf = (port: ServerPort, at = 0) => port.fixedIps[at]?.address ?? '';
 
-/** Of the machine that both hosts are on. */
+/** A bridge on the machine that runs both hosts. */
 const physicalBridge = (lab: Lab) => `br-${lab.tag}`;
 
 export class TwoHosts {
   readonly lab: Lab;
   readonly world: World;
   readonly hosts: readonly [string, string];
-  /** What was made, by the name that the test gave it. */
+  /** Created resources, by the name that the test gave them. */
   readonly made: Record<string, Json> = {};
   private readonly connection: ConnectOptions;
   private readonly plugged = new Map<string, string>();
@@ -71,7 +71,7 @@ export class TwoHosts {
     }
   }
 
-  /** As a restart of the cloud: with a guest plugged in, the daemons keep running. */
+  /** Simulates a restart of the cloud. With a guest plugged in, the daemons keep running. */
   async restart(meanwhile: () => Promise<void>): Promise<void> {
     await this.world.networks.close();
     try {
@@ -105,7 +105,7 @@ export class TwoHosts {
     );
   }
 
-  /** A server's port on a host, made with these values, and the guest at it. */
+  /** Creates a port on a host, and a guest attached to it. */
   async server(
     token: string,
     name: string,
@@ -134,7 +134,7 @@ export class TwoHosts {
     this.plugged.clear();
   }
 
-  /** Without guests nothing stays. */
+  /** Removes the guests, so that the daemons stop too. */
   async close(): Promise<void> {
     try {
       await this.unplugAll();

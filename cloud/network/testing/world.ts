@@ -1,4 +1,4 @@
-/** A network service on a random port, with tokens that say who bears them (`project/role,role/user`); for tests. */
+/** A network service for tests, with tokens of the form `project/role,role/user`. */
 
 import { PayloadCipher } from '#cloud/secret';
 import type { State } from '#cloud/state';
@@ -13,7 +13,7 @@ import { createNetworks, type Networks } from '../networks.ts';
 import { type NetworkSettings, networkSettings } from '../settings.ts';
 import { floatingNow } from '../usage.ts';
 
-/** Whatever an answer holds; tests say what they expect of its parts. */
+/** An untyped response body. */
 export interface Json {
   readonly [name: string]: Json | undefined;
   readonly [at: number]: Json | undefined;
@@ -22,7 +22,6 @@ export interface Json {
 export interface Answer {
   readonly status: number;
   readonly headers: Headers;
-  /** Whatever it is: tests say what they expect of it. */
   readonly json: Json;
 }
 
@@ -38,9 +37,9 @@ export interface World {
     body?: unknown,
     headers?: Record<string, string>,
   ): Promise<Answer>;
-  /** Makes one and returns it; fails when that was refused. */
+  /** Creates a resource and returns it. Throws if the request fails. */
   make(token: string, path: string, member: string, body: object): Promise<Json>;
-  /** Puts values into a document that the API would not take, as an error of an earlier release could have. */
+  /** Stores values that the API would reject, as a bug in an earlier release could have. */
   rewrite(id: string, values: Readonly<Record<string, unknown>>): Promise<void>;
   close(): Promise<void>;
 }

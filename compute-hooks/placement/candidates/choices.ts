@@ -1,20 +1,20 @@
-/** For one group of resources: which providers could give it, tree by tree. */
+/** Finds the providers that can satisfy one request group, tree by tree. */
 import { hasCapacity } from '../../hosts/inventories.ts';
 import type { Provider, World } from '../world.ts';
 import { type Group, matches } from './request.ts';
 
 export interface Part {
   readonly provider: Provider;
-  /** Absent where only the provider counts, not what it has. */
+  /** Absent for a request group without resources. */
   readonly resource?: { readonly name: string; readonly amount: number };
 }
 
-/** What one group may come from; together its parts are the group. */
+/** One way to satisfy a request group. */
 export type Choice = readonly Part[];
 
 const sharing = 'MISC_SHARES_VIA_AGGREGATE';
 
-/** Root provider → the choices of that tree, and of providers that share with it. Lists are made as they are asked for. */
+/** Root provider → the choices in its tree and its sharing providers, computed lazily. */
 export type Choices = (rootId: string) => Iterable<Choice>;
 
 export function choicesOf(world: World, group: Group): Choices {
@@ -33,7 +33,7 @@ export function choicesOf(world: World, group: Group): Choices {
       .map((provider) => wholeOf(provider, group));
 }
 
-/** Providers that give to whoever is in an aggregate with them. */
+/** Sharing providers serve every tree with which they have an aggregate in common. */
 function sharersByRoot({ providers }: World, all: readonly Provider[]) {
   const sharers = all.filter(({ traits }) => traits.has(sharing));
   const served = sharers.map((sharer) => {
@@ -64,7 +64,7 @@ function wholeOf(provider: Provider, { resources }: Group): Choice {
   return parts.length === 0 ? [{ provider }] : parts;
 }
 
-/** Each class from any provider of the tree; traits are wanted of those that give something, taken together. */
+/** Each class may come from any provider; their traits together must satisfy the group. */
 function* fromTree(
   group: Group,
   all: readonly Provider[],
@@ -87,7 +87,7 @@ function* fromTree(
   }
 }
 
-/** A tree belongs where its root does; who shares belongs where it is itself. */
+/** A provider inherits its root's aggregates, unless it is a sharing provider. */
 function isMember({ aggregates }: Group, provider: Provider, root = provider): boolean {
   const { all, none } = aggregates;
   const memberships = [provider.aggregates, root.aggregates];
@@ -97,7 +97,7 @@ function isMember({ aggregates }: Group, provider: Provider, root = provider): b
   );
 }
 
-/** One of each list, in every way. */
+/** The Cartesian product. */
 export function* combinations<T>(lists: readonly (readonly T[])[]): Iterable<readonly T[]> {
   const [first, ...rest] = lists;
   if (first === undefined) {

@@ -11,7 +11,7 @@ interface Sketch {
   readonly aggregates?: readonly string[];
 }
 
-/** Parents stand before their children. */
+/** Parents must precede their children. */
 function worldOf(sketches: Readonly<Record<string, Sketch>>): World {
   const providers = new Map<string, Provider>();
   for (const [id, { parent = null, has = {}, used = {}, traits, aggregates }] of Object.entries(
@@ -46,7 +46,7 @@ const group = (name: string, resources: Group['resources'], more: Partial<Group>
   ...more,
 });
 
-/** As lines of `provider class=amount`, one candidate each. */
+/** Each candidate as a line of `provider class=amount`. */
 function found(
   world: World,
   groups: readonly Group[],
@@ -67,7 +67,7 @@ function found(
 
 const required = (...traits: string[]) => ({ all: traits.map((trait) => [trait]), none: [] });
 
-/** A host with two nodes of memory, each with a card of its own, and another host. */
+/** A host with two NUMA nodes, each with its own device, and a second host. */
 const numa = worldOf({
   one: { has: { DISK_GB: 100 } },
   'one-a': { parent: 'one', has: { VCPU: 4, MEMORY_MB: 1024 }, traits: ['HW_A'] },
@@ -77,7 +77,7 @@ const numa = worldOf({
   two: { has: { VCPU: 8, MEMORY_MB: 4096, DISK_GB: 50 } },
 });
 
-test('the unnamed group comes from any providers of one tree, a named one from one provider', () => {
+test('the unsuffixed group may span a provider tree, and a suffixed group uses one provider', () => {
   const wanted = { VCPU: 2, DISK_GB: 10 };
   expect(found(numa, [group('', wanted)])).toEqual([
     'one DISK_GB=10, one-a VCPU=2',
@@ -89,7 +89,7 @@ test('the unnamed group comes from any providers of one tree, a named one from o
   ]);
 });
 
-test('groups share a provider or stay apart, and never take more than there is', () => {
+test('groups share a provider unless they are isolated, and never exceed its capacity', () => {
   const each = [group('1', { VGPU: 1 }), group('2', { VGPU: 1 })];
   expect(found(numa, each)).toEqual(['gpu-a VGPU=1, gpu-b VGPU=1', 'gpu-a VGPU=1, gpu-b VGPU=1']);
   const both = [group('1', { VCPU: 1 }), group('2', { VCPU: 1 })];
@@ -101,19 +101,19 @@ test('groups share a provider or stay apart, and never take more than there is',
   ]);
 });
 
-test('groups of one subtree have one of their providers above all others', () => {
+test('same_subtree requires one of the providers to be an ancestor of the others', () => {
   const near = [group('_C', { VCPU: 1 }), group('_G', { VGPU: 1 })];
   expect(found(numa, near)).toHaveLength(4);
   expect(found(numa, near, { sameSubtrees: [['_C', '_G']] })).toEqual([
     'gpu-a VGPU=1, one-a VCPU=1',
     'gpu-b VGPU=1, one-b VCPU=1',
   ]);
-  // A group that takes nothing says below what the others are to be.
+  // A group without resources anchors the subtree.
   const below = [group('_N', {}, { traits: required('HW_A') }), group('_G', { VGPU: 1 })];
   expect(found(numa, below, { sameSubtrees: [['_N', '_G']] })).toEqual(['gpu-a VGPU=1']);
 });
 
-test('traits are of the providers that give; those of the root are asked for apart', () => {
+test('required traits apply to the allocating providers, and root_required to the root', () => {
   const fast = { all: [['CUSTOM_FAST', 'CUSTOM_FASTER']], none: [] };
   expect(found(numa, [group('', { VGPU: 1 }, { traits: fast })])).toEqual(['gpu-a VGPU=1']);
   const slow = { all: [], none: ['CUSTOM_FAST'] };
@@ -121,7 +121,7 @@ test('traits are of the providers that give; those of the root are asked for apa
   expect(found(numa, [group('', { VGPU: 1 })], { rootTraits: required('HW_A') })).toEqual([]);
 });
 
-test('who shares with an aggregate gives to the trees in it', () => {
+test('a sharing provider serves the trees in its aggregate', () => {
   const sharing = ['MISC_SHARES_VIA_AGGREGATE'];
   const world = worldOf({
     near: { has: { VCPU: 4 }, aggregates: ['rack'] },
@@ -136,7 +136,7 @@ test('who shares with an aggregate gives to the trees in it', () => {
   expect(found(world, [group('', { VCPU: 1 }, inRack)])).toEqual(['near VCPU=1']);
 });
 
-test('trees with many equal parts are looked at up to a bound', () => {
+test('the search is bounded for trees with many equal providers', () => {
   const cards = Array.from({ length: 60 }, (_, at) => [
     `card${at}`,
     { parent: 'host', has: { VGPU: 1 } },

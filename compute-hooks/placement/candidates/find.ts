@@ -1,4 +1,4 @@
-/** All ways in which a request can be met: a choice for each group, joined tree by tree. */
+/** Finds allocation candidates by combining one choice per request group, tree by tree. */
 import type { Amounts, Takings } from '../../allocations.ts';
 import { capacityIn } from '../../hosts/inventories.ts';
 import type { Provider, World } from '../world.ts';
@@ -6,14 +6,14 @@ import { type Choice, choicesOf, combinations } from './choices.ts';
 import { type CandidateRequest, matches } from './request.ts';
 
 export interface Candidate {
-  /** The tree that it is of, be what it takes its own or shared with it. */
+  /** The anchor tree, even if some resources come from sharing providers. */
   readonly rootId: string;
   readonly takings: Takings;
-  /** Name of a group → the providers it comes from. */
+  /** Group suffix → the providers that satisfy it. */
   readonly mappings: Readonly<Record<string, readonly string[]>>;
 }
 
-/** Of so many combinations a request looks at most: trees with many equal parts have more than anybody can choose from. */
+/** Bounds a search, because trees with many equal providers grow combinatorially. */
 const combinationsMax = 20_000;
 
 export function findCandidates(world: World, query: CandidateRequest): Candidate[] {
@@ -28,7 +28,7 @@ export function findCandidates(world: World, query: CandidateRequest): Candidate
       if (!isAllowed(world, query, chosen)) continue;
       const candidate = joined(root.id, query, chosen);
       if (!fitsTogether(world, candidate.takings)) continue;
-      // The same from a provider that is shared with several trees is one candidate.
+      // A provider shared with several trees would otherwise yield duplicate candidates.
       const key = keyOf(candidate);
       if (!byKey.has(key)) byKey.set(key, candidate);
       if (byKey.size >= query.limit) return [...byKey.values()];
@@ -100,7 +100,7 @@ function joined(
   return { rootId, takings, mappings };
 }
 
-/** Groups fit one by one; together they may be too much for one provider. */
+/** Groups that fit separately may together exceed a provider's capacity. */
 function fitsTogether({ providers }: World, takings: Takings): boolean {
   const fits = (provider: Provider | undefined, amounts: Amounts) =>
     Object.entries(amounts).every(([name, amount]) => {

@@ -1,6 +1,6 @@
 /**
- * What a flavor and an image ask of a host beyond processors, memory and disk: `resources:CUSTOM_GPU=1`, `trait:CUSTOM_SSD=required`,
- * and the same in named groups (`resources_A:`, `trait_A:`, `group_policy`).
+ * Builds a candidate request from extra specs and image properties: `resources:CUSTOM_GPU=1`,
+ * `trait:CUSTOM_SSD=required`, and granular groups (`resources_A:`, `trait_A:`, `group_policy`).
  */
 import type { Amounts } from '../../allocations.ts';
 import { type FlavorFacts, resourcesOf } from '../../guests/flavor-facts.ts';
@@ -22,7 +22,7 @@ function requirementsIn(specs: Readonly<Record<string, unknown>>): Requirement[]
   });
 }
 
-/** Undefined when space for the flavor's own sizes is all that is asked for: that needs no search. */
+/** Undefined if only the flavor's vCPUs, memory and disk are needed, which takes no search. */
 export function flavorRequest(
   flavor: FlavorFacts,
   imageProperties: Readonly<Record<string, unknown>>,
@@ -62,7 +62,7 @@ function groupOf(name: string, all: readonly Requirement[], flavor: FlavorFacts)
 
 const ofResources = (all: readonly Requirement[]) => all.filter(({ kind }) => kind === 'resources');
 
-/** Whoever says how much of a class is wanted, be it nothing, says it instead of the flavor's size. */
+/** An explicit amount of a class, even 0, overrides the flavor's size. */
 function withoutNamed(sizes: Amounts, all: readonly Requirement[]): Amounts {
   const named = new Set(ofResources(all).map(({ name }) => name));
   return Object.fromEntries(Object.entries(sizes).filter(([name]) => !named.has(name)));

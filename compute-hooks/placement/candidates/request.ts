@@ -1,30 +1,30 @@
-/** What a consumer asks for: groups of resources, and what is to be true of the whole. */
+/** A request for allocation candidates: request groups, and constraints across them. */
 import type { Amounts } from '../../allocations.ts';
 
-/** What providers must and must not be: of each list of words one at least is wanted, of the others none. */
+/** A trait or aggregate filter: at least one of each list in `all`, and nothing in `none`. */
 export interface Marks {
   readonly all: readonly (readonly string[])[];
   readonly none: readonly string[];
 }
 
 export interface Group {
-  /** The unnamed group may come from several providers of a tree; each other one comes from one. */
+  /** The unsuffixed group may span a tree; a suffixed group comes from one provider. */
   readonly name: string;
   readonly resources: Amounts;
   readonly traits: Marks;
   readonly aggregates: Marks;
-  /** Any provider of the one tree that will do. */
+  /** `in_tree`: any provider of the required tree. */
   readonly inTree: string | undefined;
 }
 
 export interface CandidateRequest {
   readonly groups: readonly Group[];
-  /** No two named groups come from one provider. */
+  /** `group_policy=isolate`: suffixed groups use distinct providers. */
   readonly isolate: boolean;
   readonly rootTraits: Marks;
-  /** Names of groups whose providers are all below one of them. */
+  /** `same_subtree`: groups whose providers must descend from one of them. */
   readonly sameSubtrees: readonly (readonly string[])[];
-  /** Whether two providers of one tree may serve one consumer: older clients don't know of trees. */
+  /** Whether a candidate may use several providers of a tree. Older microversions forbid it. */
   readonly nested: boolean;
   readonly limit: number;
 }

@@ -1,4 +1,4 @@
-/** `GET /allocation_candidates`: where what is asked for could come from. */
+/** `GET /allocation_candidates`. */
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, placement, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
@@ -11,7 +11,7 @@ import { type Provider, readWorld, type World } from '../world.ts';
 import { type Candidate, findCandidates } from './find.ts';
 import { type CandidateRequest, type Group, noMarks } from './request.ts';
 
-/** More groups than this nobody's server asks for. */
+/** Far more request groups than any real server needs. */
 const groupsMax = 32;
 const candidatesMax = 10_000;
 
@@ -46,7 +46,7 @@ const ofGroup: Readonly<Record<string, number>> = {
   in_tree: 31,
 };
 
-/** Names of the groups that the query speaks of. */
+/** The group suffixes in the query. */
 function namesIn({ query, minor }: Request): string[] {
   const names = new Set<string>();
   const suffix = minor >= 33 ? '[a-zA-Z0-9_-]{1,64}' : minor >= 25 ? '[1-9][0-9]*' : '(?!)';
@@ -138,7 +138,7 @@ function subtreesIn(query: URLSearchParams): string[][] {
 
 const isEmpty = ({ resources }: Group) => Object.keys(resources).length === 0;
 
-/** A group without resources says only where others are to come from. */
+/** A group without resources is valid only as an anchor in `same_subtree`. */
 function refuseStrangers(groups: readonly Group[], inSubtrees: ReadonlySet<string>): void {
   if (groups.every(isEmpty))
     throw placementFailure(
@@ -182,7 +182,7 @@ function requestView({ minor }: Request, { takings, mappings }: Candidate) {
   };
 }
 
-/** Of whole trees since trees are known of. */
+/** Covers whole trees in the microversions that have nested providers. */
 function summariesOf(
   request: Request,
   { providers }: World,

@@ -1,4 +1,4 @@
-/** What an action on a server is made of, and the states in which it may be asked for. */
+/** The definition of a server action, and the checks that precede its operation. */
 import type { TSchema } from 'typebox';
 import { type ApiReply, compileSchema } from '#cloud/api';
 import { isFailure, unlessLate } from '#common';
@@ -14,7 +14,7 @@ export interface Action {
   readonly policy: string;
   /** Before this version the action has no argument, and Nova ignores any value in its place. */
   readonly argumentFrom?: number;
-  /** Microversions (2.x) that have it. */
+  /** The range of microversions (2.x) that have the action. */
   readonly from?: number;
   readonly until?: number;
   readonly whileLocked?: boolean;
@@ -24,7 +24,7 @@ export interface Action {
   run(core: ComputeCore, request: Request, row: ServerRow, argument: any): Promise<ApiReply>;
 }
 
-/** Checks an action's argument when it is asked for; schemas are compiled when they are first needed. */
+/** Returns a validator that compiles its schema on first use. */
 export function checked(schema: TSchema): (argument: unknown) => void {
   let check: ReturnType<typeof compileSchema> | undefined;
   return (argument) => {
@@ -41,17 +41,17 @@ export function refuseState(row: ServerRow, action: string, states: readonly str
 }
 
 export interface Changing {
-  /** Its name in the server's history and in refusals. */
+  /** The name in instance actions and error messages. */
   readonly action: string;
   readonly kind: ServerKind;
   readonly change: string;
   readonly states: readonly string[];
   readonly input?: object;
-  /** More that belongs to the same transaction. */
+  /** Additional writes in the same transaction. */
   also?(transaction: Tx, row: ServerRow): Promise<void>;
 }
 
-/** Begins a change of a server that is in one of these states and that nothing else is at work on. */
+/** Starts a change, if the server is in an allowed state and has no running operation. */
 export async function beginChange(
   core: ComputeCore,
   request: Request,
@@ -64,7 +64,7 @@ export async function beginChange(
     try {
       return await beginNow(core, request, row, changing);
     } catch (error) {
-      // Of several who waited for the same device one comes first, and the others wait for that.
+      // Another waiting request may have started its device change first.
       if (!isForDevices(error) || core.clock.monotonicMs() >= untilMs) throw error;
     }
   }
@@ -99,8 +99,8 @@ async function beginNow(
 const devicesMs = 20_000;
 
 /**
- * Devices come and go without a task that a client could see and wait for: what it asks for meanwhile waits here. Not for ever: swapping a
- * volume takes as long as copying it.
+ * Waits for a device change, which has no task state that a client could poll. The wait is bounded
+ * because a volume swap copies the whole volume.
  */
 async function afterDevices(core: ComputeCore, id: string, untilMs: number): Promise<void> {
   for (;;) {

@@ -1,4 +1,4 @@
-/** Addresses of a server as versions before 2.44 give and take them: the network service's, changed as whoever asks. */
+/** Fixed and floating IP actions before 2.44, proxied to the network API as the caller. */
 
 import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';

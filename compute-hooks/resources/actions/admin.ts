@@ -1,4 +1,4 @@
-/** Locks, security groups, and what administrators do to servers. */
+/** Server actions for locks, security groups and administration. */
 import type { ExpressionBuilder } from 'kysely';
 import Type from 'typebox';
 import { callerOf } from '../../caller.ts';
@@ -67,7 +67,7 @@ export const adminActions: Readonly<Record<string, Action>> = {
       return accepted;
     },
   },
-  /** A status is computed: `active` looks again at the guest and forgets the last failure, `error` is a failure that an administrator says. */
+  /** Status is derived: `active` rechecks the guest and clears the fault; `error` records one. */
   'os-resetState': {
     policy: 'os_compute_api:os-admin-actions:reset_state',
     whileLocked: true,

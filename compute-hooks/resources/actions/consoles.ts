@@ -1,4 +1,4 @@
-/** What a guest prints; ways to its screen and serial line; its password. */
+/** Server actions for console output, remote consoles and the admin password. */
 
 import Type from 'typebox';
 import { isFailure, messageOf } from '#common';
@@ -55,7 +55,7 @@ export const consoleActions: Readonly<Record<string, Action>> = {
   },
 };
 
-/** Whose password it is, by what the image says of itself. */
+/** The guest's administrator account, according to the image properties. */
 function administratorOf({ image_json }: ServerRow): string {
   const { os_admin_user: named, os_type: system } = fields.parseMap(image_json);
   return named ?? (system === 'windows' ? 'Administrator' : 'root');

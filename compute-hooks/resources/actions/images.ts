@@ -1,4 +1,4 @@
-/** Images of servers, once and in turns. */
+/** Server actions that create snapshots and rotating backups. */
 
 import Type from 'typebox';
 import { messageOf } from '#common';
@@ -80,7 +80,7 @@ interface Backup {
   readonly id: string;
 }
 
-/** Keeps the newest `keep` backups of a kind, and deletes the others as the caller. Nothing is deleted unless the new backup is among them. */
+/** Deletes all but the newest `keep` backups as the caller, provided the new one is listed. */
 async function rotate(
   core: ComputeCore,
   request: Request,
@@ -98,7 +98,7 @@ async function rotate(
     sort: 'created_at:desc',
     limit: '1000',
     status: 'active',
-    // Anybody can give an image these properties.
+    // Any project can set these properties on its images.
     owner: callerOf(request).projectId ?? row.project_id,
   });
   const { images } = (await ask(core, request, {
@@ -108,7 +108,7 @@ async function rotate(
   })) as { readonly images: readonly Backup[] };
   const created = images.find(({ id }) => id === imageId);
   if (created === undefined) return;
-  // First, whatever the clock said when the others were made.
+  // The new backup comes first, whatever the timestamps.
   const newestFirst = [created, ...images.filter((image) => image !== created)];
   for (const { id } of newestFirst.slice(keep))
     await ask(core, request, { service: 'image', method: 'DELETE', path: `/v2/images/${id}` });
@@ -153,7 +153,7 @@ export const imageActions: Readonly<Record<string, Action>> = {
         kind: 'server.backup',
         properties: { ...metadata, image_type: 'backup', backup_type: kind },
       });
-      // Older ones go when the new one is whole. Should this program end before, the next backup sees to it.
+      // Rotates once the new backup is complete. After a crash, the next backup does it.
       core.operations
         .outcome(operationId)
         .then(() => rotate(core, request, row, { kind, keep, imageId }))

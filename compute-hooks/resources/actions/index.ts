@@ -1,4 +1,4 @@
-/** `POST /servers/{id}/action`: one route, whose body's only key says what is asked for. */
+/** `POST /servers/{id}/action`, where the body's only key names the action. */
 import Type from 'typebox';
 import type { ApiReply, Route } from '#cloud/api';
 import { type ComputeCaller, compute, type Request } from '../../caller.ts';

@@ -1,4 +1,4 @@
-/** Another size, another host. */
+/** Server actions for resize, cold and live migration, and evacuation. */
 
 import Type from 'typebox';
 import { closedObject } from '#cloud/api';
@@ -34,7 +34,7 @@ const resizable = ['active', 'stopped'];
 interface Moving {
   readonly action: 'resize' | 'migrate';
   readonly flavor: FlavorFacts;
-  /** A resize may stay where it is, a migration may not. */
+  /** A resize may stay on the same host; a migration may not. */
   readonly avoidHosts: readonly string[];
   readonly forcedHost?: string;
 }
@@ -86,7 +86,7 @@ const sidesOf = (server: ServerRow, host: string, flavor: FlavorFacts) => ({
   user_id: server.user_id,
 });
 
-/** With its group and hints, as when it was made. */
+/** Schedules the server with its original group and hints. */
 export async function placeAgain(
   core: ComputeCore,
   transaction: Tx,
@@ -186,7 +186,7 @@ export const moveActions: Readonly<Record<string, Action>> = {
       }),
     ),
     run: async (core, request, row, argument: LiveArgument) => {
-      // Disks are reached from everywhere: there is nothing to be copied with the guest.
+      // Every host reaches the disks, so there is nothing to block-migrate.
       const block = argument.block_migration;
       if (block !== undefined && block !== 'auto' && flagOf(block, 'block_migration'))
         throw refused(
@@ -208,7 +208,7 @@ export const moveActions: Readonly<Record<string, Action>> = {
     ),
     run: async (core, request, row, argument: Evacuating) => {
       const { adminPass, onSharedStorage } = argument;
-      // Later versions leave it to the host to find out what its storage is.
+      // From 2.14, Nova detects shared storage itself.
       const sharesDisks = flagOf(onSharedStorage, 'onSharedStorage');
       if (request.minor < 14 && sharesDisks && adminPass !== undefined)
         throw refused("admin password can't be changed on existing disk");
@@ -247,7 +247,7 @@ export async function beginEvacuation(
     action: 'evacuate',
     workflow: 'server.change',
     input: { serverId: server.id, change: 'evacuate', input: target },
-    // Whatever was at work on the lost host is at an end.
+    // Preempts any operation that was running on the lost host.
     takesOver: true,
   });
   const sides = sidesOf(server, target.host, parseFlavor(server.flavor_json));
@@ -277,14 +277,14 @@ interface LiveArgument {
   readonly block_migration?: unknown;
 }
 
-/** Returns the host that it moves to. */
+/** Returns the destination host. */
 export async function beginLive(
   core: ComputeCore,
   request: Asker,
   row: ServerRow,
   forcedHost?: string,
 ): Promise<string> {
-  // Any other server is refused below. Should its state change in between, the destination still checks.
+  // Other states are rejected below. If the state changes first, the destination still checks.
   const isIdle = row.operation_id === null && ['active', 'paused'].includes(vmState(row));
   const check = isIdle ? await destinationCheck(core, row) : undefined;
   return await core.changeOf(row.project_id, async (transaction) => {
@@ -317,7 +317,7 @@ export async function beginLive(
   });
 }
 
-/** A server that is off is off elsewhere from then on; there is nothing to look at and confirm. Returns the host. */
+/** Moves a stopped server, without a confirmation step. Returns the destination host. */
 export async function beginRelocation(
   core: ComputeCore,
   initiator: Asker,
@@ -342,7 +342,7 @@ export async function beginRelocation(
   });
 }
 
-/** What it takes where it is stays taken, in the name of the move, until it has gone. */
+/** The migration holds the source's allocations until the server has left. */
 async function claimSource(
   core: ComputeCore,
   transaction: Tx,

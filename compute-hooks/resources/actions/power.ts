@@ -1,4 +1,4 @@
-/** On, off, again, still, asleep. */
+/** Server power actions: start, stop, reboot, pause and suspend. */
 
 import Type from 'typebox';
 import * as fields from '../../fields.ts';

@@ -43,7 +43,7 @@ const reimageFrom = 93;
 
 const sourceOf = ({ id, volumeId }: BootImage) => ({ sourceId: volumeId ?? null, imageId: id });
 
-/** What becomes of the disk that the server boots from: another one, or the same volume with another content. */
+/** Plans the root disk: a new disk, or the same boot volume reimaged. */
 async function newRoot(core: ComputeCore, request: Request, row: ServerRow, image: BootImage) {
   const disks = await disksOf(core.db, row.id);
   const root = disks.find(({ kind }) => kind === 'root');
@@ -109,7 +109,7 @@ async function changedBy(core: ComputeCore, spec: Rebuild, row: ServerRow, userI
   };
 }
 
-/** The password that the guest's next start tells it. */
+/** Chooses the admin password for the guest's next start. */
 export function told(
   core: ComputeCore,
   row: ServerRow,
@@ -151,9 +151,9 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
           row: changed,
         },
       });
-      // Told as it will be, as upstream does; who asks again before it is done is told what the server has.
+      // As in Nova, the response shows the new values, although a GET shows the old ones for now.
       const now = { ...((await findServer(core.db, row.id)) ?? row), ...changed };
-      // Here it has the plain name below.
+      // This response calls the attribute `user_data`.
       const { 'OS-EXT-SRV-ATTR:user_data': _, ...shown } = await changedReply(core, request, now);
       const server = {
         ...shown,

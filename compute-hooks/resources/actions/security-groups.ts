@@ -1,4 +1,4 @@
-/** Security groups of a server: they are its ports', and the network service changes them as whoever asks. */
+/** Changes a server's security groups by updating its ports as the caller. */
 import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure } from '../../failures.ts';

@@ -1,4 +1,4 @@
-/** On the shelf and off it. */
+/** Server actions for shelving, offloading and unshelving. */
 import Type from 'typebox';
 import * as fields from '../../fields.ts';
 import { parseFlavor } from '../../guests/flavor-facts.ts';

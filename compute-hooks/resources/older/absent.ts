@@ -1,4 +1,4 @@
-/** What is not there yet, said as such: each answers 501 in Nova's words. `docs/api-coverage.md` lists them. */
+/** Unimplemented Nova routes, which return 501. `docs/api-coverage.md` lists them. */
 import type { Method, Route } from '#cloud/api';
 import { type ComputeCaller, compute } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';

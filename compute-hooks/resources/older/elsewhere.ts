@@ -1,7 +1,4 @@
-/**
- * What other services have and versions before 2.36 show here, each as one declaration: where it is, and its words here. The other service
- * is asked as whoever asks here.
- */
+/** Declares Nova's proxy APIs (before 2.36), which call another service with the caller's token. */
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute, parameter, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
@@ -15,25 +12,25 @@ export type Row = Readonly<Record<string, unknown>>;
 export interface Elsewhere {
   readonly path: string;
   readonly policy: string;
-  /** What one and several are called here. */
+  /** Nova's singular and plural body keys. */
   readonly names: readonly [one: string, several: string];
   readonly there: Pick<Question, 'service' | 'version'> & {
     readonly path: string;
-    /** One may come as it is, without a name around it. */
+    /** The singular key is undefined if the service returns a bare object. */
     readonly names: readonly [one: string | undefined, several: string];
-    /** Where the list with everything is, if not at the path itself. */
+    /** The path of the detailed listing, if it differs from `path`. */
     readonly detail?: string;
   };
   readonly missing: string;
-  /** Whether there is a list with everything and another, which may be of less. */
+  /** Whether Nova has both a brief and a detailed listing. */
   readonly hasDetail?: boolean;
-  /** The status that says that one is gone; without it none can be deleted here. */
+  /** The status of a successful deletion. Absent if the proxy cannot delete. */
   readonly deleted?: number;
-  /** What it is called here that one cannot be deleted because it is in use. */
+  /** Nova's error for deleting a resource that is in use. */
   readonly inUse?: ComputeCode;
-  /** Of lists: what of it is meant. */
+  /** The query string for listings. */
   query?(request: Request): string;
-  /** Fails for what may not be deleted. */
+  /** Throws if the resource must not be deleted. */
   checkDelete?(row: Row): void;
   views(
     core: ComputeCore,
@@ -61,7 +58,7 @@ export const questionTo = (
 const within = (body: Row, name: string | undefined): Row =>
   name === undefined ? body : (body[name] as Row);
 
-/** The one that the path names, in the other service's words. */
+/** Fetches the resource in the path, in the other service's format. */
 export async function theOne(
   core: ComputeCore,
   request: Request,
@@ -74,7 +71,7 @@ export async function theOne(
   return within(body, elsewhere.there.names[0]);
 }
 
-/** Makes or changes one, and shows it. */
+/** Creates or updates a resource, and returns Nova's view of it. */
 export async function write(
   core: ComputeCore,
   request: Request,
@@ -88,7 +85,7 @@ export async function write(
   return { body: { [names[0]]: view } };
 }
 
-/** `limit` and `offset` count here: the other service may know neither, or others. */
+/** Applies `limit` and `offset` locally, because the other service may not support them. */
 function pageOf(request: Request, rows: readonly Row[]): readonly Row[] {
   const [offset, limit] = ['offset', 'limit'].map((name) => {
     const value = request.query.get(name) ?? '0';
@@ -98,7 +95,7 @@ function pageOf(request: Request, rows: readonly Row[]): readonly Row[] {
   return rows.slice(offset, limit === 0 ? undefined : offset + limit);
 }
 
-/** Reading, and deleting where that was possible. */
+/** Builds the list and show routes, and the delete route if Nova has one. */
 export function routesOf(core: ComputeCore, elsewhere: Elsewhere): Route<ComputeCaller>[] {
   const { path, policy, names, there, hasDetail, deleted } = elsewhere;
   const list = (brief: boolean) => async (request: Request) => {

@@ -1,4 +1,4 @@
-/** Hosts as versions before 2.43 show them, and hypervisors found by name and by servers before 2.53; and audits, of which there are none. */
+/** Legacy routes: `os-hosts` (before 2.43), hypervisor search (before 2.53) and usage audits. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { parseIsoTime } from '#common';
@@ -91,7 +91,7 @@ async function theHost(core: ComputeCore, request: Request): Promise<HostView> {
   });
 }
 
-/** What there is, what is given out, and what each project has of it. */
+/** A host's total resources, its usage, and the usage of each project. */
 async function sharesOf(core: ComputeCore, { row, used, inventories }: HostView) {
   const share = (project: string, cpu: number, memory_mb: number, disk_gb: number) => ({
     host: row.name,
@@ -171,7 +171,7 @@ function hypervisorsByName(core: ComputeCore): Route<ComputeCaller>[] {
   ];
 }
 
-/** Usage is counted from the servers themselves, whenever it is asked for: no host has audits to do. */
+/** Usage is computed on demand, so no host has audit tasks. */
 function auditRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const reply = async (beforeMs: number) => {
     const hosts = await hostViews(core, core.db);

@@ -1,4 +1,4 @@
-/** Images as versions before 2.36 show them: the image service's, in Nova's words. */
+/** Nova's image proxy API (before 2.36). */
 import { type Pairs, propertyRoutes, type Route } from '#cloud/api';
 import { type ComputeCaller, compute, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
@@ -23,7 +23,7 @@ interface Image {
 const untilMetadata = { until: '2.38' } as const;
 const policy = 'os_compute_api:images';
 
-/** What an image is made of; everything else is a property that somebody has set. */
+/** Glance's core attributes. All others are user properties. */
 const own = new Set(
   `id name status size min_disk min_ram created_at updated_at visibility protected checksum owner disk_format container_format tags self file
    schema virtual_size os_hidden os_hash_algo os_hash_value locations direct_url stores`.split(
@@ -124,7 +124,7 @@ function metadataRoutes(
 /** RFC 6901. */
 const pointer = (name: string) => name.replaceAll('~', '~0').replaceAll('/', '~1');
 
-/** Nova's filters in the image service's words. */
+/** Translates Nova's filters to Glance's. */
 function queryOf(requested: URLSearchParams): URLSearchParams {
   const query = new URLSearchParams();
   const copy = (name: string, as: string, change = (value: string) => value) => {

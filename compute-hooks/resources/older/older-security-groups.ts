@@ -1,4 +1,4 @@
-/** Security groups as versions before 2.36 have them, and clients still look them up: the network service's, in Nova's words. */
+/** Nova's security group proxy API (before 2.36), which some clients still use. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute, parameter, projectOf, type Request } from '../../caller.ts';
@@ -151,7 +151,7 @@ function idIn(request: Request, name: string): string {
   throw computeFailure('missing', { why: `Security group ${id.slice(0, 64)} not found.` });
 }
 
-/** What Nova asks of a rule before it asks the network service. */
+/** Applies Nova's own validation, and translates the rule for Neutron. */
 function ruleOf(spec: Type.Static<typeof newRule>): object {
   const protocol = spec.ip_protocol?.toLowerCase() ?? null;
   if (protocol !== null && !['tcp', 'udp', 'icmp'].includes(protocol))
@@ -174,7 +174,7 @@ function ruleOf(spec: Type.Static<typeof newRule>): object {
   };
 }
 
-/** Groups that rules speak of are shown by name. */
+/** Remote groups are shown by name. */
 async function namesOf(
   core: ComputeCore,
   request: Request,
@@ -209,7 +209,7 @@ function view(group: Group, names: ReadonlyMap<string, Group>) {
 function ruleView(rule: Rule, names: ReadonlyMap<string, Group>) {
   const remote = names.get(rule.remote_group_id ?? '');
   const any = rule.ethertype === 'IPv6' ? '::/0' : '0.0.0.0/0';
-  // Without ports everything of a protocol is meant, which Nova writes out.
+  // Nova shows a rule without ports as the protocol's full range.
   const [least, most] = rule.protocol === 'icmp' ? [-1, -1] : [1, 65_535];
   return {
     id: rule.id,

@@ -1,4 +1,4 @@
-/** Floating IPs, networks, volumes and snapshots as versions before 2.36 show them: the other services', in Nova's words. */
+/** Nova's proxy APIs for floating IPs, networks, volumes and snapshots (before 2.36). */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute, projectOf, type Request } from '../../caller.ts';
@@ -13,7 +13,7 @@ const text = (value: unknown) => (typeof value === 'string' ? value : null);
 const network = { service: 'network' } as const;
 const volume = { service: 'volume', version: 'volume 3.59' } as const;
 
-/** The client's project’s own, and what is shared with it. */
+/** The caller's own networks, and those shared with its project. */
 const networks: Elsewhere = {
   path: '/os-networks',
   policy: 'os_compute_api:os-networks:view',
@@ -141,7 +141,7 @@ const newSnapshot = fields.object({
   force: Type.Optional(fields.flag),
 });
 
-/** Id → name of the networks that floating IPs come from. */
+/** ID → name of each external network. */
 async function namesOfPools(core: ComputeCore, request: Request): Promise<Map<string, string>> {
   const question = questionTo(networks, 'GET', '?router:external=true');
   const { networks: listed } = (await ask(core, request, question)) as {
@@ -150,7 +150,7 @@ async function namesOfPools(core: ComputeCore, request: Request): Promise<Map<st
   return new Map(listed.map(({ id, name }) => [id, name]));
 }
 
-/** Port → the server it is of. */
+/** Port ID → server ID. */
 async function devicesOf(core: ComputeCore, request: Request, rows: readonly Row[]) {
   const ids = rows.flatMap(({ port_id: id }) => text(id) ?? []);
   if (ids.length === 0) return new Map<string, string>();

@@ -1,4 +1,4 @@
-/** Making servers: one or many at once, from an image or a volume, with more disks and ports. */
+/** `POST /servers`: creates one or more servers from an image or a volume. */
 
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
@@ -87,7 +87,7 @@ const createBody = closedObject({
 });
 type ServerSpec = Static<typeof server>;
 
-/** Fields and the version that has them. */
+/** Field → the microversion that introduced it. */
 const newer: Readonly<Record<string, number>> = {
   description: 19,
   tags: 52,
@@ -216,7 +216,7 @@ async function planOf(
   };
 }
 
-/** The one called default is made when the first port is. */
+/** `default` is always accepted, because it is created with the first port. */
 async function refuseUnknownGroups(
   core: ComputeCore,
   request: Request,
@@ -270,7 +270,7 @@ async function groupOf(core: ComputeCore, id: unknown, projectId: string) {
   return row;
 }
 
-/** As many as there is space for between the least and the most that were asked for, in one transaction. */
+/** Creates as many servers as fit between `min_count` and `max_count`, in one transaction. */
 async function makeAll(core: ComputeCore, request: Request, plan: Plan): Promise<ServerRow[]> {
   refuseImpossible(driverRequest(plan));
   await refuseUnknownTarget(core, plan);
@@ -278,7 +278,7 @@ async function makeAll(core: ComputeCore, request: Request, plan: Plan): Promise
   for (let count = max; ; count = Math.max(min, Math.floor(count / 2))) {
     const disks: DiskRequest[][] = [];
     try {
-      // Volumes first: the servers' transaction waits for nobody.
+      // Volumes are created first, so that the transaction does not wait for another service.
       for (let at = 0; at < count; at++) disks.push(await withVolumes(core, request, plan.disks));
       return await core.changeOf(plan.projectId, async (transaction) => {
         const created: ServerRow[] = [];
@@ -458,7 +458,7 @@ function rowOf(core: ComputeCore, plan: Plan, at: number, count: number): Server
   };
 }
 
-/** A name that resolvers take, made from a name that people took. */
+/** Derives a valid DNS label from the server's display name. */
 export function hostnameOf(name: string, id: string): string {
   const plain = name
     .normalize('NFKD')

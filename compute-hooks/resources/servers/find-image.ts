@@ -1,4 +1,4 @@
-/** The image that a request names. */
+/** Resolves the image reference in a request. */
 import { isFailure } from '#common';
 import { callerOf, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';

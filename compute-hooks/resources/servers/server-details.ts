@@ -1,4 +1,4 @@
-/** What belongs to one server: metadata, tags, addresses, history, diagnostics, topology. */
+/** Server subresources: metadata, tags, addresses, actions, diagnostics and topology. */
 
 import { sql } from 'kysely';
 import Type from 'typebox';
@@ -204,7 +204,7 @@ function addressRoutes(core: ComputeCore): Route<ComputeCaller>[] {
 
 function historyRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const path = '/servers/:server_id/os-instance-actions';
-  // History outlives its server.
+  // Instance actions remain readable after the server is deleted.
   const theRow = async (request: Request) => {
     const id = parameter(request, 'server_id');
     const row = await findRow(core.db, 'compute_server', { id });

@@ -1,4 +1,4 @@
-/** Which disks a new server gets: its root from an image or a volume, and what its block device mapping adds. */
+/** Plans a new server's disks from its image, flavor and block device mapping. */
 import Type, { type Static } from 'typebox';
 import { isFailure } from '#common';
 import { flagOf, type Request } from '../../caller.ts';
@@ -48,15 +48,14 @@ export interface DiskRequest {
   readonly device: string;
   readonly bootIndex: number | null;
   readonly sizeGib: number;
-  /** That it is a copy of. */
+  /** The image that the disk is cloned from. */
   readonly image?: Pick<BootImage, 'id' | 'volumeId' | 'isContainer'>;
   readonly deleteOnTermination: boolean;
   readonly tag: string | null;
-  /** The volume that is to be made for it. */
   readonly newVolume?: NewVolume;
 }
 
-/** As the volume service is asked for it. */
+/** A creation request for the volume service. */
 export interface NewVolume {
   readonly size?: number;
   readonly imageRef?: string;
@@ -111,7 +110,7 @@ export async function disksFor(
     disks.push(blank('ephemeral', flavor.ephemeralGib));
   if (flavor.swapMib > 0 && !disks.some(({ kind }) => kind === 'swap'))
     disks.push(blank('swap', Math.ceil(flavor.swapMib / 1024)));
-  // The disk that is booted from is the first that the guest sees. Empty ones of no size are none.
+  // Drops blank disks of size 0, and puts the boot disk first.
   const there = disks.filter(({ kind, sizeGib }) => !isBlank(kind) || sizeGib > 0);
   const ordered = there.toSorted((a, b) => Number(b.bootIndex === 0) - Number(a.bootIndex === 0));
   if (ordered.length > letters.length)
@@ -124,7 +123,7 @@ export const letters = 'abcdefghijklmnopqrstuvwxyz';
 function bootIndexOf(mapping: Mapping): number | null {
   if (mapping.boot_index !== undefined && mapping.boot_index !== null)
     return Number(mapping.boot_index);
-  // The older form names devices instead: the first is the one to boot from.
+  // In the legacy mapping, which names devices, the first device is the boot disk.
   const older =
     mapping.source_type === undefined && (mapping.volume_id ?? mapping.snapshot_id) != null;
   return older && /(^|\/)(x?vda|sda|hda)$/.test(mapping.device_name ?? '') ? 0 : null;
@@ -199,7 +198,7 @@ async function diskOf(
     const { swapMib, ephemeralGib } = plan.flavor;
     if ((mapping.guest_format ?? mapping.virtual_name) !== 'swap')
       return { ...blank('ephemeral', size ?? ephemeralGib), tag };
-    // The one size of a mapping that is told in MiB.
+    // Only a swap disk's size is in MiB.
     if (size !== undefined && size > swapMib)
       throw refused(
         'Block Device Mapping is Invalid: Swap drive requested is larger than instance type allows.',
@@ -217,7 +216,7 @@ async function diskOf(
   );
 }
 
-/** A volume out of an image or a snapshot, or an empty one, made with the server. */
+/** A volume created with the server: blank, or from an image or a snapshot. */
 async function newVolumeDisk(
   core: ComputeCore,
   request: Request,

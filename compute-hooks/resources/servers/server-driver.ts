@@ -1,4 +1,4 @@
-/** What a new server requires of its driver. */
+/** The driver requirements of a new server. */
 import { flagOf } from '../../caller.ts';
 import { type Capability, containerDriver, qemuDriver } from '../../drivers/capabilities.ts';
 import type { FlavorFacts } from '../../guests/flavor-facts.ts';

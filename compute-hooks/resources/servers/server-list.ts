@@ -1,6 +1,6 @@
 /**
- * Listing servers: what SQL knows is asked of SQL, what is computed is looked at row by row. Rows are looked at slim, and only those of the
- * page are read whole.
+ * Lists servers. Stored columns are filtered in SQL, and derived values row by row. Only the rows
+ * of the returned page are read in full.
  */
 import { type Page, readPage, type Sort, tagFilter, wholeNumber } from '#cloud/api';
 import { callerOf, flagOf, type Request } from '../../caller.ts';
@@ -48,7 +48,7 @@ const columns: Readonly<Record<string, keyof ServerRow>> = {
   access_ip_v6: 'access_ip_v6',
   launch_index: 'launch_index',
 };
-/** Filters that only administrators may use; from others they are passed over, as upstream does. */
+/** Admin-only filters. As in Nova, they are ignored for other users. */
 const administrators = new Set(['host', 'node', 'user_id', 'launch_index']);
 
 const sortColumns: Readonly<Record<string, keyof ServerRow>> = {
@@ -118,7 +118,7 @@ function slimQuery(core: ComputeCore, request: Request) {
   const { query } = request;
   const caller = callerOf(request);
   let select = core.db.selectFrom('compute_server').select(slim);
-  // The bare word is a yes, too.
+  // `all_tenants` without a value means true.
   const allTenants =
     query.get('all_tenants') === '' || flagOf(query.get('all_tenants'), 'all_tenants');
   const everywhere = caller.isAdmin && allTenants;
@@ -132,7 +132,7 @@ function slimQuery(core: ComputeCore, request: Request) {
   const visible = select;
   const deleted = caller.isAdmin && flagOf(query.get('deleted'), 'deleted', false);
   const { since, before } = changesIn(request);
-  // Who asks for changes wants to know what went, too.
+  // As in Nova, a query for changes includes deleted servers.
   if (deleted) select = select.where('deleted_at_us', 'is not', null);
   else if (since === undefined && before === undefined)
     select = select.where('deleted_at_us', 'is', null);
@@ -162,7 +162,7 @@ function sortsOf(query: URLSearchParams): Sort[] {
 
 type Keep = (row: SlimRow) => boolean;
 
-/** Filters on what is computed. */
+/** Filters on derived values. */
 function keepers(request: Request): Keep[] {
   const { query, minor } = request;
   const keep: Keep[] = [];
@@ -177,12 +177,12 @@ function keepers(request: Request): Keep[] {
     const value = query.get(name);
     if (value !== null) keep.push(matches(value, (row) => row[name] ?? ''));
   }
-  // Beside Nova's filters, as Cinder's: a part of the name, whatever its case.
+  // An extension borrowed from Cinder: `name~` matches a substring, ignoring case.
   const part = query.get('name~')?.toLowerCase();
   if (part !== undefined) keep.push(({ name }) => name.toLowerCase().includes(part));
   const vm = all('vm_state');
   if (vm.length > 0) keep.push((row) => vm.includes(vmState(row)));
-  // As upstream, deleted servers that can be restored are seen by who asks for them.
+  // As in Nova, soft-deleted servers are listed only on request.
   const isRequested = statuses.length + vm.length > 0 || query.has('deleted');
   if (!isRequested) keep.push((row) => row.mode !== 'soft-deleted' || row.deleted_at_us !== null);
   const tasks = all('task_state');
@@ -199,7 +199,7 @@ function keepers(request: Request): Keep[] {
   return keep;
 }
 
-/** What everybody may ask by from 2.83 on, and administrators always. */
+/** Filters that were admin-only before 2.83. */
 function lesserKeepers(request: Request): Keep[] {
   const { query, minor } = request;
   if (minor < 83 && !callerOf(request).isAdmin) return [];
@@ -209,7 +209,7 @@ function lesserKeepers(request: Request): Keep[] {
     const expected = flagOf(drive, 'config_drive');
     keep.push((row) => (row.config_drive === 1) === expected);
   }
-  // Of no server is more known than that it has begun.
+  // This filter treats every server's progress as 0.
   const progress = query.get('progress');
   if (progress !== null) keep.push(() => progress === '0');
   for (const [name, column] of [
@@ -225,7 +225,7 @@ function lesserKeepers(request: Request): Keep[] {
 
 const patternMax = 255;
 
-/** Names are looked for by pattern. Only what cannot be slow: anchors, dots and stars; the rest stands for itself. */
+/** Supports only anchors, dots and stars, so a pattern cannot be slow. The rest is literal. */
 function matches(pattern: string, text: (row: SlimRow) => string): Keep {
   if (pattern.length > patternMax)
     throw refused(`A server filter is too long. Use at most ${patternMax} characters`);
@@ -258,7 +258,7 @@ function containsInOrder(
   return true;
 }
 
-/** By address: asked of the network, which knows. */
+/** The `ip` and `ip6` filters query the network service. */
 async function addressFilter(core: ComputeCore, query: URLSearchParams) {
   const expected = [query.get('ip'), query.get('ip6')].filter((value) => value !== null);
   if (expected.length === 0) return undefined;

@@ -1,4 +1,4 @@
-/** Which ports a new server gets: of networks that are named, ports that are there already, `auto`, or `none`. */
+/** Plans a new server's ports from networks, existing ports, `auto` or `none`. */
 import Type, { type Static } from 'typebox';
 import { isFailure } from '#common';
 import type { Request } from '../../caller.ts';

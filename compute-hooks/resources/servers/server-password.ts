@@ -1,4 +1,4 @@
-/** The password that a guest has set and told, encrypted with its owner's key: kept until it is cleared. */
+/** `os-server-password`: the password that a guest posted, encrypted with its key pair. */
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';

@@ -1,4 +1,4 @@
-/** Servers as the API shows them, version by version. */
+/** API views of servers, by microversion. */
 
 import { createHash } from 'node:crypto';
 import { findRow } from '#cloud/state';
@@ -19,13 +19,13 @@ export interface ServerFacts {
   readonly row: ServerRow;
   readonly ports: readonly ServerPort[];
   readonly disks: readonly DiskRow[];
-  /** Of its driver, unless that is QEMU's. */
+  /** The driver's capabilities; absent for QEMU. */
   readonly capabilities?: readonly string[] | undefined;
 }
 
 const oneQueryMax = 500;
 
-/** What a page of servers is shown from, asked for at once. */
+/** Loads the related data for a page of servers in batches. */
 export async function serverFacts(
   core: ComputeCore,
   rows: readonly ServerRow[],
@@ -72,7 +72,7 @@ export function serverSummary(request: Request, row: ServerRow): View {
 }
 
 export interface DetailOptions {
-  /** One server, not one of a list. */
+  /** True when showing one server rather than a listing. */
   readonly alone?: boolean;
   readonly hostStatus?: string;
 }
@@ -151,7 +151,7 @@ const withProgress = new Set([
 const hostStatusOf = (row: ServerRow, status: string | undefined) =>
   row.host === null ? '' : (status ?? 'UP');
 
-/** Tells servers on one host apart from others, and the host's name to nobody. */
+/** An opaque `hostId`, which distinguishes hosts without revealing their names. */
 function hostIdOf(row: ServerRow): string {
   if (row.host === null) return '';
   return createHash('sha224').update(`${row.project_id}${row.host}`).digest('hex');
@@ -238,7 +238,7 @@ function administratorView(request: Request, row: ServerRow): View {
   };
 }
 
-/** How the server's host is: for those who look at hosts. */
+/** The value of `host_status`. */
 export async function hostStatus(core: ComputeCore, row: ServerRow): Promise<string> {
   if (row.host === null) return '';
   const host = await findRow(core.db, 'compute_host', { name: row.host });

@@ -1,4 +1,4 @@
-/** Volumes that are made for a server: asked of the volume service as whoever asks for the server. */
+/** Creates a new server's volumes through the volume API, with the caller's token. */
 import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { ask, attempt } from '../../service-calls.ts';
@@ -6,7 +6,7 @@ import type { DiskRequest, NewVolume } from './server-disks.ts';
 
 const version = 'volume 3.59';
 
-/** The requests with volumes in them; what was made before one failed goes again. */
+/** Returns the disks with their volume IDs. On failure, deletes the volumes created so far. */
 export async function withVolumes(
   core: ComputeCore,
   request: Request,
@@ -38,7 +38,7 @@ async function make(core: ComputeCore, request: Request, spec: NewVolume) {
   return { volumeId: volume.id, sizeGib: volume.size };
 }
 
-/** Those that no server was made for. */
+/** Deletes the volumes of a server that was not created. */
 export async function dropVolumes(
   core: ComputeCore,
   request: Request,

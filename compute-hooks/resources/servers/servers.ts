@@ -1,4 +1,4 @@
-/** Servers: list, show, change, delete. Making one is `create-server.ts`, its actions are in `actions/`. */
+/** Lists, shows, updates and deletes servers. See also `create-server.ts` and `actions/`. */
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route, retirementMs } from '#cloud/api';
 import { type ComputeCaller, callerOf, compute, flagOf, type Request } from '../../caller.ts';
@@ -36,7 +36,7 @@ export async function serverReply(
   });
 }
 
-/** What a change answers with: before 2.75 less than what is shown. */
+/** The response to an update or rebuild, which has fewer fields than a GET before 2.75. */
 export async function changedReply(
   core: ComputeCore,
   request: Request,
@@ -48,7 +48,7 @@ export async function changedReply(
   return { ...Object.fromEntries(shown), addresses: plainly(whole.addresses) };
 }
 
-/** Addresses without what kind they are and whose. */
+/** Addresses without their extended attributes (type and MAC). */
 function plainly(addresses: unknown): View {
   const lists = Object.entries(addresses as Record<string, readonly View[]>);
   return Object.fromEntries(
@@ -146,19 +146,19 @@ async function pageReply(
   return { body: { servers: await views(page.rows), ...next } };
 }
 
-/** Whoever did not lock it may not change it, administrators apart. */
+/** Only the user who locked a server, or an administrator, may change it. */
 export function refuseLocked(request: Request, row: ServerRow): void {
   if (row.locked_by === null || callerOf(request).isAdmin) return;
   throw computeFailure('locked', { id: row.id });
 }
 
-/** How long a deleted server stays: as long as all do, or as whoever deletes it asks for; 0 for not at all. */
+/** How long a deleted server stays restorable; 0 deletes it at once. */
 export function keptMs({ settings }: ComputeCore, restorable: boolean): number {
   const { reclaimAfterMs, restorableMs } = settings;
   return reclaimAfterMs > 0 || !restorable ? reclaimAfterMs : restorableMs;
 }
 
-/** Whatever is at work on it: that is ended first. Deleting twice is deleting once. */
+/** Preempts any running operation. Idempotent. */
 export async function beginDelete(
   core: ComputeCore,
   transaction: Tx,
@@ -176,7 +176,7 @@ export async function beginDelete(
   });
 }
 
-/** `asked`: the request wants it to stay restorable, so it is never deleted at once while the cloud keeps servers at all. */
+/** If the request is for a restorable deletion, never deletes at once unless retention is off. */
 async function beginDeleteOrKeep(
   core: ComputeCore,
   transaction: Tx,
@@ -187,7 +187,7 @@ async function beginDeleteOrKeep(
   if (forMs > 0 && row.mode === 'normal' && row.host !== null)
     return await beginSoftDelete(core, transaction, request, row);
   if (forMs === 0 || !asked) return await beginDelete(core, transaction, request, row);
-  // A shelved or rescued server cannot just be started again, but retiring it keeps its disks.
+  // A shelved or rescued server cannot simply be restarted, but retiring it keeps its disks.
   if (row.mode !== 'soft-deleted') await beginRetire(core, transaction, request, row, forMs);
 }
 

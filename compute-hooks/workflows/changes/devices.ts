@@ -1,4 +1,4 @@
-/** Disks and ports of a server that is there: plugged in while it runs, or there at its next start. */
+/** Attaches and detaches disks and ports: by hot plug, or at the server's next start. */
 
 import { deleteRows, updateRows } from '#cloud/state';
 import type { ComputeCore } from '../../core.ts';

@@ -1,4 +1,4 @@
-/** Starting a server again after its host has failed: on another host, or on the same one after a power loss. */
+/** Restarts a server after a host failure: on another host, or in place after a power loss. */
 import { isFailure, messageOf } from '#common';
 import type { ComputeCore } from '../../core.ts';
 import { attachmentOf, disksOf } from '../../rows.ts';
@@ -36,7 +36,7 @@ export const evacuationChanges: Readonly<Record<string, Change>> = {
   },
 };
 
-/** Revokes the old guest's credentials and raises the volume's epoch: whatever still runs on the lost host can write nothing more. */
+/** Revokes the old credentials and raises the volume's epoch, so the lost host cannot write. */
 async function fenceDisk(core: ComputeCore, server: ServerRow, disk: DiskRow): Promise<void> {
   if (disk.kind !== 'volume')
     return await core.engine.detach(disk.volume_id, disk.id, { force: true });
@@ -49,7 +49,10 @@ async function fenceDisk(core: ComputeCore, server: ServerRow, disk: DiskRow): P
   });
 }
 
-/** These changes run while storage and OVN are still recovering, and nobody is there to repeat them. QEMU exits if a disk does not open. */
+/**
+ * Retries, because these changes run unattended while storage and OVN are recovering, and QEMU
+ * exits if a disk does not open.
+ */
 function retrying(run: Change['run']): Change['run'] {
   return async (core, step) => {
     try {

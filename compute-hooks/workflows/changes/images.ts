@@ -1,6 +1,6 @@
 /**
- * An image of a server: a snapshot of its root disk, by reference. A server that runs goes on running: for the moment of the snapshot, what it
- * has not yet written goes to the disk, and nothing else does. One without a guest agent gives what a power cut would leave.
+ * Creates an image as a snapshot of a server's root disk. A guest agent freezes the file systems
+ * meanwhile; without one, the snapshot is crash-consistent.
  */
 
 import { Failure } from '#common';
@@ -43,7 +43,7 @@ export const imageChanges: Readonly<Record<string, Change>> = {
   },
 };
 
-/** Where the server's host is out of reach, its disk is still there to be copied. */
+/** The disk can be snapshotted even while the server's host is unreachable. */
 async function whileStill(
   core: ComputeCore,
   server: ServerRow,

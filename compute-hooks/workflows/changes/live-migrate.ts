@@ -1,15 +1,15 @@
 /**
- * A guest moves to another host while it runs. Its disks stay where they are: both hosts reach them by NBD, each by secrets of its own.
+ * Live migration. Disks are not copied: both hosts reach them over NBD, with separate credentials.
  *
- *  1. There: ports are plugged in beside those here, disks offered to a second holder, and a twin is begun that stands still.
- *  2. The memory is copied while the guest runs, then the guest stops, flushes, and the last of its memory follows.
- *  3. The row says that it is there now. From here on there is no way back.
- *  4. Here: the guest is ended, and the secrets of this host are worth nothing: its connections are cut by the gateway, whatever became of
- *     its hypervisor. Invariant: nothing can write from here when the twin begins.
- *  5. There: the guest goes on, its ports follow.
+ *  1. The destination plugs the ports, opens the disks and starts a paused guest.
+ *  2. Memory is copied. The source guest then pauses, flushes and sends the rest.
+ *  3. The row is switched to the destination. This is the point of no return.
+ *  4. The source guest is removed and its credentials revoked, which closes its connections.
+ *     Invariant: the source cannot write once the destination resumes, even if its host hangs.
+ *  5. The destination resumes the guest, and the ports are bound there.
  *
- * Broken off before 3, everything there is taken away and the guest goes on here; after it, what is left is done. Who begins again finds
- * a guest that has left whole, or its memory never arrived: then that of the guest here is the only one, and it goes on.
+ * An interruption before step 3 rolls back, and one after it rolls forward. If a retry finds that
+ * the memory was sent but never arrived, the source has the only copy and resumes.
  */
 
 import { findRow } from '#cloud/state';
@@ -65,7 +65,7 @@ export const liveChanges: Readonly<Record<string, Change>> = {
   },
 };
 
-/** A server that has not come to the host that it was to move to takes what it needs where it is. */
+/** Restores the allocations on the current host of a server that did not migrate. */
 export async function claimWhereItIs(
   core: ComputeCore,
   transaction: Tx,
@@ -107,13 +107,13 @@ async function copy(core: ComputeCore, step: ChangeStep): Promise<void> {
   } else await source.send(server.id, await target.hypervisor.receive(spec, { console }), sending);
 }
 
-/** After the row has said so there is no way back, be the guest there lost or not. */
+/** Rolls forward after the point of no return, even if the destination's guest is lost. */
 async function finishThere(
   core: ComputeCore,
   server: ServerRow,
   { from, write }: Pick<ChangeStep, 'write'> & { readonly from: string },
 ): Promise<void> {
-  // The server is evacuated from there.
+  // The destination is fenced, so the server will be evacuated from it.
   if (core.fenced.has(server.host ?? ''))
     return handOver(core, { ...server, power: 'stopped' }, from);
   const isLost = (await core.host(server.host).hypervisor.power(server.id)) === 'off';
@@ -131,7 +131,7 @@ async function recordLoss(
 }
 
 async function handOver(core: ComputeCore, server: ServerRow, from: string): Promise<void> {
-  // The host may be out of reach by now. What is left of the guest there stands still, and the gateway cuts it off.
+  // If the source is unreachable, its guest is paused and the gateway fences it.
   await leaving(core, server, from, () => core.host(from).hypervisor.remove(server.id));
   await settle(core, server, 'next');
   for (const disk of await disksOf(core.db, server.id))

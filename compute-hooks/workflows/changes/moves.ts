@@ -1,6 +1,6 @@
 /**
- * Another size, another host. Disks are volumes that every host reaches, so a move copies nothing: the guest ends here and starts there.
- * What a resize changes on the root disk can be taken back: it is preceded by a snapshot.
+ * Resize and cold migration. Every host reaches the disks, so the guest just restarts on the
+ * destination. A resize first snapshots the root disk, so that it can be reverted.
  */
 
 import { findRow, updateRows } from '#cloud/state';
@@ -62,7 +62,7 @@ export const moveChanges: Readonly<Record<string, Change>> = {
       const before = input.before as Before;
       await returnTo(core, transaction, serverId, before);
     },
-    // The root disk is not reverted: the guest may have run and written to it, and nobody asked to discard that.
+    // The root disk is not reverted, because the guest may already have written to it.
     undo: async (core, step) => {
       const before = step.input.before as Before;
       await removeGuest(core, step.server);
@@ -72,7 +72,7 @@ export const moveChanges: Readonly<Record<string, Change>> = {
         await startGuest(core, returned, step.signal);
       } catch (error) {
         if (!isFailure(error)) throw error;
-        // The server ends in ERROR either way. Retrying without end would block its reboot and its deletion.
+        // The server ends in ERROR anyway. Endless retries would block its reboot and deletion.
         core.log.warn(
           { err: error, server: returned.id },
           'could not restart the guest after a failed resize',
@@ -114,7 +114,7 @@ export const moveChanges: Readonly<Record<string, Change>> = {
       };
     },
   },
-  /** A server that is off leaves its host: what is left of its guest there goes. */
+  /** Moves a stopped server, and removes the remains of its guest from the source. */
   relocate: {
     run: async (core, { server, input }) => {
       await removeGuest(core, { ...server, host: String(input.from) });
@@ -130,7 +130,7 @@ async function setSize(core: ComputeCore, diskId: string, size_gib: number): Pro
   await updateRows(core.db, 'compute_disk', { id: diskId }, { size_gib });
 }
 
-/** What was written since the resize is lost, as upstream's copy would be. The disk keeps the size that it has grown to: volumes do not shrink. */
+/** As in Nova, writes since the resize are lost. The disk keeps its size: volumes cannot shrink. */
 async function revertRoot(core: ComputeCore, server: ServerRow, before: Before): Promise<void> {
   const root = await rootOf(core, server.id);
   if (root === undefined) return;
@@ -140,7 +140,7 @@ async function revertRoot(core: ComputeCore, server: ServerRow, before: Before):
   );
 }
 
-/** Gives a server without a guest its old flavor and host, and returns it as it is to be started. */
+/** Restores the old flavor and host of a server without a guest, and returns its new row. */
 async function moveBack(
   core: ComputeCore,
   { server, write }: Pick<ChangeStep, 'server' | 'write'>,
@@ -160,7 +160,7 @@ async function moveBack(
   return { ...server, ...row, mode: 'normal' };
 }
 
-/** Claims and quotas as they were. */
+/** Restores the previous allocations and quota usage. */
 async function returnTo(
   core: ComputeCore,
   transaction: Tx,

@@ -1,4 +1,4 @@
-/** On, off, again, still, asleep. */
+/** Power changes: start, stop, reboot, pause, suspend and soft deletion. */
 import { guestSpec } from '../../guests/guest-spec.ts';
 import type { Change } from '../change-server.ts';
 import { startGuest } from '../parts.ts';
@@ -23,7 +23,7 @@ export const powerChanges: Readonly<Record<string, Change>> = {
       return { row: { power: 'running' } };
     },
   },
-  /** Power off, power on: also repairs a server that is in error. */
+  /** A power cycle, which also recovers a server from ERROR. */
   'reboot-hard': {
     run: async (core, { server, signal }) => {
       const { hypervisor } = core.host(server.host);
@@ -57,7 +57,7 @@ export const powerChanges: Readonly<Record<string, Change>> = {
       return { row: { power: 'running' } };
     },
   },
-  /** Off, and out of sight until it is restored or its time is up. */
+  /** Stops the server and hides it until it is restored or reclaimed. */
   'soft-delete': {
     run: async (core, { server }) => {
       const { hypervisor } = core.host(server.host);

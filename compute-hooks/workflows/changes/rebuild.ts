@@ -1,4 +1,4 @@
-/** The same server on a new root disk; and rescue, which starts it from another disk with its own beside it. */
+/** Rebuild, which replaces a server's root disk, and rescue, which boots it from another disk. */
 
 import type { Operation } from '#cloud/operations';
 import { deleteRows, findRow, tablesOf } from '#cloud/state';
@@ -12,13 +12,13 @@ import type { Change, ChangeStep } from '../change-server.ts';
 import { missingIsDone } from '../missing.ts';
 import { dropDisk, makeDisk, removeGuest, startGuest, withSource } from '../parts.ts';
 
-/** What the new disk is to be a copy of; the image's volume may still have been on its way when the change was asked for. */
+/** The new disk's source. The image may still have been converting at the time of the request. */
 const sourceIn = ({ sourceId, imageId }: ChangeStep['input']) => ({
   source_id: typeof sourceId === 'string' ? sourceId : null,
   image_id: typeof imageId === 'string' ? imageId : null,
 });
 
-/** With its new content and what else was to change; one that was off stays off. */
+/** Applies the rebuild's other changes, and starts the guest unless it was stopped. */
 async function begun(core: ComputeCore, step: ChangeStep) {
   const { server, signal, input } = step;
   const power = input.rests === true ? ('stopped' as const) : ('running' as const);
@@ -28,7 +28,7 @@ async function begun(core: ComputeCore, step: ChangeStep) {
   return { row: { mode: 'normal' as const, power, launched_at_us: core.clock.nowUs() } };
 }
 
-/** What a rebuild has overwritten in the rows of the server and of its root disk; in `before_json` while it is at work. */
+/** The server's and root disk's previous values, kept in `before_json` during a rebuild. */
 interface BeforeRebuild {
   readonly rebuild?: { readonly server: Partial<ServerRow>; readonly disk: RootSource };
 }
@@ -65,7 +65,7 @@ async function swapRoot(transaction: Tx, from: DiskRow, to: RootSource): Promise
   return numUpdatedRows === 1n;
 }
 
-/** A controller that was paused may resume long after its rebuild has ended, and must replace nothing then. */
+/** A paused controller may resume after its rebuild has ended, and must then replace nothing. */
 async function checkAtWork(transaction: Tx, { server, operation }: ChangeStep): Promise<void> {
   if ((await findServer(transaction, server.id))?.operation_id !== operation.id)
     throw superseded(server.id);
@@ -82,7 +82,7 @@ const superseded = (serverId: string) =>
   );
 
 export const rebuildChanges: Readonly<Record<string, Change>> = {
-  /** Of a server that boots from a volume, which stays; the image is missing when its content stays as well. */
+  /** Reimages a boot volume in place. Without an image, its content is kept. */
   'rebuild-volume': {
     run: async (core, step) => {
       const { server, signal, input, operation } = step;
@@ -177,7 +177,7 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
       const { hypervisor } = core.host(server.host);
       for (const disk of await disksOf(core.db, server.id)) {
         if (disk.kind !== 'rescue') continue;
-        // The rescue system has nothing to lose. Without its disk the server itself may run already, if this was broken off before.
+        // The rescue system needs no graceful stop. On a retry without its disk, this is skipped.
         await hypervisor.stop(server.id, { graceMs: 0 });
         await dropDisk(core, disk, { force: true });
         await deleteRows(core.db, 'compute_disk', { id: disk.id });
@@ -189,7 +189,7 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
   },
 };
 
-/** Broken off anywhere, a server is rescued as long as it has a rescue disk. */
+/** After a failure at any point, the server is in RESCUE exactly if it has a rescue disk. */
 async function modeByDisks(
   core: ComputeCore,
   transaction: Tx,

@@ -14,7 +14,7 @@ import { closeDisks, dropDisk, makeDisk, releasePorts, removeGuest, startGuest }
 export const isBorrowed = (disk: DiskRow): boolean =>
   disk.kind === 'volume' && disk.delete_on_termination === 0;
 
-/** Ids under which the server and the volumes that are deleted with it count against quotas. */
+/** The quota holder IDs of the server and of the volumes that are deleted with it. */
 export async function quotaHoldersOf(transaction: Tx, serverId: string): Promise<string[]> {
   const own = (await disksOf(transaction, serverId)).filter(
     (disk) => disk.kind === 'volume' && !isBorrowed(disk),

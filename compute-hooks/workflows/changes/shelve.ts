@@ -1,6 +1,6 @@
 /**
- * Shelving: a server takes nothing of a host while nobody needs it. Its disks are volumes in the store already, so they stay as they are (upstream has
- * to make an image of them on the way), and taking it off the shelf copies nothing either.
+ * Shelving releases a server's host. Its disks are already volumes, so unlike in Nova neither
+ * shelving nor unshelving copies them.
  */
 
 import type { ComputeCore } from '../../core.ts';

@@ -1,13 +1,14 @@
 /**
- * Another volume takes the place of one that a running server has, with the same bytes in it and under the same device.
+ * Volume swap: replaces a running server's volume with a copy, under the same device name.
  *
- *  1. The new one is reserved and reached, and the hypervisor copies to it while the guest goes on, until each write goes to both.
- *  2. The guest stands still for a moment, which flushes both. The row says that the new one is the server's. From here on there is no way back.
- *     Invariant: the new one has everything that the guest was ever told is written, whatever becomes of guest, host or program.
- *  3. The hypervisor lets go of the old one, and the guest goes on.
- *  4. The old one is given back.
+ *  1. The new volume is reserved, and the hypervisor mirrors the old one to it.
+ *  2. The guest pauses, which flushes both, and the row is switched. This is the point of no
+ *     return. Invariant: the new volume has every acknowledged write, whatever crashes.
+ *  3. The hypervisor pivots to the new volume, and the guest resumes.
+ *  4. The old volume is released.
  *
- * Broken off before 2, the new one is given back; after it, what is left is done. A guest that was ended in between starts with the new one.
+ * An interruption before step 2 releases the new volume, and one after it rolls forward. A guest
+ * that stopped in between starts with the new volume.
  */
 import type { ComputeCore, ComputeHost } from '../../core.ts';
 import { guestDisk } from '../../guests/guest-spec.ts';
@@ -35,7 +36,7 @@ export const swapChanges: Readonly<Record<string, Change>> = {
       const swap = await theSwap(core, step);
       if (swap === undefined) return;
       const { server, disk } = swap;
-      // A host that is out of reach is not waited for: its servers may have to go elsewhere, and what is left there is cut off.
+      // Does not wait for an unreachable host, which would block evacuation. The host is fenced.
       const host = core.hosts.get(server.host ?? '');
       if (disk.volume_id === step.input.volumeId) return finish(core, swap, host);
       const hypervisor = host?.hypervisor;
@@ -48,7 +49,7 @@ export const swapChanges: Readonly<Record<string, Change>> = {
   },
 };
 
-/** Undefined when it has ended already. */
+/** Undefined if the swap has already ended. */
 async function theSwap(
   core: ComputeCore,
   { server, input }: Pick<ChangeStep, 'server' | 'input'>,
@@ -58,7 +59,7 @@ async function theSwap(
   return { server, disk };
 }
 
-/** The same disk with its volumes in each other's places. */
+/** The disk with its two volumes exchanged. */
 const turned = (disk: DiskRow): DiskRow => ({
   ...disk,
   volume_id: disk.other_volume_id ?? disk.volume_id,
@@ -100,7 +101,7 @@ async function finish(
   if (host !== undefined && (await host.hypervisor.power(server.id)) !== 'off') {
     const { hypervisor } = host;
     const there = await guestDisk(core, host, server, disk);
-    // A copy that broke off in this very moment is made again: the guest stands still, or has the new one.
+    // Restarts a mirror that just failed. That is safe: the guest is paused or has pivoted.
     await hypervisor.mirrorDisk(server.id, there, {
       signal: new AbortController().signal,
       progress: () => {},

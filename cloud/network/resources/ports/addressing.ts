@@ -1,4 +1,6 @@
-/** A port's fixed addresses: what it asked for, or one of each version that the network has; sorted as text, whatever the order they were asked in. */
+/**
+ * Allocates a port's fixed IPs: those requested, or one per IP version. They are sorted as text.
+ */
 import { giveBack, givesItself, takeAny, takeSlaac, takeThis } from '../../addresses/allocation.ts';
 import { cidrOf, contains, parseIp } from '../../addresses/ip.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
@@ -19,7 +21,7 @@ const routers = [
   'network:router_interface_distributed',
 ];
 
-/** `asked` undefined: whatever the network offers. */
+/** Without requested addresses, allocates from the network's subnets. */
 export async function takeAddresses(
   core: NetworkCore,
   tx: Tx,
@@ -34,7 +36,7 @@ export async function takeAddresses(
     const fixed = await takeRequested(tx, network, subnets, port, one, taken);
     if (fixed !== undefined) taken.push(fixed);
   }
-  // What gives itself an address by its MAC does so whatever else was asked for.
+  // A guest configures its SLAAC addresses whether or not they were requested.
   if (!routers.includes(port.deviceOwner))
     for (const subnet of subnets)
       if (
@@ -132,7 +134,7 @@ async function takeRequested(
     return await takeThis(tx, subnet, address, port.portId);
   }
   if (givesItself(subnet) && !routers.includes(port.deviceOwner)) {
-    // One MAC gives itself one address of a subnet, however often that is asked for.
+    // A MAC has only one SLAAC address per subnet, however often it is requested.
     if (taken.some((fixed) => fixed.subnet_id === subnet.id)) return undefined;
     return await takeSlaac(tx, subnet, port.mac, port.portId);
   }
@@ -150,7 +152,7 @@ function within(subnet: Subnet, address: string): boolean {
   return ip !== undefined && contains(cidrOf(subnet.cidr), ip);
 }
 
-/** What stays, stays; what is new is taken; what is gone is given back. */
+/** Keeps unchanged addresses, allocates new ones and releases the rest. */
 export async function changeAddresses(
   core: NetworkCore,
   tx: Tx,
@@ -159,7 +161,7 @@ export async function changeAddresses(
   held: readonly FixedIp[],
   requested: readonly IpRequest[],
 ): Promise<FixedIp[]> {
-  // Each entry keeps one address; a repeated subnet asks for a further address.
+  // Each entry keeps one address; a repeated subnet requests another.
   const removed = [...held];
   const fresh: IpRequest[] = [];
   for (const one of requested.toSorted((a, b) => Number(isExact(b)) - Number(isExact(a)))) {

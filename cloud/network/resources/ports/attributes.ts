@@ -1,4 +1,4 @@
-/** What a port may be given. */
+/** The attributes of ports. */
 
 import {
   atStart,

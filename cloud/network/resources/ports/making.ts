@@ -1,4 +1,4 @@
-/** Ports made: their MAC, their addresses, their groups. */
+/** Creates a port with its MAC, fixed IPs and security groups. */
 import { newMac } from '../../addresses/mac.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { fail } from '../../failures.ts';
@@ -13,7 +13,7 @@ export interface NewPort {
   readonly mac_address?: string | undefined;
   readonly device_id?: string;
   readonly device_owner?: string;
-  /** Everything else, read already. */
+  /** The remaining attributes, already validated. */
   readonly rest?: Partial<Port>;
 }
 

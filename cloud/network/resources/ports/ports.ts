@@ -1,4 +1,4 @@
-/** Ports: where something is connected to a network. */
+/** The port resource. */
 
 import { canonicalMac } from '../../addresses/mac.ts';
 import { guardBalancerPort } from '../../balancing/vip-ports.ts';
@@ -64,7 +64,7 @@ export function ports(core: NetworkCore): Resource<'port'> {
 
 const holds = (list: unknown, value: string) => Array.isArray(list) && list.includes(value);
 
-/** `fixed_ips=ip_address=10.0.0.5`, `subnet_id=…`, `ip_address_substr=…`: one value of each kind that is asked for has to fit. */
+/** `fixed_ips=ip_address=…`, `subnet_id=…`, `ip_address_substr=…`: one value per key must match. */
 function byFixedIp(view: View, values: readonly string[]): boolean {
   const fixed = (Array.isArray(view.fixed_ips) ? view.fixed_ips : []) as Record<string, string>[];
   const kinds = Map.groupBy(values, (value) => value.split('=', 1)[0] ?? '');
@@ -214,7 +214,7 @@ async function updatePort(
   });
 }
 
-/** Each named option is set, or taken away where its value is null; others stay. */
+/** Sets the named options, removes those with a null value, and keeps the others. */
 function joinOptions(held: readonly DhcpOption[], input: readonly DhcpOption[]): DhcpOption[] {
   const key = (one: DhcpOption) => `${one.opt_name} ${one.ip_version}`;
   const joined = new Map(held.map((one) => [key(one), one]));
@@ -225,7 +225,7 @@ function joinOptions(held: readonly DhcpOption[], input: readonly DhcpOption[]):
   return [...joined.values()];
 }
 
-/** A `network:` port whose device is a router becomes an interface of it, so the router must be the caller's. */
+/** A `network:` port on a router becomes its interface, so the caller must own the router. */
 async function checkDevice(
   core: NetworkCore,
   tx: Tx,
@@ -241,7 +241,6 @@ async function checkDevice(
     );
 }
 
-/** A router's port is the router's business. */
 function checkDeviceChange(before: Port, input: Partial<Port>): void {
   const owned = before.device_owner.startsWith('network:router_');
   const changed =
@@ -272,7 +271,7 @@ async function changeMac(
   return mac;
 }
 
-/** An address that a floating one leads to cannot be taken away. */
+/** A fixed IP cannot be removed while a floating IP maps to it. */
 async function checkFloating(
   core: NetworkCore,
   tx: Tx,

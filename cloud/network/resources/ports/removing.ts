@@ -1,4 +1,4 @@
-/** A port's end: its addresses are free, what pointed at it does no more. */
+/** Deletes a port, releases its addresses and clears references to it. */
 
 import { giveBack } from '../../addresses/allocation.ts';
 import type { NetworkCore, Tx } from '../../core.ts';

@@ -1,4 +1,4 @@
-/** The port of a network from which its guests get DHCP's next hop to the metadata service: one per network, on every subnet with DHCP. */
+/** Each network's service port, the next hop to the metadata service on its DHCP subnets. */
 import { takeAny } from '../../addresses/allocation.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import type { Network, Port, Subnet } from '../../model/documents.ts';
@@ -21,7 +21,7 @@ export async function ensureServicePort(
   if (!subnet.enable_dhcp || subnet.ip_version !== 4 || network['router:external']) return present;
   if (present === undefined)
     return await makePort(core, tx, network, {
-      // Nobody's: it is no port of the project's quota.
+      // Without a project, so that it counts against no quota.
       project_id: '',
       device_id: serviceDevice(network.id),
       device_owner: serviceOwner,

@@ -1,4 +1,4 @@
-/** What is answered of ports: what they were given, and how they are. */
+/** API views of ports, with their derived status. */
 
 import type { Db, NetworkCore } from '../../core.ts';
 import { functionOwner } from '../../functions/declarations.ts';
@@ -39,7 +39,7 @@ export async function portViews(
   });
 }
 
-/** Up is what OVN says; a port that hangs on no host is down, one of a router is where its router is. */
+/** A guest's port is ACTIVE when OVN reports it up; a router's, while OVN is available. */
 export function statusOf(core: NetworkCore, port: Port): string {
   if (core.observed.refusalOf('port', port.id) !== undefined) return 'ERROR';
   if (!port.admin_state_up) return 'DOWN';

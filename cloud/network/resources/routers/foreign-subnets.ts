@@ -1,6 +1,6 @@
 /**
- * Which router interfaces a project may have on another project's subnet. A router that takes the
- * gateway IP, or advertises itself over IPv6, receives the traffic of everybody on the subnet.
+ * Restricts router interfaces on another project's subnet. A router that takes the gateway IP, or
+ * advertises itself over IPv6, receives all of the subnet's outbound traffic.
  */
 import { cidrOf, contains, parseIp } from '../../addresses/ip.ts';
 import type { Asker } from '../../caller.ts';
@@ -95,7 +95,7 @@ export async function approvePort(
 
 export interface ForeignInterface {
   readonly portId: string;
-  /** With the remedy. */
+  /** Includes the remedy. */
   readonly problem: string;
 }
 

@@ -1,4 +1,4 @@
-/** A router's gateway: a port of its own on an external network, whose first address is what SNAT shows. */
+/** A router's external gateway: a port whose first address is the SNAT source. */
 
 import type { Asker } from '../../caller.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
@@ -37,7 +37,7 @@ export async function setGateway(
   for (const subnet of subnets) await checkOverlap(core, tx, router, subnet);
   const requested = spec.external_fixed_ips;
   const port = await makePort(core, tx, network, {
-    // As with the reference, a gateway's port is nobody's, so that projects cannot touch it.
+    // As in Neutron, a gateway port has no project, so that tenants cannot change it.
     project_id: '',
     device_id: router.id,
     device_owner: gatewayOwner,

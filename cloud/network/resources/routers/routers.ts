@@ -1,4 +1,4 @@
-/** Routers: between a project's subnets, and by a gateway to an external network. */
+/** The router resource. */
 import { cidrOf, contains, parseIp } from '../../addresses/ip.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { fail } from '../../failures.ts';
@@ -137,7 +137,7 @@ async function updateRouter(
   return await changeGateway(core, tx, changed, gateway, asker);
 }
 
-/** Every next hop is a neighbour of the router, and no address of its own. */
+/** Each next hop must be on a connected subnet, and not an address of the router itself. */
 export async function checkRoutes(
   core: NetworkCore,
   tx: Tx,

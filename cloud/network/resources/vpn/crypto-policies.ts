@@ -51,7 +51,7 @@ export function proposalOf(policy: CryptoPolicy): string {
   return [cipher, ...(isAead(policy) ? prf : [auth]), groups[policy.pfs]].join('-');
 }
 
-/** `absent` are further values of Neutron's. */
+/** `absent` lists the values that Neutron accepts and that are not implemented. */
 const choice = (
   values: readonly string[],
   absent: readonly string[],

@@ -1,4 +1,4 @@
-/** A VPN gateway is a network function with a port on its router's external network and a transit link to the router. */
+/** VPN gateways: network functions with an external port and a transit link to a router. */
 import type { Static, TSchema } from 'typebox';
 import { Value } from 'typebox/value';
 import { cidrOf, overlaps } from '../../addresses/ip.ts';
@@ -68,7 +68,7 @@ export async function putGateway(core: NetworkCore, tx: Tx, gateway: Gateway): P
     ...reserved,
   ];
   for (const prefix of gateway.remotePrefixes) {
-    // Nothing may stand in the way of revoking a user.
+    // Existing prefixes are not checked again, so that revoking a user cannot fail.
     if (own?.transit?.remotePrefixes.includes(prefix)) continue;
     const other = overlapping(prefix, taken);
     if (other !== undefined)

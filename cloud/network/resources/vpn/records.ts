@@ -1,4 +1,4 @@
-/** What all VPN resources share: their addresses in the API, quotas, usage records and references. */
+/** Paths, quotas, usage records and reference checks shared by the VPN resources. */
 
 import { endUsage, setUsage } from '#cloud/usage';
 import { isFailure } from '#common';
@@ -31,7 +31,7 @@ const usageTypes: Partial<Record<Kind, string>> = {
   remote_user: 'remote-user',
 };
 
-/** `values` have been read by the resource's attributes. */
+/** `values` have been validated against the resource's attributes. */
 export async function insert<K extends keyof VpnKinds>(
   core: NetworkCore,
   tx: Tx,

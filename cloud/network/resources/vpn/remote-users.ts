@@ -1,4 +1,4 @@
-/** Remote users, who reach a router's subnets by WireGuard. The router's gateway comes with its first user and goes with its last. */
+/** WireGuard remote users. A router's VPN gateway exists while it has at least one user. */
 import { isoSeconds } from '#common';
 import { cidrOf, renderIp } from '../../addresses/ip.ts';
 import type { Db, NetworkCore, Tx } from '../../core.ts';

@@ -30,7 +30,7 @@ const kind = 'ipsec_site_connection';
 const pskLengthMax = 255;
 const defaultDpd = { action: 'hold', interval: 30, timeout: 120 };
 
-/** Neutron's alphabet, which lacks strongSwan's wildcards. Of its type prefixes, only those that take any text are allowed. */
+/** Neutron's alphabet, without strongSwan's wildcards. Only free-text type prefixes pass. */
 const identity: Reader = (value) => {
   const id = String(text(255)(value ?? ''));
   if (/^((keyid|fqdn|email):)?[\w.@-]*$/.test(id) || (isIP(id) === 6 && !id.includes('%')))

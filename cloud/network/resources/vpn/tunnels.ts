@@ -37,7 +37,7 @@ export async function declareTunnels(core: NetworkCore, tx: Tx, serviceId: strin
       service.subnet_id === null
         ? tunnels.flatMap(({ localPrefixes }) => localPrefixes)
         : prefixesOf([service.subnet_id], subnets),
-    // Also of disabled tunnels, whose traffic would otherwise leave unencrypted by the default route.
+    // Includes disabled tunnels, or their traffic would take the default route unencrypted.
     remotePrefixes: tunnels.flatMap(({ peerPrefixes }) => peerPrefixes),
   });
 }

@@ -103,7 +103,7 @@ test('IDs, addresses and public keys take no special character', async () => {
   }
 });
 
-test('what could not work is refused with its cause', async () => {
+test('an unworkable configuration is rejected with its cause', async () => {
   for (const cidr of ['10.1.0.128/25', '0.0.0.0/0', '172.24.4.0/30', '100.96.0.0/24'])
     expect(await connect({ peer_ep_group_id: await own.group('cidr', cidr) })).toMatch('overlaps');
   expect(await connect({ peer_ep_group_id: await own.group('cidr', 'fd00::/64') })).toMatch(
@@ -118,7 +118,7 @@ test('what could not work is refused with its cause', async () => {
   expect(await addUser({})).toMatch('OverQuota');
 });
 
-test('what a VPN uses stays until the VPN is deleted, which frees its ports and ends its usage', async () => {
+test("a VPN's dependencies stay until it is deleted, which frees its ports and ends its usage", async () => {
   const { router_id, subnet_id, references } = own;
   const service = `vpn/vpnservices/${references.vpnservice_id}`;
   const detach = () =>

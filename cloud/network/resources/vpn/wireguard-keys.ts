@@ -27,7 +27,7 @@ interface Client {
   readonly prefixes: readonly string[];
 }
 
-/** wg-quick runs commands from such a file, so it holds no text of a user's, not even in a comment. */
+/** wg-quick runs commands from this file, so it contains no user text, even in comments. */
 export const configurationOf = (client: Client): string => `[Interface]
 ${client.privateKey === undefined ? '# PrivateKey = your private key' : `PrivateKey = ${client.privateKey}`}
 Address = ${client.address}/32
