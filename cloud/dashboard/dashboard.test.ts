@@ -58,6 +58,7 @@ beforeAll(async () => {
     singleSignOn: signOnBy({}),
     live,
     bundler: new Bundler(),
+    clock: systemClock,
     log: silentLogger,
   });
   url = `http://127.0.0.1:${dashboard.port}`;

@@ -20,6 +20,7 @@ import type { Identity } from '#cloud/identity';
 import {
   type Address,
   acceptForwarded,
+  type Clock,
   clientOf,
   createHttpServer,
   decodeText,
@@ -30,7 +31,6 @@ import {
   messageOf,
   resolveClient,
   type ServerTls,
-  systemClock,
   systemNet,
   type TrustedProxies,
   withoutHeaders,
@@ -62,6 +62,7 @@ export interface DashboardParts {
   readonly live: Live;
   readonly downloads: Downloads;
   readonly singleSignOn: SingleSignOn;
+  readonly clock: Clock;
   readonly log: Logger;
 }
 
@@ -208,7 +209,7 @@ class DashboardRoutes {
   /** Browsers save what they open by an address, and send no header of ours there: the address itself is the proof. */
   private async offer(request: Request, response: Response): Promise<void> {
     const { token } = this.sessionOf(request);
-    const asked = await readJson(request);
+    const asked = await readJson(request, this.parts.clock);
     if (request.method !== 'POST' || !Value.Check(Offer, asked))
       throw new Failure(
         'invalid',
@@ -265,7 +266,7 @@ class DashboardRoutes {
     const from = clientOf(request).remoteAddress;
     if (request.method === 'POST') {
       wantOwnHeader(request);
-      const asked = await readJson(request);
+      const asked = await readJson(request, this.parts.clock);
       if (!Value.Check(LogIn, asked))
         throw new Failure(
           'invalid',
@@ -283,7 +284,7 @@ class DashboardRoutes {
     }
     const { token } = this.sessionOf(request);
     if (request.method === 'PUT') {
-      const asked = await readJson(request);
+      const asked = await readJson(request, this.parts.clock);
       if (!Value.Check(Enter, asked))
         throw new Failure(
           'invalid',
@@ -353,10 +354,10 @@ function isFromOrigin({ headers }: Request, own: string): boolean {
   return origin !== null && (origin.origin === own || origin.host === headers.host);
 }
 
-async function readJson(request: Request): Promise<unknown> {
+async function readJson(request: Request, clock: Clock): Promise<unknown> {
   const parts: Buffer[] = [];
   let bytes = 0;
-  const limit = systemClock.after(bodyMsMax, () => request.destroy());
+  const limit = clock.after(bodyMsMax, () => request.destroy());
   try {
     for await (const part of request as AsyncIterable<Buffer>) {
       bytes += part.length;

@@ -72,6 +72,7 @@ export function dashboardOf(
     cookies,
     live,
     downloads,
+    clock: systemClock,
     log,
     singleSignOn: new SingleSignOn({
       ...sealing,
