@@ -27,6 +27,7 @@ import {
   resolveClient,
   type ServerTls,
   type Timer,
+  unlessLate,
 } from '#common';
 import { Admission } from './admission.ts';
 import { type ApiBounds, apiBounds, isBelow } from './bounds.ts';
@@ -267,7 +268,7 @@ async function closeServer(app: FastifyInstance, clock: Clock): Promise<void> {
     closed = true;
   });
   while (!closed) {
-    await Promise.race([closing, clock.sleep(20)]);
+    await unlessLate(clock, 20, closing);
     app.server.closeIdleConnections();
   }
   await closing;

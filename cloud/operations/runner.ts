@@ -12,6 +12,7 @@
  */
 import { Value } from 'typebox/value';
 import {
+  backoffMs,
   type Clock,
   Failure,
   isFailure,
@@ -333,7 +334,7 @@ export class Runner {
     if (!this.mayUndo()) this.reportStuck(error);
     const { attempts } = this.row;
     const set = { attempts: attempts + 1, error: JSON.stringify(described) };
-    return { waitMs: Math.max(this.backOffMs(attempts), requestedDelayMs(error)), set };
+    return { waitMs: Math.max(this.retryDelayMs(attempts), requestedDelayMs(error)), set };
   }
 
   /** From here on everything is taken back, beginning with the step that may be half done. */
@@ -389,7 +390,7 @@ export class Runner {
       );
       this.reportStuck(error);
       const { attempts } = this.row;
-      return { waitMs: this.backOffMs(attempts), set: { attempts: attempts + 1 } };
+      return { waitMs: this.retryDelayMs(attempts), set: { attempts: attempts + 1 } };
     }
   }
 
@@ -445,9 +446,9 @@ export class Runner {
     return Math.max(0, (this.row.due_at_us - nowUs) / 1000);
   }
 
-  private backOffMs(attempts: number): number {
+  private retryDelayMs(attempts: number): number {
     const { retryMs, retryMsMax } = this.parts.settings;
-    return Math.min(retryMs * 2 ** Math.min(attempts, 20), retryMsMax);
+    return backoffMs(attempts, { firstMs: retryMs, maxMs: retryMsMax });
   }
 }
 

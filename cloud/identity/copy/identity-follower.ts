@@ -1,5 +1,5 @@
 /** Identity in the data plane: answers from the copy, and asks the control plane only for what cannot be copied. */
-import { Failure, isFailure, type Logger, reportFailure, reportSuccess } from '#common';
+import { Failure, isFailure, type Logger, reportFailure, reportSuccess, unlessLate } from '#common';
 import type { Identity, IdentitySource } from '../identity.ts';
 import { findProject } from '../project-owners.ts';
 import { mayRequest, type ServiceRequest } from '../rules/access-rules.ts';
@@ -7,7 +7,6 @@ import { isProjectOpen } from '../rules/context.ts';
 import { lentPrefix } from '../tokens/signed-tokens.ts';
 import type { CopiedIdentity } from './copied-identity.ts';
 import { CopyReader, type CopyReaderOptions } from './copy-reader.ts';
-import { endsWithin } from './ends-within.ts';
 
 /** What S3 and Swift need of identity. */
 export type ObjectIdentity = Pick<
@@ -175,7 +174,7 @@ export class IdentityFollower implements ObjectIdentity {
       () => this.lookAgain(),
       (error: unknown) => log.debug({ err: error }, 'the copy of identity was not updated'),
     );
-    if (await endsWithin(clock, updateMs, asked)) return;
+    if (await unlessLate(clock, updateMs, Promise.allSettled([asked]))) return;
     this.overdue += 1;
     void asked.then(() => {
       this.overdue -= 1;
@@ -185,7 +184,7 @@ export class IdentityFollower implements ObjectIdentity {
   private async ask<T>(question: (source: IdentitySource) => Promise<T>): Promise<T> {
     const answer = question(this.options.source());
     const limitMs = this.options.lease?.() === undefined ? answerMs : memberAnswerMs;
-    if (await endsWithin(this.options.clock, limitMs, answer)) return answer;
+    if (await unlessLate(this.options.clock, limitMs, Promise.allSettled([answer]))) return answer;
     throw new Failure(
       'unreachable',
       'identity-late',

@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { Client } from 'ldapts';
 import { LRUCache } from 'lru-cache';
-import { Failure, isFailure, messageOf, systemClock, systemTrust } from '#common';
+import { Failure, isFailure, messageOf, systemClock, systemTrust, unlessLate } from '#common';
 import type { Options } from './options.ts';
 
 const timeoutMs = 10_000;
@@ -101,11 +101,10 @@ export class Connection {
 }
 
 /** ldapts has no timeout for the handshake after StartTLS. */
-const handshakeInTime = (handshake: Promise<void>): Promise<void> =>
-  new Promise((resolve, reject) => {
-    const timer = systemClock.after(timeoutMs, () => reject(new Error('StartTLS timed out')));
-    handshake.finally(() => timer.cancel()).then(resolve, reject);
-  });
+async function handshakeInTime(handshake: Promise<void>): Promise<void> {
+  const completed = handshake.then(() => true);
+  if (!(await unlessLate(systemClock, timeoutMs, completed))) throw new Error('StartTLS timed out');
+}
 
 const unreachable = (error: unknown) =>
   new Failure(

@@ -1,5 +1,5 @@
 /** Identity's home: it decides the changes that other regions propose, and sends every change to all of them. */
-import { isFailure } from '#common';
+import { isFailure, unlessLate } from '#common';
 import type { IdentityCore, Tx } from '../core.ts';
 import { storedEpoch } from '../facts/stored-facts.ts';
 import { isInJournal, journalSince, trimJournal } from './journal.ts';
@@ -63,12 +63,9 @@ export class Home {
   }
 
   async distribute({ peers }: RegionView): Promise<void> {
-    const late = Promise.withResolvers<void>();
-    const timer = this.core.clock.after(confirmMsMax, late.resolve);
     const pushes = peers
       .filter((peer) => peer.isReachable)
       .map(({ name }) => this.feedTo(name).push());
-    await Promise.race([Promise.all(pushes), late.promise]);
-    timer.cancel();
+    await unlessLate(this.core.clock, confirmMsMax, Promise.all(pushes));
   }
 }

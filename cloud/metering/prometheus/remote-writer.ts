@@ -5,6 +5,7 @@
  * again. When too much waits, the oldest goes.
  */
 import {
+  backoffMs,
   type Clock,
   dispatcherFor,
   type Logger,
@@ -36,7 +37,7 @@ interface Refusal {
 
 const seriesAtOnce = 2_000;
 const answerTimeoutMs = 30_000;
-const pauseMs = { first: 1_000, longest: 60_000 };
+const backoff = { firstMs: 1_000, maxMs: 60_000 };
 const lookEveryMs = 1_000;
 
 export class RemoteWriter {
@@ -99,8 +100,7 @@ export class RemoteWriter {
       this.failures = 0;
       return this.waiting.length > 0 ? 'busy' : 'idle';
     }
-    const backOffMs = Math.min(pauseMs.longest, pauseMs.first * 2 ** this.failures);
-    const restMs = Math.max(backOffMs, refusal.retryAfterMs ?? 0);
+    const restMs = Math.max(backoffMs(this.failures, backoff), refusal.retryAfterMs ?? 0);
     this.failures++;
     this.notBeforeMs = clock.monotonicMs() + restMs;
     log.warn(
