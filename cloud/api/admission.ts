@@ -1,27 +1,27 @@
-/** Which API requests are served now, which wait, and which are refused. Every pool is shared by tenant. */
+/** Admission control: serves, queues or rejects requests, sharing each pool fairly by tenant. */
 import { Failure, FairGate, Shares } from '#common';
 import type { Caller } from './routes.ts';
 
 export interface AdmissionBounds {
-  /** Requests that one service works on, and that wait for it; reads and changes are counted apart. */
+  /** Per service. Reads and writes are counted separately. */
   readonly inFlightMax: number;
   readonly waitingMax: number;
-  /** Requests whose bodies stream. They last as long as their clients like, so none waits. */
+  /** Streaming requests last as long as the client takes, so they are never queued. */
   readonly streamsMax: number;
   readonly connectionsMax: number;
 }
 
-/** `own`: the route waits in a fair queue of its own. */
+/** `own`: the route has its own fair queue. */
 export type Queue = 'reads' | 'changes' | 'streams' | 'own';
 
-/** Whose share a caller uses: the project's, or without a project the user's own. */
+/** The tenant that a caller counts against: the project, or the user if there is none. */
 export const tenantOf = ({ userId, projectId }: Pick<Caller, 'userId' | 'projectId'>): string =>
   projectId ?? `user ${userId}`;
 
 export class Admission {
   private readonly bounds: AdmissionBounds;
   private readonly gates = new Map<string, FairGate>();
-  /** Requests of all services, waiting or served: each holds a connection. */
+  /** Queued and running requests of all services; each holds a connection. */
   private readonly requests: Shares;
 
   constructor(bounds: AdmissionBounds) {
@@ -29,7 +29,7 @@ export class Admission {
     this.requests = new Shares(bounds.connectionsMax);
   }
 
-  /** Waits for a place, and returns the function that frees it. Fails `busy` past the tenant's share. */
+  /** Waits for a slot and returns its release function. Fails `busy` above the tenant's share. */
   async enter(tenant: string, service: string, queue: Queue): Promise<() => void> {
     if (!this.requests.tryTake(tenant))
       throw new Failure(

@@ -1,4 +1,4 @@
-/** The limits of the API port. The data plane listens there too, and loads nothing else of this module. */
+/** Limits of the API port. The data plane imports this file, and no other of this module. */
 import type { AdmissionBounds } from './admission.ts';
 import type { EdgeBounds } from './edge.ts';
 
@@ -20,7 +20,7 @@ export const apiBounds: ApiBounds = {
   connectionsMax: 2_304,
   headerBytesMax: 32_768,
   requestTimeoutMs: 30_000,
-  // Longer than any client keeps a connection that it means to use again.
+  // Longer than any client keeps an idle connection for reuse.
   keepAliveMs: 72_000,
 };
 

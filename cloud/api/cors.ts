@@ -1,4 +1,4 @@
-/** Cross-origin requests of browsers (Fetch standard §3.2): only from origins that an operator names. */
+/** CORS (Fetch standard §3.2) for the origins that an operator has configured. */
 import type { FastifyInstance } from 'fastify';
 
 const methods = 'GET, HEAD, POST, PUT, PATCH, DELETE';
@@ -7,7 +7,7 @@ const headers =
 const exposed =
   'X-Subject-Token, X-Openstack-Request-Id, OpenStack-API-Version, Location, ETag, Content-Range, Idempotency-Replayed';
 
-/** `*` allows every origin, without credentials of the browser's own. */
+/** `*` allows every origin, but without browser credentials. */
 export function allowOrigins(app: FastifyInstance, origins: readonly string[]): void {
   if (origins.length === 0) return;
   app.addHook('onRequest', (request, reply, done) => {

@@ -1,4 +1,4 @@
-/** One service's requests from the socket to its handlers and back: token, body, policy, answer, account. */
+/** The request pipeline of a service: token, body, policy, handler, response and audit record. */
 
 import { finished } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
@@ -40,40 +40,39 @@ import type { ApiReply, ApiRequest, Caller, Method, Route } from './routes.ts';
 import { type BodyCheck, nestsDeeper } from './schema.ts';
 import { acceptStreams, bytesOf, drain, sendStream } from './streams.ts';
 
-/** What a token may be confined to: the method, and the path after the prefix. */
+/** What access rules match: the method, and the path after the prefix. */
 export interface RequestLine {
   readonly method: string;
   readonly path: string;
 }
 
 export interface ApiService<C extends Caller> {
-  /** `identity`, `image` …: the name in metrics and logs. */
+  /** The name in metrics and logs, such as `identity`. */
   readonly name: string;
   readonly dialect: Dialect;
   readonly policy: Policy;
   readonly routes: readonly Route<C>[];
-  /** The caller behind a token, or nothing, also when the token is not for such a request; never throws for a bad one. */
+  /** Undefined if the token is invalid or not allowed for this request; never throws for that. */
   authenticate(token: string, request: RequestLine): Promise<C | undefined>;
-  /** The same behind an `Authorization` header, for clients that know no tokens. */
+  /** Authenticates by an `Authorization` header, for clients that cannot use tokens. */
   logIn?(
     authorization: string,
     request: RequestLine & { readonly from: string },
   ): Promise<C | undefined>;
-  /** Headers on every reply of the service. */
+  /** Sent with every response. */
   readonly headers: Readonly<Record<string, string>>;
-  /** Another name of the header with the request's id, which older clients look for. */
+  /** An additional request ID header for older clients. */
   readonly olderRequestId?: string;
-  /** For a service whose API has microversions. */
   readonly versions?: Microversions;
 }
 
-/** Who did what, when, from where, and what came of it; of every request that changes something. */
+/** One request that may change state: its user, action, time, address and outcome. */
 export interface AuditRecord {
   readonly atUs: number;
   readonly service: string;
   readonly action: string;
   readonly method: string;
-  /** Without the query: filters may hold what is nobody's business in a log. A secret parameter is not filled in. */
+  /** Omits the query string and secret parameters, which may hold private data. */
   readonly path: string;
   readonly status: number;
   readonly userId: string | undefined;
@@ -84,9 +83,9 @@ export interface AuditRecord {
 }
 
 export interface EdgeBounds {
-  /** A streaming connection on which nothing moves for so long is ended. */
+  /** A streaming connection is closed after this long without traffic. */
   readonly streamIdleMs: number;
-  /** For so long a body that nobody reads is taken before its connection is ended. */
+  /** How long an unread body is drained before its connection is closed. */
   readonly drainMs: number;
 }
 
@@ -98,12 +97,12 @@ export interface ApiServerParts {
   readonly admission: Admission;
   readonly rates: RateLimiter;
   audit(record: AuditRecord): void;
-  /** Service → rules that replace its own. */
+  /** Policy overrides by service. */
   readonly policies: Readonly<Record<string, PolicyRules>>;
   readonly bounds: EdgeBounds;
-  /** What links begin with; without it, the scheme and host of the request. */
+  /** The origin of links; defaults to the scheme and host of the request. */
   readonly publicOrigin: string | undefined;
-  /** What remembers requests with a key; without it the key means nothing. */
+  /** Without it, `Idempotency-Key` is ignored. */
   readonly creations: Creations | undefined;
   readonly ask: AskNeighbour;
 }
@@ -140,8 +139,8 @@ export class Edge<C extends Caller> {
       return this.refuse(otherMethods.allowedAt(request.method, path), request, reply);
     });
     acceptJson(scope, this.service.dialect);
-    const byPlace = Map.groupBy(this.service.routes, ({ method, path }) => `${method} ${path}`);
-    const grouped = [...byPlace.values()];
+    const byMethodAndPath = Map.groupBy(this.service.routes, ({ method, path }) => `${method} ${path}`);
+    const grouped = [...byMethodAndPath.values()];
     for (const routes of grouped) if (!streams(routes)) this.addRoutes(scope, routes);
     for (const { path, methods, allowed } of otherMethods.mistakable())
       scope.route({
@@ -155,7 +154,7 @@ export class Edge<C extends Caller> {
     });
   }
 
-  /** Routes of one method and path, each for other versions. */
+  /** The routes share a method and path, and serve different microversions. */
   private addRoutes(scope: FastifyInstance, routes: readonly Route<C>[]): void {
     const [first] = routes;
     if (first === undefined) return;
@@ -175,7 +174,7 @@ export class Edge<C extends Caller> {
     reply: FastifyReply,
   ): Promise<void> {
     const { failures } = this.service.dialect;
-    // `DELETE /volumes/` names one of them, which has no name, and does not mean all.
+    // `DELETE /volumes/` addresses a volume with an empty ID, not the collection.
     if (allowed === undefined || request.url.split('?', 1)[0]?.endsWith('/') === true)
       return this.fail(failureOf(failures, 'route-missing'), request, reply);
     reply.header('Allow', allowed);
@@ -207,7 +206,7 @@ export class Edge<C extends Caller> {
     const startedMs = this.parts.clock.monotonicMs();
     let actor: Actor | undefined;
     let leave: (() => void) | undefined;
-    // Bodies that stream may take as long as they move.
+    // A streamed body has only an idle timeout.
     if (route.streams) letIdle(request, this.parts.bounds.streamIdleMs);
     try {
       const caller = await this.callerOf(request);
@@ -244,14 +243,14 @@ export class Edge<C extends Caller> {
     }
   }
 
-  /** An in-process call belongs to a request that was admitted already, or to an operation, which has its own limit. */
+  /** In-process calls skip admission: their request was admitted, or their operation has a slot. */
   private async admit(route: Route<C>, tenant: string): Promise<(() => void) | undefined> {
     if (isFromNeighbour() && !route.streams) return undefined;
     return await this.parts.admission.enter(tenant, this.service.name, route.queue);
   }
 
   private limitRate(request: FastifyRequest, caller: C | undefined): void {
-    // What a request asks for in turn was counted with it.
+    // An in-process call was counted with the request that made it.
     if (isFromNeighbour()) return;
     const who = caller === undefined ? addressOf(request) : `${caller.userId}/${caller.projectId}`;
     const waitS = this.parts.rates.take(who);
@@ -289,15 +288,15 @@ export class Edge<C extends Caller> {
 
   private checkMediaType(route: Route<C>, request: FastifyRequest): void {
     const { mediaTypes } = route;
-    const found = request.headers['content-type']?.split(';', 1)[0]?.trim().toLowerCase();
+    const mediaType = request.headers['content-type']?.split(';', 1)[0]?.trim().toLowerCase();
     if (mediaTypes === undefined) {
-      if (route.schema === undefined || found === undefined || found === 'application/json') return;
+      if (route.schema === undefined || mediaType === undefined || mediaType === 'application/json') return;
       throw failureOf(this.service.dialect.failures, 'body-invalid', {
         detail: 'expected application/json',
       });
     }
-    if (found !== undefined && mediaTypes.includes(found)) return;
-    throw commonFailure('media-type-unsupported', { found, expected: mediaTypes.join(', ') });
+    if (mediaType !== undefined && mediaTypes.includes(mediaType)) return;
+    throw commonFailure('media-type-unsupported', { found: mediaType, expected: mediaTypes.join(', ') });
   }
 
   private async enforce(route: Route<C>, api: ApiRequest<C, unknown>): Promise<void> {
@@ -306,7 +305,7 @@ export class Edge<C extends Caller> {
     throw failureOf(this.service.dialect.failures, 'forbidden-action', { action: route.policy });
   }
 
-  /** A request with a key is carried out once, however often it is sent. Log-ins create nothing, and streams are no creations. */
+  /** Applies `Idempotency-Key`, except to logins and streaming routes. */
   private async answerOf(
     route: Route<C>,
     api: ApiRequest<C, unknown>,
@@ -342,7 +341,7 @@ export class Edge<C extends Caller> {
     const question = url.indexOf('?');
     const { policy } = this;
     const params: Record<string, string> = Object.fromEntries(Object.entries(request.params ?? {}));
-    // Nothing has such an id, and not every database can be asked for it.
+    // No ID contains NUL, and PostgreSQL rejects it in a query.
     if (Object.values(params).some((value) => value.includes('\0')))
       throw failureOf(this.service.dialect.failures, 'route-missing');
     return {
@@ -359,7 +358,7 @@ export class Edge<C extends Caller> {
       requestId: request.id,
       globalRequestId: globalIdOf(request),
       remoteAddress: addressOf(request),
-      // A close looks like a half-close until something is written. In-process calls have no real socket.
+      // A close looks like a half-close until a write. In-process calls have no real socket.
       hasLeft: () => request.raw.socket?.readable === false,
       may: (rule: string, target: PolicyTarget = {}) =>
         caller !== undefined && policy.allows(rule, caller.credentials, target),
@@ -387,7 +386,7 @@ export class Edge<C extends Caller> {
   }
 
   async fail(error: unknown, request: FastifyRequest, reply: FastifyReply): Promise<void> {
-    // Half an answer is out already: the client must see that it ends too early.
+    // Part of the response was sent, so the client must see it truncated.
     if (reply.sent || reply.raw.headersSent) {
       if (!isFailure(error, 'closed'))
         this.parts.log.error(
@@ -398,7 +397,7 @@ export class Edge<C extends Caller> {
       return;
     }
     const rendered = renderFailure(this.service.dialect, translated(error, this.service.dialect));
-    // What is not implemented is nobody's fault, and anybody may ask for it as often as he likes.
+    // A 501 is not logged: it is no fault, and any client can cause it repeatedly.
     if (rendered.status >= 500 && rendered.status !== 501 && !isFailure(error, 'closed'))
       this.parts.log.error(
         { err: error, service: this.service.name, requestId: request.id, path: pathOf(request) },
@@ -437,19 +436,19 @@ export class Edge<C extends Caller> {
       requestId: request.id,
       globalRequestId: globalIdOf(request),
     };
-    // What changes something is the audit trail; reads are for debugging.
+    // Writes go to the audit trail; reads only to the debug log.
     if (route.isQuestion) this.parts.log.debug(record, 'request');
     else this.parts.audit(record);
   }
 }
 
-/** A rule names what is done; where there is none, the route does. */
+/** The audited action is the policy rule, or the route if it has no rule. */
 function actionOf(route: Route<never>): string {
   const ruled = route.policy !== 'public' && route.policy !== 'any-token';
   return ruled ? route.policy : `${route.method} ${route.path}`;
 }
 
-/** Not as text, whose type would get a `charset`: JSON has none, and clients of OpenStack compare the type as it is. */
+/** A string would get a `charset`, and OpenStack clients compare the content type literally. */
 const jsonBytesOf = (body: unknown) => Buffer.from(JSON.stringify(body));
 
 const streams = (routes: readonly Route<never>[]) => routes[0]?.streams === true;
@@ -457,17 +456,17 @@ const streams = (routes: readonly Route<never>[]) => routes[0]?.streams === true
 const methods: readonly (Method | 'HEAD')[] = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'];
 
 function methodOf(text: string): Method | 'HEAD' {
-  const found = methods.find((method) => method === text);
-  if (found === undefined)
+  const known = methods.find((method) => method === text);
+  if (known === undefined)
     throw new Failure(
       'bug',
       'no-such-method',
       `HTTP method ${text} reached a route that cannot serve it. Report this as a bug`,
     );
-  return found;
+  return known;
 }
 
-/** Fastify's own complaints (body too large, bad JSON, wrong media type) in our words. */
+/** Translates Fastify's errors (body too large, bad JSON, wrong media type) into failures. */
 function translated(error: unknown, dialect: Dialect): unknown {
   if (!(error instanceof Error) || !('code' in error) || !('statusCode' in error)) return error;
   const { failures } = dialect;

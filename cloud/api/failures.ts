@@ -1,15 +1,15 @@
-/** How a service's failures become HTTP: one table per dialect, and one fallback by kind for what comes from below. */
+/** Maps failures to HTTP errors: by a table per service, or by kind for those of lower layers. */
 import { STATUS_CODES } from 'node:http';
 import { type Facts, Failure, type FailureKind, isFailure } from '#common';
 
 export interface FailureEntry {
   readonly kind: FailureKind;
   readonly status: number;
-  /** The sentence the client reads. Facts are echoed only where an entry says so. */
+  /** The client's message. Details of the failure appear only if this includes them. */
   say(facts: Facts): string;
 }
 
-/** What the machinery itself throws. */
+/** Codes that the API framework itself throws. */
 export type ApiCode =
   | 'unauthorized'
   | 'forbidden-action'
@@ -22,7 +22,7 @@ export type ApiCode =
 
 const detail = (facts: Facts) => String(facts.detail);
 
-/** The machinery's failures as most services word them: a table spreads them, and replaces what its API says otherwise. */
+/** Default entries for the framework's codes; a service's table overrides those that differ. */
 export const usualFailures = {
   unauthorized: {
     kind: 'denied',
@@ -50,14 +50,14 @@ export const usualFailures = {
   },
 } as const satisfies Readonly<Record<ApiCode, FailureEntry>>;
 
-/** An entry whose sentence is written where the failure happens, and handed over as the fact `why`. */
+/** An entry whose message is supplied by the thrower, as `why`. */
 export const stated = (kind: FailureKind, status: number): FailureEntry => ({
   kind,
   status,
   say: (facts) => String(facts.why ?? ''),
 });
 
-/** What `invalid`, `missing` and `conflict` need in a table. */
+/** The entries that `invalid`, `missing` and `conflict` require. */
 export const statedFailures = {
   invalid: stated('invalid', 400),
   missing: stated('missing', 404),
@@ -75,7 +75,7 @@ export const conflict = statement('conflict');
 export const invalidPage = (detail: string): Failure =>
   failureOf(usualFailures, 'page-invalid', { detail });
 
-/** Answers that every dialect may word in its own way, and need not. */
+/** Entries that a service may override, but need not. */
 const common = {
   'media-type-unsupported': {
     kind: 'invalid',
@@ -147,7 +147,7 @@ const common = {
 
 export type CommonCode = keyof typeof common;
 
-/** A failure that the dialect's table may word, or else the common one does. */
+/** A failure with a common entry, which the service's table may override. */
 export function commonFailure(code: CommonCode, facts: Facts = {}, cause?: unknown): Failure {
   const entry: FailureEntry = common[code];
   return new Failure(entry.kind, code, entry.say(facts), { facts, worded: true, cause });
@@ -158,19 +158,18 @@ function entryOf(dialect: Dialect, code: string): FailureEntry | undefined {
   return Object.hasOwn(common, code) ? common[code as CommonCode] : undefined;
 }
 
-/** A dialect's every code, the machinery's among them: one that is not rendered does not compile. */
+/** Must include the framework's codes, so that a missing entry does not compile. */
 export type FailureTable = Readonly<Record<string, FailureEntry>> &
   Readonly<Record<ApiCode, FailureEntry>>;
 
 export interface Dialect {
   readonly failures: FailureTable;
-  /** The error body of this service's API. */
   body(rendered: {
     status: number;
     title: string;
     message: string;
     code: string;
-    /** Those of the dialect's own failures. */
+    /** Only for failures in the service's own table. */
     facts: Facts;
   }): unknown;
 }
@@ -181,7 +180,7 @@ export interface RenderedFailure {
   readonly body: unknown;
 }
 
-/** A failure of a table: kind and wording come from its entry. */
+/** Creates a failure with the kind and message of its table entry. */
 export function failureOf<T extends FailureTable>(
   table: T,
   code: keyof T & string,
@@ -199,7 +198,6 @@ export function failureOf<T extends FailureTable>(
   return new Failure(entry.kind, code, entry.say(facts), { facts, worded: true, cause });
 }
 
-/** Makes the failures of one table by their codes. */
 export const failing =
   <T extends FailureTable>(table: T) =>
   (code: keyof T & string, facts: Facts = {}, cause?: unknown): Failure =>
@@ -242,7 +240,7 @@ function wordingOf(dialect: Dialect, error: unknown): Wording {
       code: error.code,
       facts: error.facts,
     };
-  // Not ours: a lower layer failed. Its facts are for the log, not for the client.
+  // A lower layer failed. Its details go to the log, not to the client.
   const status = statusOfKind[error.kind];
   const message = status >= 500 ? (STATUS_CODES[status] ?? unexpected) : unexpectedOf(error.kind);
   return { status, message: status === 500 ? unexpected : message, code: error.code };

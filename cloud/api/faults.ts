@@ -1,4 +1,4 @@
-/** Error bodies as compute and volumes have them: one key, the fault's name, over a code and a message. */
+/** Error bodies of Nova and Cinder: the fault's name as the key, with a code and a message. */
 import type { Dialect, FailureTable } from './failures.ts';
 
 const faultNames: Readonly<Record<number, string>> = {

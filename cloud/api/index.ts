@@ -1,4 +1,4 @@
-/** What every cloud service's HTTP API is made of. */
+/** The HTTP framework of the OpenStack-compatible services. */
 export { tenantOf } from './admission.ts';
 export { Creations, type CreationsOptions } from './creations/creations.ts';
 export { apiMigrations } from './creations/migrations.ts';

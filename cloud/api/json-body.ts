@@ -1,4 +1,4 @@
-/** Parses JSON request bodies. Bytes go through the common decoder, so none is replaced in silence. */
+/** Parses JSON request bodies with the strict decoder, so invalid bytes are never replaced. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { decodeText, messageOf } from '#common';
 import { type Dialect, failureOf } from './failures.ts';
@@ -7,13 +7,13 @@ type Done = (error: Error | null, body?: unknown) => void;
 
 const sources = new WeakMap<object, string>();
 
-/** The text that a request body was parsed from, for handlers that must tell `2.0` from `2`. */
+/** The source text of a parsed body, for handlers that must distinguish `2.0` from `2`. */
 export const sourceOfBody = (body: object): string | undefined => sources.get(body);
 
 export function acceptJson(scope: FastifyInstance, { failures }: Dialect): void {
   const json = scope.getDefaultJsonParser('error', 'error');
   const parse = (request: FastifyRequest, bytes: Buffer, done: Done): void => {
-    // OpenStack's clients name a media type on requests without a body too.
+    // OpenStack clients send a content type even without a body.
     if (bytes.length === 0) {
       done(null, undefined);
       return;
@@ -32,10 +32,9 @@ export function acceptJson(scope: FastifyInstance, { failures }: Dialect): void 
   };
   scope.removeContentTypeParser('application/json');
   scope.addContentTypeParser('application/json', { parseAs: 'buffer' }, parse);
-  // JSON by other names, such as JSON patch; which of them a route takes it says itself.
+  // JSON variants such as JSON Patch; each route declares which ones it accepts.
   scope.addContentTypeParser(/^application\/[\w.+-]*json/, { parseAs: 'buffer' }, parse);
-  // Clients name a type for no body at all; a route that takes one says which types it takes.
-  // A body without a type is JSON, as in OpenStack's own services: some clients send it with nothing but `If-Match`.
+  // An empty body may have any type. A body without a type is JSON, as in OpenStack.
   scope.addContentTypeParser('*', { parseAs: 'buffer' }, (request, bytes: Buffer, done) => {
     if (request.headers['content-type'] !== undefined || bytes.length === 0) done(null, undefined);
     else parse(request, bytes, done);

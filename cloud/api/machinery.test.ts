@@ -85,7 +85,7 @@ async function get(path: string, headers: Record<string, string> = {}, method = 
 }
 
 describe('microversions', () => {
-  it('choose the route, and say which they were', async () => {
+  it('select the route, and are returned in the response headers', async () => {
     server = await startTestServer({ routes, versions, headers: { Vary: 'X-Auth-Token' } });
     const asked = async (value: string) =>
       (await get('/thing', { 'openstack-api-version': value })).text;
@@ -105,7 +105,7 @@ describe('microversions', () => {
     });
   });
 
-  it('are refused when they are nonsense, too old, too new, or lack the route', async () => {
+  it('are rejected if malformed, too old, too new, or without the route', async () => {
     server = await startTestServer({ routes, versions });
     const asked = async (version: string) => {
       const { status, text } = await get('/thing', {
@@ -125,7 +125,7 @@ describe('microversions', () => {
     expect(await asked('latest')).toBe('404 no such page');
   });
 
-  it('are told in discovery', () => {
+  it('are listed in version discovery', () => {
     const entry = { id: 'v2.1', status: 'CURRENT', updated: '2013-07-23T11:33:21Z' } as const;
     const more = { path: '/v2.1/', microversions: versions };
     expect(versionDocument({ baseUrl: 'http://x' }, { ...entry, ...more })).toEqual({
@@ -145,7 +145,7 @@ describe('a policy file', () => {
   const withRules = (rules: Record<string, Record<string, string>>) =>
     startTestServer({ routes: ruled, policy }, { policies: rules });
 
-  it('replaces rules of a service, and only rules that are there', async () => {
+  it("overrides a service's rules, and rejects unknown rules", async () => {
     server = await withRules({});
     expect((await get('/ruled', { 'x-auth-token': 'good' })).status).toBe(403);
     await server.close();
@@ -160,7 +160,7 @@ describe('a policy file', () => {
 });
 
 describe('every request', () => {
-  it('is limited by caller, in the dialect', async () => {
+  it("is rate-limited per caller, in the service's error format", async () => {
     const settings = { ...defaultsOf(apiSettings), requestsPerSecondMax: 1, requestsBurstMax: 2 };
     server = await startTestServer({ routes }, { settings });
     const statuses = [];
@@ -171,7 +171,7 @@ describe('every request', () => {
       '1',
       '{"status":429,"message":"Too many requests. Try again in 1 s."}',
     ]);
-    // A caller with a token has a bucket of his own.
+    // An authenticated caller has a separate token bucket.
     expect((await get('/by/x', { 'x-auth-token': 'good' })).status).toBe(200);
   });
 
@@ -193,7 +193,7 @@ describe('every request', () => {
     ]);
   });
 
-  it('may come from pages of origins that are named', async () => {
+  it('is allowed by CORS only from configured origins', async () => {
     const settings = { ...defaultsOf(apiSettings), corsOrigins: 'https://ui.example' };
     server = await startTestServer({ routes }, { settings });
     const asked = { origin: 'https://ui.example', 'access-control-request-method': 'PUT' };
@@ -210,7 +210,7 @@ describe('every request', () => {
     expect(other.headers.vary).toContain('Origin');
   });
 
-  it('carries the id of a larger whole, is accounted for, and fails in words', async () => {
+  it('carries the global request ID, is audited, and fails with a message', async () => {
     const audited: AuditRecord[] = [];
     server = await startTestServer({ routes }, { audit: (record) => audited.push(record) });
     const global = 'req-11111111-2222-3333-4444-555555555555';
@@ -231,7 +231,7 @@ describe('every request', () => {
     expect(audited).toHaveLength(2);
   });
 
-  it('leaves no line in the log for what is not implemented, and never a query', async () => {
+  it('is logged without its query string, and not at all for a 501', async () => {
     const lines: string[] = [];
     const log = pino({ level: 'info' }, { write: (line) => void lines.push(line) });
     server = await startTestServer({ routes }, { log });
@@ -246,7 +246,7 @@ describe('every request', () => {
     expect(lines[0]).not.toContain('secret');
   });
 
-  it('tells whoever asks a neighbour at the end that the services are closing', async () => {
+  it('fails an in-process call during shutdown as closed', async () => {
     const closing = await startTestServer({ routes });
     const ask = () => closing.ask({ method: 'GET', path: '/by/x', headers: {} });
     expect((await ask()).status).toBe(200);

@@ -1,7 +1,4 @@
-/**
- * Microversions (OpenStack API-WG "Microversion Specification"): one API, whose routes and answers differ a little from version to
- * version; the client names the one it was written for, or gets the oldest.
- */
+/** Microversion negotiation (OpenStack API-WG "Microversion Specification"). */
 import type { IncomingHttpHeaders } from 'node:http';
 import { commonFailure } from './failures.ts';
 
@@ -10,11 +7,11 @@ export interface Microversions {
   readonly service: string;
   readonly min: string;
   readonly max: string;
-  /** Names that older clients use, such as `X-OpenStack-Nova-API-Version`. */
+  /** Legacy headers, such as `X-OpenStack-Nova-API-Version`. */
   readonly olderHeaders?: readonly string[];
 }
 
-/** Which versions have a route; both ends included. */
+/** Both ends are inclusive. */
 export interface VersionRange {
   readonly from?: string;
   readonly until?: string;
@@ -24,7 +21,7 @@ export const versionHeader = 'OpenStack-API-Version';
 
 const pattern = /^([1-9]\d{0,3})\.(0|[1-9]\d{0,3})$/;
 
-/** Negative, zero, positive, as `a` is older, the same, newer. */
+/** Negative if `a` is older, positive if it is newer. */
 export function compareVersions(a: string, b: string): number {
   const [aMajor = 0, aMinor = 0] = a.split('.').map(Number);
   const [bMajor = 0, bMinor = 0] = b.split('.').map(Number);
@@ -39,20 +36,20 @@ export function isWithin(version: string, range: VersionRange | undefined): bool
   );
 }
 
-/** The version this request is for; fails `version-malformed` (400) or `version-unacceptable` (406). */
+/** The oldest version by default. Fails `version-malformed` or `version-unacceptable`. */
 export function negotiate(versions: Microversions, headers: IncomingHttpHeaders): string {
-  const asked = askedOf(versions, headers);
-  if (asked === undefined) return versions.min;
-  if (asked === 'latest') return versions.max;
-  if (!pattern.test(asked)) throw commonFailure('version-malformed', { version: asked });
-  if (isWithin(asked, { from: versions.min, until: versions.max })) return asked;
+  const requested = requestedVersion(versions, headers);
+  if (requested === undefined) return versions.min;
+  if (requested === 'latest') return versions.max;
+  if (!pattern.test(requested)) throw commonFailure('version-malformed', { version: requested });
+  if (isWithin(requested, { from: versions.min, until: versions.max })) return requested;
   const { min, max } = versions;
-  throw commonFailure('version-unacceptable', { version: asked, min, max });
+  throw commonFailure('version-unacceptable', { version: requested, min, max });
 }
 
-function askedOf(versions: Microversions, headers: IncomingHttpHeaders): string | undefined {
+function requestedVersion(versions: Microversions, headers: IncomingHttpHeaders): string | undefined {
   const value = headers[versionHeader.toLowerCase()];
-  // One header may speak to several services: `compute 2.53, volume 3.59`.
+  // One header may address several services: `compute 2.53, volume 3.59`.
   for (const part of typeof value === 'string' ? value.split(',') : []) {
     const [service, version, ...rest] = part.trim().split(/\s+/);
     if (service?.toLowerCase() === versions.service && version !== undefined && rest.length === 0)
@@ -65,7 +62,6 @@ function askedOf(versions: Microversions, headers: IncomingHttpHeaders): string 
   return undefined;
 }
 
-/** What every answer says about the version it is of. */
 export function versionHeaders(
   versions: Microversions,
   version: string | undefined,
@@ -91,7 +87,7 @@ export interface VersionEntry {
   readonly mediaTypes?: readonly { readonly base: string; readonly type: string }[];
 }
 
-/** One version in a discovery document, as nova, cinder and placement write it. */
+/** One entry of a discovery document, in the format of Nova, Cinder and Placement. */
 export function versionDocument(request: { readonly baseUrl: string }, entry: VersionEntry) {
   const { id, status, updated, microversions, mediaTypes } = entry;
   return {

@@ -1,6 +1,6 @@
 /**
- * How a service of this server asks another one: in the process, by the other's API, with the token of whoever asks. Such a request
- * needs no socket, and it takes no place at the gate: the request that makes it has one already, and would wait for those who wait for it.
+ * In-process calls from one service to another's API, with the caller's token. They bypass
+ * admission: the calling request already holds a slot, so queuing could deadlock.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { OutgoingHttpHeaders } from 'node:http';
@@ -10,7 +10,7 @@ import { childKey } from './creations/child-keys.ts';
 
 export interface NeighbourRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
-  /** With the service's prefix, and the query. */
+  /** Includes the service's prefix and the query string. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string | Buffer;
@@ -25,12 +25,12 @@ export interface NeighbourReply {
 
 export type AskNeighbour = (request: NeighbourRequest) => Promise<NeighbourReply>;
 
-const asking = new AsyncLocalStorage<true>();
+const inProcessCall = new AsyncLocalStorage<true>();
 
-/** Whether what is being served was asked for by another request or operation of this process. */
-export const isFromNeighbour = (): boolean => asking.getStore() === true;
+/** Whether the current request was made by another request or operation of this process. */
+export const isFromNeighbour = (): boolean => inProcessCall.getStore() === true;
 
-/** For routes whose bodies do not stream. */
+/** Not for streaming routes. */
 export function neighbourCalls(app: FastifyInstance): AskNeighbour {
   return (request) => {
     const own = 'idempotency-key' in request.headers || request.method !== 'POST';
@@ -39,11 +39,11 @@ export function neighbourCalls(app: FastifyInstance): AskNeighbour {
       ...request.headers,
       ...(key === undefined ? {} : { 'idempotency-key': key }),
     };
-    return asking.run(true, () => inject(app, { ...request, headers }));
+    return inProcessCall.run(true, () => inject(app, { ...request, headers }));
   };
 }
 
-/** A request that another listener of this process has taken: its client's address, and all limits that hold for clients. */
+/** A request from another listener of this process. All limits for clients apply to it. */
 export interface ClientRequest extends NeighbourRequest {
   readonly from: string;
 }
@@ -75,7 +75,7 @@ async function inject(
       headers: reply.headers,
     };
   } catch (error) {
-    // Operations that are under way when the program ends go on at its next start.
+    // Operations that are interrupted by a shutdown resume at the next start.
     const isClosed =
       error instanceof Error && 'code' in error && error.code === 'FST_ERR_REOPENED_CLOSE_SERVER';
     if (!isClosed) throw error;

@@ -1,7 +1,7 @@
-/** Requests that name a path of a service and a method which that path does not have. */
+/** 405 responses for methods that a known path does not support. */
 import type { Method } from './routes.ts';
 
-interface Place {
+interface RoutePath {
   readonly path: string;
   readonly segments: readonly string[];
   readonly methods: ReadonlySet<Method>;
@@ -10,7 +10,7 @@ interface Place {
 export interface Refusal {
   readonly path: string;
   readonly methods: Method[];
-  /** What `Allow` says. */
+  /** The value of the `Allow` header. */
   readonly allowed: string;
 }
 
@@ -19,11 +19,11 @@ const all: readonly Method[] = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
 const segmentsOf = (path: string) => path.split('/').slice(1);
 const isParameter = (segment: string) => segment.startsWith(':');
 
-/** Names before parameters, as the router prefers them. */
-const rankOf = ({ segments }: Place): string =>
+/** Literal segments rank before parameters, as in the router. */
+const rankOf = ({ segments }: RoutePath): string =>
   segments.map((segment) => (isParameter(segment) ? '1' : '0')).join('');
 
-/** Whether a URL may be of both. */
+/** Whether some URL matches both paths. */
 const meet = (one: readonly string[], other: readonly string[]): boolean =>
   one.every((segment, at) => {
     const there = other[at] ?? '';
@@ -31,7 +31,7 @@ const meet = (one: readonly string[], other: readonly string[]): boolean =>
   });
 
 export class OtherMethods {
-  private readonly byLength: ReadonlyMap<number, readonly Place[]>;
+  private readonly byLength: ReadonlyMap<number, readonly RoutePath[]>;
 
   constructor(routes: readonly { readonly method: Method; readonly path: string }[]) {
     const known = [...Map.groupBy(routes, ({ path }) => path)].map(([path, ofPath]) => ({
@@ -44,38 +44,38 @@ export class OtherMethods {
   }
 
   /**
-   * Methods that a path has not, though another one would take them for its own: `PUT /servers/detail` is not about a server called `detail`.
-   * They need routes. To all others the router finds none, and asks here.
+   * Unsupported methods that another path would capture, and so need a route that rejects them:
+   * `PUT /servers/detail` must not update a server named `detail`.
    */
   mistakable(): Refusal[] {
-    return [...this.byLength.values()].flatMap((places) =>
-      places.flatMap((place) => {
-        const others = places.filter(
-          (other) => other !== place && meet(place.segments, other.segments),
+    return [...this.byLength.values()].flatMap((paths) =>
+      paths.flatMap((routePath) => {
+        const others = paths.filter(
+          (other) => other !== routePath && meet(routePath.segments, other.segments),
         );
         const methods = all.filter(
           (method) =>
-            !place.methods.has(method) && others.some((other) => other.methods.has(method)),
+            !routePath.methods.has(method) && others.some((other) => other.methods.has(method)),
         );
-        const allowed = allowedOf(place);
-        return methods.length === 0 ? [] : [{ path: place.path, methods, allowed }];
+        const allowed = allowedOf(routePath);
+        return methods.length === 0 ? [] : [{ path: routePath.path, methods, allowed }];
       }),
     );
   }
 
-  /** What `Allow` says of a path for which the router found nothing; undefined when no method would help. */
+  /** The `Allow` header for a request that matched no route; undefined for an unknown path. */
   allowedAt(method: string, path: string): string | undefined {
-    const asked = segmentsOf(path);
-    // An empty name is nobody's.
-    if (!all.some((known) => known === method) || asked.includes('')) return undefined;
-    const place = this.byLength
-      .get(asked.length)
+    const requested = segmentsOf(path);
+    // An empty segment matches no parameter.
+    if (!all.some((known) => known === method) || requested.includes('')) return undefined;
+    const routePath = this.byLength
+      .get(requested.length)
       ?.find(({ segments }) =>
-        segments.every((segment, at) => isParameter(segment) || segment === asked[at]),
+        segments.every((segment, at) => isParameter(segment) || segment === requested[at]),
       );
-    return place === undefined ? undefined : allowedOf(place);
+    return routePath === undefined ? undefined : allowedOf(routePath);
   }
 }
 
-const allowedOf = ({ methods }: Place): string =>
+const allowedOf = ({ methods }: RoutePath): string =>
   [...methods, ...(methods.has('GET') ? ['HEAD'] : [])].join(', ');

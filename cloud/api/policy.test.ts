@@ -18,7 +18,7 @@ const as = (rule: string, credentials: object, target = {}) =>
   policy.allows(rule, { roles: [], ...credentials }, target);
 
 describe('policy rules', () => {
-  it('knows roles whatever their case', () => {
+  it('matches roles case-insensitively', () => {
     expect(as('admin_required', { roles: ['Admin'] })).toBe(true);
     expect(as('admin_required', { roles: ['administrator'] })).toBe(false);
     expect(as('open', {})).toBe(true);
@@ -31,7 +31,7 @@ describe('policy rules', () => {
     expect(as('literal', {}, { target: { state: 'visible' } })).toBe(true);
   });
 
-  it('never lets what is absent equal what is absent', () => {
+  it('never treats a missing credential as equal to a missing target', () => {
     expect(as('own', {}, {})).toBe(false);
     expect(as('own', { user_id: null }, { target: { user: { id: null } } })).toBe(false);
     expect(
@@ -42,7 +42,7 @@ describe('policy rules', () => {
     );
   });
 
-  it('binds and tighter than or, and honours parentheses and not', () => {
+  it('gives `and` precedence over `or`, and supports parentheses and `not`', () => {
     expect(as('mixed', { roles: ['reader'] })).toBe(true);
     expect(as('mixed', { roles: ['reader', 'guest'] })).toBe(false);
     expect(as('mixed', { roles: ['admin', 'guest'] })).toBe(true);
@@ -55,7 +55,7 @@ describe('policy rules', () => {
     expect(as('grant', inDomain, target('other'))).toBe(false);
   });
 
-  it('refuses a cycle and rejects what it cannot read', () => {
+  it('denies on a cycle, and rejects malformed rules', () => {
     expect(as('loop_a', { roles: ['admin'] })).toBe(false);
     expect(() => new Policy({ bad: 'role:admin or' })).toThrow('ends too early');
     expect(() => new Policy({ bad: '(role:admin' })).toThrow('not closed');

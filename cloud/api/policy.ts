@@ -1,15 +1,16 @@
 /**
- * Policy rules in oslo.policy's language, compiled once to functions. The grammar that is understood:
+ * Policy rules in oslo.policy's language, compiled to functions. The supported grammar:
  *
- *     rule  := and-terms joined by `or`     and := not-terms joined by `and`     not := [`not`] check | `(` rule `)`
+ *     rule  := and-terms joined by `or`     and := not-terms joined by `and`
+ *     not   := [`not`] check | `(` rule `)`
  *     check := `@` | `!` | `role:NAME` | `rule:NAME` | LEFT`:`RIGHT
  *
- * LEFT is a path into the caller's credentials, or a quoted literal, or `None`; RIGHT is text that may be a
- * `%(path)s` of the target. Unlike oslo, a credential that is absent never equals a target that is absent.
+ * LEFT is a path into the credentials, a quoted literal or `None`. RIGHT is text or a `%(path)s` of
+ * the target. Unlike in oslo.policy, a missing credential never equals a missing target.
  */
 import { Failure } from '#common';
 
-/** Nested plain data; `undefined` and `null` are both "not there". */
+/** Nested plain data; `undefined` and `null` both mean missing. */
 export interface PolicyTarget {
   readonly [name: string]: unknown;
 }
@@ -27,7 +28,7 @@ export class Policy {
   private readonly checks: ReadonlyMap<string, Check>;
   private readonly rules: PolicyRules;
 
-  /** Throws `invalid` when a rule does not parse or names one that is not there. */
+  /** Throws `invalid` if a rule is malformed or refers to an undefined rule. */
   constructor(rules: PolicyRules) {
     this.rules = rules;
     const checks = new Map<string, Check>();
@@ -40,7 +41,7 @@ export class Policy {
     this.checks = checks;
   }
 
-  /** The same with some rules replaced, as an operator's policy file does; a rule that is not there is refused. */
+  /** Returns a copy with overrides, as from a policy file. Unknown rules are rejected. */
   with(replaced: PolicyRules): Policy {
     for (const rule of Object.keys(replaced)) {
       if (!Object.hasOwn(this.rules, rule))
@@ -57,12 +58,12 @@ export class Policy {
     return this.checks.has(rule);
   }
 
-  /** Every rule that holds for the caller. */
+  /** The names of all rules that the caller satisfies. */
   held(credentials: PolicyCredentials, target: PolicyTarget): string[] {
     return [...this.checks].filter(([, check]) => check(credentials, target)).map(([rule]) => rule);
   }
 
-  /** Whether the caller may; an unknown rule is a bug, not a refusal. */
+  /** An unknown rule is a bug, not a denial. */
   allows(rule: string, credentials: PolicyCredentials, target: PolicyTarget): boolean {
     const check = this.checks.get(rule);
     if (check === undefined) {
@@ -87,7 +88,7 @@ function tokensOf(text: string): string[] {
       tokens.push('(');
       rest = rest.slice(1);
     }
-    // A closing parenthesis may belong to `%(path)s`, which ends in `)s`; only trailing ones close a group.
+    // Only trailing parentheses close a group; the one in `%(path)s` does not.
     const closing = /\)*$/.exec(rest)?.[0].length ?? 0;
     const core = rest.slice(0, rest.length - closing);
     if (core !== '') tokens.push(core);
@@ -159,7 +160,7 @@ function parseCheck(
   const right = token.slice(colon + 1);
   if (left === 'rule') {
     if (!Object.hasOwn(rules, right)) fail(`there is no rule ${right}`);
-    // Looked up at the time of asking: rules may name later ones. A cycle refuses by its depth.
+    // Resolved at evaluation, to allow forward references. The depth limit denies a cycle.
     return guardDepth((credentials, target) => find(right)?.(credentials, target) ?? false);
   }
   if (left === 'role') {
@@ -184,15 +185,15 @@ function guardDepth(check: Check): Check {
 
 function compareCheck(left: string, right: string): Check {
   const path = /^%\(([^)]+)\)s$/.exec(right)?.[1];
-  const wanted = (target: PolicyTarget): string | undefined =>
+  const expected = (target: PolicyTarget): string | undefined =>
     path === undefined ? right : textOf(lookUp(target, path));
-  if (left === 'None') return (_, target) => wanted(target) === undefined;
+  if (left === 'None') return (_, target) => expected(target) === undefined;
   const literal =
     /^'(.*)'$/.exec(left)?.[1] ?? (/^(True|False|\d+)$/.test(left) ? left : undefined);
-  if (literal !== undefined) return (_, target) => wanted(target) === literal;
+  if (literal !== undefined) return (_, target) => expected(target) === literal;
   return (credentials, target) => {
     const held = textOf(lookUp(credentials, left));
-    return held !== undefined && held === wanted(target);
+    return held !== undefined && held === expected(target);
   };
 }
 

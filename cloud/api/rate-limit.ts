@@ -1,4 +1,4 @@
-/** How many requests a second one caller may make: a bucket that fills steadily and holds a burst. */
+/** Per-caller rate limiting with token buckets. */
 import { LRUCache } from 'lru-cache';
 import type { Clock } from '#common';
 
@@ -13,7 +13,7 @@ interface Bucket {
   filledMs: number;
 }
 
-/** Callers that are remembered; one that is forgotten starts with a full bucket. */
+/** An evicted caller starts again with a full bucket. */
 const bucketsMax = 10_000;
 
 export class RateLimiter {
@@ -26,7 +26,7 @@ export class RateLimiter {
     this.clock = clock;
   }
 
-  /** 0 when the caller may go on, or else seconds to wait. */
+  /** Returns the seconds to wait, or 0 if the request is allowed. */
   take(caller: string): number {
     const { perSecond, burst } = this.limit;
     if (perSecond === 0) return 0;

@@ -1,4 +1,4 @@
-/** What the edge reads off a request besides its body. */
+/** Accessors for a request's path, headers, client address and socket timeout. */
 import type { FastifyRequest } from 'fastify';
 import { clientOf } from '#common';
 
@@ -6,17 +6,14 @@ const pathLengthMax = 1024;
 
 const secretParameter = /\/:token(\/|$)/;
 
-/**
- * The path for logs, the audit trail and the dashboard: without the query, and of bounded length.
- * Where the route has a secret parameter, the route's own pattern stands for the path.
- */
+/** The truncated path for logs and audit; the route's pattern if a parameter is secret. */
 export function pathOf({ url, routeOptions }: FastifyRequest): string {
   const pattern = routeOptions.url ?? '';
   if (secretParameter.test(pattern)) return pattern;
   return (url.split('?', 1)[0] ?? '').slice(0, pathLengthMax);
 }
 
-/** Who asks, from where, in which version: what a question about a request's own resource needs of it. */
+/** The headers that repeat a request's caller, origin and microversion in an in-process call. */
 export const headersToAskWith = ({ headers }: FastifyRequest): Record<string, string> =>
   Object.fromEntries(
     Object.entries(headers).flatMap(([name, value]): [string, string][] =>
@@ -30,16 +27,16 @@ export const headersToAskWith = ({ headers }: FastifyRequest): Record<string, st
 export const addressOf = ({ raw }: FastifyRequest): string => clientOf(raw).remoteAddress;
 
 export function globalIdOf(request: FastifyRequest): string | undefined {
-  const given = request.headers['x-openstack-request-id'];
-  return typeof given === 'string' && /^req-[0-9a-f-]{36}$/.test(given) ? given : undefined;
+  const header = request.headers['x-openstack-request-id'];
+  return typeof header === 'string' && /^req-[0-9a-f-]{36}$/.test(header) ? header : undefined;
 }
 
-/** What neighbours ask within the process comes by no real socket. */
+/** In-process calls have no real socket. */
 export function letIdle({ raw: { socket } }: FastifyRequest, ms: number): void {
   if (typeof socket.setTimeout === 'function') socket.setTimeout(ms);
 }
 
-/** Once `work` has read the whole body, it is the client that waits: the connection is not idle. */
+/** Lifts the idle timeout once `work` has read the body, since the client is then waiting. */
 export async function untimedOnceRead<T>(
   request: FastifyRequest,
   work: () => Promise<T>,

@@ -1,4 +1,4 @@
-/** Routes as declarations: path, method, policy rule, schema and handler side by side. */
+/** Route declarations: method, path, policy rule, schema and handler. */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Static, TSchema } from 'typebox';
 import type { Queue } from './admission.ts';
@@ -8,7 +8,7 @@ import type { StreamSource } from './streams.ts';
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
-/** Whoever made the request, as its service's authenticator understood the token. */
+/** The authenticated user of a request. */
 export interface Caller {
   readonly credentials: PolicyCredentials;
   /** For the audit log. */
@@ -17,68 +17,66 @@ export interface Caller {
 }
 
 export interface ApiRequest<C extends Caller, B> {
-  /** A HEAD asks the route of its GET. */
+  /** HEAD is served by the GET route. */
   readonly method: Method | 'HEAD';
-  /** The microversion that was agreed on; '' where the service has none. */
+  /** The negotiated microversion; '' if the service has none. */
   readonly version: string;
-  /** Whether that version is within a range: `within({ from: '2.53' })`. */
   within(range: VersionRange): boolean;
   /** Path parameters, percent-decoded. */
   readonly params: Readonly<Record<string, string>>;
   readonly query: URLSearchParams;
   readonly headers: IncomingHttpHeaders;
-  /** Checked against the route's schema; the bytes as they come on a `stream` route; `undefined` when it has neither. */
+  /** Validated by the route's schema; raw bytes on a `stream` route; otherwise undefined. */
   readonly body: B;
-  /** `undefined` on public routes when no valid token came along. */
+  /** Undefined on a public route without a valid token. */
   readonly caller: C | undefined;
-  /** Where clients reach this service: scheme, host and prefix, without a slash at the end. */
+  /** The service's scheme, host and prefix, without a trailing slash. */
   readonly baseUrl: string;
-  /** The path after the prefix, with the query, as it came. */
+  /** The path after the prefix and the query string, as received. */
   readonly url: string;
   readonly requestId: string;
-  /** The id under which a client or another service knows the larger whole that this request is part of. */
+  /** The request ID that a client or a calling service supplied. */
   readonly globalRequestId: string | undefined;
   readonly remoteAddress: string;
-  /** Whether the client has gone meanwhile, so that a long answer need not be finished. */
+  /** Whether the client has disconnected, so that long work can be abandoned. */
   hasLeft(): boolean;
-  /** Whether the caller may do something else than the route's own rule says. */
+  /** Checks a policy rule other than the route's own. */
   may(rule: string, target?: PolicyTarget): boolean;
 }
 
 export interface ApiReply {
-  /** 200 unless said. */
+  /** Defaults to 200. */
   readonly status?: number;
   readonly body?: unknown;
-  /** Instead of `body`: bytes, sent as fast as the client takes them. `headers` name their type and length. */
+  /** Replaces `body`, and is sent with backpressure. `headers` give its type and length. */
   readonly stream?: StreamSource;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Called once, when the answer has been sent or the client has gone. */
+  /** Called once, when the response has been sent or the client has disconnected. */
   readonly done?: () => void;
-  /** Whom the audit trail names where the request came without a token, such as a log-in. */
+  /** The user to audit for a request without a token, such as a login. */
   readonly actor?: { readonly userId: string; readonly projectId: string | undefined };
 }
 
-/** What a route takes: JSON by a schema, bytes that its handler reads, or nothing. */
 export type BodyDeclaration = TSchema | 'stream' | undefined;
 
 export interface RouteDeclaration<C extends Caller, S extends BodyDeclaration> {
   readonly method: Method;
-  /** `/v3/users/:user_id`; a GET answers HEAD too. A parameter that holds a secret must be named `:token`: its value is never recorded. */
+  /** Such as `/v3/users/:user_id`. Name a secret parameter `:token` to keep it out of logs. */
   readonly path: string;
-  /** The policy rule; `public` needs no token, `any-token` a valid one. */
+  /** A policy rule; `public` needs no token, and `any-token` any valid one. */
   readonly policy: string;
   readonly body?: S;
-  /** The microversions that have this route; another declaration of the same path may serve the others. */
+  /** Another declaration of the same path may serve the other microversions. */
   readonly versions?: VersionRange;
-  /** Changes nothing though it is no GET, which could not carry the question: so it is no matter for the audit trail. */
+  /** Marks a read-only route that is not a GET, so that it is not audited. */
   readonly isQuestion?: boolean;
-  /** Its work waits in a fair queue of its own, as log-ins do, and so takes no place at the service's gate. */
+  /** The handler has its own fair queue, as logins do, and takes no admission slot. */
   readonly hasOwnQueue?: boolean;
-  /** Content types that are taken; `application/json` unless said, and anything on a `stream` route. */
+  /** Defaults to `application/json`, or to any type on a `stream` route. */
   readonly mediaTypes?: readonly string[];
-  /** The most bytes of a body; without it the server's limit, and none on a `stream` route. */
+  /** Defaults to the server's limit, or to none on a `stream` route. */
   readonly bodyBytesMax?: number;
-  /** What the rule's `%(target.…)s` see. Loads quietly: what is missing stays missing, so that a refusal does not tell. */
+  /** The rule's target. Must not throw for a missing resource, which would reveal its absence. */
   target?(request: ApiRequest<C, BodyOf<S>>): PolicyTarget | Promise<PolicyTarget>;
   handle(request: ApiRequest<C, BodyOf<S>>): ApiReply | Promise<ApiReply>;
 }
@@ -89,7 +87,7 @@ type BodyOf<S extends BodyDeclaration> = S extends 'stream'
     ? Static<S>
     : undefined;
 
-/** A route whose body type is known only to itself. */
+/** A route with its body type erased. */
 export interface Route<C extends Caller> {
   readonly method: Method;
   readonly path: string;
@@ -116,11 +114,10 @@ function queueOf({
   return method === 'GET' ? 'reads' : 'changes';
 }
 
-/** A declaration whose method and path are given by `route.get(path, …)` and the like. */
 export type RouteOptions<Declaration> = Omit<Declaration, 'method' | 'path'>;
 export type Shorthands<Declare> = Readonly<Record<Lowercase<Method>, Declare>>;
 
-/** `get`, `post` and so on for a declarer of routes, as in Fastify. Each has the type `Declare`. */
+/** Builds `get`, `post` and the other shorthands, as in Fastify. */
 export function shorthandsOf<Declare>(
   declare: (declaration: never) => unknown,
 ): Shorthands<Declare> {
@@ -135,7 +132,7 @@ export function shorthandsOf<Declare>(
   };
 }
 
-/** Returns the declarer of routes for one kind of caller: `route.get(path, options)`, or `route(declaration)` if the method is computed. */
+/** Use as `route.get(path, options)`, or as `route(declaration)` if the method is computed. */
 export function routesFor<C extends Caller>() {
   type Declare = <const S extends BodyDeclaration = undefined>(
     path: string,
@@ -145,7 +142,7 @@ export function routesFor<C extends Caller>() {
     declaration: RouteDeclaration<C, S>,
   ): Route<C> => {
     const { target, body } = declaration;
-    // The one place where a body changes its type: the server checks it against this very schema first.
+    // The cast is safe: the server validates the body against this schema first.
     const typed = (request: ApiRequest<C, unknown>) => request as ApiRequest<C, BodyOf<S>>;
     return {
       method: declaration.method,

@@ -1,8 +1,8 @@
-/** Request bodies against JSON schemas, with the words OpenStack services use. */
+/** Validates request bodies against JSON schemas, with OpenStack's error messages. */
 import { Ajv, type ErrorObject, type ValidateFunction } from 'ajv';
 import type { TSchema } from 'typebox';
 
-// Bodies are small and parsed already; every keyword a schema uses must be known (strict).
+// Strict mode rejects unknown keywords in a schema.
 const ajv = new Ajv({
   strict: true,
   allowUnionTypes: true,
@@ -10,28 +10,25 @@ const ajv = new Ajv({
   discriminator: false,
 });
 
-/** What is wrong with a body, for people, and in parts for dialects that word it themselves. */
+/** A validation error as a message, and in parts for services with their own wording. */
 export interface BodyProblem {
   readonly detail: string;
-  /** Where, as a JSON pointer; a property that is missing or unexpected is the last part. */
+  /** A JSON pointer, which ends in the property if that is missing or unexpected. */
   readonly at: string;
-  /** The schema's keyword that does not hold, and what it demands where that is a number or a type. */
+  /** The keyword that failed, and its limit or type if it has one. */
   readonly keyword: string;
   readonly wanted: string | number | undefined;
 }
 
 export type BodyCheck = (body: unknown) => BodyProblem | undefined;
 
-/** Says in a sentence what is wrong with a body, or nothing. */
+/** The returned function gives an error message, or undefined for a valid body. */
 export function compileSchema(schema: TSchema): (body: unknown) => string | undefined {
   const check = bodyCheckOf(schema);
   return (body) => check(body)?.detail;
 }
 
-/**
- * Returns a function that says what is wrong with a body, or nothing. Compiled when it is first asked: there are hundreds of
- * schemas, most of a run's requests are of a few kinds, and compiled code is large.
- */
+/** Compiles at first use: there are hundreds of schemas, and compiled code is large. */
 export function bodyCheckOf(schema: TSchema): BodyCheck {
   let validate: ValidateFunction | undefined;
   return (body) => {
@@ -47,12 +44,12 @@ export function bodyCheckOf(schema: TSchema): BodyCheck {
       };
     const { instancePath, keyword, params } = first;
     const property: unknown = params.missingProperty ?? params.additionalProperty;
-    const wanted: unknown = params.limit ?? params.type;
+    const expected: unknown = params.limit ?? params.type;
     return {
       detail: wordingOf(first, body),
       at: property === undefined ? instancePath : `${instancePath}/${escaped(String(property))}`,
       keyword,
-      wanted: typeof wanted === 'number' || typeof wanted === 'string' ? wanted : undefined,
+      wanted: typeof expected === 'number' || typeof expected === 'string' ? expected : undefined,
     };
   };
 }
@@ -94,7 +91,7 @@ function valueAt(body: unknown, pointer: string): unknown {
   return value;
 }
 
-/** Whether data is nested deeper than `depthMax`; hostile bodies nest to exhaust the stack of whoever walks them. */
+/** Guards recursive code against bodies that nest deeply enough to overflow the stack. */
 export function nestsDeeper(data: unknown, depthMax: number): boolean {
   let level: unknown[] = [data];
   for (let depth = 0; level.length > 0; depth++) {

@@ -73,7 +73,7 @@ function service(more: readonly Route<Caller>[] = []) {
   });
 }
 
-/** What asks its neighbour, as compute asks the network service. */
+/** Calls another service, as compute calls the network service. */
 const asksAnother = route({
   method: 'GET',
   path: '/asks',
@@ -86,7 +86,7 @@ const asksAnother = route({
 });
 
 let goOn: (() => void) | undefined;
-/** What takes until somebody else was served. */
+/** Blocks until another request has been served. */
 const waits = route({
   method: 'POST',
   path: '/waits',
@@ -149,7 +149,7 @@ describe('an API server', () => {
       expect(headers['content-type']).toBe('application/json');
   });
 
-  it('says what is wrong with a body, but never shows a secret one', async () => {
+  it('explains an invalid body without echoing secrets', async () => {
     const { url } = await start();
     const long = await post(`${url}/things`, { name: 'too long' }, 't-maker');
     expect(long.text).toContain('\'name\': \\"too long\\" must NOT have more than 5 characters');
@@ -159,7 +159,7 @@ describe('an API server', () => {
   });
 
   it.each(['application/json', 'application/json; charset=utf-8', undefined])(
-    'decodes a body of type %s, or names its encoding',
+    'decodes a body of type %s, or reports its encoding',
     async (type) => {
       const { url } = await start();
       const headers = { 'x-auth-token': 't-maker', ...(type && { 'content-type': type }) };
@@ -174,7 +174,7 @@ describe('an API server', () => {
     },
   );
 
-  it('reads an empty body with a JSON type as no body, as the clients send it with DELETE', async () => {
+  it('treats an empty JSON body as no body, as clients send with DELETE', async () => {
     const more = [
       route({ method: 'DELETE', path: '/things/:id', policy: 'public', handle: () => ({}) }),
     ];
@@ -183,7 +183,7 @@ describe('an API server', () => {
     expect((await get(`${url}/things/a`, { method: 'DELETE', headers })).status).toBe(200);
   });
 
-  it('says which methods a path has instead', async () => {
+  it('lists the allowed methods in a 405', async () => {
     const more = [
       route({ method: 'GET', path: '/things/all', policy: 'public', handle: () => ({}) }),
       route({ method: 'DELETE', path: '/things/:id', policy: 'public', handle: () => ({}) }),
@@ -195,7 +195,7 @@ describe('an API server', () => {
       return [statusCode, headers.allow];
     };
     expect(await ask('DELETE', '/open?x=y')).toEqual([405, 'GET, HEAD']);
-    // It is not about a thing called `all`.
+    // `all` is a literal segment, not an ID.
     expect(await ask('DELETE', '/more/things/all')).toEqual([405, 'GET, HEAD']);
     expect(await ask('DELETE', '/more/things/a%20b')).toEqual([200, undefined]);
     expect(await ask('PUT', '/more/things/a%20b')).toEqual([405, 'DELETE']);
@@ -207,7 +207,7 @@ describe('an API server', () => {
       expect([path, (await ask('PUT', path))[0]]).toEqual([path, expect.toBeOneOf([400, 404])]);
   });
 
-  it('keeps what broke to itself', async () => {
+  it('hides the details of internal errors', async () => {
     const { url } = await start();
     const bug = await get(`${url}/broken/bug`);
     expect(bug.status).toBe(500);
@@ -217,7 +217,7 @@ describe('an API server', () => {
     expect(busy.text).not.toContain('secret');
   });
 
-  it('answers busy when too many requests wait', async () => {
+  it('returns busy when too many requests are queued', async () => {
     const { url } = await start({ bounds: { inFlightMax: 1, waitingMax: 0 } });
     const answers = await Promise.all(
       Array.from({ length: 50 }, () => post(`${url}/things`, { name: 'x' }, 't-maker')),
@@ -227,7 +227,7 @@ describe('an API server', () => {
     expect((await get(`${url}/open`)).status).toBe(200);
   });
 
-  it('serves a project while another fills its places and its queue', async () => {
+  it('serves a project while another fills its slots and its queue', async () => {
     const released = Promise.withResolvers<undefined>();
     const holds = route({
       method: 'POST',
@@ -263,14 +263,14 @@ describe('an API server', () => {
     await until(() => expect(recorded).toEqual(Array(4).fill('/under/signals/:token')));
   });
 
-  it('serves requests that ask another service, though they fill all places', async () => {
+  it('serves requests that call another service, even if they hold all slots', async () => {
     const services = { '': service([asksAnother]), '/under': service() };
     const { url } = await start({ services, bounds: { inFlightMax: 4, waitingMax: 100 } });
     const answers = await Promise.all(Array.from({ length: 20 }, () => get(`${url}/asks`)));
     expect(new Set(answers.map(({ text }) => text))).toEqual(new Set(['{"neighbour":200}']));
   });
 
-  it('answers questions while changes fill all places', async () => {
+  it('serves reads while writes hold all slots', async () => {
     const services = { '': service([waits]), '/under': service() };
     const { url } = await start({ services, bounds: { inFlightMax: 1, waitingMax: 100 } });
     const change = post(`${url}/waits`, {});
@@ -280,7 +280,7 @@ describe('an API server', () => {
     expect((await change).status).toBe(204);
   });
 
-  it('counts what it did', async () => {
+  it('counts requests in its metrics', async () => {
     const metrics = createMetrics();
     const { url } = await start({ metrics });
     await get(`${url}/open`);
@@ -292,7 +292,7 @@ describe('an API server', () => {
     expect(text).toContain('path="/broken/:how",status="500"} 1');
   });
 
-  it('says that its address is taken', async () => {
+  it('reports that its address is in use', async () => {
     const { port } = await start();
     const second = startApiServer({
       services: {},
@@ -307,7 +307,7 @@ describe('an API server', () => {
     expect(isFailure(failure) && failure.code).toBe('address-in-use');
   });
 
-  it('speaks TLS when it has a certificate', async () => {
+  it('uses TLS when it has a certificate', async () => {
     const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
     const keys = await crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
     const certificate = await x509.X509CertificateGenerator.createSelfSigned({
@@ -325,7 +325,7 @@ describe('an API server', () => {
     expect((await get(`${url}/open`, { dispatcher })).text).toBe('{"ok":true}');
   });
 
-  it('refuses a route whose rule is not there before it listens', () => {
+  it('rejects a route with an undefined rule before it listens', () => {
     const broken = () =>
       apiService<Caller>({
         name: 'test',

@@ -1,4 +1,4 @@
-/** One listening server with the services that are mounted on it. */
+/** The API server: one listener, with services mounted under path prefixes. */
 import { chmodSync, rmSync } from 'node:fs';
 import type { IncomingMessage, RequestListener, ServerOptions, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -53,17 +53,17 @@ export interface Operation {
   readonly policy: string;
 }
 
-/** What `cli/` mounts: a service whose kind of caller no longer matters. */
+/** A service with its caller type erased. */
 export interface MountableService {
   readonly name: string;
-  /** Every operation it answers, for the coverage table. */
+  /** For the API coverage table. */
   readonly operations: readonly Operation[];
-  /** As the service declares it, without what an operator has replaced. */
+  /** The defaults, without the operator's overrides. */
   readonly policy: Policy;
   mount(app: FastifyInstance, prefix: string, parts: ApiServerParts): Refuse;
 }
 
-/** Renders a failure that came before routing (a URL that does not decode) in a service's dialect. */
+/** Renders an error from before routing, such as a malformed URL, in a service's format. */
 export type Refuse = (
   error: unknown,
   request: FastifyRequest,
@@ -76,13 +76,12 @@ export type RawHandler = (
   prefix: string,
 ) => void;
 
-/** Takes over a connection whose client asks for another protocol, such as a websocket. */
 export type UpgradeHandler = (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
 
 export interface ApiServerOptions {
-  /** Prefix (`` or `/identity`) → service. */
+  /** By prefix, such as `/identity` or the empty string. */
   readonly services: Readonly<Record<string, MountableService>>;
-  /** It listens here, for the requests that a `Forwarder` at `host` and `port` passes on. */
+  /** The socket for requests that a `Forwarder` at `host` and `port` passes on. */
   readonly socketPath?: string | undefined;
   readonly unavailable?: UnavailableServices;
   /** Prefix → a handler that bypasses fastify, such as Swift's and S3's. */
@@ -98,29 +97,29 @@ export interface ApiServerOptions {
   readonly metrics: Metrics;
   readonly bounds?: Partial<ApiBounds>;
   readonly settings?: ApiSettings;
-  /** Where the audit trail goes; the log unless said. */
+  /** Defaults to writing to the log. */
   readonly audit?: (record: AuditRecord) => void;
-  /** Service → policy rules that replace its own. */
+  /** Policy overrides by service. */
   readonly policies?: Readonly<Record<string, PolicyRules>>;
-  /** What remembers requests with an `Idempotency-Key`; without it the key means nothing. */
+  /** Without it, `Idempotency-Key` is ignored. */
   readonly creations?: Creations;
 }
 
 export interface ApiServer {
   readonly url: string;
   readonly port: number;
-  /** Asks a mounted service from within the process. */
+  /** Calls a mounted service in process. */
   readonly ask: AskNeighbour;
-  /** Asks for a client whose request another listener of this process has taken. */
+  /** Calls a mounted service on behalf of a client of another listener in this process. */
   readonly askFor: AskForClient;
-  /** Answers a request that another listener of this process has taken, as if it had come here. */
+  /** Serves a request that another listener of this process has accepted. */
   serve(request: IncomingMessage, response: ServerResponse): void;
-  /** The same of a connection whose client asks for another protocol. */
+  /** Like `serve`, for an `Upgrade` request. */
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void;
   close(): Promise<void>;
 }
 
-/** Makes a service mountable: compiles its schemas and checks that every route's policy rule is there. */
+/** Prepares a service for mounting, and checks that every route's policy rule is defined. */
 export function apiService<C extends Caller>(service: ApiService<C>): MountableService {
   for (const route of service.routes) {
     const known = route.policy === 'public' || route.policy === 'any-token';
@@ -152,7 +151,6 @@ export function apiService<C extends Caller>(service: ApiService<C>): MountableS
   };
 }
 
-/** One listening server with its services under their prefixes. */
 export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
   const { socketPath } = options;
   const bounds = { ...apiBounds, ...options.bounds };
@@ -164,16 +162,16 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     keepAliveTimeout: bounds.keepAliveMs,
     headersTimeout: bounds.requestTimeoutMs,
   };
-  // Connections that speak another protocol now, which no request holds any more.
+  // Upgraded connections, which no request tracks any more.
   const taken = new Set<Duplex>();
   const app: FastifyInstance = fastify({
     bodyLimit: bounds.bodyBytesMax,
-    // Headers have a deadline; a body's is its own (`limitBodyTime`), since those that stream have none.
+    // Streams have no deadline, so `limitBodyTime` applies one to other bodies.
     requestTimeout: 0,
     // Fastify's own HEAD routes would send a download's length as 0.
     exposeHeadRoutes: false,
     forceCloseConnections: 'idle',
-    // Ids are short, but a long one is an id that is not there, not a URL that is too long.
+    // An overlong ID must give 404, not 414.
     routerOptions: { ignoreTrailingSlash: true, maxParamLength: bounds.headerBytesMax },
     genReqId: () => `req-${randomUuid(options.random)}`,
     serverFactory: factoryOf(http, options, taken),
@@ -210,7 +208,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   for (const [prefix, service] of Object.entries(options.services))
     refusals.push({ prefix, refuse: service.mount(app, prefix, parts) });
   acceptEmptyJson(app);
-  // A body is read before its request can wait at the gate, so connections are what bounds memory.
+  // Bodies are read before admission, so the connection limit is what bounds memory.
   app.server.maxConnections = bounds.connectionsMax;
   app.server.on('drop', () => app.server.closeIdleConnections());
   await listen(app, options);
@@ -261,7 +259,7 @@ function refuseUnknownPolicies({ policies = {}, services, unavailable }: ApiServ
     );
 }
 
-/** Node closes the connections that are idle at the moment; those that become so while others finish need asking again. */
+/** Node closes only the connections that are idle at the moment, so the call is repeated. */
 async function closeServer(app: FastifyInstance, clock: Clock): Promise<void> {
   let closed = false;
   const closing = app.close().finally(() => {
@@ -274,7 +272,7 @@ async function closeServer(app: FastifyInstance, clock: Clock): Promise<void> {
   await closing;
 }
 
-/** A body that is gathered before its handler runs must be whole in time; one that trickles ends its connection. */
+/** Closes the connection if a buffered body does not arrive in time. */
 function limitBodyTime(app: FastifyInstance, clock: Clock, timeoutMs: number): void {
   const deadlines = new WeakMap<FastifyRequest, Timer>();
   app.addHook('onRequest', (request, _reply, done) => {
@@ -295,7 +293,7 @@ function limitBodyTime(app: FastifyInstance, clock: Clock, timeoutMs: number): v
   });
 }
 
-/** Clients of OpenStack name a media type on requests without a body, too; upstream reads that as no body. */
+/** OpenStack clients send a content type even without a body; upstream reads that as no body. */
 function acceptEmptyJson(app: FastifyInstance): void {
   const parse = app.getDefaultJsonParser('error', 'error');
   app.removeContentTypeParser('application/json');
@@ -315,7 +313,7 @@ function factoryOf(
   taken: Set<Duplex>,
 ): FastifyServerFactory {
   const rawHandlers = Object.entries(options.rawHandlers ?? {});
-  // Behind a `Forwarder`, the other process terminates TLS and knows the proxies.
+  // Behind a `Forwarder`, the other process terminates TLS and handles trusted proxies.
   const { tls, settings }: Partial<ApiServerOptions> =
     options.socketPath === undefined ? options : {};
   const proxies = settings && trustedProxiesOf(settings);
@@ -337,7 +335,7 @@ function factoryOf(
       resolveClient(request, proxies);
       taken.add(socket);
       socket.once('close', () => taken.delete(socket));
-      // What becomes of it is told by `close`.
+      // The `close` event does the cleanup.
       socket.on('error', () => socket.destroy());
       upgradeOf(options, request.url)?.(request, socket, head);
     });

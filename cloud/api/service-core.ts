@@ -1,4 +1,4 @@
-/** What the core of every service has: its tables, transactions, time, ids and the log. */
+/** The base of each service's core: tables, transactions, clock, IDs and log. */
 import type { Kysely, Transaction } from 'kysely';
 import { type State, tablesOf } from '#cloud/state';
 import { type Clock, type Logger, type Random, randomUuid } from '#common';
@@ -33,7 +33,7 @@ export class ServiceCore<Tables extends Record<string, Record<string, unknown>>>
     return this.clock.nowUs();
   }
 
-  /** Runs `work` in a transaction, which may be retried. Transactions with the same `lock` run one at a time. */
+  /** The transaction may be retried. Transactions with the same `lock` run one at a time. */
   change<T>(work: (transaction: Transaction<Tables>) => Promise<T>, lock?: string): Promise<T> {
     const options = lock === undefined ? {} : { lock };
     return this.state.transaction((untyped) => work(tablesOf<Tables>(untyped)), options);

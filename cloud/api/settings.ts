@@ -145,7 +145,7 @@ const urlSettings = ['publicUrl', 'publicS3Url', 'publicSwiftUrl', 'publicDashbo
 export const publicUrlsOf = (api: ApiSettings): URL[] =>
   urlSettings.flatMap((name) => URL.parse(api[name]) ?? []);
 
-/** The names and addresses that clients are told. */
+/** The host names and addresses that are advertised to clients. */
 export function publicNamesOf(api: ApiSettings): string[] {
   const names = publicUrlsOf(api).map(({ hostname }) => hostname.replace(/^\[|\]$/g, ''));
   return [...new Set([api.publicHost.toLowerCase(), ...names])].filter((name) => name !== '');
@@ -160,7 +160,7 @@ export function trustedProxiesOf(api: ApiSettings): TrustedProxies | undefined {
   return new TrustedProxies({ ranges, header: api.proxyHeader, tlsPorts });
 }
 
-/** Refuses what the declarations alone let pass. */
+/** Checks constraints that the setting declarations cannot express. */
 export function checkApiSettings(api: ApiSettings): void {
   const refuse = (message: string) => new Failure('invalid', 'bad-settings', message);
   if (trustedProxiesOf(api) === undefined && api.proxyHeader !== 'x-forwarded')
@@ -171,7 +171,7 @@ export function checkApiSettings(api: ApiSettings): void {
     const origin = URL.parse(api[name])?.origin;
     if (origin === undefined)
       throw refuse(`api.${name}: ${api[name]} is not a valid URL. Check its host and port`);
-    // Above all, a page that a user has stored must not run in the dashboard's origin.
+    // In particular, HTML that a user has stored must not run in the dashboard's origin.
     const first = urlSettings.find((other) => URL.parse(api[other])?.origin === origin);
     if (first !== name)
       throw refuse(

@@ -15,7 +15,7 @@ import { startTestServer } from './testing/service.ts';
 
 const stored = Buffer.from('0123456789'.repeat(100));
 let opened = 0;
-/** How far ahead of a reader who has stopped the sender got. */
+/** How far the sender got ahead of a stalled reader. */
 let produced = 0;
 let ended = false;
 
@@ -120,8 +120,8 @@ const put = (url: string, body: Buffer | Readable, headers = {}) =>
     headers: { 'x-auth-token': 'good', 'content-type': 'application/octet-stream', ...headers },
   });
 
-describe('bodies that stream', () => {
-  it('hands the bytes to the handler as they come, chunked or with a length', async () => {
+describe('streamed bodies', () => {
+  it('passes bytes to the handler as they arrive, chunked or with a length', async () => {
     const url = await start();
     const body = Buffer.alloc(9_000_000, 'pileus');
     const sha256 = createHash('sha256').update(body).digest('hex');
@@ -134,7 +134,7 @@ describe('bodies that stream', () => {
     expect((await put(url, Buffer.alloc(0))).status).toBe(201);
   });
 
-  it('refuses before it reads: no token, another type, too long', async () => {
+  it('rejects a missing token, a wrong type or an excessive length before reading', async () => {
     const url = await start();
     const body = Buffer.alloc(1_000_000);
     expect((await put(url, body, { 'x-auth-token': 'bad' })).status).toBe(401);
@@ -146,7 +146,7 @@ describe('bodies that stream', () => {
     expect((await put(url, Buffer.alloc(65 * 1024 * 1024))).status).toBe(413);
   });
 
-  it('answers busy when too many stream, and others are served', async () => {
+  it('returns busy when there are too many streams, and still serves other requests', async () => {
     const url = await start({ streamsMax: 1 });
     let release: (() => void) | undefined;
     const slow = put(
@@ -167,7 +167,7 @@ describe('bodies that stream', () => {
     expect((await slow).status).toBe(201);
   });
 
-  it('ends a connection on which nothing moves, and one whose JSON trickles', async () => {
+  it('closes an idle connection, and one whose JSON body arrives too slowly', async () => {
     const url = await start({ streamIdleMs: 100, requestTimeoutMs: 200 });
     const port = Number(new URL(url).port);
     const closed = (head: string) =>
@@ -206,7 +206,7 @@ describe('bodies that stream', () => {
     expect(JSON.parse(text)).toEqual({ before: 500_000, after: 0 });
   });
 
-  it('sends no faster than the client reads, and stops when it has gone', async () => {
+  it('sends no faster than the client reads, and stops when it disconnects', async () => {
     const url = await start();
     const response = await request(`${url}/endless`);
     const isStill = async () => {
@@ -219,13 +219,13 @@ describe('bodies that stream', () => {
     await until(() => expect(ended).toBe(true));
   });
 
-  it('cuts an answer that breaks off, so that nobody takes it for whole', async () => {
+  it('closes the connection when a response fails midway, so it cannot look complete', async () => {
     const response = await request(`${await start()}/broken`);
     expect(response.statusCode).toBe(200);
     await expect(response.body.arrayBuffer()).rejects.toThrow();
   });
 
-  it('takes JSON patch only where a route says so', async () => {
+  it('accepts JSON Patch only on routes that declare it', async () => {
     const url = await start();
     const type = 'application/openstack-images-v2.1-json-patch';
     const body = '[{"op":"add"}]';

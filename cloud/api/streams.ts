@@ -1,21 +1,18 @@
-/** Bodies that are not held in memory: how they come in, how they go out, and what bounds them. */
+/** Streamed request and response bodies, and their limits. */
 import { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { type Clock, Failure } from '#common';
 
-/** Opened only when bytes are wanted: a HEAD, or a client that has gone, costs nothing. */
+/** Opened lazily, so that a HEAD or a disconnected client costs nothing. */
 export type StreamSource = () => AsyncIterable<Uint8Array> | Promise<AsyncIterable<Uint8Array>>;
 
-/** In this scope no body is parsed: handlers get the bytes as they come. */
+/** Disables body parsing in this scope; handlers receive the raw bytes. */
 export function acceptStreams(scope: FastifyInstance): void {
   scope.removeAllContentTypeParsers();
   scope.addContentTypeParser('*', (_request, _payload, done) => done(null, undefined));
 }
 
-/**
- * The request's bytes. Reading pulls them from the socket, so a slow reader slows the sender; a client that goes away
- * or sends more than `bytesMax` ends the reading with a failure.
- */
+/** Reads with backpressure. Fails if the client disconnects or sends more than `bytesMax`. */
 export async function* bytesOf(
   request: FastifyRequest,
   limit: { readonly bytesMax: number; tooLarge(): Failure },
@@ -23,7 +20,7 @@ export async function* bytesOf(
   if (Number(request.headers['content-length'] ?? 0) > limit.bytesMax) throw limit.tooLarge();
   let received = 0;
   try {
-    // Not destroyed when the reader stops early: the answer still has to go out on this connection.
+    // The stream must survive an early stop, because the response uses the same connection.
     for await (const chunk of request.raw.iterator({ destroyOnReturn: false })) {
       received += chunk.length;
       if (received > limit.bytesMax) throw limit.tooLarge();
@@ -42,7 +39,7 @@ export async function* bytesOf(
   }
 }
 
-/** Sends a stream with back-pressure; resolves when all of it is with the client, or the client is gone. */
+/** Sends with backpressure; resolves when all is sent or the client has disconnected. */
 export async function sendStream(reply: FastifyReply, source: StreamSource): Promise<void> {
   if (reply.request.method === 'HEAD') {
     await reply.send();
@@ -54,10 +51,7 @@ export async function sendStream(reply: FastifyReply, source: StreamSource): Pro
   await reply.send(readable);
 }
 
-/**
- * What is left of a body that nobody will read is taken and thrown away for a while, so that a client which reads the answer
- * only after sending everything gets it; then the connection ends.
- */
+/** Discards an unread body for a while, since some clients read only after sending all of it. */
 export function drain(request: FastifyRequest, clock: Clock, drainMs: number): void {
   const { raw } = request;
   if (raw.complete) return;

@@ -1,14 +1,14 @@
-/** The answer to every request for a service that is not running. */
+/** Error responses for services that are not running. */
 import { STATUS_CODES } from 'node:http';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 
 export interface UnavailableService {
   readonly status: 501 | 503;
-  /** The cause and the remedy: for clients on this machine and those with a valid token. */
+  /** The cause and the remedy, shown to local clients and those with a valid token. */
   readonly message: string;
-  /** For all others. */
+  /** Shown to all other clients. */
   readonly publicMessage: string;
-  /** The names under which the operator may have replaced its policy rules. */
+  /** Its section names in the operator's policy file. */
   readonly policies: readonly string[];
   /** Its version document, if clients of other services need that. */
   readonly versions?: readonly object[];
@@ -34,7 +34,7 @@ export function mountUnavailable(app: FastifyInstance, services: UnavailableServ
       const message = (await isTrusted(request)) ? service.message : service.publicMessage;
       return reply.code(code).send({ error: { code, title: STATUS_CODES[code], message } });
     };
-    // As a hook it answers before a body is parsed, whatever the body's type and size.
+    // A hook responds before the body is parsed, whatever its type and size.
     for (const path of [prefix, `${prefix}/*`]) app.all(path, { onRequest: refuse }, refuse);
   }
 }

@@ -98,13 +98,13 @@ describe('money', () => {
     expect(total.text(12), `seed ${seed}`).toBe(oracle.text(12));
   });
 
-  it('has tiers, a free part, and taxes of its own', () => {
+  it('applies tiers, a free amount and a tax rate per line', () => {
     const month = { fromUs: at('2026-04-01T00:00:00'), toUs: at('2026-05-01T00:00:00') };
     const costOf = (more: string, gib: number) => {
       const line = `{ name: D, kind: volume, quantity: size_gib, price: 0.10, per: month, ${more} }`;
       const text = `currency: EUR\nvalid_from: 2026-01-01\nlines: [${line}]`;
       const bill = new Bill([parsePriceBook(text)], month);
-      // Two that count together.
+      // Two resources that share the tiers.
       for (const resourceId of ['a', 'b'])
         bill.add({
           kind: 'volume',
@@ -125,7 +125,7 @@ describe('money', () => {
     expect(() => costOf('free: 1, monthly_cap: 3', 1)).toThrow('monthly_cap');
   });
 
-  it('charges what is counted by its amount, on the day on which it was counted', () => {
+  it('charges counters by amount, on the day on which they were counted', () => {
     const text = (day: string, price: string, more = '') =>
       `currency: EUR\nvalid_from: ${day}\nlines: [{ name: Out, kind: network-traffic, unit: GB, quantity: outgoing_bytes / 1000000000, price: ${price} ${more} }]`;
     const month = { fromUs: at('2026-04-01T00:00:00'), toUs: at('2026-05-01T00:00:00') };
@@ -148,7 +148,7 @@ describe('money', () => {
       ['50', '10.00'],
     ]);
     expect(cost([text('2026-01-01', '0.10', ', free: 80')])).toEqual([['100', '2.00']]);
-    // A report that ends within a day has its share of it.
+    // A report that ends within a day gets a proportional share of that day.
     const part = { ...month, toUs: at('2026-04-02T05:00:00') };
     expect(cost([text('2026-01-01', '0.10')], part)).toEqual([['13', '1.25']]);
     expect(() => cost([text('2026-01-01', '1', ', per: hour')])).toThrow('counted');
@@ -157,7 +157,7 @@ describe('money', () => {
     );
   });
 
-  it('refuses price books that say nothing clear', () => {
+  it('rejects ambiguous or malformed price books', () => {
     const wrong = (text: string) => () => parsePriceBook(text);
     expect(wrong('a: [')).toThrow('not valid YAML');
     expect(wrong(book('2026-01-01', '-1'))).toThrow('price book is invalid');
@@ -165,7 +165,7 @@ describe('money', () => {
     expect(wrong(book('2026-02-31', '1').replace('name: Memory', 'name: Disks'))).toThrow();
   });
 
-  it('has a price book to begin with', () => {
+  it('accepts the example price book', () => {
     const page = fs.readFileSync(
       join(import.meta.dirname, '../../docs/operator/billing.md'),
       'utf8',
@@ -173,7 +173,7 @@ describe('money', () => {
     const text = /```yaml.*\n([\s\S]*?)```/.exec(page)?.[1] ?? '';
     const first = { ...parsePriceBook(text), validFromUs: 0 };
     expect(first.lines.length).toBeGreaterThan(5);
-    // Stopped servers cost their disks, and not their processors.
+    // Stopped servers are charged for their disks, but not their vCPUs.
     const bill = new Bill([first], { fromUs: 0, toUs: 3_600_000_000 });
     const facts = { vcpus: 4, memory_mib: 8_192, disk_gib: 20, state: 'stopped' };
     bill.add({
@@ -262,7 +262,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
       if (to !== undefined) await endUsage(tx, { kind, id }, at(to));
     });
 
-  it('reports costs as CloudKitty does, each project its own', async () => {
+  it("reports each project's costs in CloudKitty's format", async () => {
     const running = { vcpus: 2, memory_mib: 2_048, state: 'running' };
     await use('server', 's', running, '2026-03-01T00:00:00', '2026-03-01T10:00:00');
     await use('volume', 'v', { size_gib: 10 }, '2026-02-01T00:00:00', undefined, two);
@@ -326,7 +326,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
     ).rejects.toThrow('The report exceeds the limit of 5,000,000 values');
   });
 
-  it('tells costs apart by labels, also of what shares a price and what has gone', async () => {
+  it('groups costs by label, including shared tiers and deleted resources', async () => {
     const march = 'begin=2026-03-01T00:00:00&end=2026-04-01T00:00:00';
     const text = book('2026-01-01', '0.01').replace(
       'lines:',
@@ -365,7 +365,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
     expect((await call('member', 'GET', both)).status).toBe(400);
   });
 
-  it('applies each filter of a report, or refuses it by name', async () => {
+  it('applies each report filter, or rejects it by name', async () => {
     const text = book('2026-01-01', '1, free: 10');
     expect((await call('admin', 'POST', '/v1/price_books', { text })).status).toBe(201);
     const hours = ['2026-04-01T00:00:00', '2026-04-01T10:00:00'] as const;
@@ -407,7 +407,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
     );
   });
 
-  it('charges by a stored price book that it would refuse now, and lists it while it is in force', async () => {
+  it('charges by a stored price book that fails validation, and lists it while in force', async () => {
     const text = book('2026-01-01', '1').replace('size_gib', 'size');
     expect((await call('admin', 'POST', '/v1/price_books', { text })).status).toBe(400);
     const row = { version: 1, text, valid_from_us: at('2026-01-01T00:00:00'), created_at_us: 0 };
@@ -424,7 +424,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
     expect(await listed()).toEqual([]);
   });
 
-  it('says what something would cost', async () => {
+  it('estimates the cost of resources', async () => {
     const wanted = {
       resources: [
         { kind: 'server', facts: { vcpus: 2, memory_mib: 1_024, state: 'running' }, count: 2 },
@@ -435,7 +435,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
     const estimate = () => call('member', 'POST', '/v1/estimates', wanted);
     expect((await estimate()).body).toEqual({ estimate: null });
     await call('admin', 'POST', '/v1/price_books', { text: book('2026-04-09', '0.01') });
-    // 0.05 for the servers, 1/720 for the disk, 0.01 for the address; 30 days, and the address by its most.
+    // Per hour: servers 0.05, disk 1/720, address 0.01. Over 30 days the address is capped.
     const costs = { currency: 'EUR', hour: '0.06139', month: '40.00' };
     expect((await estimate()).body).toEqual({ estimate: costs });
     const desc = { vcpus: 3, state: 'running' };
@@ -445,7 +445,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
     expect((await call('member', 'POST', '/v1/estimates', strange)).status).toBe(400);
   });
 
-  it('adds taxes, takes from credits, and is a page and a PDF in any script', async () => {
+  it('applies taxes and credits, and renders HTML and PDF in any script', async () => {
     const text = book('2026-01-01', '0.01').replace(
       'lines:',
       'issuer: "Oblak <d. o. o.>"\ntax_name: DDV\ntax: 22\nlines:',
@@ -469,7 +469,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
         .map((row: { remaining: string }) => row.remaining)
         .sort();
     expect(await remaining()).toEqual(['0.00', '0.00', '5.00']);
-    // Whoever it is for has another name by now; the invoice has the old one.
+    // The customer is renamed; the invoice must keep the old name.
     await call('admin', 'PUT', path, { name: 'New', tax_free: true });
     const csv = (await call('member', 'GET', '/v1/invoices/1/csv')).text;
     expect(csv.split('\r\n').map((row) => row.split(',').slice(3, 10).join())).toEqual([
@@ -485,7 +485,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
     const page = (await call('member', 'GET', '/v1/invoices/1/html')).text;
     for (const part of [name, 'Oblak &lt;d. o. o.&gt;', 'Hvala!', '2.20 EUR'])
       expect(page).toContain(part);
-    // Fonts take their time, and no database.
+    // Fonts are slow and independent of the database engine.
     if (engine === 'sqlite') {
       const pdf = (await call('member', 'GET', '/v1/invoices/1/pdf')).text;
       expect([pdf.slice(0, 5), pdf.includes('DejaVuSans')]).toEqual(['%PDF-', true]);
@@ -500,11 +500,11 @@ describe.each(engines)('the billing service on %s', (engine) => {
     expect(draft.text).not.toContain('DDV');
   });
 
-  it('warns before a budget is spent, and once', async () => {
+  it('warns once before a budget is spent', async () => {
     await call('admin', 'POST', '/v1/price_books', { text: book('2026-01-01', '0.01') });
     await use('volume', 'v', { size_gib: 100 }, '2026-04-01T00:00:00');
     const made = await call('member', 'POST', '/v1/budgets', { name: 'Tests', amount: '6.00' });
-    // Nine of thirty days have gone.
+    // Nine of thirty days have passed.
     const sums = { spent: '3.00', foreseen: '10.00', currency: 'EUR' };
     expect(made.body.budget).toMatchObject({ warn_at: [50, 80, 100], ...sums });
     const { id } = made.body.budget;
@@ -532,7 +532,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
     expect((await call('member', 'GET', '/v1/budgets')).body.budgets).toEqual([]);
   });
 
-  it('says who would pay how much more by other prices', async () => {
+  it("compares each project's costs under another price book", async () => {
     await call('admin', 'POST', '/v1/price_books', { text: book('2026-01-01', '0.01') });
     await use('volume', 'v', { size_gib: 100 }, '2026-03-01T00:00:00');
     await use('floating-ip', 'f', {}, '2026-03-01T00:00:00', undefined, two);
@@ -553,7 +553,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
     expect((await call('member', 'POST', '/v1/price_books/what_if', asked)).status).toBe(403);
   });
 
-  it('writes invoices that can be computed anew to the byte, also when usage goes on', async () => {
+  it('issues invoices that can be recomputed byte for byte while usage continues', async () => {
     await call('admin', 'POST', '/v1/price_books', { text: book('2026-01-01', '0.01') });
     await use('volume', 'v', { size_gib: 10 }, '2026-03-16T12:00:00');
     await use('floating-ip', 'f', { network: 'n' }, '2026-03-01T00:00:00');
@@ -572,7 +572,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
       `1,${one},2026-03,Total,,,,,3.50,EUR,,,,`,
       '',
     ]);
-    // Later: other prices, and what was there then is gone.
+    // Later the prices change and the resources are deleted.
     nowUs = at('2026-06-01T00:00:00');
     await call('admin', 'POST', '/v1/price_books', { text: book('2026-07-01', '5') });
     await state.transaction((tx) => endUsage(tx, { kind: 'volume', id: 'v' }, nowUs));

@@ -1,4 +1,4 @@
-/** Budgets: what a project means to spend in a month, and events that warn before it is spent. Amounts are without taxes, as in reports. */
+/** Monthly spending budgets of projects, and their warning events. Amounts exclude taxes. */
 import { type BackgroundWork, isoDate } from '#common';
 import type { BillingCore } from './core.ts';
 import { type Charge, monthStartUs } from './money/charge.ts';
@@ -9,14 +9,14 @@ export interface Spending {
   readonly currency: string;
   readonly digits: number;
   readonly spent: Sum;
-  /** By the end of the month, if everything stays as it is. */
+  /** The forecast for the whole month at the current usage. */
   readonly foreseen: Sum;
 }
 
-/** What has been said already, in the month that it was about. */
-interface Told {
+/** The warnings already sent for one month. */
+interface SentWarnings {
   readonly month: string;
-  /** The highest percent; 0 when nothing was spent that matters. */
+  /** The highest threshold reached; 0 if none. */
   readonly percent: number;
   readonly foreseen: boolean;
 }
@@ -64,12 +64,12 @@ export function budgetWatch(core: BillingCore): BackgroundWork {
   };
 }
 
-/** Each percent once a month; of several that were reached at once, the highest. */
+/** Warns once a month per threshold; if several are crossed at once, only for the highest. */
 async function warn(core: BillingCore, budget: BudgetRow, spending: Spending): Promise<void> {
   const amount = decimalOf(budget.amount);
   if (amount === undefined) return;
   const month = isoDate(core.nowUs()).slice(0, 7);
-  const last = JSON.parse(budget.told) as Told;
+  const last = JSON.parse(budget.told) as SentWarnings;
   const before = last.month === month ? last : { month, percent: 0, foreseen: false };
   const reached = (JSON.parse(budget.warn_at) as readonly number[]).findLast((percent) =>
     reaches(spending.spent, amount, percent),
@@ -78,21 +78,21 @@ async function warn(core: BillingCore, budget: BudgetRow, spending: Spending): P
   const foreseen = before.foreseen || reaches(spending.foreseen, amount, 100);
   const news = [
     ...(percent > before.percent ? ['budget.spent'] : []),
-    // What is spent needs no forecast.
+    // An exhausted budget needs no forecast warning.
     ...(foreseen && !before.foreseen && percent < 100 ? ['budget.foreseen'] : []),
   ];
   if (news.length === 0) return;
-  await core.changeAndTell(async (tx, tell) => {
+  await core.changeAndTell(async (tx, emit) => {
     const { numUpdatedRows } = await tx
       .updateTable('billing_budget')
       .set({ told: JSON.stringify({ month, percent, foreseen }) })
       .where('id', '=', budget.id)
       .where('told', '=', budget.told)
       .executeTakeFirstOrThrow();
-    // Another process was faster, or the budget has changed.
+    // Another process sent the warning first, or the budget has changed.
     if (numUpdatedRows === 0n) return;
     for (const type of news)
-      await tell({
+      await emit({
         type,
         resource: { type: 'budget', id: budget.id },
         projectId: budget.project_id,

@@ -1,4 +1,4 @@
-/** The caller of the billing service, and how its routes are declared. */
+/** The caller type and route builder of the billing service. */
 import { type ApiRequest, type Caller, routesFor } from '#cloud/api';
 
 export { parameter } from '#cloud/api';

@@ -1,4 +1,4 @@
-/** What every part of the billing service shares: the price books, and what usage costs by them. */
+/** The core of the billing service: loads price books and rates usage. */
 import { createHash } from 'node:crypto';
 import type { Kysely, Transaction } from 'kysely';
 import { ServiceCore, type ServiceParts } from '#cloud/api';
@@ -21,15 +21,15 @@ export interface BillingCoreOptions extends ServiceParts {
 
 export interface Costs {
   readonly charges: readonly Charge[];
-  /** Of all that was counted. */
+  /** A digest of all rated usage. */
   readonly usageDigest: string;
 }
 
 export interface Counted extends Period {
   readonly projectId: string | undefined;
-  /** Price books up to this version; all without one. */
+  /** The newest price book version to use; all by default. */
   readonly version?: number;
-  /** Beyond now, as if everything stayed as it is. */
+  /** Extrapolates current usage into the future. */
   readonly foresees?: boolean;
 }
 
@@ -45,7 +45,7 @@ const pageSpans = 5_000;
 export class BillingCore extends ServiceCore<BillingTables> {
   readonly pool: TaskPool;
   private readonly events: BillingCoreOptions['events'];
-  /** By their text. There are few, and they never change. */
+  /** Cached by text. Price books are few and immutable. */
   private readonly parsed = new Map<string, PriceBook>();
 
   constructor(options: BillingCoreOptions) {
@@ -58,16 +58,15 @@ export class BillingCore extends ServiceCore<BillingTables> {
     return super.change(work, 'billing');
   }
 
-  /** The same with events, which are told when the change is done. */
+  /** Like `change`, and emits events with the change. */
   changeAndTell(
-    work: (transaction: Tx, tell: (event: NewEvent) => Promise<void>) => Promise<void>,
+    work: (transaction: Tx, emit: (event: NewEvent) => Promise<void>) => Promise<void>,
   ): Promise<void> {
     return this.state.transaction((untyped) =>
       work(tablesOf<BillingTables>(untyped), (event) => this.events.emit(untyped, event)),
     );
   }
 
-  /** Up to a version, or all. */
   async priceBooks(version?: number): Promise<readonly PriceBook[]> {
     const all = this.db.selectFrom('billing_price_book').select('text').orderBy('version');
     const rows = await (version === undefined
@@ -81,13 +80,13 @@ export class BillingCore extends ServiceCore<BillingTables> {
     });
   }
 
-  /** The one that is in force; undefined while nothing has a price. */
+  /** The price book in force; undefined before the first one. */
   async presentBook(): Promise<PriceBook | undefined> {
     const nowUs = this.nowUs();
     return (await this.priceBooks()).findLast(({ validFromUs }) => validFromUs <= nowUs);
   }
 
-  /** Those that ever used anything. */
+  /** All projects that have recorded usage. */
   async projects(): Promise<readonly string[]> {
     const ids = new Set<string>();
     const always = { fromUs: 0, toUs: this.nowUs() };
@@ -96,12 +95,12 @@ export class BillingCore extends ServiceCore<BillingTables> {
     return [...ids].sort();
   }
 
-  /** What these resources are at the moment. */
+  /** The open spans of these resources. */
   usedNow(ids: readonly string[]): ReturnType<typeof listOpenUsage> {
     return listOpenUsage(this.state.db, ids);
   }
 
-  /** Usage up to now, for invoices and budgets. It has no limit: however much a project has used, it is invoiced. */
+  /** For invoices and budgets. It has no request budget, so any amount of usage is invoiced. */
   async costs({ projectId, version, foresees, fromUs, toUs }: Counted): Promise<Costs> {
     const period = { fromUs, toUs: foresees === true ? toUs : Math.min(toUs, this.nowUs()) };
     const bill = new Bill(await this.priceBooks(version), period);
@@ -115,12 +114,11 @@ export class BillingCore extends ServiceCore<BillingTables> {
     return { charges: bill.done(), usageDigest: digest.digest('hex') };
   }
 
-  /** Names of labels, of a project or of all. */
   labelNames(projectId: string | undefined): Promise<readonly string[]> {
     return labelNames(this.state.db, projectId);
   }
 
-  /** One page of usage, with the values of a label. */
+  /** One page of usage spans, with their values of one label. */
   async spans({ projectId, after, label, ...query }: SpanQuery): Promise<readonly LabelledSpan[]> {
     const spans = await listUsage(this.state.db, {
       ...query,
@@ -145,7 +143,7 @@ export class BillingCore extends ServiceCore<BillingTables> {
   }
 }
 
-/** What of a span lies in the period, so that one that goes on afterwards is the same for ever. */
+/** Clips the span to the period, so that later usage does not change the digest. */
 function factLine(span: UsageSpan, { fromUs, toUs }: Period): string {
   const from = Math.max(span.fromUs, fromUs);
   const to = Math.min(span.toUs ?? toUs, toUs);

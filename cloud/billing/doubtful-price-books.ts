@@ -1,4 +1,4 @@
-/** Stored price books that this version would refuse. One that a later book has replaced is past correcting, and is not listed. */
+/** Lists stored price books that fail validation, except superseded ones, which cannot be fixed. */
 import type { DoubtfulDocument } from '#common';
 import type { BillingCore } from './core.ts';
 import { priceBookProblems } from './money/check-price-book.ts';

@@ -1,4 +1,4 @@
-/** Every failure the billing service can answer with, in CloudKitty's form. */
+/** Error responses of the billing service, in CloudKitty's format. */
 import {
   type Dialect,
   type FailureTable,

@@ -1,11 +1,11 @@
-/** What resources that are there cost an hour, by today's prices. */
+/** The hourly cost of existing resources at current prices. */
 import type { BillingCore } from './core.ts';
 import { estimateOf } from './money/estimate.ts';
 
-/** Digits of a price that is multiplied. */
+/** High precision, because clients multiply this price. */
 const digits = 9;
 
-/** Servers count as running, whatever they do at the moment. Undefined where nothing has a price. */
+/** Servers are priced as running, whatever their state. Undefined without a price book. */
 export async function hourlyPrice(
   core: BillingCore,
   ids: readonly string[],
@@ -13,11 +13,11 @@ export async function hourlyPrice(
   const book = await core.presentBook();
   if (book === undefined) return undefined;
   const spans = await core.usedNow(ids);
-  const wanted = spans.map(({ kind, facts }) => ({
+  const resources = spans.map(({ kind, facts }) => ({
     kind,
     count: 1,
     facts: kind === 'server' ? { ...facts, state: 'running' } : facts,
   }));
-  const { hour } = estimateOf(book, wanted, core.nowUs());
+  const { hour } = estimateOf(book, resources, core.nowUs());
   return { amount: Number(hour.text(digits)), currency: book.currency };
 }

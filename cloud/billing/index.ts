@@ -1,4 +1,4 @@
-/** What usage costs: price books, CloudKitty's reports, invoices. */
+/** The rating service: price books, CloudKitty reports and invoices. */
 export { budgetWatch } from './budgets.ts';
 export { BillingCore, type BillingCoreOptions } from './core.ts';
 export { doubtfulPriceBooks } from './doubtful-price-books.ts';

@@ -1,4 +1,4 @@
-/** Who may do what: upstream's rules for reports; prices are for all to see, and only operators set them or write invoices. */
+/** Policy rules: CloudKitty's for reports. Only operators set prices and issue invoices. */
 import type { PolicyRules } from '#cloud/api';
 
 const mayRead = 'rule:project_reader_or_admin';

@@ -1,4 +1,4 @@
-/** Charges for a request: under one budget, and in a worker thread when there are many. */
+/** Computes a report's charges under a request budget, in a worker thread if there are many. */
 import { callerOf, tenantOf } from '#cloud/api';
 import { Budget, type RepeatableTask, runInlineFirst } from '#common';
 import type { Request } from './caller.ts';
@@ -14,9 +14,9 @@ import {
 } from './money/report-thread.ts';
 
 export interface Reported extends Pick<Counted, 'projectId' | 'fromUs' | 'toUs'> {
-  /** Instead of those that are there. */
+  /** Replaces the stored price books. */
   readonly books?: ReportQuestion['books'];
-  /** A label by whose values charges are told apart. */
+  /** The label to group charges by. */
   readonly label?: string | undefined;
   readonly filters?: Filters;
 }
@@ -28,7 +28,7 @@ const task: RepeatableTask<ReportQuestion, readonly PlainCharge[], UsageSource> 
   inlineMax: { values: 15_000, bytes: 4 * 2 ** 20 },
 };
 
-/** A value stands for about a microsecond: a span with three lines costs about 25. */
+/** One unit is about a microsecond: a span with three price lines costs about 25. */
 const limits = { valuesMax: 5_000_000, processorMsMax: 10_000 };
 /** Administrators report on all projects. */
 const operatorFactor = 10;
@@ -44,7 +44,7 @@ export function reportBudget(request: Pick<Request, 'may'>): Budget {
   });
 }
 
-/** Usage up to now: nobody pays for tomorrow. */
+/** The period is cut off at the current time. */
 export async function reportedCharges(
   core: BillingCore,
   request: Pick<Request, 'caller' | 'may'>,

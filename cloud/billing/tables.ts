@@ -1,7 +1,7 @@
 /** The billing service's tables. Times are microseconds since 1970, amounts decimal text. */
 
 export type PriceBookRow = {
-  /** 1, 2, 3 … */
+  /** Counts from 1. */
   readonly version: number;
   readonly valid_from_us: number;
   readonly text: string;
@@ -9,27 +9,26 @@ export type PriceBookRow = {
 };
 
 export type InvoiceRow = {
-  /** 1, 2, 3 … without gaps. */
+  /** Counts from 1, without gaps. */
   readonly number: number;
   readonly project_id: string;
   /** `2026-12` */
   readonly month: string;
-  /** Of a credit note: what it takes back. */
+  /** For a credit note, the number of the invoice that it reverses. */
   readonly corrects: number | null;
   readonly corrected_by: number | null;
   readonly currency: string;
   readonly total: string;
-  /** SHA-256 of the CSV, and of the usage that it follows from. */
+  /** SHA-256 of the CSV, and of the usage that it was computed from. */
   readonly content_digest: string;
   readonly usage_digest: string;
-  /** The newest price book that there was. */
+  /** The newest price book version at the time of issue. */
   readonly price_book: number;
   readonly issued_at_us: number;
-  /** `Terms`: whom it was for, and which credits paid a part. Older ones have none. */
+  /** `Terms` as JSON; null for invoices of early releases. */
   readonly terms: string | null;
 };
 
-/** Whom a project's invoices are for. */
 export type CustomerRow = {
   readonly project_id: string;
   readonly name: string;
@@ -40,7 +39,7 @@ export type CustomerRow = {
   readonly note: string;
 };
 
-/** Money that a project has already: invoices take from it until nothing remains. */
+/** A prepaid balance that invoices draw on until it is used up. */
 export type CreditRow = {
   readonly id: string;
   readonly project_id: string;
@@ -52,15 +51,15 @@ export type CreditRow = {
   readonly created_at_us: number;
 };
 
-/** What a project means to spend in a month at most. */
+/** A project's monthly spending budget. */
 export type BudgetRow = {
   readonly id: string;
   readonly project_id: string;
   readonly name: string;
   readonly amount: string;
-  /** Percents, in order. */
+  /** Thresholds in percent, ascending. */
   readonly warn_at: string;
-  /** What has been said this month: `Told`. */
+  /** `SentWarnings` as JSON. */
   readonly told: string;
   readonly created_at_us: number;
 };

@@ -32,7 +32,7 @@ let state: State;
 let mine: string;
 let theirs: string;
 
-/** `reader@p` is somebody with this role in this project. */
+/** The token `reader@p` has the role `reader` in project `p`. */
 function callerOf(token: string): Caller | undefined {
   const [, role, project] = /^(\w+)@(\w*)$/.exec(token) ?? [];
   if (role === undefined) return undefined;
@@ -43,7 +43,7 @@ function callerOf(token: string): Caller | undefined {
   return { userId: token, projectId, credentials };
 }
 
-/** What the control socket's calls would answer, and what the other services would. */
+/** Scripted responses of the operator calls and of the other services. */
 let asked: unknown[] = [];
 const call: OperatorCall = async (name, args) => {
   asked.push([name, args]);
@@ -170,7 +170,7 @@ describe('the control service', () => {
     expect(await idsFor('admin@p')).toEqual([mine]);
     expect((await idsFor('admin@p', 'all_projects=1')).sort()).toEqual([mine, theirs].sort());
     expect((await get('reader@p', 'operations?all_projects=1')).status).toBe(403);
-    // No project, no operations of one.
+    // A token without a project cannot list operations.
     expect((await get('reader@', 'operations')).status).toBe(403);
     expect((await get('nobody', 'operations')).status).toBe(401);
     expect((await get('admin@p', 'operations?sort=memory')).status).toBe(400);
@@ -183,7 +183,7 @@ describe('the control service', () => {
     expect(one.text).not.toContain('sesame');
   });
 
-  it('tells nobody whether another’s operation exists', async () => {
+  it("does not reveal whether another project's operation exists", async () => {
     const other = await get('member@p', `operations/${theirs}`);
     const absent = await get('member@p', 'operations/nothing');
     expect([other.status, other.text]).toEqual([404, absent.text]);
@@ -192,7 +192,7 @@ describe('the control service', () => {
     expect((await operations.find(theirs))?.cancelAsked).toBe(false);
   });
 
-  it('cancels for members and administrators, once', async () => {
+  it('lets members and administrators cancel an operation once', async () => {
     expect((await get('reader@p', `operations/${mine}/cancel`, 'POST')).status).toBe(403);
     expect((await get('member@p', `operations/${mine}/cancel`, 'POST')).status).toBe(202);
     await operations.outcome(mine);
@@ -205,7 +205,7 @@ describe('the control service', () => {
     await operations.outcome(theirs);
   });
 
-  it('feeds a project its own events from a cursor on', async () => {
+  it("lists a project's own events after a cursor", async () => {
     const own = await get('reader@q', 'events');
     expect(own.body.events.map((event: { resource_id: string }) => event.resource_id)).toEqual([
       'thing-of-q',
@@ -217,7 +217,7 @@ describe('the control service', () => {
     expect((await get('reader@q', 'events?marker=x')).status).toBe(400);
   });
 
-  it('answers questions about the audit trail to administrators only', async () => {
+  it('lets only administrators query the audit trail', async () => {
     expect((await get('member@p', 'audit')).status).toBe(403);
     await until(async () =>
       expect(
@@ -233,7 +233,7 @@ describe('the control service', () => {
     expect((await get('admin@p', 'audit?limit=0')).status).toBe(400);
   });
 
-  it('hands operators’ calls on for administrators, and for nobody else', async () => {
+  it('forwards operator calls only for administrators', async () => {
     const routes: readonly (readonly [Verb, string, object?])[] = [
       ['GET', 'cloud/status'],
       ['GET', 'cloud/machines'],
@@ -284,7 +284,7 @@ describe('the control service', () => {
     expect((await get('admin@p', 'cloud/ring/apply', 'POST', { weight: 1 })).status).toBe(400);
   });
 
-  it('says why a call was refused, and nothing of what is broken', async () => {
+  it('explains a rejected call, and hides internal errors', async () => {
     expect((await get('admin@p', 'cloud/nodes/second/may-stop')).body).toEqual({
       may_stop: false,
       reason: 'second is needed',
@@ -295,7 +295,7 @@ describe('the control service', () => {
     expect([broken.status, broken.text.includes('/srv')]).toEqual([500, false]);
   });
 
-  it('shows compute hosts that are here and those that may come, and disables them', async () => {
+  it('lists connected and invited compute hosts, and disables them', async () => {
     const { hosts } = (await get('admin@p', 'cloud/hosts')).body;
     expect(hosts).toMatchObject([
       { name: 'here', state: 'up', enabled: true, servers: 2, vcpus: 4, tunnel: null },
@@ -312,7 +312,7 @@ describe('the control service', () => {
     expect((await get('admin@p', 'cloud/hosts/gone', 'PUT', off)).status).toBe(404);
   });
 
-  it('empties a compute host: a preview, then disabled before anything leaves', async () => {
+  it("previews a host's drain, and disables the host before any server moves", async () => {
     const seen = { id: 's', name: 'web', project_id: 'p', status: 'ACTIVE' };
     expect((await get('admin@p', 'cloud/hosts/here/empty')).body.servers).toEqual([
       { ...seen, way: 'live', to: 'there', reason: null },
@@ -330,7 +330,7 @@ describe('the control service', () => {
     ]);
   });
 
-  it('says who asks, and which rules hold for what is their own', async () => {
+  it("returns the caller and the rules that allow access to the caller's own resources", async () => {
     const may = async (token: string, query = '') => (await get(token, `me${query}`)).body.me.may;
     expect((await get('reader@p', 'me')).body.me).toEqual({
       user: { name: 'ada' },
@@ -343,12 +343,12 @@ describe('the control service', () => {
     });
     expect(await may('member@p')).toEqual({ thing: ['see', 'change'], other: ['rule:own'] });
     expect(await may('admin@p', '?service=other')).toEqual({ other: ['rule', 'rule:own'] });
-    // No project, nothing of one's own in it.
+    // A token without a project satisfies no ownership rule.
     expect(await may('reader@', '?service=thing,none')).toEqual({ thing: [] });
     expect((await get('nobody', 'me')).status).toBe(401);
   });
 
-  it('tells a project what it had and when, and an administrator of everybody', async () => {
+  it("lists a project's own usage, and all usage for an administrator", async () => {
     const set = (id: string, projectId: string, size: number, atUs: number) =>
       state.transaction((tx) =>
         setUsage(tx, { kind: 'volume', id, projectId }, { size_gib: size }, atUs),

@@ -1,4 +1,4 @@
-/** Every failure the control service can answer with. */
+/** Error responses of the control service. */
 import { type FailureTable, usualFailures } from '#cloud/api';
 import type { Facts } from '#common';
 
@@ -28,7 +28,7 @@ export const controlFailures = {
     say: () =>
       'The operation cannot be cancelled: it has ended, or can no longer be rolled back. Check its state.',
   },
-  // Of calls that are handed on to others, in their words.
+  // Errors of forwarded calls keep their messages.
   'operator-invalid': { kind: 'invalid', status: 400, say: detail },
   'operator-denied': { kind: 'denied', status: 403, say: detail },
   'operator-missing': { kind: 'missing', status: 404, say: detail },

@@ -1,4 +1,4 @@
-/** The control service: what the cloud is doing and has done, over HTTP. */
+/** The control API: operations, events, the audit trail and cluster administration. */
 
 export type { Emptying } from './cloud/hosts.ts';
 export type { OperatorCall } from './cloud/operator-calls.ts';

@@ -49,16 +49,16 @@ export function journalRoutes(events: Events, audit: AuditTrail): Route<Caller>[
     route.get('/v1/events', {
       policy: 'event:list',
       handle: async ({ query, ...request }) => {
-        const found = await events.list({
+        const listed = await events.list({
           projectId: scopeOf({ query, ...request }, 'event:list_all'),
           after: query.get('marker') ?? undefined,
           type: query.get('type') ?? undefined,
           resourceId: query.get('resource_id') ?? undefined,
           limit: limitIn(query, pageUsual, pageMax),
         });
-        // Where to go on, also when there was nothing new.
-        const cursor = found.at(-1)?.cursor ?? query.get('marker') ?? (await events.end());
-        return { body: { events: found.map(eventView), cursor } };
+        // A cursor is returned even if there are no new events.
+        const cursor = listed.at(-1)?.cursor ?? query.get('marker') ?? (await events.end());
+        return { body: { events: listed.map(eventView), cursor } };
       },
     }),
     route.get('/v1/audit', {

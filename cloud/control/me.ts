@@ -1,4 +1,4 @@
-/** Who asks, and what they may: a page or program shows only what will not be refused. */
+/** The caller's identity and permissions, so that a client can hide forbidden actions. */
 import {
   type ApiRequest,
   type AskNeighbour,
@@ -15,7 +15,7 @@ const route = routesFor<Caller>();
 
 export interface MeParts {
   readonly ask: AskNeighbour;
-  /** Service → its rules, with what the operator has put in their place. */
+  /** By service, including the operator's overrides. */
   policies(): ReadonlyMap<string, Policy>;
 }
 
@@ -36,8 +36,8 @@ async function meOf({ ask, policies }: MeParts, request: ApiRequest<Caller, unkn
   });
   const { user, project, domain, system, roles, expires_at } = token as Json;
   const credentials = request.caller?.credentials ?? { roles: [] };
-  const wanted = request.query.get('service')?.split(',');
-  const asked = [...policies()].filter(([service]) => wanted?.includes(service) !== false);
+  const requested = request.query.get('service')?.split(',');
+  const selected = [...policies()].filter(([service]) => requested?.includes(service) !== false);
   return {
     user,
     project: project ?? null,
@@ -46,18 +46,18 @@ async function meOf({ ask, policies }: MeParts, request: ApiRequest<Caller, unkn
     roles: ((roles ?? []) as Json[]).map(({ name }) => name),
     expires_at,
     may: Object.fromEntries(
-      asked.map(([service, policy]) => [service, policy.held(credentials, ownThings(credentials))]),
+      selected.map(([service, policy]) => [service, policy.held(credentials, ownResourceTarget(credentials))]),
     ),
   };
 }
 
-/** What rules ask about a thing, of one that is the caller's own and its project's, and that nobody else has part in. */
-function ownThings(credentials: PolicyCredentials): PolicyTarget {
+/** The policy target of an unshared resource that the caller and the caller's project own. */
+function ownResourceTarget(credentials: PolicyCredentials): PolicyTarget {
   const { user_id, project_id } = credentials;
   const domain_id = credentials.domain_id ?? credentials.project_domain_id;
   const id = domain_id;
   const ours = { project_id, user_id, domain_id, above_managers: false };
-  const kept = { project_id, creator_id: user_id, read: 'True', read_project_access: 'True' };
+  const secret = { project_id, creator_id: user_id, read: 'True', read_project_access: 'True' };
   return {
     project_id,
     user_id,
@@ -76,9 +76,9 @@ function ownThings(credentials: PolicyCredentials): PolicyTarget {
       role: { name: 'member' },
       token: ours,
       credential: ours,
-      secret: kept,
-      container: kept,
-      order: kept,
+      secret,
+      container: secret,
+      order: secret,
       limit: { project_id, domain: { id } },
       trust: { trustor_user_id: user_id, trustee_user_id: user_id },
     },

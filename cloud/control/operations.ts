@@ -41,12 +41,12 @@ export function operationView(operation: Operation) {
 }
 
 export function operationRoutes(operations: Operations): Route<Caller>[] {
-  /** Another's is not there. */
+  /** Another project's operation gives 404. */
   async function visible(request: ApiRequest<Caller, unknown>, rule: string): Promise<Operation> {
     const operation = await operations.find(request.params.id ?? '');
     const target = { target: { project_id: operation?.projectId } };
     if (operation !== undefined && request.may(rule, target)) return operation;
-    // Who may see it, but not do this, is told so.
+    // A caller who can see the operation but not perform the action gets 403.
     if (operation !== undefined && request.may('operation:get', target))
       throw new Failure(
         'denied',

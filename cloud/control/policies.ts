@@ -1,4 +1,4 @@
-/** Who may see and stop what: a project its own, an administrator everything. */
+/** Policy rules of the control API: projects access their own records, administrators all. */
 import type { PolicyRules } from '#cloud/api';
 
 const own = (role: string) => `(role:${role} and project_id:%(target.project_id)s)`;
@@ -17,7 +17,7 @@ export const controlRules: PolicyRules = {
   'search:own': 'rule:admin_required or role:reader',
   'search:all': 'rule:admin_required',
   'replication:get': 'rule:admin_required or role:reader',
-  // The cloud's own parts. Whoever may look at them sees where things lie, and no secret.
+  // Read access to the cluster reveals paths and addresses, but no secrets.
   'cloud:get': 'rule:admin_required',
   'device:add': 'rule:admin_required',
   'ring:plan': 'rule:admin_required',
@@ -27,7 +27,7 @@ export const controlRules: PolicyRules = {
   'ring:undo': 'rule:admin_required',
   'node:add': 'rule:admin_required',
   'node:remove': 'rule:admin_required',
-  // A member gets every key, and the admin of any project can give itself any role.
+  // A cluster member gets every key, and the admin of any project can grant itself any role.
   'member:invite': '!',
   'machine:maintenance': 'rule:admin_required',
   'region:list': '',

@@ -1,4 +1,4 @@
-/** The replication state of a project's own buckets and volumes, for which S3 and Cinder have no call. */
+/** The replication state of a project's buckets and volumes, which S3 and Cinder do not expose. */
 import { type ApiRequest, type AskNeighbour, type Caller, type Route, routesFor } from '#cloud/api';
 import { asked, type OperatorCall } from './cloud/operator-calls.ts';
 import { askAs, type Json } from './neighbours.ts';
@@ -42,16 +42,16 @@ export function replicationRoutes({
     route.get('/v1/replication/buckets/:name', {
       policy: 'replication:get',
       handle: async (request) => {
-        const place = {
+        const location = {
           account: `AUTH_${request.caller?.projectId}`,
           container: request.params.name,
         };
         const { policy, home, regions, leaving } = (await asked(
           call,
           'policy-show',
-          place,
+          location,
         )) as BucketCopies;
-        const resource = { kind: 'bucket', name: `${place.account}/${place.container}` };
+        const resource = { kind: 'bucket', name: `${location.account}/${location.container}` };
         const copies = (await regionLines())
           .filter(({ name }) => regions.includes(name) || leaving.includes(name))
           .map((line) => ({
@@ -63,7 +63,7 @@ export function replicationRoutes({
             }),
             leaving: leaving.includes(line.name),
           }));
-        const rules = (await asked(call, 'replication-backlog', place)) as Backlog;
+        const rules = (await asked(call, 'replication-backlog', location)) as Backlog;
         return { body: { policy, home, copies, rules: backlogView(request, rules) } };
       },
     }),
@@ -85,17 +85,17 @@ export function replicationRoutes({
 function findCopy(
   request: Request,
   line: RegionLine,
-  wanted: { readonly kind: string; readonly name: string },
+  resource: { readonly kind: string; readonly name: string },
 ): Json | undefined {
-  const found = line.replication?.resources.find(
-    ({ kind, name }) => kind === wanted.kind && name === wanted.name,
+  const entry = line.replication?.resources.find(
+    ({ kind, name }) => kind === resource.kind && name === resource.name,
   );
-  if (found === undefined) return undefined;
-  const { kind: _kind, name: _name, ...backlog } = found;
+  if (entry === undefined) return undefined;
+  const { kind: _kind, name: _name, ...backlog } = entry;
   return { region: line.name, state: line.state, ...backlogView(request, backlog) };
 }
 
-/** An error can name the operator's hosts, and objects that a bucket policy hides from the caller. */
+/** Errors may name the operator's hosts, or objects that a bucket policy hides. */
 const backlogView = (request: Request, backlog: Backlog): Json => ({
   ...backlog,
   failing: backlog.error !== null,

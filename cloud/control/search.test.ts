@@ -1,4 +1,4 @@
-/** What a text looks like says whom it is asked of; what some may not list is not found by them. */
+/** Search across services: which lookups a query causes, and what each caller may find. */
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ApiServer, type Caller, startApiServer } from '#cloud/api';
@@ -60,7 +60,7 @@ interface Answer {
   readonly failed: readonly string[];
 }
 
-test('a word is looked for among names, eight of each kind', async () => {
+test('a word is searched in names, with up to eight results of each kind', async () => {
   const servers = Array.from({ length: 9 }, (_, at) => ({ id: `${at}`, name: `web-${at}` }));
   answers = {
     '/compute': [200, { servers }],
@@ -76,7 +76,7 @@ test('a word is looked for among names, eight of each kind', async () => {
     status: null,
   });
   expect(body.results.containers).toMatchObject([{ name: 'web&all_tenants=1 of p' }]);
-  // Who may not list something finds none of it; what could not be asked is said.
+  // Forbidden kinds are omitted silently; failed services are reported.
   expect([Object.keys(body.results), body.failed]).toEqual([
     ['servers', 'containers'],
     ['volumes'],
@@ -90,7 +90,7 @@ test('a word is looked for among names, eight of each kind', async () => {
   expect(asked).toContain('/identity/v3/users?name__icontains=web&limit=8');
 });
 
-test('an id, an address and a request are looked up, and nothing goes through names', async () => {
+test('an ID, an address or a request ID is looked up without a name search', async () => {
   answers = {
     '/identity/v3/projects': [404, {}],
     '/identity/v3/users': [200, { user: { id } }],
@@ -114,7 +114,7 @@ test('an id, an address and a request are looked up, and nothing goes through na
   ]);
 });
 
-test('what is no question is refused, and so is whoever may see nothing', async () => {
+test('rejects invalid queries, and callers without access', async () => {
   for (const text of ['', '  ', 'x'.repeat(256), 'a\0b'])
     expect((await search('admin', text)).status).toBe(400);
   expect((await search('stranger', 'web')).status).toBe(403);

@@ -1,6 +1,6 @@
 /**
- * One question for everything: an id, a part of a name, an address, the id of a request. Each service is asked by its own API as the caller, so nobody is
- * shown what they could not have listed. What is asked follows from what the text looks like: an id is looked up, and only words go through names.
+ * Searches all services by ID, name, address or request ID. Each service is called with the
+ * caller's token, so the results contain only what the caller could list.
  */
 import { type ApiRequest, type AskNeighbour, type Caller, type Route, routesFor } from '#cloud/api';
 import type { AuditTrail } from '#cloud/journal';
@@ -12,9 +12,9 @@ import { operationView } from './operations.ts';
 
 const route = routesFor<Caller>();
 
-/** The containers of a project whose names hold the text; `server/` hands it in, and it refuses whoever may not list them. */
+/** Finds a project's containers by name, if the caller may list them; supplied by `server/`. */
 export type FindContainers = (
-  asker: { readonly token: string; readonly projectId: string },
+  caller: { readonly token: string; readonly projectId: string },
   text: string,
   limit: number,
 ) => Promise<readonly string[]>;
@@ -38,27 +38,27 @@ type Request = ApiRequest<Caller, unknown>;
 const each = 8;
 const textMax = 255;
 
-const looks = {
+const patterns = {
   request: /^req-[0-9a-f-]{1,40}$/i,
   id: /^[0-9a-f]{8}-?([0-9a-f]{4}-?){3}[0-9a-f]{12}$/i,
-  /** Or the beginning of one. */
+  /** Also matches a prefix of an address. */
   address: /^(\d{1,3}(\.\d{0,3}){1,3}|[0-9a-f]{0,4}(:[0-9a-f]{0,4}){1,7})$/i,
 };
 type Sort = 'request' | 'id' | 'address' | 'word';
 
-interface Place {
-  /** `{project}` stands for the caller's. */
+interface SearchTarget {
+  /** `{project}` is replaced by the caller's project. */
   readonly path: string;
-  /** Of the list in the answer, or of the one thing. */
+  /** The response key of the list, or of the single resource. */
   readonly member: string;
   readonly version?: string;
-  /** Query parameters by what is looked for; `{}` stands for the text in a path to one thing. */
+  /** The query parameter for each kind of text; `{}` puts the text into the path instead. */
   readonly by: Partial<Record<Sort, string>>;
   readonly everywhere?: string;
 }
 
 const compute = 'compute 2.93';
-const places: Readonly<Record<string, Place>> = {
+const searchTargets: Readonly<Record<string, SearchTarget>> = {
   servers: {
     path: '/compute/v2.1/servers/detail',
     member: 'servers',
@@ -93,8 +93,8 @@ const places: Readonly<Record<string, Place>> = {
   },
 };
 
-/** What only those find who may list it. */
-const people: Readonly<Record<string, Place>> = {
+/** Searched only across all projects. */
+const people: Readonly<Record<string, SearchTarget>> = {
   projects: {
     path: '/identity/v3/projects',
     member: 'projects',
@@ -124,13 +124,13 @@ async function search(parts: SearchParts, request: Request) {
   }
   const isAll = request.may('search:all');
   const sort = sortOf(text);
-  const asked = Object.entries({ ...places, ...(isAll ? people : {}) });
-  const finders = asked.flatMap(([kind, place]) => {
+  const targets = Object.entries({ ...searchTargets, ...(isAll ? people : {}) });
+  const finders = targets.flatMap(([kind, target]) => {
     // A version or a date looks like an address, too.
-    const by = place.by[sort] ?? (sort === 'address' ? place.by.word : undefined);
+    const by = target.by[sort] ?? (sort === 'address' ? target.by.word : undefined);
     return by === undefined
       ? []
-      : [[kind, () => lookAt(parts.ask, request, place, { by, text, isAll })] as const];
+      : [[kind, () => searchIn(parts.ask, request, target, { by, text, isAll })] as const];
   });
   const more: Readonly<Record<Sort, readonly (readonly [string, () => Promise<unknown[]>])[]>> = {
     request: [
@@ -147,40 +147,40 @@ async function search(parts: SearchParts, request: Request) {
       try {
         return [kind, await find()] as const;
       } catch (error) {
-        // One service that is down hides nothing of the others; who may not list something finds none of it.
+        // A failed service does not hide the others' results; a forbidden one yields none.
         if (!isFailure(error) || error.kind === 'bug') throw error;
         if (error.kind !== 'denied' && error.kind !== 'missing') failed.push(kind);
         return [kind, []] as const;
       }
     }),
   );
-  return { results: Object.fromEntries(results.filter(([, found]) => found.length > 0)), failed };
+  return { results: Object.fromEntries(results.filter(([, hit]) => hit.length > 0)), failed };
 }
 
 function sortOf(text: string): Sort {
-  if (looks.request.test(text)) return 'request';
-  if (looks.id.test(text)) return 'id';
-  return looks.address.test(text) ? 'address' : 'word';
+  if (patterns.request.test(text)) return 'request';
+  if (patterns.id.test(text)) return 'id';
+  return patterns.address.test(text) ? 'address' : 'word';
 }
 
-interface Wanted {
+interface SearchTerms {
   readonly by: string;
   readonly text: string;
   readonly isAll: boolean;
 }
 
-async function lookAt(
+async function searchIn(
   ask: AskNeighbour,
   request: Request,
-  { path: template, member, version, everywhere }: Place,
-  { by, text, isAll }: Wanted,
+  { path: template, member, version, everywhere }: SearchTarget,
+  { by, text, isAll }: SearchTerms,
 ): Promise<Found[]> {
   const versioned = version === undefined ? {} : { version };
   const path = template.replace('{project}', request.caller?.projectId ?? '');
   if (by === '/') {
     const one = await askAs(ask, request, { path: `${path}/${encodeURIComponent(text)}` });
-    // Most services wrap a thing in the name of its kind.
-    return (refOf in one ? [one] : Object.values(one)).map((found) => viewOf(found as Json));
+    // Most services wrap a resource in a key that names its type.
+    return (refOf in one ? [one] : Object.values(one)).map((hit) => viewOf(hit as Json));
   }
   const query = new URLSearchParams({ [by]: text, limit: String(each) });
   if (isAll && everywhere !== undefined) query.set(everywhere, '1');
@@ -188,18 +188,18 @@ async function lookAt(
   return ((answer[member] ?? []) as Json[]).slice(0, each).map(viewOf);
 }
 
-/** An address in place of an id. */
+/** Barbican identifies a secret by a URL instead of an ID. */
 const refOf = 'secret_ref';
 const projectNames = [
   ...['project_id', 'tenant_id', 'os-vol-tenant-attr:tenant_id', 'owner', 'stack_user_project_id'],
 ];
 
-/** Services call the same by different names. */
-function viewOf(found: Json): Found {
+/** Services use different names for the same fields. */
+function viewOf(hit: Json): Found {
   const text = (...names: string[]) =>
-    names.map((name) => found[name]).find((value) => typeof value === 'string' && value !== '');
+    names.map((name) => hit[name]).find((value) => typeof value === 'string' && value !== '');
   return {
-    id: String(found.id ?? text(refOf)).replace(/^.*\//, ''),
+    id: String(hit.id ?? text(refOf)).replace(/^.*\//, ''),
     name: String(text('name', 'stack_name', 'floating_ip_address') ?? ''),
     project_id: (text(...projectNames) ?? null) as string | null,
     status: (text('status', 'stack_status') ?? null) as string | null,

@@ -26,14 +26,13 @@ export interface ControlParts {
   readonly operations: Operations;
   readonly events: Events;
   readonly audit: AuditTrail;
-  /** What commands ask on the control socket. */
   readonly call: OperatorCall;
   readonly emptying: Emptying;
   readonly findContainers: FindContainers;
   readonly listUsage: ListUsage;
-  /** The other services. */
+  /** Calls the other services. */
   readonly ask: AskNeighbour;
-  /** Service → its rules, with what the operator has put in their place. */
+  /** By service, including the operator's overrides. */
   policies(): ReadonlyMap<string, Policy>;
   authenticate(token: string): Promise<Caller | undefined>;
 }

@@ -1,4 +1,4 @@
-/** Who had what, from when to when. */
+/** Routes that list usage spans. */
 import { type Caller, invalidPage, type Route, routesFor } from '#cloud/api';
 import type { Labelled, UsageQuery, UsageSpan } from '#cloud/usage';
 import { Failure, isoMicros } from '#common';
@@ -41,7 +41,7 @@ export function usageRoutes(list: ListUsage): Route<Caller>[] {
         const spans = await list({
           ...(projectId === undefined ? {} : { projectId }),
           ...(kind === undefined ? {} : { kind }),
-          ...(marker === null ? {} : { after: placeOf(marker) }),
+          ...(marker === null ? {} : { after: positionOf(marker) }),
           fromUs: from,
           toUs: to,
           limit,
@@ -78,7 +78,7 @@ function kindIn(query: URLSearchParams) {
 
 const markerOf = ({ kind, resourceId, fromUs }: UsageSpan) => `${kind}/${resourceId}/${fromUs}`;
 
-function placeOf(marker: string) {
+function positionOf(marker: string) {
   const [, kind, resourceId, from] =
     /^([a-z-]{1,32})\/([^/]{1,255})\/(\d{1,16})$/.exec(marker) ?? [];
   if (kind === undefined || resourceId === undefined)

@@ -1,4 +1,4 @@
-/** What the control service's resources share. */
+/** Query parsing and time formatting for the control API. */
 import { type ApiRequest, type Caller, invalidPage } from '#cloud/api';
 import { Failure, parseIsoTime } from '#common';
 
@@ -6,7 +6,7 @@ export function timeOf(us: number | undefined): string | null {
   return us === undefined ? null : new Date(us / 1000).toISOString();
 }
 
-/** Microseconds of an ISO time in the query; fails `page-invalid` for anything else. */
+/** Parses an ISO time to microseconds; fails `page-invalid` for anything else. */
 export function timeIn(query: URLSearchParams, name: string): number | undefined {
   const text = query.get(name);
   if (text === null) return undefined;
@@ -21,11 +21,11 @@ export function limitIn(query: URLSearchParams, usual: number, max: number): num
   throw invalidPage('limit must be a whole number.');
 }
 
-/** The project whose things are listed: the caller's own, or with `all_projects` (and the right to it) everybody's. */
+/** The caller's project, or undefined for an authorized `all_projects` request. */
 export function scopeOf(request: ApiRequest<Caller, unknown>, rule: string): string | undefined {
-  const asked = /^(1|true|yes)$/i.test(request.query.get('all_projects') ?? '');
+  const isRequested = /^(1|true|yes)$/i.test(request.query.get('all_projects') ?? '');
   const { projectId } = request.caller ?? {};
-  if (!asked && projectId !== undefined) return projectId;
+  if (!isRequested && projectId !== undefined) return projectId;
   if (request.may(rule)) return undefined;
   throw new Failure(
     'denied',

@@ -1,4 +1,4 @@
-/** Bundles `dashboard/` at the first request and keeps the result in memory, so nothing generated is committed and start-up does not wait. esbuild's process exits afterwards. */
+/** Bundles `dashboard/` in memory at the first request, so that startup does not wait for it. */
 import * as fs from 'node:fs';
 import { basename, extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -20,29 +20,28 @@ export interface Asset {
 export interface Bundle {
   /** By path, which changes with the content. */
   readonly assets: ReadonlyMap<string, Asset>;
-  /** The page that loads them. */
   readonly page: Buffer;
 }
 
 export class Bundler {
-  private made: { readonly of: number; readonly bundle: Promise<Bundle> } | undefined;
+  private cached: { readonly of: number; readonly bundle: Promise<Bundle> } | undefined;
 
-  /** Rebuilt when the sources have changed. */
+  /** Rebuilds if the sources have changed. */
   bundle(): Promise<Bundle> {
     const of = newest(folder);
-    if (this.made?.of !== of) {
+    if (this.cached?.of !== of) {
       const bundle = make();
-      this.made = { of, bundle };
+      this.cached = { of, bundle };
       // The next request retries.
       bundle.catch(() => {
-        this.made = undefined;
+        this.cached = undefined;
       });
     }
-    return this.made.bundle;
+    return this.cached.bundle;
   }
 }
 
-/** When the newest of the sources was written. */
+/** The latest modification time among the sources. */
 function newest(path: string): number {
   const entries = fs.readdirSync(path, { withFileTypes: true, recursive: true });
   const times = entries.map(({ parentPath, name }) => fs.statSync(join(parentPath, name)).mtimeMs);
@@ -55,8 +54,8 @@ const together: Plugin = {
   setup: (build) => {
     build.onResolve({ filter: /./ }, async ({ kind, path, resolveDir }) => {
       if (kind !== 'dynamic-import') return undefined;
-      const found = await build.resolve(path, { kind: 'import-statement', resolveDir });
-      return found.path.startsWith(join(folder, 'i18n')) ? found : { ...found, namespace: 'later' };
+      const resolved = await build.resolve(path, { kind: 'import-statement', resolveDir });
+      return resolved.path.startsWith(join(folder, 'i18n')) ? resolved : { ...resolved, namespace: 'later' };
     });
     build.onLoad({ filter: /./, namespace: 'later' }, ({ path }) => ({
       contents: `import ${JSON.stringify(join(folder, 'main.tsx'))};\nexport * from ${JSON.stringify(path)};`,
@@ -68,7 +67,7 @@ const together: Plugin = {
 const fontPath = (): string =>
   fileURLToPath(import.meta.resolve('@fontsource-variable/inter/wght.css'));
 
-/** Turns `styles/icons.json` (our name → Lucide's) into one CSS class per icon, and resolves the font. */
+/** Turns `styles/icons.json` into one CSS class per Lucide icon, and resolves the font. */
 const styleAssets: Plugin = {
   name: 'style-assets',
   setup: (build) => {
@@ -113,7 +112,7 @@ async function make(): Promise<Bundle> {
     write: false,
     metafile: true,
     outdir: join(folder, assetsPath),
-    // What a page may do without is fetched when it is wanted. Names change with the content.
+    // Optional code is loaded on demand. File names change with the content.
     splitting: true,
     plugins: [together, styleAssets],
     loader: { '.svg': 'file', '.woff2': 'file' },
@@ -161,10 +160,10 @@ interface Part {
 /** The chunks to preload; a browser would otherwise discover them one after another. */
 function neededBy(name: string, outputs: Readonly<Record<string, Part>>): readonly string[] {
   const parts = new Map(Object.entries(outputs).map(([path, part]) => [basename(path), part]));
-  const found = new Set([name]);
-  for (const one of found)
+  const needed = new Set([name]);
+  for (const one of needed)
     for (const { path, kind } of parts.get(one)?.imports ?? [])
-      if (kind === 'import-statement') found.add(basename(path));
-  found.delete(name);
-  return [...found];
+      if (kind === 'import-statement') needed.add(basename(path));
+  needed.delete(name);
+  return [...needed];
 }

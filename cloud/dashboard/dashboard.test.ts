@@ -135,7 +135,7 @@ async function logInWithoutProject(username: string): Promise<string> {
 }
 
 describe('a session', () => {
-  test('is a cookie that no script reads, and puts the token into requests', async () => {
+  test('is an HttpOnly cookie, and adds the token to API requests', async () => {
     const { username, password } = cloud.admin;
     const body = { username, password };
     const answer = await ask('/session', { method: 'POST', headers: { ...own, ...json }, body });
@@ -149,15 +149,15 @@ describe('a session', () => {
     });
     const users = await ask('/api/identity/v3/users', { headers: { ...own, cookie } });
     expect([users.status, JSON.parse(users.text).users[0].name]).toEqual([200, username]);
-    // Whether something is there can be asked without the browser calling that an error.
+    // A page can test for a resource without the browser logging an error.
     const missing = { ...own, cookie, 'x-pileus-refusal': 'fine' };
     const none = await ask('/api/identity/v3/users/nobody', { headers: missing });
     expect([none.status, none.headers['x-pileus-refusal']]).toEqual([200, '404']);
-    // What tenants store is never a page of this origin.
+    // Tenant content is never rendered in this origin.
     expect(users.headers['content-security-policy']).toBe("default-src 'none'; sandbox");
   });
 
-  test('is refused to who does not know the password', async () => {
+  test('is refused for a wrong password', async () => {
     const body = { username: cloud.admin.username, password: 'wrong' };
     const answer = await ask('/session', { method: 'POST', headers: { ...own, ...json }, body });
     expect([answer.status, answer.headers['set-cookie']]).toEqual([401, undefined]);
@@ -165,7 +165,7 @@ describe('a session', () => {
     expect((await ask('/api/identity/v3/users')).status).toBe(401);
   });
 
-  test('does not act for pages of other origins, which can send its cookie and nothing else', async () => {
+  test('rejects cross-origin requests that have only the cookie', async () => {
     const { cookie } = await logIn();
     for (const [method, path] of [
       ['GET', '/api/identity/v3/users'],
@@ -177,7 +177,7 @@ describe('a session', () => {
     expect((await ask('/session', { headers: { ...own, cookie } })).text).not.toBe('null');
   });
 
-  test('enters another project, and logging out there ends the earlier cookie too', async () => {
+  test('switches projects, and logging out also invalidates the earlier cookie', async () => {
     const { cookie } = await logIn();
     const headers = { ...own, ...json, cookie };
     const { projects } = JSON.parse((await ask('/session', { headers })).text);
@@ -197,7 +197,7 @@ describe('a session', () => {
     expect((await ask('/api/identity/v3/users', { headers: { ...own, cookie } })).status).toBe(401);
   });
 
-  test('ends when nobody does anything, and cannot be forged', () => {
+  test('expires when idle, and cannot be forged', () => {
     let nowUs = 1e15;
     const cookies = cookiesAt(() => nowUs);
     let written = '';
@@ -219,7 +219,7 @@ describe('a download', () => {
     owner: { userId, projectId },
   });
 
-  test('is never pushed out by those of other users, and each project gets a share', () => {
+  test("is never evicted by other users' downloads, and each project gets a share", () => {
     const downloads = new Downloads(systemClock, systemRandom);
     const hers = downloads.offer(link('/hers', 'her'));
     const his = Array.from({ length: 1_001 }, () => downloads.offer(link('/his', 'him')));
@@ -230,7 +230,7 @@ describe('a download', () => {
     expect(downloads.take(downloads.offer(link('/other', 'other', 'q')))?.path).toBe('/other');
   });
 
-  test('has an address that is good once, soon, and for objects only', async () => {
+  test('has a short-lived, single-use URL that works only for objects', async () => {
     let nowMs = 0;
     const downloads = new Downloads({ ...systemClock, monotonicMs: () => nowMs }, systemRandom);
     const [first, second] = [downloads.offer(link('/a')), downloads.offer(link('/b'))];
@@ -250,7 +250,7 @@ describe('a download', () => {
 });
 
 describe('the page', () => {
-  test('loads a program and a look from its own origin, and nothing else', async () => {
+  test('loads scripts and styles only from its own origin', async () => {
     const page = await ask('/servers/some-id', { headers: {} });
     expect(page.headers['content-security-policy']).toMatch(
       /^default-src 'none'; script-src 'self';/,
@@ -267,8 +267,8 @@ describe('the page', () => {
   });
 });
 
-describe('the live line', () => {
-  test('tells a user without a project no path, also of requests without a project', async () => {
+describe('the live update websocket', () => {
+  test('sends no paths to a user without a project, even for unscoped requests', async () => {
     const socket = await opened(await logInWithoutProject('roleless'));
     const heard = once(socket, 'message');
     live.answered({
@@ -288,7 +288,7 @@ describe('the live line', () => {
     socket.close();
   });
 
-  test('is refused to a user who has too many, and not to the next user', async () => {
+  test("is refused above a user's limit, without affecting other users", async () => {
     const greedy = await logInWithoutProject('greedy');
     const sockets = await Promise.all(Array.from({ length: 256 }, () => opened(greedy)));
     await expect(opened(greedy)).rejects.toThrow(/503/);
@@ -297,13 +297,13 @@ describe('the live line', () => {
     await until(async () => expect((await opened(greedy)).terminate()).toBeUndefined());
   });
 
-  test('tells a project what changes in it, and others nothing of that', async () => {
+  test("sends a project's changes only to that project", async () => {
     const { cookie, project } = await logIn();
     const socket = open(cookie);
     const told: unknown[] = [];
     socket.on('message', (line) => told.push(JSON.parse(String(line))));
     await new Promise((resolve) => socket.once('open', resolve));
-    // The feed is followed from where it ends at the first look.
+    // The feed is followed from its end at the first poll.
     await until(async () =>
       expect(
         await (async () => {
@@ -322,7 +322,7 @@ describe('the live line', () => {
     socket.close();
   });
 
-  test('is closed to other origins and to who is not logged in', async () => {
+  test('rejects other origins, and requests without a session', async () => {
     const { cookie } = await logIn();
     const refused = (socket: WebSocket) =>
       new Promise((resolve) => socket.once('error', (error) => resolve(error.message)));
@@ -330,7 +330,7 @@ describe('the live line', () => {
       expect(await refused(open(cookie, 'http://elsewhere.example', path))).toMatch(/403/);
       expect(await refused(open('pileus-11=v1.AAAA', url, path))).toMatch(/403/);
     }
-    // A console is the API's, which hears of no cookie.
+    // Console connections go to the API, without the cookie.
     const status = new Promise((resolve) =>
       open(cookie, url, '/console?token=t').once('unexpected-response', (_, { statusMessage }) =>
         resolve(statusMessage),

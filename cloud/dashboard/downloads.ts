@@ -1,4 +1,4 @@
-/** Download links: a browser can fetch one object by each, once, within a minute. */
+/** Single-use download links for objects, valid for one minute. */
 import { type Clock, Failure, type Random, randomHex } from '#common';
 import { type Owner, UserShares } from './user-shares.ts';
 
@@ -23,7 +23,7 @@ export class Downloads {
     this.random = random;
   }
 
-  /** Returns the id of a new link. A user past the limit loses their own oldest link, never another user's. */
+  /** Returns the new link's ID. At the limit the user's own oldest link is evicted. */
   offer(download: Download): string {
     const { owner } = download;
     this.dropExpired();

@@ -1,13 +1,6 @@
 /**
- * The dashboard's address. It has an origin of its own, since the API's serves tenants' objects, HTML included.
- *
- *   /            the page, also at each address within the program        /session   who is logged in; logging in and out
- *   /assets/     the program and its look                                 /live      what changes, over a websocket
- *   /api/PATH    PATH of the API, with the session's token put in         /downloads  addresses of files, good once
- *   /console     a server's screen, by a token that is good once         /sign-on    logging in by other providers
- *
- * Cookies go wherever a page of another origin sends them, so whatever acts on one wants a header as well that such a page cannot send
- * unasked, and the websocket wants our origin.
+ * The dashboard's HTTP listener. It has its own origin, because the API's origin serves tenants'
+ * HTML. DESIGN.md lists its paths and its defenses against cross-origin requests.
  */
 
 import type * as http from 'node:http';
@@ -45,11 +38,11 @@ import type { SingleSignOn } from './single-sign-on.ts';
 
 export interface DashboardParts {
   readonly address: Address & { readonly host: string; readonly port: number };
-  /** On a member it listens here instead, for the requests that the members' data planes forward. */
+  /** On a cluster member, the socket for requests that the data planes forward. */
   readonly socketPath?: string | undefined;
   readonly tls?: ServerTls;
   readonly proxies?: TrustedProxies | undefined;
-  /** The dashboard's origin, as the browser knows it. */
+  /** The origin as the browser sees it. */
   readonly originOf: (request: Request) => string;
   readonly only: 'all' | 'storage';
   /** For the client configurations that the page shows. */
@@ -66,11 +59,11 @@ export interface DashboardParts {
   readonly log: Logger;
 }
 
-/** Sent by the program with each request; its value says whether a person is at work, or the page asks by itself. */
+/** Required on every request, against CSRF. The value `active` marks user activity. */
 const ownHeader = 'x-pileus-dashboard';
-/** Sent with a question that "no" is an answer to: browsers write each refusal into their console, as if something had gone wrong. The answer names the status. */
+/** Requests a 4xx as a 200 with the status in this header, to keep the browser's log clean. */
 const refusalHeader = 'x-pileus-refusal';
-/** Headers of the browser that are not passed on to the API. */
+/** Headers that are not forwarded to the API. */
 const ownNames = new Set(['cookie', 'origin', 'referer', 'x-auth-token', ownHeader, refusalHeader]);
 const bodyBytesMax = 16_384;
 const bodyMsMax = 30_000;
@@ -195,22 +188,22 @@ class DashboardRoutes {
   }
 
   private hand(request: Request, response: Response, token: string): void {
-    if (request.headers[refusalHeader] !== undefined) tellRefusal(response);
+    if (request.headers[refusalHeader] !== undefined) moveStatusToHeader(response);
     for (const name of ownNames) delete request.headers[name];
     request.headers['x-auth-token'] = token;
-    // Some services go by the headers as they were sent.
+    // Some services read the raw headers.
     request.rawHeaders = withoutHeaders(request.rawHeaders, ownNames);
     request.rawHeaders.push('X-Auth-Token', token);
-    // Nothing that comes from here is a page, whatever a tenant stored.
+    // API responses may be tenant content, and must never run as a page.
     response.setHeader('Content-Security-Policy', "default-src 'none'; sandbox");
     this.parts.api.serve(request, response);
   }
 
-  /** Browsers save what they open by an address, and send no header of ours there: the address itself is the proof. */
+  /** A browser download cannot carry custom headers, so the URL itself is the credential. */
   private async offer(request: Request, response: Response): Promise<void> {
     const { token } = this.sessionOf(request);
-    const asked = await readJson(request, this.parts.clock);
-    if (request.method !== 'POST' || !Value.Check(Offer, asked))
+    const body = await readJson(request, this.parts.clock);
+    if (request.method !== 'POST' || !Value.Check(Offer, body))
       throw new Failure(
         'invalid',
         'bad-download',
@@ -223,7 +216,7 @@ class DashboardRoutes {
         'not-logged-in',
         'You are not logged in, or your session has expired. Log in again',
       );
-    const id = this.parts.downloads.offer({ path: asked.path, token, owner });
+    const id = this.parts.downloads.offer({ path: body.path, token, owner });
     send(response, 200, { url: `/downloads/${id}` });
   }
 
@@ -239,7 +232,7 @@ class DashboardRoutes {
     this.hand(request, response, offered.token);
   }
 
-  /** The browser is led from here to a provider and back, so what fails is told by the page that it ends at. */
+  /** These requests are browser redirects, so a failure redirects to a page that reports it. */
   private async signOn(request: Request, response: Response, path: string): Promise<void> {
     const { singleSignOn, log } = this.parts;
     if (path === '/sign-on') return send(response, 200, singleSignOn.list());
@@ -265,33 +258,33 @@ class DashboardRoutes {
     const { cookies } = this.parts;
     const from = clientOf(request).remoteAddress;
     if (request.method === 'POST') {
-      wantOwnHeader(request);
-      const asked = await readJson(request, this.parts.clock);
-      if (!Value.Check(LogIn, asked))
+      requireOwnHeader(request);
+      const body = await readJson(request, this.parts.clock);
+      if (!Value.Check(LogIn, body))
         throw new Failure(
           'invalid',
           'bad-log-in',
           'Invalid login request. Enter a user name and a password',
         );
-      return this.welcome(response, await this.accounts.logIn(asked, from), from);
+      return this.welcome(response, await this.accounts.logIn(body, from), from);
     }
     if (request.method === 'GET') {
-      wantOwnHeader(request);
+      requireOwnHeader(request);
       const session = cookies.read(request);
       const who = session && (await this.accounts.who(session.token, from));
-      // Whether somebody is logged in is a question, not a failure.
+      // Having no session is a normal result, not an error.
       return send(response, 200, who ? { ...who, s3: this.parts.s3 } : null);
     }
     const { token } = this.sessionOf(request);
     if (request.method === 'PUT') {
-      const asked = await readJson(request, this.parts.clock);
-      if (!Value.Check(Enter, asked))
+      const body = await readJson(request, this.parts.clock);
+      if (!Value.Check(Enter, body))
         throw new Failure(
           'invalid',
           'bad-project',
           'Invalid request to switch projects. Send a project_id',
         );
-      const entered = await this.accounts.enter(token, asked.project_id, from);
+      const entered = await this.accounts.enter(token, body.project_id, from);
       return this.welcome(response, entered, from);
     }
     if (request.method !== 'DELETE')
@@ -301,7 +294,7 @@ class DashboardRoutes {
         'This method is not allowed for the session. Use GET, POST, PUT or DELETE',
       );
     await this.accounts.logOut(token, from);
-    // Each change of project made another token, and an earlier cookie may still hold one.
+    // Each project switch issued another token, which an earlier cookie may still hold.
     await this.parts.identity.endLogIn(token);
     await this.parts.live.dropRevoked();
     cookies.clear(response);
@@ -315,7 +308,7 @@ class DashboardRoutes {
   }
 
   private sessionOf(request: Request): Session {
-    wantOwnHeader(request);
+    requireOwnHeader(request);
     const session = this.parts.cookies.read(request);
     if (session === undefined)
       throw new Failure(
@@ -327,8 +320,8 @@ class DashboardRoutes {
   }
 }
 
-/** Says that it was refused in a header, and answers otherwise as if it were not. */
-function tellRefusal(response: Response): void {
+/** Turns a 4xx into a 200, and puts the real status into a header. */
+function moveStatusToHeader(response: Response): void {
   const writeHead = response.writeHead.bind(response) as (...all: unknown[]) => Response;
   response.writeHead = ((status: number, ...more: unknown[]) => {
     if (status < 400 || status >= 500) return writeHead(status, ...more);
@@ -339,7 +332,7 @@ function tellRefusal(response: Response): void {
 
 const isBelow = (path: string, top: string): boolean => path === top || path.startsWith(`${top}/`);
 
-function wantOwnHeader(request: Request): void {
+function requireOwnHeader(request: Request): void {
   if (request.headers[ownHeader] === undefined)
     throw new Failure(
       'denied',
@@ -348,7 +341,7 @@ function wantOwnHeader(request: Request): void {
     );
 }
 
-/** Browsers name the origin of whoever opens a websocket; others may leave it out, and have no cookie that was not given to them. */
+/** Browsers always send `Origin` when they open a websocket. */
 function isFromOrigin({ headers }: Request, own: string): boolean {
   const origin = URL.parse(headers.origin ?? '');
   return origin !== null && (origin.origin === own || origin.host === headers.host);

@@ -1,6 +1,6 @@
 /**
- * What changes, told to open pages over a websocket: events of the journal, which all controllers write, and requests that changed something
- * and have no event of their own, as far as this process answered them.
+ * Notifies open pages of changes over a websocket: journal events from all controllers, and the
+ * writes without an event that this process has served.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -17,7 +17,7 @@ export interface LiveParts {
   readonly log: Logger;
 }
 
-/** One line to a page. */
+/** One message to a page. */
 export type Told =
   | { readonly event: string; readonly resource: string | null; readonly id: string | null }
   | { readonly changed: string; readonly path?: string };
@@ -29,14 +29,14 @@ interface Page {
   isAlive: boolean;
 }
 
-/** A page past these limits is refused, and asks again later. */
+/** Above these limits a page is refused, and retries later. */
 const limits = { placesMax: 1_024, userMax: 256 };
 /** A page that stops reading is disconnected; it reloads its data when it reconnects. */
 const unreadBytesMax = 1024 * 1024;
-const lookMs = 300;
+const pollMs = 300;
 const eventsMax = 200;
 const storedMs = 500;
-/** Pages whose token has ended, or whose machine has gone, are noticed by then. */
+/** The interval for detecting invalid tokens and dead connections. */
 const checkMs = 20_000;
 
 export class Live {
@@ -46,9 +46,9 @@ export class Live {
   private readonly shares = new UserShares(limits);
   private cursor: string | undefined;
   private timers: Timer[] = [];
-  /** Accounts of which pages are about to hear. */
+  /** Accounts with a pending notification. */
   private readonly written = new Set<string>();
-  /** Counts the times that somebody began to look: what an earlier time left under way does not go on. */
+  /** Counts the starts of polling, so that the timers of an earlier start stop. */
   private times = 0;
   private closed = false;
 
@@ -76,19 +76,18 @@ export class Live {
     });
   }
 
-  /** A request that this process has answered. */
   answered({ method, status, service, path, projectId }: AuditRecord): void {
     if (method === 'GET' || status >= 400) return;
-    this.tell({ changed: service, path }, projectId);
+    this.broadcast({ changed: service, path }, projectId);
   }
 
-  /** Something was written in an account of the object store, which may happen thousands of times a second. */
+  /** Coalesces writes to an object store account, which may come thousands of times a second. */
   stored(account: string): void {
     if (this.pages.size === 0 || this.written.has(account)) return;
     this.written.add(account);
     this.parts.clock.after(storedMs, () => {
       this.written.delete(account);
-      this.tell({ changed: 'object-store' }, account.replace(/^AUTH_/, ''));
+      this.broadcast({ changed: 'object-store' }, account.replace(/^AUTH_/, ''));
     });
   }
 
@@ -105,23 +104,23 @@ export class Live {
     this.websockets.close();
   }
 
-  /** A page hears the details of its own project only. Of a change outside any project, every page hears just the service. */
-  private tell(told: Told, projectId: string | undefined): void {
-    const whole = JSON.stringify(told);
-    const hint = JSON.stringify({ changed: 'changed' in told ? told.changed : 'cloud' });
+  /** Details go only to the same project. Without a project, all pages get the service name. */
+  private broadcast(message: Told, projectId: string | undefined): void {
+    const whole = JSON.stringify(message);
+    const hint = JSON.stringify({ changed: 'changed' in message ? message.changed : 'cloud' });
     for (const { socket, projectId: own } of this.pages)
       if (socket.bufferedAmount > unreadBytesMax) socket.terminate();
       else if (projectId === undefined) socket.send(hint);
       else if (own === projectId) socket.send(whole);
   }
 
-  /** As long as somebody looks. */
+  /** Runs while any page is connected. */
   private watch(): void {
     this.cursor = undefined;
     for (const timer of this.timers) timer.cancel();
     this.timers = [];
     this.times++;
-    this.repeat(0, lookMs, () => this.look());
+    this.repeat(0, pollMs, () => this.poll());
     this.repeat(1, checkMs, () => this.check());
   }
 
@@ -139,13 +138,13 @@ export class Live {
     });
   }
 
-  private async look(): Promise<void> {
+  private async poll(): Promise<void> {
     this.cursor ??= await this.parts.events.end();
-    const found = await this.parts.events.list({ after: this.cursor, limit: eventsMax });
-    for (const { type, resource, projectId, cursor } of found) {
+    const batch = await this.parts.events.list({ after: this.cursor, limit: eventsMax });
+    for (const { type, resource, projectId, cursor } of batch) {
       this.cursor = cursor;
       const { type: kind = null, id = null } = resource ?? {};
-      this.tell({ event: type, resource: kind, id }, projectId);
+      this.broadcast({ event: type, resource: kind, id }, projectId);
     }
   }
 

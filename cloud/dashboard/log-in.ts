@@ -1,4 +1,4 @@
-/** Logging in and out at the dashboard, by the identity service's own API: its passwords, second factors and lock-outs hold here, too. */
+/** Dashboard login and logout through the identity API, so that MFA and lockout apply. */
 import { type Static, Type } from 'typebox';
 import type { AskForClient, NeighbourReply } from '#cloud/api';
 import { Failure } from '#common';
@@ -9,9 +9,9 @@ export const LogIn = Type.Object(
     username: Type.String({ minLength: 1, maxLength: 255 }),
     password: Type.String({ maxLength: 4_096 }),
     domain: Type.Optional(Type.String({ maxLength: 64 })),
-    /** A one-time password, where the user has a second factor. */
+    /** A TOTP passcode, if the user has a second factor. */
     passcode: Type.Optional(Type.String({ maxLength: 16 })),
-    /** The project to begin with; another one when it is not the user's. */
+    /** The preferred project; ignored if the user has no role in it. */
     project_id: Type.Optional(Type.String({ maxLength: 64 })),
   },
   { additionalProperties: false },
@@ -32,16 +32,16 @@ interface TokenBody {
   };
 }
 
-/** What the browser program knows of who is logged in. */
+/** The session's user, as the page receives it. */
 export interface Who {
   readonly user: Named & { readonly domain: Named };
   readonly project: Named | null;
   readonly roles: readonly string[];
   readonly projects: readonly Named[];
-  /** The rules of the control API that hold for them: what they may do with the cloud itself. */
+  /** The rules of the control API that the user satisfies. */
   readonly may: readonly string[];
   readonly expires_at: string;
-  /** Which services the cloud has, and so which pages. */
+  /** Determines which pages are shown. */
   readonly only: 'all' | 'storage';
 }
 
@@ -54,19 +54,19 @@ export class Accounts {
     this.only = only;
   }
 
-  /** The token of a fresh login, in one of the user's projects where there is any. */
-  async logIn(asked: LogIn, from: string): Promise<string> {
-    const user = { name: asked.username, domain: { name: asked.domain ?? 'Default' } };
-    const { passcode } = asked;
+  /** Returns a new token, scoped to one of the user's projects if there is any. */
+  async logIn(input: LogIn, from: string): Promise<string> {
+    const user = { name: input.username, domain: { name: input.domain ?? 'Default' } };
+    const { passcode } = input;
     const identity = {
       methods: passcode === undefined ? ['password'] : ['password', 'totp'],
-      password: { user: { ...user, password: asked.password } },
+      password: { user: { ...user, password: input.password } },
       ...(passcode === undefined ? {} : { totp: { user: { ...user, passcode } } }),
     };
-    return this.settle(await this.post({ identity }, from), asked.project_id, from);
+    return this.settle(await this.post({ identity }, from), input.project_id, from);
   }
 
-  /** The same after a single sign-on. */
+  /** Like `logIn`, after a single sign-on. */
   async signOn({ signOn, bearer }: Arrived, from: string): Promise<string> {
     const provider = `identity_providers/${encodeURIComponent(signOn.identityProvider)}`;
     const protocol = `protocols/${encodeURIComponent(signOn.protocol ?? 'openid')}`;
@@ -75,7 +75,7 @@ export class Accounts {
     return this.settle(await this.ask({ method: 'POST', path, headers, from }), undefined, from);
   }
 
-  /** Enters the project that is asked for, or else the one that is likeliest. */
+  /** Scopes the token to the requested project, or else to a default one. */
   private async settle(
     reply: NeighbourReply,
     projectId: string | undefined,
@@ -84,16 +84,16 @@ export class Accounts {
     const token = tokenOf(reply);
     const { token: known } = JSON.parse(reply.text) as TokenBody;
     const projects = await this.projects(token, from);
-    const wanted =
+    const preferred =
       projects.find(({ id }) => id === projectId) ??
       projects.find(({ id }) => id === known.project?.id) ??
       projects.find(({ name }) => name === known.user.name) ??
       projects[0];
-    if (wanted === undefined || wanted.id === known.project?.id) return token;
-    return this.enter(token, wanted.id, from);
+    if (preferred === undefined || preferred.id === known.project?.id) return token;
+    return this.enter(token, preferred.id, from);
   }
 
-  /** A token of the same login in another project. */
+  /** Rescopes a token to another project. */
   async enter(token: string, projectId: string, from: string): Promise<string> {
     const identity = { methods: ['token'], token: { id: token } };
     return tokenOf(await this.post({ identity, scope: { project: { id: projectId } } }, from));
@@ -120,7 +120,7 @@ export class Accounts {
   private async may(token: string, from: string): Promise<readonly string[]> {
     const path = '/control/v1/me?service=control';
     const reply = await this.ask({ method: 'GET', path, headers: { 'x-auth-token': token }, from });
-    // An API server may go without that service, and has nothing to show to operators then.
+    // The API server may run without the control service.
     if (reply.status === 404) return [];
     if (reply.status !== 200) throw refusal(reply);
     const { me } = JSON.parse(reply.text) as {
@@ -133,7 +133,7 @@ export class Accounts {
     const headers = { 'x-auth-token': token, 'x-subject-token': token };
     const path = '/identity/v3/auth/tokens';
     const reply = await this.ask({ method: 'DELETE', path, headers, from });
-    // One that has ended already is what was wanted.
+    // A token that is already invalid needs no revocation.
     if (reply.status >= 400 && reply.status !== 401 && reply.status !== 404) throw refusal(reply);
   }
 
@@ -166,7 +166,7 @@ function tokenOf(reply: NeighbourReply): string {
   throw refusal(reply);
 }
 
-/** The identity service's refusal, in its own words. */
+/** Keeps the identity service's message. */
 function refusal({ status, text }: NeighbourReply): Failure {
   const { error } = JSON.parse(text) as { readonly error?: { readonly message?: string } };
   const kind = status === 401 ? 'denied' : status === 429 || status >= 500 ? 'busy' : 'invalid';

@@ -7,7 +7,7 @@ const policy = [
   "default-src 'none'",
   "script-src 'self'",
   "style-src 'self'",
-  // Consoles show the guest's pointer and its pictures by `data:`.
+  // Consoles draw the guest's cursor and images from `data:` URLs.
   "img-src 'self' blob: data:",
   "font-src 'self'",
   // Previews of videos and PDF files; the page sets the type of their blobs.

@@ -1,6 +1,6 @@
 /**
- * Who is logged in at the dashboard. The browser holds the token encrypted in a cookie that scripts cannot read; this process puts it back into
- * each request. There is no list of sessions: any API node can open the cookie, also after a restart.
+ * Dashboard sessions. The token is stored encrypted in an HttpOnly cookie, and nothing is stored on
+ * the server, so any API node can serve a session, also after a restart.
  */
 
 import { createHash } from 'node:crypto';
@@ -10,7 +10,7 @@ import { type Clock, isFailure, type Random } from '#common';
 
 export interface Session {
   readonly token: string;
-  /** When a person last did something, in ms since 1970. */
+  /** The last user activity, in ms since 1970. */
   readonly activeAtMs: number;
 }
 
@@ -35,10 +35,10 @@ export class SessionCookies {
     this.options = options;
   }
 
-  /** The session that a request belongs to, if there is one and it has not lain idle for too long. */
+  /** Undefined if the request has no session, or it has expired. */
   read(request: IncomingMessage): Session | undefined {
-    const sealed = cookieIn(request.headers.cookie ?? '', this.nameFor(request));
-    return sealed === undefined ? undefined : openSession(sealed, this.options);
+    const encrypted = cookieIn(request.headers.cookie ?? '', this.nameFor(request));
+    return encrypted === undefined ? undefined : openSession(encrypted, this.options);
   }
 
   write(response: ServerResponse, token: string): void {
@@ -46,7 +46,7 @@ export class SessionCookies {
     this.set(response, this.options.sealer.seal(purpose, JSON.stringify(session)));
   }
 
-  /** A person is at work: the session goes on. */
+  /** Extends the session after user activity. */
   touch(response: ServerResponse, session: Session): void {
     if (this.nowMs() - session.activeAtMs > renewAfterMs) this.write(response, session.token);
   }
@@ -75,27 +75,27 @@ export class SessionCookies {
 
 type Opening = Pick<CookieOptions, 'sealer' | 'clock' | 'idleMs'>;
 
-/** `salt` is the same in the whole cluster, so that each node opens the others' cookies. */
+/** `salt` is the same in the whole cluster, so that every node can decrypt every cookie. */
 export const sessionSealer = (salt: Buffer, random: Random): Sealer =>
   new Sealer(
     createHash('sha256').update('pileus dashboard sessions').update(salt).digest(),
     random,
   );
 
-/** For a process that only reads sessions, and does not know the name under which the controller set the cookie. */
+/** For a process that only reads sessions and does not have the cookie's name. */
 export function findAnySession(request: IncomingMessage, options: Opening): Session | undefined {
   return [...(request.headers.cookie ?? '').matchAll(/\bpileus-\d+=([^;]+)/g)]
     .slice(0, cookiesMax)
-    .map(([, sealed = '']) => openSession(sealed, options))
+    .map(([, encrypted = '']) => openSession(encrypted, options))
     .find((session) => session !== undefined);
 }
 
-function openSession(sealed: string, { sealer, clock, idleMs }: Opening): Session | undefined {
+function openSession(encrypted: string, { sealer, clock, idleMs }: Opening): Session | undefined {
   try {
-    const session = JSON.parse(sealer.open(purpose, sealed)) as Session;
+    const session = JSON.parse(sealer.open(purpose, encrypted)) as Session;
     return Math.floor(clock.nowUs() / 1_000) - session.activeAtMs > idleMs ? undefined : session;
   } catch (error) {
-    // Made by another cloud at this address, or by nobody: whoever sends it is not logged in.
+    // The cookie is forged, or from another cloud at this address.
     if (isFailure(error, 'corrupt')) return undefined;
     throw error;
   }

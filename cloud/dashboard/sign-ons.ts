@@ -1,4 +1,4 @@
-/** Where people may log in at the dashboard beside their passwords: `single-sign-on.yaml` in the data folder. */
+/** The single sign-on providers, configured in `single-sign-on.yaml` in the data folder. */
 import * as fs from 'node:fs';
 import { type Static, Type } from 'typebox';
 import { isFailure, type Logger } from '#common';
@@ -7,14 +7,14 @@ import { readSecretFile } from '#common/documents/secret-file';
 const text = Type.String({ minLength: 1, maxLength: 1_024 });
 const SignOn = Type.Object(
   {
-    /** What its button says. */
+    /** The label of its button. */
     title: text,
-    /** As the `openid-configuration` there names it. */
+    /** Must equal the issuer in the provider's `openid-configuration`. */
     issuer: Type.String({ pattern: '^https?://[^?#@]+$' }),
     clientId: text,
     clientSecret: Type.Optional(text),
     scope: Type.Optional(text),
-    /** As identity knows the provider and its protocol. */
+    /** The IDs of the provider and its protocol in the identity service. */
     identityProvider: text,
     protocol: Type.Optional(text),
   },
@@ -23,7 +23,7 @@ const SignOn = Type.Object(
 const All = Type.Record(Type.String({ pattern: '^[a-z0-9-]{1,63}$' }), SignOn);
 
 export type SignOn = Static<typeof SignOn>;
-/** By the name in their addresses. */
+/** By the name in their URLs. */
 export type SignOns = Readonly<Record<string, SignOn>>;
 
 const read = (path: string): SignOns =>
@@ -34,9 +34,9 @@ const read = (path: string): SignOns =>
       'provider names, each with title, issuer, clientId, identityProvider and optionally clientSecret, scope and protocol',
   }) ?? {};
 
-/** As the file says at the time: a start fails where it is wrong; later that changes nothing, and the log says why. */
+/** Reloads the file when it changes. An invalid file fails a start; later it is only logged. */
 export function followSignOns(path: string, log: Logger): () => SignOns {
-  // A change of its mode counts as well, which its own time would not tell.
+  // Unlike mtime, ctime also covers a change of permissions.
   const changedMs = () => fs.statSync(path, { throwIfNoEntry: false })?.ctimeMs;
   let readMs = changedMs();
   let known = read(path);

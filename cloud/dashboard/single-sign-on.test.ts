@@ -1,4 +1,4 @@
-/** Single sign-on against `oidc-provider`, whose responses each test may alter on their way. */
+/** Single sign-on against `oidc-provider`, whose responses each test may alter in transit. */
 
 import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
@@ -32,7 +32,7 @@ let logged: string;
 let faults: Record<string, (response: ServerResponse) => unknown>;
 let alterTokens: (tokens: { id_token: string }) => Promise<object>;
 
-/** Deadlines of requests to the provider pass only when a test says so. */
+/** Deadlines of requests to the provider expire only when a test calls this. */
 let passDeadline: () => void;
 const clock: Clock = {
   ...systemClock,
@@ -175,7 +175,7 @@ test.each([
   expect(await apiLogIn(await make())).toBe(201);
 });
 
-test('claims of the access token count only if it is genuine and of the same user', async () => {
+test('access token claims are used only if it is genuine and belongs to the same user', async () => {
   alterTokens = async () => ({ access_token: await jwt({ email }) });
   expect(await signOn()).toBe(email);
   for (const access_token of [await jwt({ email }, newKey()), await jwt({ email, sub: 'x' })]) {
@@ -200,7 +200,7 @@ test.each([
   await expect(signOn()).rejects.toThrow(reason);
 });
 
-test('mistakes in the configuration are named', async () => {
+test('configuration mistakes are reported by name', async () => {
   await expect(signOn({ clientSecret: 'wrong' })).rejects.toThrow('401 invalid_client');
   await expect(signOn({ issuer: `${issuer}/` })).rejects.toThrow(`its issuer is "${issuer}"`);
   await expect(signOn({ identityProvider: 'acme2' })).rejects.toThrow('requires authentication');
@@ -225,7 +225,7 @@ test.each<[string, Partial<ClientMetadata>, Configuration]>([
 });
 
 test.each(['/.well-known/openid-configuration', '/token', '/jwks', '/me'])(
-  'a provider that is silent or busy at %s fails that login only',
+  'a provider that is unresponsive or busy at %s fails only that login',
   async (path) => {
     // A rotated key, so that the keys are fetched.
     configure({}, { jwks: { keys: [newKey().export({ format: 'jwk' })] } });

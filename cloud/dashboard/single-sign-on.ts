@@ -1,9 +1,9 @@
 /**
- * Logging in by a provider of OpenID Connect, as browsers do it (authorization code with PKCE, RFC 7636):
+ * OpenID Connect login with the authorization code flow and PKCE (RFC 7636):
  *
- *  1. `/sign-on/NAME` sends the browser to the provider. An encrypted cookie remembers what was begun.
- *  2. The provider sends it back to `/sign-on/back` with a code, which is good for who holds that cookie.
- *  3. The provider exchanges the code for an ID token and an access token. Identity verifies them and maps the user.
+ *  1. `/sign-on/NAME` redirects to the provider, and stores the flow in an encrypted cookie.
+ *  2. The provider redirects to `/sign-on/back` with a code, valid only with that cookie.
+ *  3. The code is exchanged for an ID token and an access token, which identity verifies.
  */
 import { hash } from 'node:crypto';
 import { type Static, Type } from 'typebox';
@@ -56,7 +56,7 @@ export class SingleSignOn {
     return Object.entries(this.options.signOns()).map(([name, { title }]) => ({ name, title }));
   }
 
-  /** Where the browser goes, and the cookie that it takes along. `origin` is the dashboard's, as the browser knows it. */
+  /** Returns the redirect and its cookie. `origin` is the dashboard's, as the browser sees it. */
   async begin(name: string, origin: string): Promise<{ location: string; cookie: string }> {
     const { random, sealer, clock } = this.options;
     const signOn = this.find(name);
@@ -94,7 +94,7 @@ export class SingleSignOn {
     };
   }
 
-  /** Takes the cookie back: a code is good once. */
+  /** Deletes the cookie, since a code is single-use. */
   expiredCookie(origin: string): string {
     return this.write(origin, '', '; Max-Age=0');
   }
@@ -154,17 +154,17 @@ export class SingleSignOn {
     return Object.hasOwn(signOns, name) ? signOns[name] : undefined;
   }
 
-  /** Sent along when the provider's page leads back here, which `Strict` would not be. */
+  /** `Strict` would withhold the cookie on the redirect back from the provider. */
   private write(origin: string, value: string, more = ''): string {
     const secure = origin.startsWith('https:') ? '; Secure' : '';
     return `${this.cookie}=${value}; Path=/sign-on; HttpOnly; SameSite=Lax${secure}${more}`;
   }
 
   private begun(cookies: string): Begun | undefined {
-    const sealed = cookieIn(cookies, this.cookie);
-    if (sealed === undefined) return undefined;
+    const encrypted = cookieIn(cookies, this.cookie);
+    if (encrypted === undefined) return undefined;
     try {
-      const begun: unknown = JSON.parse(this.options.sealer.open(purpose, sealed));
+      const begun: unknown = JSON.parse(this.options.sealer.open(purpose, encrypted));
       return Value.Check(Begun, begun) && begun.untilMs > this.nowMs() ? begun : undefined;
     } catch (error) {
       if (isFailure(error, 'corrupt')) return undefined;

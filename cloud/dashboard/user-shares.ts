@@ -1,4 +1,4 @@
-/** A pool of the dashboard: projects share it, and each user has a limit within the project's share. */
+/** A pool that projects share, with a limit for each user within the project's share. */
 import { type Caller, tenantOf } from '#cloud/api';
 import { Shares } from '#common';
 

@@ -1,4 +1,4 @@
-/** Users and projects by name, in the default domain: for operator commands and the Swift v1 login. */
+/** Users and projects of the default domain by name, for operator commands and Swift TempAuth. */
 
 import { deleteRows, findRow, insertRows } from '#cloud/state';
 import { isFailure } from '#common';
@@ -15,13 +15,13 @@ import { users } from './resources/rows.ts';
 import type { KeyPair } from './rules/s3-keys.ts';
 
 export interface NewAccount {
-  /** Made when it is not there. */
+  /** Created if it does not exist. */
   readonly project: string;
   readonly name: string;
   readonly password: string;
-  /** `member` unless said. */
+  /** Defaults to `member`. */
   readonly role?: string;
-  /** Whether to make an S3 key pair as well. */
+  /** Whether to create an S3 key pair too. */
   readonly s3?: boolean;
 }
 
@@ -45,7 +45,7 @@ export class Accounts {
   private readonly core: IdentityCore;
   private readonly authenticator: Authenticator;
 
-  /** The last answer of `hasPassword`: it is asked for one user after each change, and a hash costs much. */
+  /** Caches the last `hasPassword`, which runs for the same user after each change. */
   private compared:
     | { readonly hash: string | undefined; readonly password: string; readonly isSame: boolean }
     | undefined;
@@ -55,12 +55,12 @@ export class Accounts {
     this.authenticator = authenticator;
   }
 
-  /** TempAuth's login: `project:user`, both in the default domain. Nothing when the pair is not good. */
+  /** TempAuth login by `project:user` in the default domain; undefined for bad credentials. */
   async logIn(projectUser: string, password: string): Promise<Issued | undefined> {
     const colon = projectUser.indexOf(':');
     const domain = { id: defaultDomainId };
     const name = projectUser.slice(colon + 1);
-    // Without a project the password is checked all the same: a refusal takes one time, whatever was wrong.
+    // The password is hashed even without a project, so every rejection takes equally long.
     const project = { name: colon < 0 ? '' : projectUser.slice(0, colon), domain };
     try {
       return await this.authenticator.logIn(
@@ -114,7 +114,6 @@ export class Accounts {
     });
   }
 
-  /** A further S3 key pair of a user, in one of the user's projects. */
   async createS3Key(project: string, userName: string): Promise<KeyPair> {
     const pair = newKeyPair(this.core.random);
     await this.core.change(async (transaction) => {
@@ -147,22 +146,22 @@ export class Accounts {
       .orderBy('identity_user.name')
       .limit(10_000)
       .execute();
-    const found = new Map<string, AccountSummary>();
+    const summaries = new Map<string, AccountSummary>();
     for (const row of rows) {
-      const known = found.get(row.userId);
+      const known = summaries.get(row.userId);
       const held =
         row.project === null || row.role === null ? [] : [{ name: row.project, role: row.role }];
-      found.set(row.userId, {
+      summaries.set(row.userId, {
         userId: row.userId,
         userName: row.userName,
         enabled: row.enabled === 1,
         projects: [...(known?.projects ?? []), ...held],
       });
     }
-    return [...found.values()];
+    return [...summaries.values()];
   }
 
-  /** Whether this password is in force. It is no login: a wrong one counts as no attempt. */
+  /** Not a login: a wrong password does not count towards lockout. */
   async hasPassword(userName: string, password: string): Promise<boolean> {
     const userId = await this.findId(this.core.db, 'user', userName);
     const [current] = userId === undefined ? [] : await passwordsOf(this.core.db, userId);
@@ -175,7 +174,7 @@ export class Accounts {
     return isSame;
   }
 
-  /** Set by an operator, it ends a lockout as well: who forgot a password has tried some. */
+  /** Also clears a lockout, which a user who forgot the password has probably caused. */
   async setPassword(userName: string, password: string): Promise<void> {
     const hash = await this.core.passwords.hash(password);
     await this.core.change(async (transaction) => {
@@ -198,7 +197,7 @@ export class Accounts {
     });
   }
 
-  /** In a joined region, a former name comes first. */
+  /** In a joined region, a former name takes precedence. */
   async findId(db: Db, kind: 'user' | 'project', name: string): Promise<string | undefined> {
     const named = db
       .selectFrom(`identity_${kind}`)

@@ -6,7 +6,7 @@ import { ensureSealingKey } from './sealing.ts';
 test.each([
   ['the sealing key', ensureSealingKey],
   ["the administrator's credentials", ensureAdminCredentials],
-])('a power loss keeps what a start took over from a killed first start: %s', async (_, ensure) => {
+])('a file left by a killed first start survives a power loss after the next start: %s', async (_, ensure) => {
   const path = '/secrets/secret';
   const random = seededRandom(1);
   const disk = new MemoryDisk();

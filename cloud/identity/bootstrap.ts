@@ -1,4 +1,6 @@
-/** The first start: the default domain, the projects and roles everybody expects, and one administrator. */
+/**
+ * The first start: creates the default domain, standard projects and roles, and an administrator.
+ */
 import { dirname } from 'node:path';
 import { findRow, insertRows } from '#cloud/state';
 import {
@@ -27,7 +29,7 @@ export interface AdminCredentials {
   readonly secretKey: string;
 }
 
-/** One service of the catalog as `cli/` knows it; the URL may hold `%(project_id)s`. */
+/** The URL may contain `%(project_id)s`. */
 export interface CatalogEntry {
   readonly type: string;
   readonly name: string;
@@ -45,10 +47,7 @@ const projects = [
   { name: 'demo', description: 'A project to try things in.' },
 ] as const;
 
-/**
- * The administrator's first credentials: read from their file, or made and written there before anything else, so that
- * a crash right after the first start cannot leave a cloud whose password nobody knows.
- */
+/** Writes the file before the bootstrap, so that a crash cannot lose the admin's password. */
 export async function ensureAdminCredentials(
   disk: Disk,
   path: string,
@@ -56,7 +55,7 @@ export async function ensureAdminCredentials(
   firstKey?: Pick<AdminCredentials, 'accessKey' | 'secretKey'>,
 ): Promise<AdminCredentials> {
   if (await disk.exists(path)) {
-    // The start that wrote it may have been killed before its name was durable.
+    // The process that wrote it may have been killed before syncing the directory.
     await disk.syncDirectory(dirname(path));
     return parseAdmin(await readWhole(disk, path, 65_536), path);
   }
@@ -117,7 +116,7 @@ function parseAdmin(content: Buffer, path: string): AdminCredentials {
   };
 }
 
-/** Fills an empty state; true when it was empty. What is there already stays as its administrators left it. */
+/** Initializes an empty database and returns true; never changes an initialized one. */
 export async function bootstrap(core: IdentityCore, admin: AdminCredentials): Promise<boolean> {
   if ((await findDomain(core.db, defaultDomainId)) !== undefined) return false;
   const passwordHash = await core.passwords.hash(admin.password);
@@ -125,7 +124,7 @@ export async function bootstrap(core: IdentityCore, admin: AdminCredentials): Pr
     await core.change((transaction) => fill(core, transaction, admin, passwordHash));
     return true;
   } catch (error) {
-    // Another controller was faster: its cloud is ours.
+    // Another controller bootstrapped first.
     if (isFailure(error, 'conflict')) return false;
     throw error;
   }
@@ -180,10 +179,7 @@ async function fill(
   await insertKeyPair(core, transaction, { userId: user.id, projectId: adminProjectId }, admin);
 }
 
-/**
- * Makes the catalog say where this program's services are now (ports may have changed since the last start).
- * Services that are not named stay as they are: operators register their own.
- */
+/** Updates the endpoints of the built-in services. Those that operators registered are kept. */
 export async function publishCatalog(
   core: IdentityCore,
   entries: readonly CatalogEntry[],
@@ -241,7 +237,7 @@ async function publish(core: IdentityCore, transaction: Tx, entry: CatalogEntry)
   }
 }
 
-/** Most starts change nothing, and a change makes every process forget what it knows. */
+/** Most starts change nothing, and a change would clear every process's caches. */
 async function isPublished(core: IdentityCore, entries: readonly CatalogEntry[]): Promise<boolean> {
   const rows = await core.db
     .selectFrom('identity_endpoint')

@@ -1,4 +1,4 @@
-/** The caller of an identity API: a valid token and what it stands for, as policy rules see it. */
+/** The caller of the identity API, and its credentials for policy rules. */
 import { type ApiRequest, type Caller, type PolicyCredentials, routesFor } from '#cloud/api';
 import type { TokenInfo } from './tokens/signed-tokens.ts';
 
@@ -18,7 +18,7 @@ export function callerFrom(token: string, info: TokenInfo): IdentityCaller {
   return { token, info, userId: info.user.id, projectId, credentials: credentialsOf(info) };
 }
 
-/** What policy rules can ask about a token; other services use the same words. */
+/** Other services' policy rules use the same attributes. */
 export function credentialsOf(info: TokenInfo): PolicyCredentials {
   const { scope, user } = info;
   return {
@@ -37,7 +37,7 @@ export function credentialsOf(info: TokenInfo): PolicyCredentials {
   };
 }
 
-/** The domain a domain-scoped caller is confined to in listings. */
+/** The domain to which a domain-scoped caller's listings are restricted. */
 export function domainOf(request: Request): string | undefined {
   const scope = request.caller?.info.scope;
   return scope?.kind === 'domain' ? scope.id : undefined;

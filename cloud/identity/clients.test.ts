@@ -1,4 +1,4 @@
-/** Every identity verb of the real `openstack`, and openstacksdk, against the API. */
+/** Runs every identity command of the real `openstack` client, and openstacksdk. */
 // @needs python3-openstackclient python3-openstacksdk
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -38,7 +38,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true });
 });
 
-/** `endpoint group set …` counts for the longest verb it begins with. */
+/** A command counts for the longest command name that it begins with. */
 const note = (command: string) => used.add(command);
 const ok = async (command: string): Promise<string> => {
   note(command);
@@ -101,7 +101,7 @@ describe('openstack', () => {
     expect(await list('user list --group devs --domain acme')).toEqual([]);
   });
 
-  it('manages roles and who has them', async () => {
+  it('manages roles and role assignments', async () => {
     await ok('role create auditor');
     await ok('role set --description r auditor');
     expect(await show('role show auditor')).toMatchObject({ description: 'r', domain_id: null });
@@ -266,7 +266,7 @@ describe('openstack', () => {
     await ok(`consumer delete ${consumer.id}`);
   });
 
-  it('takes it all away again', async () => {
+  it('deletes everything again', async () => {
     await ok(
       'role remove --user ann --user-domain acme --project builder --project-domain acme auditor',
     );
@@ -279,7 +279,7 @@ describe('openstack', () => {
     await ok(`user password set --password new-one-1 --original-password ${cloud.admin.password}`);
   });
 
-  it('has been asked for every verb it has', async () => {
+  it('has run every identity command', async () => {
     const find =
       'import importlib.metadata as m; print("\\n".join(e.name for e in m.distribution("python-openstackclient").entry_points if e.group == "openstack.identity.v3"))';
     const { stdout } = await run('/usr/bin/python3', ['-c', find]);
@@ -289,7 +289,7 @@ describe('openstack', () => {
       .map((verb) => verb.replaceAll('_', ' '));
     const isUsed = (verb: string) =>
       [...used].some((command) => command === verb || command.startsWith(`${verb} `));
-    // OAuth 1.0a's delegation is refused; its three verbs with it.
+    // OAuth 1.0a delegation is not implemented, which excludes three commands.
     expect(verbs.filter((verb) => !isUsed(verb)).sort()).toEqual([
       'access token create',
       'request token authorize',
@@ -299,7 +299,7 @@ describe('openstack', () => {
 });
 
 describe('openstacksdk', () => {
-  it('creates, finds, changes and deletes what it knows of', async () => {
+  it('creates, finds, updates and deletes each resource type', async () => {
     const script = `
 import os, openstack
 c = openstack.connect()

@@ -1,4 +1,4 @@
-/** Contexts from the database, remembered until anything changes or something that they rest on expires. */
+/** Caches authorization contexts until the epoch changes or one of their inputs expires. */
 import { LRUCache } from 'lru-cache';
 import type { IdentityCore } from './core.ts';
 import type { Facts } from './facts/facts.ts';
@@ -27,12 +27,12 @@ export class Contexts implements Resolver {
   async resolve(question: ContextQuestion): Promise<Context | undefined> {
     const { epoch, facts, clock } = this.core;
     const nowUs = clock.nowUs();
-    // The groups that such a token carries are not part of the key.
+    // Not cached, because a federated token's groups are not part of the cache key.
     if (question.federated !== undefined) return resolveContext(facts, question, nowUs);
     const key = keyOf(question);
     const remembered = this.known.get(key);
     if (remembered?.epoch === epoch && nowUs < remembered.untilUs) return remembered.context;
-    // Memberships, trusts and application credentials end by the clock, which raises no epoch.
+    // Memberships, trusts and application credentials expire without raising the epoch.
     let untilUs = Number.POSITIVE_INFINITY;
     const watched: Facts = {
       async find(kind, keys) {

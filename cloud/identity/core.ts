@@ -1,9 +1,9 @@
 /**
- * What every part of identity shares: the tables, the keys, and one way to change anything.
+ * The core of identity: its tables, its keys, and `change`, through which all writes go.
  *
- * Invariant: what is remembered about users, roles and revocations is as old as `epoch` says. Every change raises the
- * epoch in its own transaction; this process forgets at once, others when they look (every `followMs`).
- * A change returns only when it is in force in this node's data plane as well.
+ * Invariant: cached users, roles and revocations belong to `epoch`. Every change raises the epoch
+ * in its transaction. This process clears its caches at once, others within `followMs`. A change
+ * returns only when it is in force in this node's data plane too.
  */
 
 import type { Transaction } from 'kysely';
@@ -31,9 +31,8 @@ import { type Revocation, Revocations } from './tokens/revocations.ts';
 export type { Db };
 export type Tx = Transaction<IdentityTables>;
 
-/** A change of a resource, for the event feed. */
 export interface IdentityEvent {
-  /** `identity.user.created`, as upstream's notifications are called. */
+  /** Named like Keystone's notifications: `identity.user.created`. */
   readonly type: string;
   readonly resource: { readonly type: string; readonly id: string };
   readonly userId: string | undefined;
@@ -42,12 +41,12 @@ export interface IdentityEvent {
 }
 
 export interface CoreOptions {
-  /** Told of changes in their own transactions. */
+  /** Called inside the transaction of each change. */
   readonly notify?: (transaction: Tx, event: IdentityEvent) => Promise<void>;
-  /** Where the data plane's copy is kept; absent if there is no data plane. */
+  /** Absent if there is no data plane. */
   readonly copy?: CopyTarget;
-  /** With several API nodes and no common address: the origin that the catalog names to a client that asked at this one. */
-  readonly catalogOrigin?: ((asked: URL) => Promise<string>) | undefined;
+  /** Maps a request's URL to the catalog's origin, for API nodes without a shared address. */
+  readonly catalogOrigin?: ((requestUrl: URL) => Promise<string>) | undefined;
   readonly state: State;
   readonly sealingKey: Uint8Array;
   readonly settings: IdentitySettings;
@@ -60,7 +59,7 @@ export class IdentityCore {
   readonly db: Db;
   readonly facts: Facts;
   readonly catalogOrigin: CoreOptions['catalogOrigin'];
-  /** The URLs of this program's own services, by service type. */
+  /** The URLs of the built-in services, by service type. */
   ownUrls: ReadonlyMap<string, string> = new Map();
   readonly publisher: Publisher | undefined;
   readonly settings: IdentitySettings;
@@ -74,9 +73,9 @@ export class IdentityCore {
   readonly notify: (transaction: Tx, event: IdentityEvent) => Promise<void>;
   readonly formerNames = new FormerNames();
   readonly state: State;
-  /** Set in a joined region, where identity's home decides each change. */
+  /** Set in a joined region, where the home region commits each change. */
   replicate: IdentityCore['commit'] | undefined;
-  /** Identity's home has not stored `ownUrls` yet, so they take the place of the stored ones. */
+  /** The home region has not stored `ownUrls` yet, so they override the stored URLs. */
   isCatalogPending = false;
   private readonly collected = new WeakMap<Tx, IdentityEvent[]>();
   private readonly listeners = new Set<() => void>();
@@ -108,7 +107,7 @@ export class IdentityCore {
       clock: options.clock,
       random: options.random,
       keyLifetimeS: options.settings.tokenKeyLifetimeS,
-      // An expired token may be asked about for a while yet: its key and its revocation are kept as long.
+      // Services may validate a recently expired token, so keys and revocations last as long.
       tokenLifetimeS: options.settings.tokenLifetimeS + options.settings.allowExpiredS,
     });
   }
@@ -132,18 +131,18 @@ export class IdentityCore {
     return this.knownEpoch;
   }
 
-  /** A fresh id in Keystone's form: 32 hexadecimal digits. */
+  /** 32 hexadecimal digits, as in Keystone. */
   newId(): string {
     return randomHex(this.random, 16);
   }
 
-  /** Called after every change, whoever made it: what was validated before may not hold any more. */
+  /** Called after every change by any process, so that listeners can drop cached results. */
   onChanged(listener: () => void): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
   }
 
-  /** The one way to change users, projects, roles, keys, the catalog or revocations. */
+  /** All changes of users, projects, roles, keys, the catalog and revocations go through here. */
   change<T>(work: (transaction: Tx) => Promise<T>): Promise<T> {
     return this.replicate === undefined ? this.commit(work) : this.replicate(work);
   }
@@ -184,7 +183,7 @@ export class IdentityCore {
     return result;
   }
 
-  /** Inside a change: refuses tokens from now on. */
+  /** Call inside a change. */
   async revoke(transaction: Tx, revocation: Revocation): Promise<void> {
     await this.revocations.add(transaction, revocation, {
       nowUs: this.clock.nowUs(),
@@ -193,7 +192,7 @@ export class IdentityCore {
     });
   }
 
-  /** Inside a change: refuses every token this user has got until now, and every delegation made with one. */
+  /** Call inside a change. Revokes all of the user's tokens, and delegations made from them. */
   async revokeUser(transaction: Tx, userId: string): Promise<void> {
     const issuedBeforeUs = this.clock.nowUs();
     await this.revoke(transaction, { userId, issuedBeforeUs });
@@ -209,12 +208,12 @@ export class IdentityCore {
       .execute();
   }
 
-  /** Signs with a new key from now on; nobody is logged out. */
+  /** Existing tokens stay valid. */
   rotateTokenKey(): Promise<void> {
     return this.change((transaction) => this.keyring.rotate(transaction));
   }
 
-  /** Joined regions share their keys, and identity's home rotates them. */
+  /** Joined regions share their keys, and only the home region rotates them. */
   private mustRotate(): boolean {
     return this.keyring.isOld() && !this.formerNames.isJoined;
   }
@@ -222,7 +221,7 @@ export class IdentityCore {
   private async refresh(epoch: number): Promise<void> {
     await this.revocations.reload(this.db, this.clock.nowUs());
     await this.keyring.reload();
-    // Two changes may finish in either order; the later epoch stays.
+    // Two changes may finish in either order.
     this.knownEpoch = Math.max(this.knownEpoch, epoch);
     for (const listener of this.listeners) listener();
   }
@@ -230,11 +229,11 @@ export class IdentityCore {
   private follow(): void {
     if (this.closed) return;
     this.follower = this.clock.after(this.settings.followMs, () => {
-      this.following = this.look().finally(() => this.follow());
+      this.following = this.pollEpoch().finally(() => this.follow());
     });
   }
 
-  private async look(): Promise<void> {
+  private async pollEpoch(): Promise<void> {
     try {
       const epoch = await storedEpoch(this.db);
       const isNews = epoch > this.knownEpoch;
@@ -244,7 +243,7 @@ export class IdentityCore {
       reportSuccess(this.log, { name: 'identity refresh' });
     } catch (error) {
       reportFailure(this.log, { name: 'identity refresh' }, error);
-      // The next look repeats it; what is remembered grows stale meanwhile, which an operator should know.
+      // The next poll retries, but the caches are stale meanwhile, so this is a warning.
       if (!this.closed)
         this.log.error(
           { err: error },

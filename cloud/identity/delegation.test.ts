@@ -1,4 +1,4 @@
-/** Trusts, access rules and OAuth 2: acting for somebody, and only so far. */
+/** Trusts, access rules and OAuth 2.0 client credentials. */
 // @also postgresql
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { engines } from '../state/testing/engines.ts';
@@ -59,7 +59,7 @@ describe.each(engines)('on %s', (engine) => {
     });
 
   describe('a trust', () => {
-    it('lets its trustee act as its trustor, and nobody else', async () => {
+    it('lets only its trustee act for its trustor', async () => {
       const made = await makeTrust();
       expect(made.status).toBe(201);
       const id = textAt(made, 'trust.id');
@@ -84,7 +84,7 @@ describe.each(engines)('on %s', (engine) => {
       expect(await cloud.identity.validateToken(delegated)).toBeUndefined();
     });
 
-    it('gives a token that can do no more than it says', async () => {
+    it('gives a token that is limited to its terms', async () => {
       const id = textAt(await makeTrust(), 'trust.id');
       const delegated = String((await byTrust('eve', id)).headers['x-subject-token']);
       const rescope = await call(cloud, 'POST', '/v3/auth/tokens', {
@@ -104,14 +104,14 @@ describe.each(engines)('on %s', (engine) => {
         ['GET', `${own}/credentials/OS-EC2`],
         ['GET', '/v3/credentials'],
         ['GET', `${own}/access_rules`],
-        // Not to be handed on: it says nothing of redelegation.
+        // The trust does not allow redelegation.
         ['POST', '/v3/OS-TRUST/trusts', trustBody({ trustee_user_id: ids.cat })],
       ];
       for (const [method, path, body] of refused)
         expect((await as(delegated, method, path, body)).status, `${method} ${path}`).toBe(403);
     });
 
-    it('ends by uses, by the clock, and with the role it gives', async () => {
+    it('ends when it is used up, expires, or the trustor loses its role', async () => {
       const once = textAt(await makeTrust({ remaining_uses: 1 }), 'trust.id');
       expect((await byTrust('eve', once)).status).toBe(201);
       expect((await byTrust('eve', once)).status).toBe(403);
@@ -135,7 +135,7 @@ describe.each(engines)('on %s', (engine) => {
       tokens.ann = await logIn(cloud, { name: 'ann', password: 'ann', scope: inProject('site') });
     });
 
-    it('is handed on as far as it says, never wider', async () => {
+    it('is redelegated only to its allowed depth, and never with more rights', async () => {
       const first = await makeTrust({ allow_redelegation: true, redelegation_count: 1 });
       const delegated = String(
         (await byTrust('eve', textAt(first, 'trust.id'))).headers['x-subject-token'],
@@ -166,12 +166,12 @@ describe.each(engines)('on %s', (engine) => {
         trustBody({ trustee_user_id: ids.bob }),
       );
       expect(third.status).toBe(403);
-      // With the first goes the second.
+      // Deleting a trust deletes its redelegations.
       await as('ann', 'DELETE', `/v3/OS-TRUST/trusts/${textAt(first, 'trust.id')}`);
       expect(await cloud.identity.validateToken(further)).toBeUndefined();
     });
 
-    it('is made by its trustor, of roles the trustor has', async () => {
+    it('can be created only by its trustor, with roles that the trustor holds', async () => {
       expect((await makeTrust({}, 'bob')).status).toBe(403);
       expect((await makeTrust({ roles: [{ name: 'admin' }] })).status).toBe(404);
       expect((await makeTrust({ roles: [] })).status).toBe(403);
@@ -185,7 +185,7 @@ describe.each(engines)('on %s', (engine) => {
   });
 
   describe('access rules', () => {
-    it('confine an application credential to some requests', async () => {
+    it('restrict an application credential to matching requests', async () => {
       const own = `/v3/users/${ids.ann}`;
       const rules = [
         { service: 'identity', method: 'GET', path: '/v3/users/{id}/projects' },
@@ -222,7 +222,7 @@ describe.each(engines)('on %s', (engine) => {
       ).toBeUndefined();
       expect(await identity.validateToken(ruled, { ...line, service: 'image' })).toBeUndefined();
       expect(await identity.validateToken(ruled)).toBeUndefined();
-      // A service that does not know of access rules is told of no such token.
+      // Validation fails for a service that does not declare support for access rules.
       const validate = (headers: Record<string, string>) =>
         call(cloud, 'GET', '/v3/auth/tokens', {
           token: admin,
@@ -245,7 +245,7 @@ describe.each(engines)('on %s', (engine) => {
       expect(stolen.status).toBe(404);
     });
 
-    it('are listed in the order in which they were made', async () => {
+    it('are listed in creation order', async () => {
       const own = `/v3/users/${ids.bob}`;
       const paths = Array.from({ length: 9 }, (_, at) => `/v2.1/servers/${9 - at}`);
       const credential = (name: string, some: readonly string[]) => ({
@@ -265,7 +265,7 @@ describe.each(engines)('on %s', (engine) => {
   });
 
   describe('OAuth 2 client credentials', () => {
-    it('are an application credential, in the words of the RFC', async () => {
+    it('log in with an application credential, and fail with the errors of RFC 6749', async () => {
       const made = await as('ann', 'POST', `/v3/users/${ids.ann}/application_credentials`, {
         application_credential: { name: 'oauth', roles: [{ name: 'reader' }] },
       });

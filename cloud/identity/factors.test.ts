@@ -1,4 +1,4 @@
-/** Password rules, further factors with receipts, lockout and user options. */
+/** Password rules, MFA with auth receipts, lockout and user options. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { decodeBase32, passcodeAt, passcodesNow } from './authenticate/totp.ts';
 import { adminToken, authBody, call, forgedFrom, textAt } from './testing/client.ts';
@@ -49,7 +49,7 @@ describe('RFC 6238', () => {
 });
 
 describe('password rules', () => {
-  it('are told and kept', async () => {
+  it('are published and enforced', async () => {
     const weak = await create('weak', { password: 'short' });
     expect(weak.status).toBe(400);
     expect(textAt(weak, 'error.message')).toContain('seven characters, a digit among them');
@@ -74,7 +74,7 @@ describe('password rules', () => {
     });
   });
 
-  it('lock who fails too often, but not who is exempt', async () => {
+  it('lock a user out after repeated failures, unless exempt', async () => {
     await create('bob');
     for (let at = 0; at < 3; at++) expect(await status('bob', 'wrong')).toBe(401);
     expect(await status('bob', 'first-1')).toBe(401);
@@ -90,7 +90,7 @@ describe('password rules', () => {
     expect(await status('bob', 'first-1')).toBe(201);
   });
 
-  it('leave a locked password to administrators', async () => {
+  it('let only administrators change a locked password', async () => {
     const id = textAt(await create('cat', { options: { lock_password: true } }), 'user.id');
     expect((await change(id, 'first-1', 'second-2')).status).toBe(400);
     const none = await create('dan', { options: { lock_passwords: true } });
@@ -98,7 +98,7 @@ describe('password rules', () => {
   });
 });
 
-describe('several factors', () => {
+describe('multi-factor logins', () => {
   const secret = 'GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ';
   let userId: string;
   beforeAll(async () => {
@@ -113,7 +113,7 @@ describe('several factors', () => {
   });
   const passcode = () =>
     passcodesNow(decodeBase32(secret) ?? Buffer.alloc(0), Date.parse(new Date(0).toISOString()), 0);
-  // The clock is the machine's here, so the passcode of now is asked of it, too.
+  // This test uses the system clock, so the passcode is computed from it too.
   const now = () => {
     const window = Math.floor(Date.now() / 30_000);
     return passcodeAt(decodeBase32(secret) ?? Buffer.alloc(0), window);
@@ -122,7 +122,7 @@ describe('several factors', () => {
     auth: { identity: { methods: ['totp'], totp: { user: { id: userId, passcode: code } } } },
   });
 
-  it('are asked for one after the other, with a receipt between', async () => {
+  it('take one factor at a time, with an auth receipt in between', async () => {
     expect(passcode()).toHaveLength(1);
     const first = await post(authBody({ name: 'mia', password: 'first-1' }));
     expect(first.status).toBe(401);
@@ -138,11 +138,11 @@ describe('several factors', () => {
     expect(second.body.token).toMatchObject({ methods: ['totp', 'password'] });
   });
 
-  it('are nobody else’s to complete, and no receipt is a token', async () => {
+  it('cannot be completed by another user, and a receipt is not a token', async () => {
     const first = await post(authBody({ name: 'mia', password: 'first-1' }));
     const receipt = String(first.headers['openstack-auth-receipt']);
     const headers = { 'openstack-auth-receipt': receipt };
-    // Alone, either factor is one factor.
+    // Neither factor is sufficient alone.
     expect((await post(totp(now()))).status).toBe(401);
     await create('nat');
     const other = await post(authBody({ name: 'nat', password: 'first-1' }), headers);
@@ -151,11 +151,11 @@ describe('several factors', () => {
     expect((await post(totp(now()), forged)).status).toBe(404);
     expect((await call(cloud, 'GET', '/v3/auth/projects', { token: receipt })).status).toBe(401);
     expect(await cloud.identity.validateToken(receipt)).toBeUndefined();
-    // TempAuth knows of no second step, so it lets nobody in who needs one.
+    // TempAuth has no second step, so it rejects users who need MFA.
     expect(await cloud.identity.authenticatePassword('admin:mia', 'first-1')).toBeUndefined();
   });
 
-  it('are guessed no more often than passwords', async () => {
+  it('count wrong passcodes towards lockout', async () => {
     const first = await post(authBody({ name: 'mia', password: 'first-1' }));
     const headers = { 'openstack-auth-receipt': String(first.headers['openstack-auth-receipt']) };
     for (let at = 0; at < 3; at++) {

@@ -1,4 +1,4 @@
-/** Every failure identity can answer with, in Keystone's words and status codes. */
+/** Error responses of identity, with Keystone's messages and status codes. */
 
 import { type FailureTable, failing, usualFailures } from '#cloud/api';
 import type { Failure } from '#common';

@@ -1,4 +1,4 @@
-/** The part of identity that runs in the data plane. It loads no database, HTTP or schema library. */
+/** The part of identity for the data plane. It loads no database, HTTP or schema library. */
 export { type CopyEnd, type CopyPart, CopyTransfer } from './copy/copy-transfer.ts';
 export {
   IdentityFollower,

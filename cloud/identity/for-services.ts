@@ -1,13 +1,10 @@
-/** Who asks another service of this cloud: a token, and what it stands for there. */
+/** Token authentication for the other services of this cloud. */
 import type { RequestLine } from '#cloud/api';
 import { credentialsOf } from './caller.ts';
 import type { Identity } from './identity.ts';
 import { standingOf } from './standing.ts';
 
-/**
- * Authenticates requests of one service, known by its type in the catalog. Tokens whose access rules do not name the request are nobody's;
- * without a service, all tokens that have such rules.
- */
+/** Access rules are matched against the service type; without one, tokens with rules fail. */
 export const authenticatorFor =
   (identity: Pick<Identity, 'validateToken'>, service?: string) =>
   async (token: string, line?: RequestLine) => {
@@ -19,10 +16,10 @@ export const authenticatorFor =
       userId: info.user.id,
       userName: info.user.name,
       projectId: info.scope.kind === 'project' ? info.scope.id : undefined,
-      /** May see and change what belongs to any project. */
+      /** Grants access to every project's resources. */
       isAdmin: info.roles.some(({ name }) => name === 'admin'),
       credentials: credentialsOf(info),
-      /** What the caller is allowed, for work that outlives the request. */
+      /** A snapshot of the caller's authorization, for work that outlives the request. */
       get standing() {
         return standingOf(info);
       },

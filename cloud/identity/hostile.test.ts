@@ -1,4 +1,4 @@
-/** What strangers and tenants try: every attempt is refused with the right status, and tells nothing. */
+/** Unauthorized and malformed requests get the right status, and reveal nothing. */
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { adminToken, authBody, call, inProject, logIn, textAt } from './testing/client.ts';
@@ -63,7 +63,7 @@ beforeAll(async () => {
 afterAll(() => cloud.close());
 
 describe('another tenant', () => {
-  it('can read, change, make and delete nothing that is not theirs', async () => {
+  it('cannot read, update, create or delete resources of other tenants', async () => {
     const { ann: user, site, acme, member, admin: adminRole, credential } = ids;
     const own = ids.mal;
     const attempts: [string, string, unknown?][] = [
@@ -151,13 +151,13 @@ describe('another tenant', () => {
       expect(nobody.status, `${method} ${path} without a token`).toBe(401);
     }
     expect(attempts.length).toBeGreaterThan(50);
-    // Somebody else's key does not exist, under one's own name either.
+    // Another user's key gives 404, also under the caller's own user ID.
     const borrowed = `/v3/users/${own}/credentials/OS-EC2/${credential}`;
     expect((await call(cloud, 'GET', borrowed, { token: mal })).status).toBe(404);
     expect((await call(cloud, 'DELETE', borrowed, { token: mal })).status).toBe(404);
   });
 
-  it('finds the doors to trusts, limits, rules and federation closed as well', async () => {
+  it('has no access to trusts, limits, access rules or federation of others', async () => {
     const { ann: user, site, acme } = ids;
     const own = ids.mal;
     const made = await call(cloud, 'POST', '/v3/OS-TRUST/trusts', {
@@ -246,7 +246,7 @@ describe('another tenant', () => {
       ],
       ['GET', '/v3/OS-OAUTH1/consumers'],
       ['POST', '/v3/OS-OAUTH1/consumers', { consumer: {} }],
-      // To be vouched for as somebody else, to lose a factor, to plant one.
+      // Attempts to change federated identities and authentication factors.
       ['PATCH', `/v3/users/${own}`, { user: { federated: [] } }],
       ['PATCH', `/v3/users/${own}`, { user: { options: { multi_factor_auth_enabled: false } } }],
       [
@@ -269,13 +269,13 @@ describe('another tenant', () => {
     expect([limits.status, limits.body.limits]).toEqual([200, []]);
   });
 
-  it('gets in by no half of a log-in', async () => {
+  it('cannot log in with incomplete credentials', async () => {
     const post = (auth: unknown, headers: Record<string, string> = {}) =>
       call(cloud, 'POST', '/v3/auth/tokens', { body: { auth }, headers });
     const { identity } = authBody({ name: 'mal', password: 'm' }).auth;
     const user = { id: ids.ann };
     const refused: [unknown, Record<string, string>?][] = [
-      // A factor nobody set up, somebody else's factor, a scope of somebody else's.
+      // An unconfigured factor, another user's factor, and another user's scope.
       [{ identity: { methods: ['totp'], totp: { user: { ...user, passcode: '000000' } } } }],
       [{ identity: { methods: ['totp'], totp: { user: { ...user, passcode: '' } } } }],
       [{ identity: { ...identity, methods: ['password', 'token'], token: { id: ann } } }],
@@ -303,7 +303,7 @@ describe('another tenant', () => {
     }
   });
 
-  it('cannot tell what exists from what does not', async () => {
+  it('cannot tell whether a resource exists', async () => {
     for (const [there, absent] of [
       [`/v3/users/${ids.ann}`, '/v3/users/ffffffffffffffffffffffffffffffff'],
       [`/v3/projects/${ids.site}`, '/v3/projects/ffffffffffffffffffffffffffffffff'],
@@ -316,7 +316,7 @@ describe('another tenant', () => {
     }
   });
 
-  it('sees only their own credentials, whatever they filter by', async () => {
+  it('lists only its own credentials, with any filter', async () => {
     for (const query of ['', `?user_id=${ids.ann}`, '?type=ec2', '?limit=100&marker=']) {
       const answer = await call(cloud, 'GET', `/v3/credentials${query}`, { token: mal });
       expect(answer.text).not.toContain(ids.credential);
@@ -329,11 +329,11 @@ describe('another tenant', () => {
     expect(given.status).toBe(403);
   });
 
-  it('gets no key for a project they have no role in', async () => {
+  it('gets no usable key for a project in which it has no role', async () => {
     const path = `/v3/users/${ids.mal}/credentials/OS-EC2`;
     const made = await call(cloud, 'POST', path, { token: mal, body: { tenant_id: ids.site } });
     expect(made.status).toBe(201);
-    // As upstream, the key can be made; it opens nothing.
+    // As in Keystone, the key can be created, but it grants no access.
     expect(await cloud.identity.s3Secret(textAt(made, 'credential.access'))).toBeUndefined();
   });
 });
@@ -358,7 +358,7 @@ describe('an application credential', () => {
     return { id: credential.id, token: String(answer.headers['x-subject-token']) };
   };
 
-  it('for reading gets no key with more than that', async () => {
+  it('with the reader role cannot create a key with more rights', async () => {
     const { token } = await logInWith('restricted', false);
     const keys = `/v3/users/${ids.ann}/credentials/OS-EC2`;
     const blob = '{"access":"STOLEN","secret":"x"}';
@@ -378,7 +378,7 @@ describe('an application credential', () => {
     }
   });
 
-  it('that may make keys hands its limits down to them', async () => {
+  it('passes its restrictions on to the keys that it creates', async () => {
     const { id, token } = await logInWith('unrestricted', true);
     const keys = `/v3/users/${ids.ann}/credentials/OS-EC2`;
     const made = await call(cloud, 'POST', keys, { token, body: { tenant_id: ids.site } });
@@ -403,8 +403,8 @@ describe('an application credential', () => {
   });
 });
 
-describe('a manager of a domain', () => {
-  it('rules in the domain and nowhere else, and makes no administrator', async () => {
+describe('a domain manager', () => {
+  it('manages only its own domain, and cannot create an administrator', async () => {
     const make = (domainId?: string) =>
       call(cloud, 'POST', '/v3/users', {
         token: manager,
@@ -451,7 +451,7 @@ describe('bad input', () => {
     (await call(cloud, method, path, { ...token(), ...options })).status;
   const json = { 'content-type': 'application/json' };
 
-  it('is answered in the dialect, whatever it is', async () => {
+  it("always gets an error in Keystone's format", async () => {
     const post = (raw: string | Buffer, headers: Record<string, string> = json) =>
       call(cloud, 'POST', '/v3/auth/tokens', { raw, headers });
     const nested = `{"auth":${'['.repeat(20_000)}${']'.repeat(20_000)}}`;
@@ -482,7 +482,7 @@ describe('bad input', () => {
     }
   });
 
-  it('in fields is refused by name', async () => {
+  it("in a field is rejected with the field's name", async () => {
     const user = (fields: object) => statusOf('POST', '/v3/users', { body: { user: fields } });
     expect(await user({ name: '' })).toBe(400);
     expect(await user({ name: ' ' })).toBe(400);
@@ -505,7 +505,7 @@ describe('bad input', () => {
     expect(await statusOf('POST', '/v3/endpoints', { body: { endpoint } })).toBe(400);
   });
 
-  it('in listings is refused or finds nothing', async () => {
+  it('in a listing is rejected or matches nothing', async () => {
     const list = (query: string) => call(cloud, 'GET', `/v3/users?${query}`, token());
     expect((await list('limit=-1')).status).toBe(400);
     expect((await list('limit=x')).status).toBe(400);
@@ -518,7 +518,7 @@ describe('bad input', () => {
     expect((await list('failed_count=0')).status).toBe(200);
   });
 
-  it('in headers does not confuse links or logs', async () => {
+  it('in headers does not corrupt links or logs', async () => {
     const answer = await call(cloud, 'GET', '/v3', { headers: { host: 'evil"/><script>' } });
     expect(answer.text).not.toContain('script');
     expect([200, 400]).toContain(answer.status);
@@ -530,7 +530,7 @@ describe('bad input', () => {
     expect((await call(cloud, 'GET', '/v3')).status).toBe(200);
   });
 
-  it('cut off in the middle changes nothing', async () => {
+  it('that is truncated changes nothing', async () => {
     const socket = connect(cloud.server.port, '127.0.0.1');
     const text = [
       'POST /v3/users HTTP/1.1',
@@ -548,12 +548,12 @@ describe('bad input', () => {
   });
 });
 
-describe('a refusal', () => {
-  it('costs a password hash whoever was named, so that its time tells nothing', async () => {
+describe('a failed login', () => {
+  it('computes a password hash for unknown users too, so timing reveals nothing', async () => {
     const slow = await startTestCloud({
       settings: { passwordCostLog2: 16, passwordsInFlightMax: 1, passwordsWaitingMax: 0 },
     });
-    // One hash at a time and nobody waiting: who is told to come back later was about to be hashed for.
+    // With one hash at a time and no queue, a busy error proves that a hash was attempted.
     for (const name of ['admin', 'nobody']) {
       const guesses = Array.from({ length: 4 }, () => {
         const body = authBody({ name, password: 'wrong', scope: inProject('admin') });

@@ -30,7 +30,7 @@ describe('accounts', () => {
     expect(account.s3?.secretKey).toMatch(/^[A-Za-z0-9]{40}$/);
   });
 
-  it('are refused alike, whatever was wrong', async () => {
+  it('get the same error for any wrong credential', async () => {
     for (const [user, password] of [
       ['site:ann', 'wrong'],
       ['site:nobody', 'sesame'],
@@ -43,7 +43,7 @@ describe('accounts', () => {
       expect(await cloud.identity.authenticatePassword(user, password)).toBeUndefined();
   });
 
-  it('find the secret of an S3 key until its user or project may no more', async () => {
+  it('resolve an S3 key only while its user and project have access', async () => {
     const account = await cloud.identity.createUser({
       project: 'keys',
       name: 'bob',
@@ -62,7 +62,7 @@ describe('accounts', () => {
     expect(await cloud.identity.s3Secret(access)).toBeUndefined();
   });
 
-  it('join a project that is there, and names are taken once', async () => {
+  it('can join an existing project, and have unique names', async () => {
     const first = await cloud.identity.createUser({ project: 'team', name: 'c1', password: 'p' });
     const second = await cloud.identity.createUser({
       project: 'team',
@@ -85,7 +85,7 @@ describe('accounts', () => {
     expect(names).not.toContain('c3');
   });
 
-  it('lose their tokens with their password, and all of it when removed', async () => {
+  it('lose their tokens on a password change, and all credentials on removal', async () => {
     await cloud.identity.createUser({ project: 'gone', name: 'dora', password: 'old', s3: true });
     const before = await cloud.identity.authenticatePassword('gone:dora', 'old');
     let told = 0;
@@ -129,7 +129,7 @@ describe('tokens', () => {
     await rm(folder, { recursive: true });
   });
 
-  it('are verified once, however many forged ones come meanwhile', async () => {
+  it('are verified once, even amid many forged tokens', async () => {
     const narrow = await startTestCloud({ settings: { verifiedTokensMax: 1 } });
     const { token = '' } =
       (await narrow.identity.authenticatePassword('admin:admin', narrow.admin.password)) ?? {};
@@ -145,7 +145,7 @@ describe('tokens', () => {
     await narrow.close();
   });
 
-  it('are revoked, and refused, in every process on the same state', async () => {
+  it('are revoked in every process that shares the database', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'pileus-identity-'));
     const one = await startTestCloud({ folder, settings: { followMs: 50 } });
     const other = await startTestCloud({ folder, settings: { followMs: 50 } });
@@ -160,7 +160,7 @@ describe('tokens', () => {
     expect(await one.identity.validateToken(token)).toBeUndefined();
     await told;
     expect(await other.identity.validateToken(token)).toBeUndefined();
-    // A key made by one is known to the other when its first token comes along.
+    // The other process loads the new key when it sees the key's first token.
     await one.identity.rotateTokenKey();
     const fresh = await adminToken(one);
     expect(await other.identity.validateToken(fresh)).toBeDefined();
@@ -189,7 +189,7 @@ describe('tokens', () => {
 });
 
 describe('the first start', () => {
-  it('keeps the credentials in a file of this user alone, and no secret in the state', async () => {
+  it('writes the credentials to an owner-only file, and no plain secret to the database', async () => {
     const path = join(cloud.folder, 'admin.json');
     expect((await stat(path)).mode & 0o777).toBe(0o600);
     expect((await stat(join(cloud.folder, 'sealing.key'))).mode & 0o777).toBe(0o600);
@@ -200,7 +200,7 @@ describe('the first start', () => {
     }
   });
 
-  it('gives its administrator a project to begin in', async () => {
+  it('gives the administrator a default project', async () => {
     const token = await adminToken(cloud);
     const users = await call(cloud, 'GET', '/v3/users?name=admin', { token });
     const projects = await call(cloud, 'GET', '/v3/projects?name=admin', { token });
@@ -213,7 +213,7 @@ describe('the first start', () => {
     expect(await cloud.identity.bootstrap(cloud.admin, endpoints)).toBe(false);
   });
 
-  it('publishes where services are now', async () => {
+  it("publishes the services' current endpoints", async () => {
     const moved = [{ type: 'image', name: 'glance', url: 'http://127.0.0.1:9292' }];
     await cloud.identity.bootstrap(cloud.admin, moved);
     const again = [{ type: 'image', name: 'glance', url: 'http://127.0.0.1:9393' }];
@@ -226,7 +226,7 @@ describe('the first start', () => {
 });
 
 describe('lockout', () => {
-  it('keeps guessers out for a while, and with them the right password', async () => {
+  it('rejects even the right password for a while after repeated failures', async () => {
     const clock = new VirtualClock();
     const strict = await startTestCloud({
       clock,
@@ -246,8 +246,8 @@ describe('lockout', () => {
   });
 });
 
-describe('a busy password gate', () => {
-  it('is a failure of its own, not a wrong password', async () => {
+describe('a full password hashing queue', () => {
+  it('fails as busy, not as a wrong password', async () => {
     const narrow = await startTestCloud({
       settings: { passwordsInFlightMax: 1, passwordsWaitingMax: 0 },
     });

@@ -1,4 +1,4 @@
-/** Identity as the rest of the program sees it. */
+/** The interface of identity for other modules. */
 import type { MountableService, PolicyRules } from '#cloud/api';
 import { type Account, type AccountSummary, Accounts, type NewAccount } from './accounts.ts';
 import { Authenticator, type Issued } from './authenticate/authenticator.ts';
@@ -32,57 +32,51 @@ import type { TokenInfo } from './tokens/signed-tokens.ts';
 import { Tokens } from './tokens/tokens.ts';
 
 export interface IdentityOptions extends CoreOptions {
-  /** Policy rules that replace the defaults. */
+  /** Overrides of the default rules. */
   readonly policy?: PolicyRules;
 }
 
-/** What the follower asks of the control plane. Arguments and results are plain data. */
+/** The follower's calls to the control plane. Arguments and results are plain data. */
 export interface IdentitySource {
   /** Brings the copy's file up to date; `repair` if it is missing or damaged. */
   publishIdentity(how: 'update' | 'repair'): Promise<void>;
-  /** Swift's login by `project:user`. */
   logIn(projectUser: string, password: string): Promise<Issued | undefined>;
-  /** A token that the control plane has lent to one of its services, and that ends with its process. */
+  /** Validates a delegation token, which exists only in the control plane's memory. */
   validateLentToken(token: string): Promise<TokenInfo | undefined>;
 }
 
 export interface Identity {
-  /** The HTTP API, to be mounted on an API server. */
   readonly service: MountableService;
-  /** Answers the data plane's follower. */
+  /** Serves the data plane's follower. */
   readonly source: IdentitySource;
-  /**
-   * Fills an empty state (true when it was), and writes into the catalog where this program's services are, identity's
-   * own included. Call once at every start.
-   */
+  /** Call at every start. Initializes an empty database (true), and publishes the endpoints. */
   bootstrap(admin: AdminCredentials, endpoints: readonly CatalogEntry[]): Promise<boolean>;
-  /** TempAuth's login by `project:user`; nothing when the pair is not good. */
+  /** TempAuth login by `project:user`; undefined for bad credentials. */
   authenticatePassword(projectUser: string, password: string): Promise<Issued | undefined>;
   /**
-   * What a token stands for now; nothing when it is not valid, or not for this request. Who does not say what the request
-   * is has no use of tokens that are confined to some. No request leaves the process.
+   * Local. Undefined if the token is invalid, or has access rules that `request` does not match.
    */
   validateToken(token: string, request?: ServiceRequest): Promise<TokenInfo | undefined>;
   /**
-   * What lets a service of this cloud act for the owner of a valid token once the request is over: a text to be kept, without
-   * secrets in it. It is never stronger than the token, and ends with the credential that the token was got with. It belongs
-   * to what that user wrote: another user's request that keeps any of it must not replace it with a stronger one.
+   * Returns a delegation: a text without secrets that lets a service act for the token's user
+   * later. It is never stronger than the token, and ends with the login's credential. Another
+   * user's request that keeps any of this user's input must not replace it with a stronger one.
    */
   delegate(token: string): Promise<string>;
-  /** A token of a delegation, for requests within this process; nothing when the user, the rights or the credential are gone. */
+  /** An in-process token; undefined once the user, the roles or the credential are gone. */
   tokenOf(delegation: string): Promise<string | undefined>;
-  /** The delegation without the roles that `bound` lacks; the same text if there are none. */
+  /** Restricts a delegation to the roles of `bound`; returns the same text if none is removed. */
   limitDelegation(delegation: string, bound: string): string;
   /** The delegation with no roles but `member` and `reader`. */
   memberDelegation(delegation: string): string;
   userOfDelegation(delegation: string): string;
   s3Secret(accessKey: string): Promise<S3Access | undefined>;
   findOwner(query: { readonly id: string }): Promise<ProjectOwner | undefined>;
-  /** A project of the default domain by its name. */
+  /** Looks a project up in the default domain. */
   projectId(name: string): Promise<string | undefined>;
   hasProject(id: string): Promise<boolean>;
   projectIds(): Promise<string[]>;
-  /** Whether a token for the project could be of use: it is there and enabled, with all that is above it. */
+  /** Whether the project exists, and it and all its ancestors are enabled. */
   isProjectOpen(id: string): Promise<boolean>;
   createUser(account: NewAccount): Promise<Account>;
   createS3Key(project: string, userName: string): Promise<KeyPair>;
@@ -90,17 +84,17 @@ export interface Identity {
   setPassword(userName: string, password: string): Promise<void>;
   hasPassword(userName: string, password: string): Promise<boolean>;
   removeUser(userName: string): Promise<void>;
-  /** Whether what `standingOf` a token's owner said is still so. */
-  stands(standing: string): Promise<boolean>;
-  /** Verifies a provider's ID token. Returns a ticket that the federated login route accepts once as a bearer token. */
+  /** Whether an authorization snapshot is still valid. */
+  stands(authorization: string): Promise<boolean>;
+  /** Verifies an ID token; returns a single-use bearer ticket for the federated login route. */
   signOn(tokens: SignOnTokens): Promise<string>;
-  /** Revokes every token of the login that `token` came from, even if `token` itself is no longer valid. */
+  /** Revokes all tokens of the same login, even if `token` itself is no longer valid. */
   endLogIn(token: string): Promise<void>;
-  /** Signs with a new key from now on; nobody is logged out. */
+  /** Existing tokens stay valid. */
   rotateTokenKey(): Promise<void>;
-  /** Called after every change of users, roles, keys or revocations: what was validated before may not hold. */
+  /** Called after every change of users, roles, keys or revocations, to invalidate caches. */
   onRevoked(listener: () => void): () => void;
-  /** Whether this cloud has joined other regions. If so, `replicate` must be called before any change. */
+  /** In a joined region, `replicate` must be called before any change. */
   isJoined(): boolean;
   /** Starts sharing identity with other regions. Call it once. */
   replicate(link: RegionLink): Promise<IdentityReplication>;
@@ -133,7 +127,7 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
       const first = await bootstrap(core, admin);
       catalog = endpoints;
       core.ownUrls = new Map(endpoints.map(({ type, url }) => [type, url]));
-      // A joined region must start without identity's home, so it publishes in the background.
+      // A joined region must start without the home region, so it publishes in the background.
       if (!core.formerNames.isJoined) await publishCatalog(core, endpoints);
       else core.isCatalogPending = true;
       return first;
@@ -164,7 +158,7 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
     setPassword: (userName, password) => accounts.setPassword(userName, password),
     hasPassword: (userName, password) => accounts.hasPassword(userName, password),
     removeUser: (userName) => accounts.remove(userName),
-    stands: (standing) => stands(core, contexts, current(standing)),
+    stands: (authorization) => stands(core, contexts, current(authorization)),
     signOn: (signedOn) => providers.signOn(signedOn),
     endLogIn: async (token) => {
       const auditChainId = (await core.keyring.verify(token))?.auditIds[1];

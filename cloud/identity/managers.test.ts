@@ -1,4 +1,4 @@
-/** What a manager of the domain `default`, where the first administrator lives, cannot do to those above managers. */
+/** A manager of the `default` domain cannot affect the administrators in that domain. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { adminToken, call, logIn, textAt } from './testing/client.ts';
 import { startTestCloud, type TestCloud } from './testing/cloud.ts';
@@ -32,7 +32,7 @@ async function grant(where: string, role: string): Promise<void> {
   expect(answer.status).toBe(204);
 }
 
-it('neither changes nor deletes an administrator, however that one came to be one', async () => {
+it('cannot update or delete an administrator, however the role was granted', async () => {
   const first = await idOf('user', cloud.admin.username);
   const byGroup = await make('user', { name: 'grace', domain_id: 'default' });
   const bySystem = await make('user', { name: 'sys', domain_id: 'default' });
@@ -54,7 +54,7 @@ it('neither changes nor deletes an administrator, however that one came to be on
   expect(await tried('DELETE', `/v3/groups/${group}`)).toBe(403);
 });
 
-it('ends no domain, and no project on which an administrator works', async () => {
+it('cannot remove a domain, or a project in which an administrator has a role', async () => {
   const project = `/v3/projects/${await idOf('project', 'admin')}`;
   expect(await tried('PATCH', project, { project: { enabled: false } })).toBe(403);
   expect(await tried('DELETE', project)).toBe(403);
@@ -64,7 +64,7 @@ it('ends no domain, and no project on which an administrator works', async () =>
   expect(await tried('DELETE', domain)).toBe(403);
 });
 
-it('manages everybody else in the domain', async () => {
+it('manages all other users of the domain', async () => {
   const user = await make('user', { name: 'una', domain_id: 'default' });
   const group = await make('group', { name: 'team', domain_id: 'default' });
   const project = await make('project', { name: 'work', domain_id: 'default' });

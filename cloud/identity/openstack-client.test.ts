@@ -12,7 +12,7 @@ let objects: Server;
 const seen: string[] = [];
 
 beforeAll(async () => {
-  // Stands where the object store's front door will be: asks identity about the token, as that one does.
+  // A stand-in for the object store, which validates the token with identity in the same way.
   objects = createServer((request, response) => {
     void (async () => {
       const info = await cloud.identity.validateToken(String(request.headers['x-auth-token']));
@@ -46,7 +46,7 @@ const environment = () => ({
   OS_IDENTITY_API_VERSION: '3',
 });
 
-/** Runs commands through one interactive `openstack`, whose start costs more than all of them. */
+/** Runs all commands in one interactive `openstack`, because its startup is slow. */
 async function openstack(commands: readonly string[], extra: Record<string, string> = {}) {
   const program = await quickly('openstack');
   return await new Promise<{ out: string; errors: string }>((resolve, reject) => {
@@ -66,7 +66,7 @@ async function openstack(commands: readonly string[], extra: Record<string, stri
 }
 
 describe('openstack', () => {
-  it('does an administrator’s day', async () => {
+  it('runs common administrative commands', async () => {
     const { out, errors } = await openstack([
       'token issue -f value -c project_id',
       'catalog list -f value -c Name',
@@ -130,13 +130,13 @@ describe('openstack', () => {
       cloud.admin.accessKey,
     ])
       expect(out).toContain(expected);
-    // The client keeps tags in a set, so their order is its own.
+    // The client keeps tags in a set, so their order varies.
     expect(out).toMatch(/\[('[abc]'(, )?){3}\]/);
     expect(out).toMatch(/auditor \S*builder@acme/);
     expect(out.trimEnd().endsWith('Default')).toBe(true);
   });
 
-  it('is told in words when something is not there or not allowed', async () => {
+  it('shows clear errors for missing and forbidden resources', async () => {
     await cloud.identity.createUser({ project: 'site', name: 'tom', password: 'tiger' });
     const { errors } = await openstack(
       ['user list', 'project show nowhere', 'project create mine'],

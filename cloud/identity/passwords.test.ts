@@ -6,7 +6,7 @@ const settings = { passwordCostLog2: 10, passwordsInFlightMax: 1, passwordsWaiti
 const passwords = new Passwords(settings, seededRandom(1));
 
 describe('password hashes', () => {
-  it('verify the password they were made of and no other', async () => {
+  it('verify only the original password', async () => {
     const hash = await passwords.hash('correct horse');
     expect(hash).toMatch(/^\$scrypt\$ln=10,r=8,p=1\$/);
     expect(await passwords.verify('correct horse', hash)).toBe(true);
@@ -15,7 +15,7 @@ describe('password hashes', () => {
     expect(await passwords.hash('correct horse')).not.toBe(hash);
   });
 
-  it('stay valid when the cost rises, and say that they are dated', async () => {
+  it('stay valid when the cost rises, and are reported as outdated', async () => {
     const hash = await passwords.hash('p');
     const dearer = new Passwords({ ...settings, passwordCostLog2: 11 }, seededRandom(2));
     expect(await dearer.verify('p', hash)).toBe(true);
@@ -27,7 +27,7 @@ describe('password hashes', () => {
     expect(await passwords.verify('anything', undefined)).toBe(false);
   });
 
-  it('of nobody are checked as before after a crowd was turned away', async () => {
+  it('of unknown users are still checked after an overload', async () => {
     const narrow = new Passwords({ ...settings, passwordsWaitingMax: 0 }, seededRandom(4));
     const crowd = await Promise.allSettled(
       Array.from({ length: 3 }, () => narrow.verify('p', undefined)),
@@ -36,21 +36,21 @@ describe('password hashes', () => {
     expect(await narrow.verify('p', undefined)).toBe(false);
   });
 
-  it('refuse a password that would have to be cut', async () => {
+  it('reject an overlong password instead of truncating it', async () => {
     const failure = await passwords.hash('x'.repeat(1025)).catch((error: unknown) => error);
     expect(isFailure(failure, 'invalid')).toBe(true);
     const hash = await passwords.hash('x'.repeat(1024));
     expect(await passwords.verify('x'.repeat(1025), hash)).toBe(false);
   });
 
-  it('answer busy when too many wait', async () => {
+  it('fail as busy when the queue is full', async () => {
     const outcomes = await Promise.allSettled(Array.from({ length: 8 }, () => passwords.hash('p')));
     const refused = outcomes.filter((outcome) => outcome.status === 'rejected');
     expect(refused).toHaveLength(3);
     expect(refused.every((outcome) => isFailure(outcome.reason, 'busy'))).toBe(true);
   });
 
-  it('take turns by tenant, and within a tenant by account', async () => {
+  it('are scheduled fairly by tenant, and within a tenant by account', async () => {
     const wide = new Passwords({ ...settings, passwordsWaitingMax: 100 }, seededRandom(5));
     const done: string[] = [];
     const logIn = (tenant: string, account: string) =>
@@ -60,7 +60,7 @@ describe('password hashes', () => {
     expect(Math.max(done.indexOf('neighbour'), done.indexOf('stranger'))).toBeLessThan(6);
   });
 
-  it('report a damaged one as corrupt', async () => {
+  it('fail as corrupt when damaged', async () => {
     const failure = await passwords.verify('p', '$scrypt$ln=10').catch((error: unknown) => error);
     expect(isFailure(failure, 'corrupt')).toBe(true);
   });

@@ -1,10 +1,9 @@
 /**
- * Password hashes: scrypt in the PHC string format, `$scrypt$ln=15,r=8,p=1$SALT$HASH` (base64 without padding).
- * Parameters travel with each hash, so raising the cost keeps old ones valid. Hashing runs on libuv's threads,
- * a bounded number at once: each takes 128·N·r bytes.
+ * Password hashes: scrypt in the PHC format, `$scrypt$ln=15,r=8,p=1$SALT$HASH`. Each hash includes
+ * its parameters, so old ones stay valid. Concurrency is bounded, as each takes 128·N·r bytes.
  *
- * Tenants take turns, and within a tenant the accounts do. A login has no token yet, so its tenant is the client's address: neither many
- * logins to one account nor many accounts tried from one address hold up other clients.
+ * Hashing is scheduled fairly by tenant, then by account. A login has no token, so its tenant is
+ * the client's address: attacks on one account or from one address do not delay other clients.
  */
 import { scrypt, timingSafeEqual } from 'node:crypto';
 import { currentTenant, Failure, FairGate, type GateOptions, type Random } from '#common';
@@ -23,17 +22,17 @@ interface Parameters {
 
 const saltBytes = 16;
 const hashBytes = 32;
-// Longer ones are refused rather than cut: two passwords must not be the same one.
+// Longer passwords are rejected, since truncation would make distinct passwords equal.
 export const passwordBytesMax = 1024;
 
 export class Passwords {
   private readonly bounds: GateOptions;
   private readonly tenants: FairGate;
-  /** For each tenant that is hashing or waiting, the gate of its accounts. */
+  /** The queue of accounts for each active tenant. */
   private readonly accounts = new Map<string, FairGate>();
   private readonly random: Random;
   private readonly parameters: Parameters;
-  /** Random bytes in the form of a hash: verified against when there is no user, so that it takes as long. */
+  /** A random hash that is checked for unknown users, so that they take equally long. */
   private readonly decoy: string;
 
   constructor(settings: PasswordSettings, random: Random) {
@@ -64,7 +63,7 @@ export class Passwords {
     return render(this.parameters, salt, hash);
   }
 
-  /** Takes as long without a hash as with a wrong one. `account` is the name or id as the client gave it, whether it exists or not. */
+  /** Takes equally long without a stored hash. `account` is the name or ID from the client. */
   async verify(password: string, stored: string | undefined, account = ''): Promise<boolean> {
     const { parameters, salt, hash } = parse(stored ?? this.decoy);
     const usable = Buffer.byteLength(password) <= passwordBytesMax;
@@ -74,7 +73,7 @@ export class Passwords {
     return timingSafeEqual(derived, hash) && usable && stored !== undefined;
   }
 
-  /** Whether a hash was made with other parameters than the present ones. */
+  /** Whether a hash uses other parameters than the current ones. */
   isDated(stored: string): boolean {
     return parse(stored).parameters.costLog2 !== this.parameters.costLog2;
   }

@@ -1,6 +1,5 @@
 /**
- * Who may do what: upstream's secure RBAC defaults (admin, manager, member, reader; system, domain and project scope),
- * with `admin` on a project being an administrator of the cloud, as upstream decided in its first phase.
+ * Keystone's secure RBAC defaults. As there, `admin` on any project administers the whole cloud.
  */
 import type { PolicyRules } from '#cloud/api';
 
@@ -10,12 +9,12 @@ const adminOrReader = `${admin} or ${systemReader}`;
 const inDomain = (role: string, path: string) => `(role:${role} and domain_id:%(${path})s)`;
 const owner = 'user_id:%(target.user.id)s';
 
-/** Readers of the target's domain may look, its managers may change. */
+/** Readers of the target's domain may read it, and its managers may change it. */
 const readIn = (path: string, more = '') =>
   `${adminOrReader} or ${inDomain('reader', path)}${more}`;
 const manageIn = (path: string) => `${admin} or ${inDomain('manager', path)}`;
 
-// What holds more than a manager may hand out is no manager's to change: its password, or its members, would be a way to its roles.
+// A manager could gain higher roles by changing such a user's password or group's members.
 const manageBelow = (what: string) =>
   `${admin} or (role:manager and domain_id:%(target.${what}.domain_id)s and False:%(target.${what}.above_managers)s)`;
 
@@ -23,7 +22,7 @@ const actorInDomain =
   '(domain_id:%(target.user.domain_id)s or domain_id:%(target.group.domain_id)s)';
 const targetInDomain = '(domain_id:%(target.project.domain_id)s or domain_id:%(target.domain.id)s)';
 const roleUsable = '(domain_id:%(target.role.domain_id)s or None:%(target.role.domain_id)s)';
-// Managers hand out what they may hold themselves, never `admin`.
+// Managers may grant only the roles that they can hold themselves, never `admin`.
 const managedRole =
   "('manager':%(target.role.name)s or 'member':%(target.role.name)s or 'reader':%(target.role.name)s)";
 
@@ -41,7 +40,7 @@ const named = (names: readonly string[], rule: string): PolicyRules =>
 const associations = (verb: string, rule: string): PolicyRules =>
   named(
     ['endpoint', 'service', 'region_and_service'].map(
-      (place) => `${verb}_policy_association_for_${place}`,
+      (target) => `${verb}_policy_association_for_${target}`,
     ),
     rule,
   );
@@ -120,7 +119,7 @@ export const identityRules: PolicyRules = {
     `${adminOrReader} or ${inDomain('reader', 'target.project.domain_id')} or (role:admin and project_id:%(target.project.id)s)`,
   ),
 
-  // The catalog's parts are no secret to anybody who may log in; upstream gives them to every reader.
+  // The catalog is visible to every user anyway; Keystone opens it to every reader.
   ...named(['get_region', 'list_regions'], ''),
   ...named(['get_service', 'list_services', 'get_endpoint', 'list_endpoints'], adminOrReader),
   ...named(['create_region', 'update_region', 'delete_region'], admin),

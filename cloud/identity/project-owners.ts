@@ -1,4 +1,4 @@
-/** Projects as S3's access lists name them. */
+/** Projects as owners and grantees in S3 ACLs. */
 
 import type { Db } from './core.ts';
 import { type Facts, findFact } from './facts/facts.ts';

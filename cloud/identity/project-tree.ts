@@ -22,9 +22,9 @@ export async function targetsOfUser(
   const direct = assignments
     .filter((row) => row.target_type === type && row.inherited === 0)
     .map((row) => row.target_id);
-  const found = new Map<string, ProjectRow>();
+  const byId = new Map<string, ProjectRow>();
   const keep = (rows: readonly ProjectRow[]) => {
-    for (const row of rows) found.set(row.id, row);
+    for (const row of rows) byId.set(row.id, row);
   };
   if (direct.length > 0)
     keep(await db.selectFrom('identity_project').selectAll().where('id', 'in', direct).execute());
@@ -32,12 +32,12 @@ export async function targetsOfUser(
     const above = assignments.filter((row) => row.inherited === 1).map((row) => row.target_id);
     keep(await descendantsOf(db, above));
   }
-  return [...found.values()];
+  return [...byId.values()];
 }
 
 /** All projects below any of these projects or domains. */
 export async function descendantsOf(db: Db, ids: readonly string[]): Promise<ProjectRow[]> {
-  const found = new Map<string, ProjectRow>();
+  const byId = new Map<string, ProjectRow>();
   let level = [...ids];
   while (level.length > 0) {
     const below: ProjectRow[] = await db
@@ -46,9 +46,9 @@ export async function descendantsOf(db: Db, ids: readonly string[]): Promise<Pro
       .where('parent_id', 'in', level)
       .where('is_domain', '=', 0)
       .execute();
-    const fresh = below.filter((row) => !found.has(row.id));
-    for (const row of fresh) found.set(row.id, row);
+    const fresh = below.filter((row) => !byId.has(row.id));
+    for (const row of fresh) byId.set(row.id, row);
     level = fresh.map((row) => row.id);
   }
-  return [...found.values()];
+  return [...byId.values()];
 }

@@ -11,11 +11,11 @@ const codeOf = (work: () => unknown): string => {
   return 'no failure';
 };
 
-describe('sealed secrets', () => {
+describe('encrypted secrets', () => {
   const random = seededRandom(7);
   const sealer = new Sealer(random.bytes(32), random);
 
-  it('open for their purpose only, and only whole', () => {
+  it('decrypt only for their purpose, and only if unmodified', () => {
     const sealed = sealer.seal('credential a', 'sesame');
     expect(sealed).not.toContain('sesame');
     expect(sealer.open('credential a', sealed)).toBe('sesame');
@@ -25,12 +25,12 @@ describe('sealed secrets', () => {
     for (let at = 0; at < sealed.length; at++) {
       const flipped = sealed.slice(0, at) + (sealed[at] === 'A' ? 'B' : 'A') + sealed.slice(at + 1);
       const opened = codeOf(() => sealer.open('credential a', flipped));
-      // The last character of base64 carries bits that nobody reads.
+      // The last base64 character has unused bits.
       if (at < sealed.length - 1) expect(opened).toBe('sealed-secret-damaged');
     }
   });
 
-  it('keep one key, and never replace one that is there', async () => {
+  it('use one key file, which is never replaced', async () => {
     const disk = new MemoryDisk();
     const key = await ensureSealingKey(disk, '/keys/sealing.key', random);
     expect(await ensureSealingKey(disk, '/keys/sealing.key', random)).toEqual(key);

@@ -1,6 +1,6 @@
 /**
- * Secrets at rest (S3 secret keys, token signing keys): AES-256-GCM under a key that is kept beside the state, not in
- * it, so that a copy of the database alone gives nothing away. `v1.` + base64url(nonce ‖ tag ‖ ciphertext).
+ * Encrypts secrets at rest with AES-256-GCM, as `v1.` + base64url(nonce ‖ tag ‖ ciphertext). The
+ * key is stored outside the database, so that a copy of the database reveals no secret.
  */
 import { dirname } from 'node:path';
 import {
@@ -17,10 +17,10 @@ import {
 const keyBytes = 32;
 const prefix = 'v1.';
 
-/** Reads the sealing key, or makes it at the first start. A file of another length is refused, never replaced. */
+/** Creates the key at the first start. A file of the wrong length is rejected, never replaced. */
 export async function ensureSealingKey(disk: Disk, path: string, random: Random): Promise<Buffer> {
   if (await disk.exists(path)) {
-    // The start that wrote it may have been killed before its name was durable.
+    // The process that wrote it may have been killed before syncing the directory.
     await disk.syncDirectory(dirname(path));
     return readSealingKey(disk, path);
   }
@@ -58,15 +58,15 @@ export class Sealer {
     this.random = random;
   }
 
-  /** `purpose` names the row the secret belongs to: an encrypted value moved to another row does not open. */
+  /** `purpose` identifies the row, so a value that is moved to another row does not decrypt. */
   seal(purpose: string, secret: string): string {
     const nonce = this.random.bytes(gcmNonceBytes);
     return prefix + encryptGcm(this.key, secret, { nonce, aad: purpose }).toString('base64url');
   }
 
-  open(purpose: string, sealed: string): string {
-    const whole = Buffer.from(sealed.slice(prefix.length), 'base64url');
-    const secret = sealed.startsWith(prefix) ? decryptGcm(this.key, whole, purpose) : undefined;
+  open(purpose: string, encrypted: string): string {
+    const whole = Buffer.from(encrypted.slice(prefix.length), 'base64url');
+    const secret = encrypted.startsWith(prefix) ? decryptGcm(this.key, whole, purpose) : undefined;
     if (secret === undefined) throw damaged(purpose);
     return secret.toString();
   }

@@ -1,4 +1,4 @@
-/** Identity's HTTP API: every route, the policy, the dialect. */
+/** Identity's HTTP API: routes, policy and error format. */
 
 import {
   apiService,
@@ -94,7 +94,7 @@ export function identityRoutes(parts: IdentityParts): Route<IdentityCaller>[] {
   ];
 }
 
-/** `overrides` replace the defaults rule by rule, as upstream's policy file does. */
+/** `overrides` replace individual default rules, like Keystone's policy file. */
 export function identityService(parts: IdentityParts, overrides: PolicyRules): MountableService {
   for (const rule of Object.keys(overrides)) {
     if (!Object.hasOwn(identityRules, rule))

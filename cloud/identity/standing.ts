@@ -1,6 +1,6 @@
 /**
- * What somebody was allowed when something began that outlives a request, such as a look at a server's screen: as text, for whoever keeps
- * it, and the answer whether it still is so. The token may have expired meanwhile; it may not have been revoked.
+ * Authorization snapshots, for work that outlives its request, such as a console session. A
+ * snapshot stays valid when its token expires, but not when the token is revoked.
  */
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
@@ -10,7 +10,7 @@ import type { ScopeInfo } from './rules/context.ts';
 import type { TokenScope } from './tokens/claims.ts';
 import type { TokenInfo } from './tokens/signed-tokens.ts';
 
-const StandingSchema = Type.Object({
+const AuthorizationSchema = Type.Object({
   userId: Type.String(),
   scope: Type.Union([
     Type.Object({ kind: Type.Literal('unscoped') }),
@@ -34,14 +34,14 @@ const StandingSchema = Type.Object({
   asMember: Type.Optional(Type.Literal(true)),
 });
 
-export type Standing = Static<typeof StandingSchema>;
+export type Standing = Static<typeof AuthorizationSchema>;
 
 export const readStanding = (text: string): Standing =>
-  Value.Parse(StandingSchema, JSON.parse(text));
+  Value.Parse(AuthorizationSchema, JSON.parse(text));
 
 export function standingOf(info: TokenInfo): string {
   const { user, auditIds, issuedAtUs, applicationCredential, trust, federated, roles } = info;
-  const standing: Standing = {
+  const authorization: Standing = {
     userId: user.id,
     scope: scopeOf(info.scope),
     auditIds: [...auditIds],
@@ -51,7 +51,7 @@ export function standingOf(info: TokenInfo): string {
     ...(federated && { federated: { ...federated, groupIds: [...federated.groupIds] } }),
     roleIds: roles.map(({ id }) => id),
   };
-  return JSON.stringify(standing);
+  return JSON.stringify(authorization);
 }
 
 export function limitDelegation(delegation: string, bound: string): string {
@@ -72,15 +72,15 @@ function scopeOf(scope: ScopeInfo): TokenScope {
   return scope.kind === 'domain' ? { kind: 'domain', domainId: scope.id } : { kind: scope.kind };
 }
 
-/** Whether the user, the scope and every role are as good as they were. */
+/** Whether the user and the scope are still valid, with every role of the snapshot. */
 export async function stands(
   core: IdentityCore,
   contexts: Contexts,
   text: string,
 ): Promise<boolean> {
-  const standing = readStanding(text);
-  if (core.revocations.covers(standing)) return false;
-  const context = await contexts.resolve(standing);
+  const authorization = readStanding(text);
+  if (core.revocations.covers(authorization)) return false;
+  const context = await contexts.resolve(authorization);
   const held = new Set(context?.roles.map(({ id }) => id));
-  return context !== undefined && standing.roleIds.every((id) => held.has(id));
+  return context !== undefined && authorization.roleIds.every((id) => held.has(id));
 }

@@ -1,4 +1,4 @@
-/** Identity's tables as rows. Times are microseconds since 1970, flags 0 or 1, `extra` and other documents JSON text. */
+/** Identity's row types. Times are microseconds since 1970, flags 0 or 1, documents JSON. */
 
 import type { Kysely } from 'kysely';
 
@@ -7,7 +7,7 @@ export type Db = Kysely<IdentityTables>;
 export type ActorType = 'user' | 'group';
 export type TargetType = 'project' | 'domain' | 'system';
 
-/** Domains and projects share a table, as a domain can act as a project; a domain has `is_domain` 1 and no `domain_id`. */
+/** Includes domains, which can act as projects: they have `is_domain` 1 and no `domain_id`. */
 export type ProjectRow = {
   id: string;
   domain_id: string | null;
@@ -16,7 +16,7 @@ export type ProjectRow = {
   description: string;
   enabled: number;
   is_domain: number;
-  /** JSON array of text. */
+  /** A JSON array of strings. */
   tags: string;
   options: string;
   extra: string;
@@ -43,7 +43,7 @@ export type PasswordRow = {
   hash: string;
   created_at_us: number;
   expires_at_us: number | null;
-  /** 1: the user chose it, rather than an administrator. */
+  /** 1 if the user set it, rather than an administrator. */
   self_service: number;
 };
 
@@ -59,7 +59,7 @@ export type MembershipRow = { user_id: string; group_id: string };
 
 export type RoleRow = {
   id: string;
-  /** `` for a role of the whole cloud: unique names need a value that equals itself. */
+  /** Empty for a global role: a unique constraint would treat nulls as distinct. */
   domain_id: string;
   name: string;
   description: string | null;
@@ -76,7 +76,7 @@ export type AssignmentRow = {
   /** `system` when the target is the system. */
   target_id: string;
   role_id: string;
-  /** 1: holds for the projects below the target, not for the target itself. */
+  /** 1 if it applies to the target's descendants instead of the target itself. */
   inherited: number;
 };
 
@@ -107,14 +107,14 @@ export type EndpointRow = {
 };
 
 export type CredentialRow = {
-  /** For EC2 keys SHA-256 of the access key in hexadecimal, as it was when the key was made. */
+  /** For EC2 keys, the hexadecimal SHA-256 of the original access key. */
   id: string;
   user_id: string;
   project_id: string | null;
   type: string;
   sealed_blob: string;
   extra: string;
-  /** Of EC2 keys: SHA-256 of the access key, by which they are found. */
+  /** For EC2 keys, the SHA-256 of the current access key, used for lookups. */
   access_hash: string | null;
 };
 
@@ -144,21 +144,20 @@ export type TokenKeyRow = {
   retired_at_us: number | null;
 };
 
-/** A token is refused when any row applies to it: its own audit id, its chain, or an older token of this user. */
+/** Revokes a token by its audit ID, its audit chain, or its user and issue time. */
 export type RevocationRow = {
   id: string;
   audit_id: string | null;
   audit_chain_id: string | null;
   user_id: string | null;
   issued_before_us: number | null;
-  /** No token it could apply to lives longer. */
+  /** By this time every affected token has expired. */
   forget_at_us: number;
 };
 
-/** The last revocation of all tokens of a user. It outlives its `RevocationRow`, for delegations, which never expire. */
+/** The last revocation of all of a user's tokens; kept because delegations never expire. */
 export type UserCutoffRow = { user_id: string; issued_before_us: number };
 
-/** What one user may do as, or for, another in a project. */
 export type TrustRow = {
   id: string;
   trustor_user_id: string;
@@ -180,14 +179,14 @@ export type AccessRuleRow = {
   service: string;
   method: string;
   path: string;
-  /** Counts a user's rules in the order in which they were made. */
+  /** The creation order among a user's rules. */
   place: number;
 };
 
 export type RegisteredLimitRow = {
   id: string;
   service_id: string;
-  /** `` for every region. */
+  /** Empty for all regions. */
   region_id: string;
   resource_name: string;
   description: string | null;
@@ -205,7 +204,7 @@ export type LimitRow = {
 
 export type PolicyRow = { id: string; type: string; blob: string; extra: string };
 
-/** `` where an association names no endpoint, service or region. */
+/** The endpoint, service or region is empty if the association does not name it. */
 export type PolicyAssociationRow = {
   policy_id: string;
   endpoint_id: string;
@@ -247,7 +246,7 @@ export type ProviderRow = {
   /** JSON array of issuers. */
   remote_ids: string;
   enabled: number;
-  /** Minutes that memberships given by a mapping last after a login. */
+  /** How long mapped memberships last after a login, in minutes. */
   authorization_ttl: number | null;
 };
 
@@ -285,13 +284,13 @@ export type ExpiringMembershipRow = {
   expires_at_us: number;
 };
 
-/** A user who is kept in a directory, under the id it has there. */
+/** Links a shadow user to its LDAP ID. */
 export type DirectoryUserRow = { user_id: string; external_id: string };
 
-/** One row: raised by every change, so that other processes notice. */
+/** A single row that every change increments, so that other processes notice. */
 export type EpochRow = { id: number; epoch: number };
 
-/** Written by triggers: the change that reached `epoch` touched the rows of this kind and key (`facts/facts.ts`). */
+/** Written by triggers: the change to `epoch` touched the rows of this kind and key. */
 export type ChangeRow = { kind: string; row_key: string; epoch: number };
 
 /** A name that this region used before it joined others. For a role, `name` is its former ID. */

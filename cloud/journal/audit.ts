@@ -1,6 +1,6 @@
 /**
- * The audit trail: who did what, when, from where, and what came of it. Requests do not wait for it: records are written in
- * groups, so a crash may lose those of the last moment (`auditFlushMs`). What the database cannot take goes to the log.
+ * The audit trail. Records are written in batches without delaying requests, so a crash may lose
+ * those of the last `auditFlushMs`. Records that cannot be stored go to the log.
  */
 import type { Kysely } from 'kysely';
 import type { AuditRecord } from '#cloud/api';
@@ -29,9 +29,9 @@ export interface AuditFilter {
   readonly requestId?: string | undefined;
   readonly sinceUs?: number | undefined;
   readonly untilUs?: number | undefined;
-  /** Only what failed (400 and above), or only what did not. */
+  /** Selects failed (400 and above) or successful requests. */
   readonly failed?: boolean | undefined;
-  /** Id of the last record of the page before. */
+  /** The ID of the last record of the previous page. */
   readonly marker?: string | undefined;
   readonly limit: number;
 }
@@ -44,7 +44,7 @@ export interface AuditOptions {
   readonly log: Logger;
 }
 
-/** Rows of one statement: SQLite takes 32,766 parameters at most. */
+/** Rows per statement: SQLite allows at most 32,766 parameters. */
 const groupMax = 500;
 
 export class AuditTrail {
@@ -72,7 +72,7 @@ export class AuditTrail {
     });
   }
 
-  /** Writes what waits. */
+  /** Flushes the queued records. */
   async close(): Promise<void> {
     this.timer?.cancel();
     await this.writing;
@@ -115,7 +115,7 @@ export class AuditTrail {
     };
   }
 
-  /** The newest first. */
+  /** Newest first. */
   async list(filter: AuditFilter): Promise<(AuditRecord & { readonly id: string })[]> {
     let query = this.db.selectFrom('audit').selectAll();
     const exact = {

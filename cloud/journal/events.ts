@@ -1,9 +1,9 @@
 /**
- * The feed of what changed. An event is written in the transaction of its change, so it is there exactly when the change is.
+ * The event feed. An event is written in the transaction of its change.
  *
- * Order: readers keep a cursor, so nothing may appear behind it later. On SQLite transactions follow one another and the
- * sequence does. On PostgreSQL a transaction may commit after one that took a later number; there events are ordered by
- * (transaction, number) and shown only once every earlier transaction has ended, which makes the order final.
+ * Invariant: no event appears before a cursor that a reader already holds. SQLite serializes
+ * transactions. On PostgreSQL they can commit out of sequence, so events are ordered by
+ * (transaction, sequence) and become visible only when every earlier transaction has ended.
  */
 import { type Kysely, type RawBuilder, sql } from 'kysely';
 import { type AnyTransaction, insertRows, isPostgres, type State, tablesOf } from '#cloud/state';
@@ -12,28 +12,28 @@ import type { EventRow, JournalTables } from './migrations.ts';
 import { currentXid, isFinal, newestXid } from './xid-offset.ts';
 
 export interface NewEvent {
-  /** `image.upload.end`: service, what happened, and `start`, `end` or `error` where it takes time. */
+  /** Such as `image.upload.end`. Long actions end in `start`, `end` or `error`. */
   readonly type: string;
   readonly resource?: { readonly type: string; readonly id: string } | undefined;
   readonly projectId?: string | undefined;
   readonly userId?: string | undefined;
   readonly requestId?: string | undefined;
-  /** What a follower needs to know; never a secret. */
+  /** Must not contain secrets. */
   readonly payload?: Readonly<Record<string, unknown>>;
 }
 
 export interface CloudEvent extends NewEvent {
   readonly id: string;
-  /** Where to go on reading behind this event. */
+  /** Continues the feed after this event. */
   readonly cursor: string;
   readonly atUs: number;
 }
 
 export interface EventFilter {
-  /** Only those behind this cursor; from the oldest kept one without it. */
+  /** A cursor; by default the listing starts at the oldest retained event. */
   readonly after?: string | undefined;
   readonly projectId?: string | undefined;
-  /** A type, or its beginning with a dot at the end: `image.`. */
+  /** A type, or a prefix that ends in a dot: `image.`. */
   readonly type?: string | undefined;
   readonly resourceId?: string | undefined;
   readonly limit: number;
@@ -100,7 +100,7 @@ export class Events {
     return rows.map(eventOf);
   }
 
-  /** Where the feed ends now: reading behind it gives only what is yet to come. */
+  /** A cursor after which only future events follow. */
   async end(): Promise<string> {
     let query = this.db.selectFrom('event').select(['xid', 'seq']);
     if (this.final !== undefined) query = query.where(this.final);

@@ -1,4 +1,4 @@
-/** What happened: events for those who follow along, and the audit trail. */
+/** The event feed and the audit trail. */
 export { type AuditFilter, type AuditRecord, AuditTrail } from './audit.ts';
 export { type CloudEvent, type EventFilter, Events, type NewEvent } from './events.ts';
 export { journalMigrations } from './migrations.ts';

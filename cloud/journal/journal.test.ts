@@ -25,7 +25,7 @@ describe.each(engines)('the journal on %s', (engine) => {
   });
   afterEach(() => database.remove());
 
-  it('loses the signal secrets that an earlier version recorded, and nothing else', async () => {
+  it('removes signal secrets that an earlier version recorded, and nothing else', async () => {
     const earlier = new TestDatabase(engine);
     const steps = journalMigrations.steps.slice(0, 2);
     const before = await earlier.open([{ room: 'journal', steps }]);
@@ -58,7 +58,7 @@ describe.each(engines)('the journal on %s', (engine) => {
   const emit = (events: Events, type: string, projectId = 'p') =>
     state.transaction((tx) => events.emit(tx, { type, projectId, payload: { type } }));
 
-  it('tells of every change once, in order, from wherever one left off', async () => {
+  it('returns every event once, in order, from any cursor', async () => {
     const events = new Events(state, systemClock, systemRandom);
     const start = await events.end();
     await emit(events, 'image.create');
@@ -84,12 +84,12 @@ describe.each(engines)('the journal on %s', (engine) => {
     await expect(events.list({ after: 'x', limit: 1 })).rejects.toThrow('Invalid event marker');
   });
 
-  it('lets no follower miss an event, however many write at once', async () => {
+  it('lets no reader miss an event under concurrent writers', async () => {
     const other = engine === 'sqlite' ? state : await database.open([journalMigrations]);
     const writers = [state, other].map((one) => new Events(one, systemClock, systemRandom));
     const seen: string[] = [];
     const events = new Events(state, systemClock, systemRandom);
-    // Taken before the first writer starts: what was written before it is no part of the feed.
+    // Taken before the first writer starts, to exclude earlier events.
     const start = await events.end();
     const follow = async () => {
       let after = start;
@@ -106,7 +106,7 @@ describe.each(engines)('the journal on %s', (engine) => {
       Array.from({ length: 200 }, (_, at) =>
         (at % 2 === 0 ? state : other).transaction(async (tx) => {
           await writers[at % 2]?.emit(tx, { type: `t${at}` });
-          // Transactions that took a number early end late.
+          // Makes transactions commit out of sequence.
           await systemClock.sleep(at % 7);
         }),
       ),
@@ -130,7 +130,7 @@ describe.each(engines)('the journal on %s', (engine) => {
     ...over,
   });
 
-  it('keeps the audit trail, and answers questions about it page by page', async () => {
+  it('stores audit records, and filters and pages them', async () => {
     const audit = new AuditTrail({
       state,
       settings,
@@ -159,7 +159,7 @@ describe.each(engines)('the journal on %s', (engine) => {
   });
 
   it.each(['during a recovery', 'when the clock jumps forward'])(
-    'forgets nothing %s',
+    'prunes nothing %s',
     async (when) => {
       const events = new Events(state, new VirtualClock(0), systemRandom);
       await emit(events, 'kept');
@@ -175,7 +175,7 @@ describe.each(engines)('the journal on %s', (engine) => {
     },
   );
 
-  it('forgets what is old', async () => {
+  it('prunes expired events and audit records', async () => {
     const clock = new VirtualClock(10_000 * 86_400_000_000);
     const old = new VirtualClock(0);
     await emit(new Events(state, old, systemRandom), 'old');

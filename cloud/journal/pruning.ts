@@ -1,4 +1,4 @@
-/** Forgets what is older than it need be, a bounded number of rows at a time. */
+/** Deletes expired events and audit records, in bounded batches. */
 import type { State } from '#cloud/state';
 import { type Clock, type Logger, type RunningWorker, startWorker, steadyTime } from '#common';
 import type { JournalTables } from './migrations.ts';
@@ -34,9 +34,9 @@ export function keepJournal(options: {
         .select('id')
         .where('at_us', '<', before(settings.auditKeepDays))
         .limit(groupMax);
-      const gone = await db.deleteFrom('event').where('seq', 'in', events).executeTakeFirst();
+      const deleted = await db.deleteFrom('event').where('seq', 'in', events).executeTakeFirst();
       const also = await db.deleteFrom('audit').where('id', 'in', audits).executeTakeFirst();
-      return gone.numDeletedRows + also.numDeletedRows > 0n ? 'busy' : 'idle';
+      return deleted.numDeletedRows + also.numDeletedRows > 0n ? 'busy' : 'idle';
     },
   } as const;
   return startWorker(work, { clock, log, restRatio: 4, idleMs });

@@ -1,6 +1,6 @@
 /**
- * On PostgreSQL events are ordered by transaction ID. A server that loads a dump counts these from the start again, so an offset keeps new events after the
- * restored ones, and readers' cursors valid.
+ * PostgreSQL restarts transaction IDs when a dump is loaded into a new server. An offset keeps new
+ * events after the restored ones, and readers' cursors valid.
  */
 import { type Kysely, sql } from 'kysely';
 import { isPostgres } from '#cloud/state';
@@ -12,7 +12,7 @@ export const currentXid = sql<number>`pg_current_xact_id()::text::bigint + ${off
 /** For SQLite, where it is 0 unless the events were copied from PostgreSQL. */
 export const newestXid = sql<number>`(select coalesce(max(xid), 0) from event)`;
 
-/** True for events before which no running transaction can still add one. */
+/** True if no running transaction can still add an earlier event. */
 export const isFinal = sql<boolean>`xid < pg_snapshot_xmin(pg_current_snapshot())::text::bigint + ${offset}`;
 
 /** Only an event from another server can have an ID that this one has not reached. */

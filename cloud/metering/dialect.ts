@@ -14,8 +14,8 @@ export const meteringDialect: Dialect = {
 
 function descriptionOf({ cause, reason, detail }: Facts, message: string): unknown {
   if (cause === undefined) return message;
-  const told = { cause, detail: JSON.parse(String(detail)) as unknown };
-  return reason === undefined ? told : { ...told, reason };
+  const explanation = { cause, detail: JSON.parse(String(detail)) as unknown };
+  return reason === undefined ? explanation : { ...explanation, reason };
 }
 
 const typeNames: Readonly<Record<string, string>> = {
@@ -29,7 +29,7 @@ const typeNames: Readonly<Record<string, string>> = {
 
 /** What a schema found, in the words that Gnocchi has for it. */
 function bodyProblem({ detail, at = '', keyword, wanted }: Facts): Explanation {
-  const words: Readonly<Record<string, string>> = {
+  const messages: Readonly<Record<string, string>> = {
     required: 'required key not provided',
     additionalProperties: 'extra keys not allowed',
     type: `expected ${typeNames[String(wanted)] ?? wanted}`,
@@ -41,6 +41,6 @@ function bodyProblem({ detail, at = '', keyword, wanted }: Facts): Explanation {
     maximum: `value must be at most ${wanted}`,
     enum: 'not a valid value',
   };
-  const known = Object.hasOwn(words, String(keyword)) ? words[String(keyword)] : undefined;
+  const known = Object.hasOwn(messages, String(keyword)) ? messages[String(keyword)] : undefined;
   return inputProblem(known ?? String(detail), pointerParts(String(at)));
 }

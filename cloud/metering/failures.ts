@@ -47,9 +47,9 @@ export interface Explanation {
   readonly detail: unknown;
 }
 
-export function explained(kind: 'invalid' | 'missing', told: Explanation): Failure {
-  const { cause, reason } = told;
-  const detail = JSON.stringify(told.detail);
+export function explained(kind: 'invalid' | 'missing', explanation: Explanation): Failure {
+  const { cause, reason } = explanation;
+  const detail = JSON.stringify(explanation.detail);
   const why = `${cause}: ${reason ?? detail}`;
   return new Failure(kind, kind, why, { facts: { why, cause, reason, detail }, worded: true });
 }
@@ -67,9 +67,9 @@ export const notAggregable = (reason: string, references: unknown): Failure =>
   explained('invalid', { cause: "Metrics can't being aggregated", reason, detail: references });
 
 export function inputProblem(why: string, at: readonly string[]): Explanation {
-  const place = at.map((part) => (/^\d+$/.test(part) ? `[${part}]` : `['${part.slice(0, 64)}']`));
+  const location = at.map((part) => (/^\d+$/.test(part) ? `[${part}]` : `['${part.slice(0, 64)}']`));
   // Keys themselves are wrong in themselves, values are those of a key.
   const of = /^(extra keys|required key)/.test(why) ? '' : ' for dictionary value';
-  const reason = at.length === 0 ? why : `${why}${of} @ data${place.join('')}`;
+  const reason = at.length === 0 ? why : `${why}${of} @ data${location.join('')}`;
   return { cause: 'Invalid input', reason, detail: at };
 }

@@ -4,7 +4,7 @@ import { deleteRows } from '#cloud/state';
 import { type RunningWorker, startWorker } from '#common';
 import type { MeteringCore } from './core.ts';
 
-const lookEveryMs = 30_000;
+const pollMs = 30_000;
 
 export function startForgetting(core: MeteringCore): RunningWorker {
   return startWorker(
@@ -12,7 +12,7 @@ export function startForgetting(core: MeteringCore): RunningWorker {
       name: 'forget-measures',
       step: async () => ((await forgetOne(core)) ? 'busy' : 'idle'),
     },
-    { clock: core.clock, log: core.log, restRatio: 1, idleMs: lookEveryMs },
+    { clock: core.clock, log: core.log, restRatio: 1, idleMs: pollMs },
   );
 }
 

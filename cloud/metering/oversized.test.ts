@@ -133,15 +133,15 @@ test('a metric may be called __proto__', async () => {
 
 test('unread answers take a share of memory, which is returned when they are sent', async () => {
   const caller = callerOf('member');
-  const asking = { caller, params: {}, query: new URLSearchParams(), may: () => false };
+  const request = { caller, params: {}, query: new URLSearchParams(), may: () => false };
   const large = rangeQuery('requests{job=~"job-[01]"}');
-  const release = cloud.core.buffers.hold(asking, 192 * 2 ** 20);
+  const release = cloud.core.buffers.hold(request, 192 * 2 ** 20);
   expect((await cloud.send('member', large)).status).toBe(503);
   expect((await cloud.send('member', rangeQuery('1'))).status).toBe(200);
   expect((await cloud.send('admin', large)).status).toBe(200);
   release();
   expect((await cloud.send('member', large)).status).toBe(200);
   await until(async () =>
-    expect(await cloud.core.buffers.hold(asking, 192 * 2 ** 20)()).toBeUndefined(),
+    expect(await cloud.core.buffers.hold(request, 192 * 2 ** 20)()).toBeUndefined(),
   );
 });

@@ -45,7 +45,7 @@ export interface MetricOfResource {
   readonly id: string;
 }
 
-type Found = Pick<ReadOptions, 'place' | 'wanted'>;
+type ResolvedMetric = Pick<ReadOptions, 'place' | 'wanted'>;
 
 /** Where a metric is stored, and that the project may read it, is looked up again after so long. */
 const knownMs = 300_000;
@@ -55,7 +55,7 @@ export class Readings {
   readonly methods: ReadonlySet<string> = methods;
   private readonly core: MeteringCore;
   private readonly policy: Policy;
-  private readonly places = new LRUCache<string, Found>({ max: knownMax, ttl: knownMs });
+  private readonly resolved = new LRUCache<string, ResolvedMetric>({ max: knownMax, ttl: knownMs });
 
   constructor(core: MeteringCore, policy: Policy) {
     this.core = core;
@@ -68,8 +68,8 @@ export class Readings {
       if (!isFailure(error, 'missing')) throw error;
     });
     if (type === undefined) return;
-    const asking = this.asking('', { method: '', granularitySeconds: 0, fromUs: 0, toUs: 0 }, {});
-    searched(this.core, asking, { type, rule: 'search resource', history: false, filter: query });
+    const request = this.requestFor('', { method: '', granularitySeconds: 0, fromUs: 0, toUs: 0 }, {});
+    searched(this.core, request, { type, rule: 'search resource', history: false, filter: query });
   }
 
   /** Of one metric of a resource. */
@@ -80,12 +80,12 @@ export class Readings {
   ): Promise<readonly Reading[]> {
     const { fromUs, toUs } = span;
     const question = {
-      ...(await this.found(projectId, resource, span)),
+      ...(await this.resolve(projectId, resource, span)),
       range: { fromUs, toUs },
       pointsMax: this.core.settings.pointsMax,
       nowUs: this.core.nowUs(),
     };
-    const work = new RequestWork(this.core, this.asking(projectId, span, {}));
+    const work = new RequestWork(this.core, this.requestFor(projectId, span, {}));
     const [series] = await work.run(tasks.readMetric, question, this.core.measures.source);
     return (series?.times ?? []).map((atUs, at) => ({
       atUs,
@@ -93,23 +93,23 @@ export class Readings {
     }));
   }
 
-  private async found(
+  private async resolve(
     projectId: string,
     { type, id, metric }: MetricOfResource,
     span: WantedSpan,
-  ): Promise<Found> {
+  ): Promise<ResolvedMetric> {
     const { method, granularitySeconds } = span;
     const key = JSON.stringify([projectId, type, id, metric, method, granularitySeconds]);
-    const known = this.places.get(key);
+    const known = this.resolved.get(key);
     if (known !== undefined) return known;
     const params = { resource_type: type, resource_id: id, metric_name: metric };
-    const { row } = await metricOf(this.core, this.asking(projectId, span, params));
-    const found = {
+    const { row } = await metricOf(this.core, this.requestFor(projectId, span, params));
+    const entry = {
       place: { group: row.series_group, series: row.series },
       wanted: await seriesWanted(this.core, row, method, [granularitySeconds * secondUs]),
     };
-    this.places.set(key, found);
-    return found;
+    this.resolved.set(key, entry);
+    return entry;
   }
 
   /** One value for several metrics together: named by their ids, or by their name at each resource that a search finds. */
@@ -119,13 +119,13 @@ export class Readings {
     span: WantedSpan,
     search?: Search,
   ): Promise<readonly Reading[]> {
-    const asking = this.asking(projectId, span, {});
-    asking.query.set('needed_overlap', '0');
+    const request = this.requestFor(projectId, span, {});
+    request.query.set('needed_overlap', '0');
     const { method } = span;
     // A rate is formed of each series; then all are put together by the method behind it.
     const usual = acrossMethods.has(method) ? method.replace(/^rate:/, '') : 'mean';
     const together = span.together ?? usual;
-    const text = await aggregates(this.core, asking, {
+    const text = await aggregates(this.core, request, {
       operations: ['aggregate', together, ['metric', ...names.map((name) => [name, method])]],
       ...(search === undefined ? {} : { resource_type: search.resourceType, search: search.query }),
     });
@@ -138,7 +138,7 @@ export class Readings {
     }));
   }
 
-  private asking(
+  private requestFor(
     projectId: string,
     { granularitySeconds, fromUs, toUs }: WantedSpan,
     params: Readonly<Record<string, string>>,

@@ -43,9 +43,9 @@ export async function* orUnchecked(
 }
 
 /** Undefined instead of a `missing` failure. */
-export async function unlessMissing<T>(found: Promise<T>): Promise<T | undefined> {
+export async function unlessMissing<T>(lookup: Promise<T>): Promise<T | undefined> {
   try {
-    return await found;
+    return await lookup;
   } catch (error) {
     if (isFailure(error, 'missing')) return undefined;
     throw error;

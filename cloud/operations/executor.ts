@@ -21,7 +21,7 @@ export interface ExecutorParts extends Omit<RunnerParts, 'childrenCancelled'> {
   mayWork(): boolean;
 }
 
-interface Place extends Group {
+interface Slot extends Group {
   readonly id: string;
   readonly runner: Runner;
   /** Operations whose end its step waits for. */
@@ -29,7 +29,7 @@ interface Place extends Group {
 }
 
 /** The place of the operation on whose behalf code runs, also in another service that its step calls. */
-const currentPlace = new AsyncLocalStorage<Place>();
+const currentSlot = new AsyncLocalStorage<Slot>();
 
 const pruneEveryMs = 3_600_000;
 const pruneMax = 500;
@@ -42,7 +42,7 @@ export class Executor {
   private readonly runnerParts: RunnerParts;
   private readonly clock: Clock;
   private readonly log: Logger;
-  private readonly running = new Map<string, Place>();
+  private readonly running = new Map<string, Slot>();
   private readonly ends = new Set<Promise<void>>();
   /** Only projects with due operations are remembered. */
   private servedAt = new Map<string | null, number>();
@@ -51,7 +51,7 @@ export class Executor {
   private hasBacklog = false;
   private readonly timers = new Set<Timer>();
   private looking: Promise<void> | undefined;
-  private lookAgain = false;
+  private pollAgain = false;
   private closed = false;
   private prunedMs = Number.NEGATIVE_INFINITY;
 
@@ -73,13 +73,13 @@ export class Executor {
   wake(): void {
     if (this.closed) return;
     if (this.looking !== undefined) {
-      this.lookAgain = true;
+      this.pollAgain = true;
       return;
     }
-    this.looking = this.look().finally(() => {
+    this.looking = this.poll().finally(() => {
       this.looking = undefined;
-      if (!this.lookAgain) return;
-      this.lookAgain = false;
+      if (!this.pollAgain) return;
+      this.pollAgain = false;
       this.wake();
     });
   }
@@ -101,25 +101,25 @@ export class Executor {
 
   /** Whether the caller runs on behalf of an operation that this process works on. */
   get isInOperation(): boolean {
-    return this.ownPlace() !== undefined;
+    return this.ownSlot() !== undefined;
   }
 
   /** Runs `wait`. A step that calls this frees its place meanwhile, since what it waits for may need one. */
   async parked<T>(wait: () => Promise<T>): Promise<T> {
-    const place = this.ownPlace();
-    if (place === undefined) return await wait();
-    place.awaited++;
+    const slot = this.ownSlot();
+    if (slot === undefined) return await wait();
+    slot.awaited++;
     this.wake();
     try {
       return await wait();
     } finally {
-      place.awaited--;
+      slot.awaited--;
     }
   }
 
-  private ownPlace(): Place | undefined {
-    const place = currentPlace.getStore();
-    return place !== undefined && this.running.get(place.id) === place ? place : undefined;
+  private ownSlot(): Slot | undefined {
+    const slot = currentSlot.getStore();
+    return slot !== undefined && this.running.get(slot.id) === slot ? slot : undefined;
   }
 
   /** Ends what runs and gives the leases back, so that the next holder need not wait for them to run out. */
@@ -151,7 +151,7 @@ export class Executor {
     }
   }
 
-  private async look(): Promise<void> {
+  private async poll(): Promise<void> {
     if (!this.parts.mayWork()) return;
     await this.guard(async () => {
       await this.prune();
@@ -193,10 +193,10 @@ export class Executor {
     const workflow = this.parts.workflows.get(row.workflow);
     if (workflow === undefined || this.running.has(id)) return;
     const runner = new Runner(this.runnerParts, workflow, row);
-    const place: Place = { id, projectId, workflow: workflow.name, runner, awaited: 0 };
-    this.running.set(id, place);
-    const ended = currentPlace
-      .run(place, () => this.work(runner, id))
+    const slot: Slot = { id, projectId, workflow: workflow.name, runner, awaited: 0 };
+    this.running.set(id, slot);
+    const ended = currentSlot
+      .run(slot, () => this.work(runner, id))
       .finally(() => this.ends.delete(ended));
     this.ends.add(ended);
     if (this.closed) runner.stop('closing');
@@ -235,10 +235,10 @@ export class Executor {
     const { store, owner, settings } = this.parts;
     const untilUs = this.clock.nowUs() + settings.leaseMs * 1000;
     // The answer says nothing about an operation that begins meanwhile.
-    const asked = new Map(this.running);
-    const held = await store.renew(owner, [...asked.keys()], untilUs);
+    const renewing = new Map(this.running);
+    const held = await store.renew(owner, [...renewing.keys()], untilUs);
     const byId = new Map(held.map((row) => [row.id, row]));
-    for (const [id, { runner }] of asked) {
+    for (const [id, { runner }] of renewing) {
       const row = byId.get(id);
       if (row === undefined || row.lease_epoch !== runner.lease.epoch) runner.stop('lease-lost');
       else if (row.cancel_asked === 1) runner.stop('cancelled');

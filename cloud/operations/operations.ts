@@ -173,10 +173,10 @@ class StoredOperations implements Operations {
   }
 
   private async write(transaction: AnyTransaction, row: OperationRow): Promise<void> {
-    const room = tablesOf<OperationTables>(transaction);
+    const tables = tablesOf<OperationTables>(transaction);
     // An operation that was admitted must be able to start what it needs to end.
-    if (!this.executor.isInOperation) await this.backlog.admit(room, row);
-    await room.insertInto('operation').values(row).execute();
+    if (!this.executor.isInOperation) await this.backlog.admit(tables, row);
+    await tables.insertInto('operation').values(row).execute();
     await this.options.observe?.(transaction, operationOf(row));
     this.options.state.afterCommit(transaction, () => this.wakeAll());
   }
@@ -268,30 +268,30 @@ class StoredOperations implements Operations {
   async cancel(id: string): Promise<Operation> {
     const nowUs = this.options.clock.nowUs();
     const row = await this.store.transaction(async (tx, untyped) => {
-      const found = await getRow(tx, id);
-      if (found.held === holds.held) {
+      const current = await getRow(tx, id);
+      if (current.held === holds.held) {
         const { store, workflows } = this;
         // Only the workflow knows how to release the operation's resource.
-        if (!workflows.has(found.workflow)) {
-          const why = `Operation ${id} cannot be cancelled while the service of ${found.workflow} is not running. Start that service first`;
+        if (!workflows.has(current.workflow)) {
+          const why = `Operation ${id} cannot be cancelled while the service of ${current.workflow} is not running. Start that service first`;
           throw new Failure('busy', 'service-not-running', why, { facts: { why }, worded: true });
         }
         const { observe = async () => {} } = this.options;
-        return await dropHeld({ store, workflows, observe, tx, untyped, nowUs }, found);
+        return await dropHeld({ store, workflows, observe, tx, untyped, nowUs }, current);
       }
-      const pointOfNoReturn = this.workflows.get(found.workflow)?.pointOfNoReturn;
-      const tooLate = pointOfNoReturn !== undefined && found.step >= pointOfNoReturn;
-      if (hasEnded(found) || (tooLate && found.undoing === 0))
+      const pointOfNoReturn = this.workflows.get(current.workflow)?.pointOfNoReturn;
+      const tooLate = pointOfNoReturn !== undefined && current.step >= pointOfNoReturn;
+      if (hasEnded(current) || (tooLate && current.undoing === 0))
         throw new Failure(
           'conflict',
           'operation-too-late',
           'It is too late to cancel this operation: it has ended or cannot be rolled back. Check its state with pileus operation show',
           {
-            facts: { id, state: found.state },
+            facts: { id, state: current.state },
           },
         );
       await this.store.askCancel(tx, 'id', id, nowUs);
-      return { ...found, cancel_asked: 1 };
+      return { ...current, cancel_asked: 1 };
     });
     this.executor.stop(id, 'cancelled');
     this.wakeAll();
@@ -300,9 +300,9 @@ class StoredOperations implements Operations {
 
   async release(id: string): Promise<Operation> {
     const row = await this.store.transaction(async (tx) => {
-      const found = await getRow(tx, id);
-      if (found.held === holds.held)
-        return await releaseHeld(tx, found, this.options.clock.nowUs());
+      const current = await getRow(tx, id);
+      if (current.held === holds.held)
+        return await releaseHeld(tx, current, this.options.clock.nowUs());
       throw new Failure(
         'conflict',
         'operation-not-held',

@@ -274,7 +274,7 @@ export class Runner {
 
   private async done(step: Step<unknown>, result: StepResult): Promise<void> {
     const nowUs = this.parts.clock.nowUs();
-    const again = result.againAfterMs;
+    const rerunMs = result.againAfterMs;
     const memory = this.remembered(result);
     const next = this.workflow.steps[this.row.step + 1];
     this.row = await this.parts.store.transaction(async (tx, untyped) => {
@@ -283,7 +283,7 @@ export class Runner {
         memory,
         starts: 0,
         updated_at_us: nowUs,
-        ...(again === undefined
+        ...(rerunMs === undefined
           ? {
               step: this.row.step + 1,
               step_name: next?.name ?? step.name,
@@ -296,7 +296,7 @@ export class Runner {
           : {}),
       });
       await result.commit?.(untyped);
-      if (again === undefined)
+      if (rerunMs === undefined)
         await this.parts.store.writeStep(tx, this.stepRow(step, 'done', nowUs, undefined));
       return row;
     });

@@ -42,7 +42,7 @@ export interface StepResult {
   readonly againAfterMs?: number;
 }
 
-const askAgainMs = { min: 50, max: 5_000 };
+const pollDelayMs = { min: 50, max: 5_000 };
 
 /**
  * For a step that waits for something else to end: it gives its place to others, which may be the very ones it waits for, and asks again
@@ -50,7 +50,7 @@ const askAgainMs = { min: 50, max: 5_000 };
  */
 export function askAgain({ createdAtUs }: Operation, clock: Clock): StepResult {
   const lastedMs = (clock.nowUs() - createdAtUs) / 1000;
-  return { againAfterMs: Math.max(askAgainMs.min, Math.min(lastedMs / 20, askAgainMs.max)) };
+  return { againAfterMs: Math.max(pollDelayMs.min, Math.min(lastedMs / 20, pollDelayMs.max)) };
 }
 
 /**
@@ -116,7 +116,7 @@ export function declareWorkflow<const S extends TSchema>(
     pointOfNoReturn: at < 0 ? steps.length : at,
     destroys: declaration.destroys ?? true,
     pool: declaration.pool ?? 'general',
-    ended: async (transaction, operation, given) =>
-      declaration.ended?.(transaction, operation, given as Static<S>),
+    ended: async (transaction, operation, input) =>
+      declaration.ended?.(transaction, operation, input as Static<S>),
   };
 }

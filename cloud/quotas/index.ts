@@ -1,4 +1,4 @@
-/** Quotas: what a project may use, counted exactly, in the transaction that uses it. */
+/** Project quotas, counted exactly in the transaction that creates a resource. */
 export { quotaMigrations } from './migrations.ts';
 export {
   createQuotas,

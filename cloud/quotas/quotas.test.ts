@@ -39,7 +39,7 @@ describe.each(engines)('quotas on %s', (engine) => {
     state = await database.open([quotaMigrations]);
   });
 
-  it('set aside a bounded amount, and count it again only where there is room', async () => {
+  it('exclude a bounded amount from usage, and reinstate it only within the limit', async () => {
     const quotas = rooms();
     const used = async () => (await quotas.usage('p'))['volume.gigabytes']?.used;
     const reinstate = (holder: string) => state.transaction((tx) => quotas.reinstate(tx, holder));
@@ -59,7 +59,7 @@ describe.each(engines)('quotas on %s', (engine) => {
     expect(await used()).toBe(90);
   });
 
-  it('count what exists, and refuse what would be too much as a whole', async () => {
+  it('count existing resources, and reject an excessive reservation as a whole', async () => {
     const quotas = rooms();
     await reserve('p', 'v1', { 'volume.volumes': 1, 'volume.gigabytes': 60 });
     expect(await said(reserve('p', 'v2', { 'volume.volumes': 1, 'volume.gigabytes': 50 }))).toBe(
@@ -70,7 +70,7 @@ describe.each(engines)('quotas on %s', (engine) => {
       'volume.gigabytes': { limit: 100, used: 60 },
     });
     await reserve('q', 'v3', { 'volume.gigabytes': 100, 'image.size_total': 10 ** 15 });
-    // Growing and shrinking one holder; doing it twice changes nothing.
+    // Resizing a reservation is idempotent.
     await reserve('p', 'v1', { 'volume.gigabytes': 100 });
     await reserve('p', 'v1', { 'volume.gigabytes': 100 });
     await reserve('p', 'v1', { 'volume.gigabytes': 20 });
@@ -81,7 +81,7 @@ describe.each(engines)('quotas on %s', (engine) => {
     expect((await quotas.usage('q'))['volume.gigabytes']?.used).toBe(100);
   });
 
-  it('take limits of the project before those of everybody', async () => {
+  it("prefer a project's limits to the cloud-wide defaults", async () => {
     const quotas = rooms();
     await quotas.setLimits('', { 'volume.volumes': 3 });
     await quotas.setLimits('p', { 'volume.volumes': unlimited });
@@ -90,7 +90,7 @@ describe.each(engines)('quotas on %s', (engine) => {
     await reserve('p', 'v', { 'volume.volumes': 1_000 });
     await quotas.clearLimits('p');
     expect((await quotas.limits('p'))['volume.volumes']).toBe(3);
-    // Over the limit already: less is always possible.
+    // Shrinking succeeds even above the limit.
     await reserve('p', 'v', { 'volume.volumes': 999 });
     expect(await said(reserve('p', 'w', { 'volume.volumes': 1 }))).toContain('Quota exceeded');
     expect(await said(reserve('p', 'w', { 'volume.snapshots': 1 }))).toContain('amount is invalid');
@@ -102,7 +102,7 @@ describe.each(engines)('quotas on %s', (engine) => {
       ? casesOf({ usual: 2_000, all: 10_000 })
       : casesOf({ usual: 300, all: 1_000 });
 
-  it(`are exact when ${creates} create at once`, async () => {
+  it(`are exact for ${creates} concurrent creations`, async () => {
     const quotas = rooms();
     const limit = creates * 0.7;
     await quotas.setLimits('p', { 'volume.volumes': limit });

@@ -1,6 +1,6 @@
 /**
- * Reservations: whoever makes a resource reserves for it in the same transaction, under the resource's own id. What exists
- * and what is counted can therefore not differ, and reserving or releasing twice is reserving or releasing once.
+ * Quota reservations. Each is written under its resource's ID in the transaction that creates the
+ * resource, so usage cannot drift, and reserving and releasing are idempotent.
  */
 import type { Transaction } from 'kysely';
 import {
@@ -18,13 +18,12 @@ import type { QuotaTables } from './migrations.ts';
 export const unlimited = -1;
 
 export interface QuotaDeclaration {
-  /** `volume.gigabytes`: service and what is counted, with its unit. */
+  /** Service and unit, such as `volume.gigabytes`. */
   readonly resource: string;
-  /** For projects of which nobody said otherwise; `unlimited` for no limit. */
+  /** Applies unless an operator has set a limit; `unlimited` for none. */
   readonly defaultLimit: number;
 }
 
-/** Resource → how much. */
 export type QuotaAmounts = Readonly<Record<string, number>>;
 
 export interface QuotaUsage {
@@ -33,46 +32,40 @@ export interface QuotaUsage {
 }
 
 export interface QuotaHolder {
-  /** The project; or `user:ID` where a service counts by user. */
+  /** A project ID, or `user:ID` for per-user quotas. */
   readonly scope: string;
-  /** The id of the resource that uses it. */
+  /** The ID of the resource that holds the reservation. */
   readonly holder: string;
 }
 
 export interface Quotas {
-  /** Makes known what is counted; every service does so when it is made. */
+  /** Each service declares its quota resources when it is created. */
   add(declarations: readonly QuotaDeclaration[]): void;
   /**
-   * Makes the holder's reservations these amounts: more, fewer or the same than before. Fails `conflict` over-quota with
-   * the facts `resource`, `limit`, `used` and `requested`. Begin the transaction with `{ lock: quotas.lockOf(scope) }` where
-   * many create at once.
+   * Sets the holder's reservations, or fails `over-quota` with `resource`, `limit`, `used` and
+   * `requested`. Under contention, begin the transaction with `{ lock: quotas.lockOf(scope) }`.
    */
   reserve(transaction: AnyTransaction, holder: QuotaHolder, amounts: QuotaAmounts): Promise<void>;
-  /** Replaces the holder's reservations, for a resource that exists already: the scope may end up above its limit. */
+  /** Like `reserve`, for an existing resource: the scope may exceed its limit. */
   record(transaction: AnyTransaction, holder: QuotaHolder, amounts: QuotaAmounts): Promise<void>;
-  /** Takes back everything that was reserved for this holder. */
   release(transaction: AnyTransaction, holder: string): Promise<void>;
-  /**
-   * Stops counting the holder's reservations against their scope, for a resource that is deleted but can still be restored. A scope may
-   * have `multiple` times its limits set aside; a holder that does not fit into that stays counted.
-   */
+  /** Excludes a soft-deleted resource from usage, if it fits into `multiple` times the limits. */
   setAside(transaction: AnyTransaction, holder: string, multiple: number): Promise<void>;
-  /** Counts again what was set aside; fails like `reserve`, which also does this first, unless `mayExceed` is set. */
+  /** Undoes `setAside`, as `reserve` also does. Fails over quota unless `mayExceed` is set. */
   reinstate(
     transaction: AnyTransaction,
     holder: string,
     options?: { readonly mayExceed?: boolean },
   ): Promise<void>;
-  /** Name of the lock under which changes of a scope wait for one another instead of being tried again. */
+  /** The lock that serializes a scope's changes, which avoids transaction retries. */
   lockOf(scope: string): string;
   usage(scope: string, service?: string): Promise<Readonly<Record<string, QuotaUsage>>>;
-  /** Sets limits of a scope, or with '' the defaults; `undefined` goes back to the default. */
+  /** The scope '' sets the defaults. An undefined limit reverts to the default. */
   setLimits(scope: string, limits: Readonly<Record<string, number | undefined>>): Promise<void>;
-  /** Forgets the limits of a scope. */
   clearLimits(scope: string, service?: string): Promise<void>;
-  /** In a transaction, by the transaction. */
+  /** Inside a transaction, pass that transaction. */
   limits(scope: string, service?: string, transaction?: AnyTransaction): Promise<QuotaAmounts>;
-  /** What was set for single scopes, by scope. */
+  /** The limits that were set for individual scopes. */
   listLimits(service: string): Promise<ReadonlyMap<string, QuotaAmounts>>;
   declared(service?: string): readonly QuotaDeclaration[];
 }
@@ -114,7 +107,7 @@ class StoredQuotas implements Quotas {
     amounts: QuotaAmounts,
   ): Promise<void> {
     const tx = tablesOf<QuotaTables>(transaction);
-    // In one order everywhere, so that two transactions never wait for each other in a circle.
+    // A fixed lock order prevents deadlocks.
     for (const resource of Object.keys(amounts).sort())
       await this.reserveOne(tx, holder, resource, amounts[resource] ?? 0);
   }
@@ -153,7 +146,7 @@ class StoredQuotas implements Quotas {
   private async grow(tx: Tx, reservation: Reservation, more: number): Promise<void> {
     const { scope, resource } = reservation;
     const used = await count(tx, reservation, more);
-    // The row is ours until the transaction ends: nobody reserves between this look and the commit.
+    // The row is locked until the commit, so no other reservation can intervene.
     const limit = await this.limitOf(tx, scope, resource);
     if (more > 0 && limit !== unlimited && used > limit) {
       const facts = { resource, limit, used: used - more, requested: more, scope };
@@ -257,10 +250,10 @@ class StoredQuotas implements Quotas {
       .where('scope', '<>', '')
       .orderBy('scope')
       .execute();
-    const found = new Map<string, Record<string, number>>();
+    const byScope = new Map<string, Record<string, number>>();
     for (const { scope, resource, amount } of rows)
-      if (isOf(resource, service)) found.set(scope, { ...found.get(scope), [resource]: amount });
-    return found;
+      if (isOf(resource, service)) byScope.set(scope, { ...byScope.get(scope), [resource]: amount });
+    return byScope;
   }
 
   async limits(
@@ -273,7 +266,7 @@ class StoredQuotas implements Quotas {
       .selectFrom('quota_limit')
       .selectAll()
       .where('scope', 'in', [scope, ''])
-      // What is everybody's first, what is this scope's over it.
+      // The defaults sort first, so the scope's own limits override them.
       .orderBy('scope')
       .execute();
     const limits = new Map(this.defaults);
@@ -317,7 +310,7 @@ class StoredQuotas implements Quotas {
 const reservationsOf = (tx: Tx, holder: string): Promise<Reservation[]> =>
   sortedRows(tx, 'quota_reservation', { holder }, ['resource']);
 
-/** Writes a reservation that is larger by `more` than before; returns what its scope uses now. */
+/** Writes a reservation that has grown by `more`; returns the scope's new usage. */
 async function count(tx: Tx, reservation: Reservation, more: number): Promise<number> {
   const { scope, resource, amount } = reservation;
   await tx

@@ -1,6 +1,6 @@
 /**
- * Detects a database that was set back. Database and store each hold a counter. It is raised in the database first, at every start and
- * shortly after every change, so the store's is higher only when the database is an older copy.
+ * Detects a restored database. The database and the store each hold a generation, which is raised
+ * in the database first, so the store's is higher only if the database is an older copy.
  */
 import * as fs from 'node:fs';
 import { Type } from 'typebox';
@@ -31,7 +31,7 @@ export class Generation {
   /** Opens a recovery, and returns true, when the database was restored. */
   async check(): Promise<boolean> {
     const { restore, database, markerPath } = this.parts;
-    // The store first: another controller may raise both meanwhile.
+    // Read the store first: another controller may raise both in between.
     const stored = (await this.records.find(database))?.generation ?? 0;
     const isMarked = fs.existsSync(markerPath);
     const isRestored = isMarked || stored > (await restore.generation());
@@ -41,7 +41,7 @@ export class Generation {
     return isRestored;
   }
 
-  /** Only after `check`, or the difference could be erased before it is seen. */
+  /** Call only after `check`; otherwise it could erase the evidence of a restore. */
   async advance(): Promise<void> {
     const generation = await this.parts.restore.advance();
     await this.records.update(this.parts.database, (present) =>

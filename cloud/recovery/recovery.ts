@@ -1,4 +1,4 @@
-/** The recovery after a restore of the database: what is held, what differs from the store, and the operator's decisions. */
+/** Recovery after a database restore: held operations, differences from the store, and repairs. */
 import type { Events } from '#cloud/journal';
 import type { Adoption, Difference, Differences, Operation, Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
@@ -26,7 +26,7 @@ const pageRows = 1_000;
 
 export class Recovery {
   private readonly parts: RecoveryParts;
-  /** Of the last comparison: `status` must not read the whole store. */
+  /** From the last comparison, so that `status` need not read the whole store. */
   private differences: readonly DifferenceLine[] = [];
 
   constructor(parts: RecoveryParts) {
@@ -55,7 +55,7 @@ export class Recovery {
       : problemsOf({ since: null, held: await this.held(), differences: [] }).slice(1);
   }
 
-  /** Compares again and changes nothing. */
+  /** Runs a new comparison, and changes nothing. */
   async report(): Promise<RecoveryReport> {
     const recovery = await this.parts.operations.restore.recovery();
     return {
@@ -67,7 +67,7 @@ export class Recovery {
     };
   }
 
-  /** Makes every repair that deletes no data. One that fails stays a difference. */
+  /** Runs every repair that deletes no data. A failed repair remains a difference. */
   async repair(signal?: AbortSignal): Promise<ActionLine[]> {
     const { state, events } = this.parts;
     const done: ActionLine[] = [];
@@ -89,24 +89,24 @@ export class Recovery {
     return done;
   }
 
-  /** `ids` undefined: all that are held. */
+  /** Without `ids`, applies to all held operations. */
   async decide(
     action: 'release' | 'cancel',
     ids: readonly string[] | undefined,
   ): Promise<ActionLine[]> {
     const { operations } = this.parts;
     const held = new Set((await this.held()).map(({ id }) => id));
-    const stranger = ids?.find((id) => !held.has(id));
-    if (stranger !== undefined)
+    const unknownId = ids?.find((id) => !held.has(id));
+    if (unknownId !== undefined)
       throw new Failure(
         'missing',
         'operation-not-held',
-        `No held operation has the id ${stranger}: see ${commandName} recovery list`,
+        `No held operation has the id ${unknownId}: see ${commandName} recovery list`,
       );
     const done: ActionLine[] = [];
     for (const id of ids ?? held) {
       const line = await attempt({ resource: 'operation', id }, async () => {
-        // It may have gone with its parent.
+        // The action on its parent may already have included it.
         if ((await operations.find(id))?.held === true) await operations[action](id);
         return action === 'release' ? 'released' : 'cancelled; nothing was undone';
       });
@@ -120,11 +120,11 @@ export class Recovery {
     const done: ActionLine[] = [];
     for (const { difference, act } of chosen)
       done.push(await attempt(difference, () => act(adoption)));
-    // An adopted volume brings its snapshots and attachments.
+    // The repair then restores the snapshots and attachments of an adopted volume.
     return [...done, ...(await this.repair())];
   }
 
-  /** `ids` undefined: every record whose data is gone. */
+  /** Without `ids`, deletes every record whose data is missing. */
   async delete(ids: readonly string[] | undefined): Promise<ActionLine[]> {
     const done: ActionLine[] = [];
     for (const { difference, act } of await this.choose('delete', ids))
@@ -133,7 +133,7 @@ export class Recovery {
     return done;
   }
 
-  /** Returns the differences that stay. */
+  /** Returns the remaining differences. */
   async finish({ force }: { readonly force: boolean }): Promise<readonly DifferenceLine[]> {
     const { restore } = this.parts.operations;
     if ((await restore.recovery()) === undefined)
@@ -157,7 +157,7 @@ export class Recovery {
     return differences;
   }
 
-  /** From a fresh comparison, so that the action rests on the present state. Nothing is done unless every id is found. */
+  /** Compares again, to act on the current state. Fails unless every ID is found. */
   private async choose<A extends 'adopt' | 'delete'>(
     action: A,
     ids: readonly string[] | undefined,
@@ -165,14 +165,14 @@ export class Recovery {
     const byId = new Map<string, { difference: Difference; act: NonNullable<Difference[A]> }>();
     for await (const difference of this.parts.compare()) {
       const act = difference[action];
-      const isWanted =
+      const isChosen =
         ids === undefined ? difference.kind === 'missing' : ids.includes(difference.id);
-      if (isWanted && act !== undefined && !byId.has(difference.id))
+      if (isChosen && act !== undefined && !byId.has(difference.id))
         byId.set(difference.id, { difference, act });
     }
     return [...new Set(ids ?? byId.keys())].map((id) => {
-      const found = byId.get(id);
-      if (found !== undefined) return found;
+      const choice = byId.get(id);
+      if (choice !== undefined) return choice;
       throw new Failure(
         'missing',
         'no-such-difference',

@@ -1,4 +1,4 @@
-/** A recovery as the commands show it, and as `status` and `doctor` summarise it. */
+/** The recovery report, and its summary for `status` and `doctor`. */
 import type { Difference } from '#cloud/operations';
 import { commandName } from '#common/system/environment';
 
@@ -22,12 +22,12 @@ export interface HeldLine {
   readonly resource_id: string | null;
   readonly project_id: string | null;
   readonly step: string;
-  /** Released, it runs its undo steps. */
+  /** Whether it would run its undo steps if released. */
   readonly undoes: boolean;
   readonly created_at: string;
 }
 
-/** What an action did to one difference or operation. */
+/** The result of an action on one difference or operation. */
 export interface ActionLine {
   readonly resource: string;
   readonly id: string;
@@ -62,7 +62,7 @@ export function lineOf(difference: Difference): DifferenceLine {
 
 const shownMax = 10;
 
-/** Each line ends in what to type. */
+/** Each line ends in the command that resolves it. */
 export function problemsOf({
   since,
   held,

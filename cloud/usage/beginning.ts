@@ -1,4 +1,4 @@
-/** The first start of a program that writes usage down: what is there already begins its span now. */
+/** Starts usage spans for resources that existed before usage was recorded. */
 import type { Kysely, Transaction } from 'kysely';
 import type { State } from '#cloud/state';
 import { type Labels, labelUsage } from './labels.ts';
@@ -12,12 +12,10 @@ export interface UsedNow {
   readonly labels?: Labels;
 }
 
-/** The resources of a kind in the order of their ids, those after one; an empty page is the end. */
+/** Returns the resources after `afterId` in ID order; an empty page ends the listing. */
 export type PageOfUsed = (db: Kysely<unknown>, afterId: string) => Promise<readonly UsedNow[]>;
 
-/**
- * Interrupted, it restarts at the next start, and what has its span keeps it. Call it before anything changes in this process.
- */
+/** Safe to repeat after an interruption. Call it before this process changes any resource. */
 export async function beginUsage(
   state: State,
   kind: UsageKind,
@@ -27,7 +25,7 @@ export async function beginUsage(
   await once(state, kind, nowUs, page, async (tx, { facts, id, projectId }) => {
     await setUsage(tx, { kind, id, projectId }, facts, nowUs);
   });
-  // Labels came later than spans.
+  // Some releases recorded spans but no labels.
   await once(
     state,
     `labels of ${kind}`,
@@ -39,7 +37,7 @@ export async function beginUsage(
   );
 }
 
-/** Does it to all that are there, unless that was done before. */
+/** Visits every resource, unless an earlier run has completed. */
 async function once(
   state: State,
   what: string,
@@ -52,7 +50,7 @@ async function once(
   if ((await known.executeTakeFirst()) !== undefined) return;
   for (let after: string | undefined = ''; after !== undefined; )
     after = await state.transaction(async (tx) => {
-      // Read in the transaction that writes: another controller may be at work already.
+      // Read in the writing transaction, since another controller may already be running.
       const resources = await page(tx, after ?? '');
       for (const resource of resources) await write(tx, resource);
       return resources.at(-1)?.id;

@@ -1,19 +1,19 @@
 /**
- * Things that are counted, not had: how much of them there was on each day of UTC. A day is a span whose facts grow, from its beginning to the last time that
- * something was added. Prices begin on days and months do, so no price needs to know more.
+ * Usage counters, such as traffic, with one span per UTC day that ends at the last addition. Price
+ * books and months begin on day boundaries, so rating needs no finer resolution.
  */
 import { type AnyTransaction, tablesOf } from '#cloud/state';
 import type { UsageTables } from './migrations.ts';
 import { textOf, type UsedResource } from './spans.ts';
 
 export interface CountedUse extends UsedResource {
-  /** Whole numbers, to be added to those of the day. */
+  /** Integers, which are added to the day's totals. */
   readonly amounts: Readonly<Record<string, number>>;
 }
 
 const dayUs = 86_400_000_000;
 
-/** Each resource once. */
+/** Each resource may appear only once. */
 export async function countUsage(
   transaction: AnyTransaction,
   uses: readonly CountedUse[],

@@ -1,4 +1,4 @@
-/** Who had what, from when to when: what every bill rests on. */
+/** Usage records of resources, from which invoices and reports are computed. */
 export { beginUsage, type PageOfUsed, type UsedNow } from './beginning.ts';
 export { type CountedUse, countUsage } from './counted.ts';
 export {

@@ -1,7 +1,4 @@
-/**
- * What people have labelled resources with: names with values, as a resource has them or had them last. Nothing is charged by them, so they are apart from the spans;
- * costs and usage are told apart by them.
- */
+/** The latest labels of each resource. They group reports, and never affect a price. */
 import type { Kysely, Transaction } from 'kysely';
 import { type AnyTransaction, deleteRows, tablesOf } from '#cloud/state';
 import type { UsageTables } from './migrations.ts';
@@ -10,7 +7,7 @@ import type { UsedResource } from './spans.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 
-/** Of a resource that is new. */
+/** For a new resource. */
 export async function labelUsage(
   transaction: AnyTransaction,
   { kind, id, projectId }: UsedResource,
@@ -36,7 +33,7 @@ export async function labelUsage(
     .execute();
 }
 
-/** These and no others from now on. */
+/** Replaces all labels of a resource. */
 export async function relabelUsage(
   transaction: AnyTransaction,
   resource: UsedResource,
@@ -49,7 +46,7 @@ export async function relabelUsage(
 
 const namesMax = 1_000;
 
-/** Names that a project uses, or anybody. */
+/** The label names of one project, or of all. */
 export async function labelNames(
   db: Kysely<unknown>,
   projectId: string | undefined,
@@ -67,14 +64,14 @@ const idsAtOnce = 500;
 
 export type Labelled = UsageSpan & { readonly labels: Labels };
 
-/** With all of their labels, or with one of them alone. */
+/** Adds all labels to the spans, or only one. */
 export async function withLabels(
   db: Kysely<unknown>,
   spans: readonly UsageSpan[],
   only?: string,
 ): Promise<readonly Labelled[]> {
   const ids = [...new Set(spans.map(({ resourceId }) => resourceId))];
-  const found = new Map<string, Record<string, string>>();
+  const byResource = new Map<string, Record<string, string>>();
   for (let at = 0; at < ids.length; at += idsAtOnce) {
     const some = db
       .$extendTables<UsageTables>()
@@ -83,13 +80,13 @@ export async function withLabels(
       .where('resource_id', 'in', ids.slice(at, at + idsAtOnce));
     const rows = await (only === undefined ? some : some.where('name', '=', only)).execute();
     for (const { kind, resource_id, name, value } of rows) {
-      const labels = found.get(`${kind} ${resource_id}`) ?? {};
+      const labels = byResource.get(`${kind} ${resource_id}`) ?? {};
       labels[name] = value;
-      found.set(`${kind} ${resource_id}`, labels);
+      byResource.set(`${kind} ${resource_id}`, labels);
     }
   }
   return spans.map((span) => ({
     ...span,
-    labels: found.get(`${span.kind} ${span.resourceId}`) ?? {},
+    labels: byResource.get(`${span.kind} ${span.resourceId}`) ?? {},
   }));
 }

@@ -1,4 +1,4 @@
-/** What was used in a period. */
+/** Queries over usage spans. */
 import { type ExpressionBuilder, type Kysely, sql } from 'kysely';
 import { findRow } from '#cloud/state';
 import type { SpanRow, UsageTables } from './migrations.ts';
@@ -10,17 +10,17 @@ export interface UsageSpan {
   readonly projectId: string;
   readonly facts: UsageFacts;
   readonly fromUs: number;
-  /** Undefined while it lasts. */
+  /** Undefined while the span is open. */
   readonly toUs: number | undefined;
 }
 
 export interface UsageQuery {
   readonly projectId?: string;
   readonly kind?: UsageKind;
-  /** Spans that have at least a moment in [fromUs, toUs). */
+  /** Selects spans that overlap [fromUs, toUs). */
   readonly fromUs: number;
   readonly toUs: number;
-  /** The last span of the page before. */
+  /** The last span of the previous page. */
   readonly after?: Pick<UsageSpan, 'kind' | 'resourceId' | 'fromUs'>;
   readonly limit: number;
 }
@@ -29,11 +29,11 @@ type Row = Omit<SpanRow, 'to_us'> & { to_us: number | null };
 
 const columns = ['kind', 'resource_id', 'project_id', 'facts', 'from_us'] as const;
 
-/** In the order of kind, resource and time. */
+/** Sorted by kind, resource and time. */
 export async function listUsage(db: Kysely<unknown>, query: UsageQuery): Promise<UsageSpan[]> {
   const tables = db.$extendTables<UsageTables>();
   const { projectId, kind, after, fromUs, toUs } = query;
-  const wanted = (where: ExpressionBuilder<{ span: SpanRow }, 'span'>) =>
+  const matches = (where: ExpressionBuilder<{ span: SpanRow }, 'span'>) =>
     where.and([
       where('from_us', '<', toUs),
       ...(projectId === undefined ? [] : [where('project_id', '=', projectId)]),
@@ -48,17 +48,17 @@ export async function listUsage(db: Kysely<unknown>, query: UsageQuery): Promise
             ),
           ]),
     ]);
-  // One statement: between two a span could end and be seen twice, or never.
+  // One statement: a span that ended between two could be read twice, or missed.
   const rows: Row[] = await tables
     .selectFrom('usage_span as span')
     .select([...columns, 'to_us'])
     .where('to_us', '>', fromUs)
-    .where(wanted)
+    .where(matches)
     .unionAll(
       tables
         .selectFrom('usage_open as span')
         .select([...columns, sql<number>`cast(null as bigint)`.as('to_us')])
-        .where((where) => wanted(where as never)),
+        .where((where) => matches(where as never)),
     )
     .orderBy('kind')
     .orderBy('resource_id')
@@ -70,7 +70,7 @@ export async function listUsage(db: Kysely<unknown>, query: UsageQuery): Promise
 
 const idsAtOnce = 500;
 
-/** All that is known of some resources of one kind, however many spans that is, in the order of time. */
+/** All spans of these resources, in time order and without a limit. */
 export async function usageOf(
   db: Kysely<unknown>,
   kind: UsageKind,
@@ -100,26 +100,25 @@ export async function usageOf(
   return Map.groupBy(rows.map(spanOf), ({ resourceId }) => resourceId);
 }
 
-/** What these resources are now, of whatever kind. */
 export async function listOpenUsage(
   db: Kysely<unknown>,
   resourceIds: readonly string[],
 ): Promise<readonly (UsageSpan & { readonly kind: UsageKind })[]> {
   const tables = db.$extendTables<UsageTables>();
-  const found = [];
+  const spans = [];
   for (let at = 0; at < resourceIds.length; at += idsAtOnce) {
     const rows = await tables
       .selectFrom('usage_open')
       .selectAll()
       .where('resource_id', 'in', resourceIds.slice(at, at + idsAtOnce))
       .execute();
-    found.push(...rows.map((row) => spanOf({ ...row, to_us: null })));
+    spans.push(...rows.map((row) => spanOf({ ...row, to_us: null })));
   }
-  // Nobody writes others.
-  return found as (UsageSpan & { kind: UsageKind })[];
+  // Only known kinds are ever written.
+  return spans as (UsageSpan & { kind: UsageKind })[];
 }
 
-/** Since when a kind is written down; undefined when it is not yet. */
+/** When recording of this kind began; undefined if it has not. */
 export async function usageSince(
   db: Kysely<unknown>,
   kind: UsageKind,

@@ -1,7 +1,7 @@
 /**
- * Who had what, from when to when. A span is a time in which a resource belonged to one project with the same facts.
+ * Writes usage spans: periods in which a resource's project and billable attributes are constant.
  *
- * Invariant: a span begins and ends in the transaction of the change that it tells of, so that it is true after every crash.
+ * Invariant: a span begins and ends in the transaction of the change that it records.
  */
 import type { Transaction } from 'kysely';
 import { type AnyTransaction, tablesOf } from '#cloud/state';
@@ -19,7 +19,7 @@ export type UsageKind =
   | 'floating-ip'
   | 'load-balancer'
   | 'object-storage'
-  /** Counted, see `countUsage`. */
+  /** Counters; see `countUsage`. */
   | 'object-traffic'
   | 'network-traffic';
 
@@ -29,10 +29,10 @@ export interface UsedResource {
   readonly projectId: string;
 }
 
-/** What decides about the price: sizes, types, whether it runs. Nothing that only has a name. */
+/** The attributes that affect the price, such as size, type and power state, but not names. */
 export type UsageFacts = Readonly<Record<string, string | number | boolean | null>>;
 
-/** From now on the resource has these facts; the same ones again change nothing. */
+/** Begins a new span, unless the attributes are unchanged. */
 export async function setUsage(
   transaction: AnyTransaction,
   resource: UsedResource,
@@ -40,30 +40,29 @@ export async function setUsage(
   nowUs: number,
 ): Promise<void> {
   const tx = tablesOf<UsageTables>(transaction);
-  const place = { kind: resource.kind, resource_id: resource.id };
+  const key = { kind: resource.kind, resource_id: resource.id };
   const present = { project_id: resource.projectId, facts: textOf(facts) };
-  // Added without looking first: on PostgreSQL, who reads where others add is in their way.
+  // Insert without reading first: on PostgreSQL a read would conflict with other inserts.
   const added = await tx
     .insertInto('usage_open')
-    .values({ ...place, ...present, from_us: nowUs })
+    .values({ ...key, ...present, from_us: nowUs })
     .onConflict((conflict) => conflict.columns(['kind', 'resource_id']).doNothing())
     .executeTakeFirst();
   if (added.numInsertedOrUpdatedRows === 1n) return;
   const before = await tx
     .selectFrom('usage_open')
     .selectAll()
-    .where((where) => where.and(place))
+    .where((where) => where.and(key))
     .executeTakeFirstOrThrow();
   if (before.facts === present.facts && before.project_id === present.project_id) return;
   const from_us = await close(tx, before, nowUs);
   await tx
     .updateTable('usage_open')
     .set({ ...present, from_us })
-    .where((where) => where.and(place))
+    .where((where) => where.and(key))
     .execute();
 }
 
-/** The resource is gone. */
 export async function endUsage(
   transaction: AnyTransaction,
   { kind, id }: Pick<UsedResource, 'kind' | 'id'>,
@@ -78,7 +77,7 @@ export async function endUsage(
   if (last !== undefined) await close(tx, last, nowUs);
 }
 
-/** Returns its end, which is never before its beginning: clocks may be set back. A span of no time is none. */
+/** Returns the end, never before the start even if the clock was set back. Drops empty spans. */
 async function close(
   tx: Transaction<UsageTables>,
   span: OpenSpanRow,
@@ -88,7 +87,7 @@ async function close(
   await tx
     .insertInto('usage_span')
     .values({ ...span, to_us: nowUs })
-    // The same resource came back while the clock was set back: it was there already.
+    // The resource was recreated while the clock was set back, so the span exists.
     .onConflict((conflict) => conflict.columns(['kind', 'resource_id', 'from_us']).doNothing())
     .execute();
   return nowUs;

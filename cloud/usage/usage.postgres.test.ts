@@ -5,7 +5,7 @@ import type { AnyTransaction } from '#cloud/state';
 import { TestDatabase } from '../state/testing/engines.ts';
 import { endUsage, setUsage, usageMigrations } from './index.ts';
 
-it('lets transactions about different things pass each other', async () => {
+it('transactions on different resources do not conflict', async () => {
   const database = new TestDatabase('postgres');
   onTestFinished(() => database.remove());
   const state = await database.open([usageMigrations]);
@@ -21,7 +21,7 @@ it('lets transactions about different things pass each other', async () => {
         await written.promise;
       });
     await Promise.all(all.map(one));
-    // One that met another would have retried.
+    // A conflict would have caused a retry.
     return begun;
   };
   const has = (size_gib: number) =>

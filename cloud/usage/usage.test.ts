@@ -37,7 +37,7 @@ describe.each(engines)('usage on %s', (engine) => {
       toUs,
     ]);
 
-  it('has a span for each time in which nothing changed', async () => {
+  it('has one span for each period without a change', async () => {
     await set('v', { size_gib: 1, type: 'fast' }, 10);
     await set('v', { type: 'fast', size_gib: 1 }, 20);
     await set('v', { size_gib: 2, type: 'fast' }, 30);
@@ -51,7 +51,7 @@ describe.each(engines)('usage on %s', (engine) => {
     ]);
   });
 
-  it('never has two at once, whatever clocks say', async () => {
+  it('has no overlapping spans when the clock is set back', async () => {
     await set('v', { size_gib: 1 }, 100);
     await set('v', { size_gib: 2 }, 50);
     await end('v', 200);
@@ -76,7 +76,7 @@ describe.each(engines)('usage on %s', (engine) => {
     const [first] = await listUsage(state.db, { ...everything, limit: 1 });
     expect(await ids({ after: first })).toEqual(['b', 'c']);
 
-    // What is counted is a span a day.
+    // Counters have one span per day.
     const dayUs = 86_400_000_000;
     const count = (requests: number, atUs: number) =>
       state.transaction((tx) =>
@@ -94,7 +94,7 @@ describe.each(engines)('usage on %s', (engine) => {
     ]);
   });
 
-  it('begins once for what is there already', async () => {
+  it('starts spans once for existing resources', async () => {
     const there = ['a', 'b', 'c'].map((id) => ({ id, projectId: 'p', facts: { size_gib: 1 } }));
     const page = async (_db: unknown, after: string) =>
       there.filter(({ id }) => id > after).slice(0, 2);
@@ -115,7 +115,7 @@ describe.each(engines)('usage on %s', (engine) => {
     ]);
   });
 
-  it('agrees with random lives to the microsecond, through crashes and retries', async () => {
+  it('matches a model of random histories to the microsecond, despite crashes and retries', async () => {
     const seed = 20_261_221;
     const random = seededRandom(seed);
     const lives = new Map<string, { size: number; project: string; from: number }>();
@@ -139,11 +139,11 @@ describe.each(engines)('usage on %s', (engine) => {
       if (random.below(5) === 0) {
         await expect(change(true)).rejects.toThrow('killed');
         nowUs += random.below(1_000_000);
-        // Some never come back to it.
+        // Some interrupted changes are never retried.
         if (random.below(2) === 0) continue;
       }
       await change(false);
-      // An answer that was lost: it is said again, later.
+      // A response was lost, so the change is repeated later.
       if (random.below(5) === 0) {
         const toldUs = nowUs;
         nowUs += 1 + random.below(1_000);

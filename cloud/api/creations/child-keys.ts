@@ -1,35 +1,35 @@
 /**
- * What a keyed request asks of other services is created once, too: a server that needs a new volume finds the one that its first try
- * had made. The keys derive from a secret word of the try, so that one that was answered with a refusal, and has cleaned up after itself,
- * is not continued.
+ * Idempotency keys for the calls that a keyed request makes to other services, so that a retried
+ * server creation finds the volume of its first attempt. The keys derive from a secret seed, which
+ * changes after an attempt has been rejected and has cleaned up.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { createHash } from 'node:crypto';
 
-interface Maker {
+interface KeyScope {
   word: string | undefined;
-  /** How often the very same was asked for. */
+  /** Number of identical calls so far, by hash. */
   readonly asked: Map<string, number>;
 }
 
-const makers = new AsyncLocalStorage<Maker>();
+const scopes = new AsyncLocalStorage<KeyScope>();
 
-export async function withChildKeys<T>(word: string, work: () => Promise<T>): Promise<T> {
-  const maker: Maker = { word, asked: new Map() };
+export async function withChildKeys<T>(seed: string, work: () => Promise<T>): Promise<T> {
+  const scope: KeyScope = { word: seed, asked: new Map() };
   try {
-    return await makers.run(maker, work);
+    return await scopes.run(scope, work);
   } finally {
-    // What was begun in it and goes on by itself has keys of its own, or none.
-    maker.word = undefined;
+    // Background work that outlives the request must not derive keys from it.
+    scope.word = undefined;
   }
 }
 
-/** The key of one more thing that is made for the present request; nothing outside of one. */
+/** The key for the next nested creation; undefined outside a keyed request. */
 export function childKey(path: string, body: string | Buffer = ''): string | undefined {
-  const maker = makers.getStore();
-  if (maker?.word === undefined) return undefined;
-  const hash = createHash('sha256').update(`${maker.word} ${path} `).update(body).digest('hex');
-  const count = maker.asked.get(hash) ?? 0;
-  maker.asked.set(hash, count + 1);
+  const scope = scopes.getStore();
+  if (scope?.word === undefined) return undefined;
+  const hash = createHash('sha256').update(`${scope.word} ${path} `).update(body).digest('hex');
+  const count = scope.asked.get(hash) ?? 0;
+  scope.asked.set(hash, count + 1);
   return `${hash}.${count}`;
 }

@@ -51,7 +51,7 @@ describe.each(engines)('requests with a key on %s', (engine) => {
   let database: TestDatabase;
   let state: State;
   let server: ApiServer;
-  /** What happens between the commit and the answer. */
+  /** Runs between the commit and the response. */
   let afterwards: (name: string) => Promise<void> = async () => {};
 
   const routes = [
@@ -95,7 +95,7 @@ describe.each(engines)('requests with a key on %s', (engine) => {
         return thing === undefined ? { status: 404 } : { body: { thing } };
       },
     }),
-    // Has another service make something first, and takes it back when the rest fails.
+    // Creates a resource in another service first, and deletes it if the rest fails.
     route({
       method: 'POST',
       path: '/wholes',
@@ -148,7 +148,7 @@ describe.each(engines)('requests with a key on %s', (engine) => {
     server = await startTestServer({ routes }, { creations });
   }
 
-  /** As when the process is killed: nothing more is written, and a new one starts. */
+  /** Simulates a kill: the old process writes nothing more, and a new one starts. */
   async function restart(owner?: string): Promise<void> {
     await state.close();
     await server.close();
@@ -195,7 +195,7 @@ describe.each(engines)('requests with a key on %s', (engine) => {
     await database.remove();
   });
 
-  it('answers the second try as the first, after a restart too', async () => {
+  it('replays the first response to a retry, also after a restart', async () => {
     const first = await post('k', { name: 'a' });
     expect(first).toMatchObject({ status: 202, json: { thing: { name: 'a', password: 'once' } } });
     expect(await post('k', { name: 'a' })).toEqual({ ...first, replayed: 'true' });
@@ -204,7 +204,7 @@ describe.each(engines)('requests with a key on %s', (engine) => {
     expect(await names()).toEqual(['a']);
   });
 
-  it('refuses another body under the same key, and keys that are none', async () => {
+  it('rejects a different body under the same key, and malformed keys', async () => {
     await post('k', { name: 'a' });
     expect(await post('k', { name: 'b' })).toMatchObject({
       status: 422,
@@ -214,13 +214,13 @@ describe.each(engines)('requests with a key on %s', (engine) => {
     expect(await names()).toEqual(['a']);
   });
 
-  it('makes one thing of many tries at once', async () => {
+  it('creates one resource for many concurrent attempts', async () => {
     const all = await Promise.all(Array.from({ length: 8 }, () => post('k', { name: 'a' })));
     expect(new Set(all.map(({ json }) => json.thing.id)).size).toBe(1);
     expect(all.map(({ status }) => status)).toEqual(Array.from({ length: 8 }, () => 202));
   });
 
-  it('finds what was made when its process died before it answered', async () => {
+  it('finds the created resource if the process died before responding', async () => {
     afterwards = () => state.close();
     await post('k', { name: 'a' });
     await post('many', { things: ['b', 'c'] });
@@ -232,7 +232,7 @@ describe.each(engines)('requests with a key on %s', (engine) => {
     expect(await names()).toEqual(['a']);
   });
 
-  it('finds all of many', async () => {
+  it('finds every resource of a bulk creation', async () => {
     afterwards = () => state.close();
     await post('many', { things: ['b', 'c'] });
     afterwards = async () => {};
@@ -243,7 +243,7 @@ describe.each(engines)('requests with a key on %s', (engine) => {
     expect(await names()).toEqual(['b', 'c']);
   });
 
-  it('tells that an action was carried out when its answer is lost', async () => {
+  it('reports that an action was executed if its response was lost', async () => {
     afterwards = () => state.close();
     await post('k', {}, '/things/1/action');
     afterwards = async () => {};
@@ -252,7 +252,7 @@ describe.each(engines)('requests with a key on %s', (engine) => {
     expect(await names()).toEqual(['by an action']);
   });
 
-  it('goes on with what it had others make, unless it was refused and took it back', async () => {
+  it('reuses resources created in other services, unless the attempt was rolled back', async () => {
     afterwards = async (what) => {
       if (what === 'whole') await state.close();
     };
@@ -271,14 +271,14 @@ describe.each(engines)('requests with a key on %s', (engine) => {
     expect(await names()).toEqual(['part of a', 'part of b']);
   });
 
-  it('lets nobody else begin what a living process may still work on', async () => {
+  it('rejects a retry while a live process may still hold the request', async () => {
     afterwards = () => state.close();
     await post('k', { name: 'a' });
     await restart('another');
     expect(await post('k', { name: 'a' })).toMatchObject({ status: 409 });
   });
 
-  it('forgets what was refused, and looks at what a failed try has left', async () => {
+  it('reruns a rejected request, and checks what a failed attempt inserted', async () => {
     await post(undefined, { name: 'a' });
     expect((await post('k', { name: 'a' })).status).toBeGreaterThanOrEqual(400);
     await state.db.$extendTables<Tables>().deleteFrom('thing').execute();

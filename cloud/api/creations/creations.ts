@@ -1,12 +1,12 @@
 /**
- * Creating twice creates once: a POST with an `Idempotency-Key` is carried out once, however often it is sent.
+ * Idempotent creation: a POST with an `Idempotency-Key` is executed at most once.
  *
- *  1. A row for the key is written before the handler runs. The tries of one key take turns.
- *  2. Every transaction of the handler that inserts rows notes them in that row, by the same commit.
- *  3. The answer is stored encrypted, and every further try gets it.
- *  4. Whoever finds a row without an answer (the process died, or the handler failed half way) looks whether what was
- *     inserted is there, and answers that; only when it is not does the handler run again. What it asks of other services has keys, too
- *     (`child-keys.ts`), so it goes on with what the first try has made there.
+ *  1. A row for the key is written before the handler runs. Attempts with one key are serialized.
+ *  2. Each transaction of the handler records its inserted rows in that row, in the same commit.
+ *  3. The response is stored encrypted, and replayed to every retry.
+ *  4. A retry that finds no response (after a crash or a failure) looks up the inserted resources
+ *     and returns them. The handler runs again only if none exists. Its calls to other services
+ *     have keys too (`child-keys.ts`), so it reuses what the first attempt created there.
  */
 import { createHash } from 'node:crypto';
 import type { Transaction } from 'kysely';
@@ -33,16 +33,16 @@ export interface KeyedRequest {
   readonly service: string;
   readonly userId: string;
   readonly projectId: string | undefined;
-  /** With the query. */
+  /** Includes the query string. */
   readonly url: string;
   readonly body: unknown;
 }
 
 export interface CreationsOptions {
   readonly state: State;
-  /** This process, by the same name after every start. */
+  /** The name of this process, stable across restarts. */
   readonly owner: string;
-  /** Keeps what answers say from whoever reads the database. */
+  /** Encrypts stored responses. */
   readonly sealer: {
     seal(purpose: string, text: string): string;
     open(purpose: string, sealed: string): string;
@@ -52,7 +52,7 @@ export interface CreationsOptions {
   readonly log: Logger;
 }
 
-/** How one request is carried out, and how what it made is found again. */
+/** How to execute a request, and how to find what an earlier attempt created. */
 export interface Making {
   make(): Promise<ApiReply>;
   find(inserted: readonly InsertedRow[]): Promise<ApiReply | undefined>;
@@ -67,8 +67,8 @@ interface Begun {
   readonly word: string;
 }
 
-const keptUs = 72 * 3_600_000_000;
-/** For so long another process believes that a silent one is still at work. */
+const retentionUs = 72 * 3_600_000_000;
+/** How long other processes assume that an unresponsive owner is still working. */
 const leaseUs = 60_000_000;
 const insertedMax = 256;
 const answerCharactersMax = 262_144;
@@ -89,7 +89,7 @@ export class Creations {
     for (let other = this.underWay.get(id); other !== undefined; other = this.underWay.get(id))
       await other;
     const run = this.attempt(id, digestOf([url, request.body ?? null]), making);
-    // Those who wait want to know that it ended, not how.
+    // Waiters need only the completion, not the result.
     const ended = run.then(
       () => this.underWay.delete(id),
       () => this.underWay.delete(id),
@@ -100,13 +100,13 @@ export class Creations {
 
   private async attempt(id: string, digest: string, { make, find }: Making): Promise<ApiReply> {
     const begun = await this.begin(id, digest);
-    if ('answer' in begun) return again(begun.answer);
+    if ('answer' in begun) return asReplay(begun.answer);
     try {
-      const found = begun.inserted.length === 0 ? undefined : await find(begun.inserted);
-      const reply = found ?? (await this.carryOut(begun, make));
+      const recovered = begun.inserted.length === 0 ? undefined : await find(begun.inserted);
+      const reply = recovered ?? (await this.carryOut(begun, make));
       if ((reply.status ?? 200) >= 400) await this.giveUp(begun);
       else await this.keep(begun, reply);
-      return found === undefined ? reply : again(found);
+      return recovered === undefined ? reply : asReplay(recovered);
     } catch (error) {
       await this.giveUp(begun);
       throw error;
@@ -123,7 +123,7 @@ export class Creations {
         .where('id', '=', id)
         .where('epoch', '=', epoch)
         .executeTakeFirst();
-      // Another process has taken it over, believing this one dead.
+      // Another process took the request over after the lease expired.
       if (outcome.numUpdatedRows !== 1n) throw commonFailure('creation-under-way');
       this.options.state.afterCommit(untyped, () => rows.push(...more));
     };
@@ -134,14 +134,14 @@ export class Creations {
     const { owner, sealer, clock } = this.options;
     return this.change(async (tx) => {
       const nowUs = clock.nowUs();
-      await forgetOld(tx, nowUs - keptUs);
+      await pruneExpired(tx, nowUs - retentionUs);
       const known = await findRow(tx, 'api_creation', { id });
       const held = { owner, until_us: this.leaseEndUs() };
       if (known === undefined) {
-        const word = this.newWord();
-        const fresh = { id, request: sealer.seal(id, digest), epoch: 1, begun_at_us: nowUs, word };
+        const seed = this.newSeed();
+        const fresh = { id, request: sealer.seal(id, digest), epoch: 1, begun_at_us: nowUs, word: seed };
         await insertRows(tx, 'api_creation', { ...fresh, ...held, inserted: '[]', answer: null });
-        return { id, epoch: 1, inserted: [], word };
+        return { id, epoch: 1, inserted: [], word: seed };
       }
       if (sealer.open(id, known.request) !== digest) throw commonFailure('idempotency-key-reused');
       if (known.answer !== null) return { answer: JSON.parse(sealer.open(id, known.answer)) };
@@ -153,7 +153,7 @@ export class Creations {
     });
   }
 
-  /** What was made is made: when its answer cannot be kept, the next try finds it by its rows. */
+  /** A failure here is harmless: a retry finds the resource through the inserted rows. */
   private async keep({ id, epoch }: Begun, { status, body, headers, stream }: ApiReply) {
     const answer = JSON.stringify({ status, body, headers });
     if (stream !== undefined || answer.length > answerCharactersMax) return;
@@ -169,17 +169,17 @@ export class Creations {
     );
   }
 
-  /** A refused request leaves nothing behind, or else what it inserted, for the next try to look at. */
+  /** Deletes the record of a failed request, unless it lists inserted rows for a retry to check. */
   private async giveUp({ id, epoch }: Begun): Promise<void> {
     await this.quietly(() =>
       this.change(async (tx) => {
         await deleteRows(tx, 'api_creation', { id, epoch, inserted: '[]' });
-        await updateRows(tx, 'api_creation', { id, epoch }, { until_us: 0, word: this.newWord() });
+        await updateRows(tx, 'api_creation', { id, epoch }, { until_us: 0, word: this.newSeed() });
       }),
     );
   }
 
-  /** The request's own end matters more than its record, which the next try puts right. */
+  /** A failure to update the record must not fail the request; a retry corrects the record. */
   private async quietly(work: () => Promise<unknown>): Promise<void> {
     try {
       await work();
@@ -193,13 +193,13 @@ export class Creations {
   }
 
   private change<T>(work: (tx: Tx) => Promise<T>): Promise<T> {
-    // A request may be part of another one that has a key, too.
+    // The request may be nested in another keyed request.
     return unwitnessed(() =>
       this.options.state.transaction((untyped) => work(tablesOf<CreationTables>(untyped))),
     );
   }
 
-  private newWord(): string {
+  private newSeed(): string {
     return randomHex(this.options.random, 16);
   }
 
@@ -211,12 +211,12 @@ export class Creations {
 const digestOf = (parts: readonly unknown[]): string =>
   createHash('sha256').update(JSON.stringify(parts)).digest('hex');
 
-const again = (reply: ApiReply): ApiReply => ({
+const asReplay = (reply: ApiReply): ApiReply => ({
   ...reply,
   headers: { ...reply.headers, 'Idempotency-Replayed': 'true' },
 });
 
-/** Ids and names are what resources are found by. */
+/** Only IDs and names are needed to find resources. */
 const withoutSecrets = (row: InsertedRow): InsertedRow =>
   Object.fromEntries(
     Object.entries(row).filter(
@@ -224,7 +224,7 @@ const withoutSecrets = (row: InsertedRow): InsertedRow =>
     ),
   );
 
-async function forgetOld(tx: Tx, beforeUs: number): Promise<void> {
+async function pruneExpired(tx: Tx, beforeUs: number): Promise<void> {
   const old = tx
     .selectFrom('api_creation')
     .select('id')

@@ -1,4 +1,4 @@
-/** Finds what an earlier try has made, by asking the service for it as its client would. */
+/** Finds the resources that an earlier attempt created, through the service's own GET routes. */
 import type { InsertedRow } from '#cloud/state';
 import { commonFailure } from '../failures.ts';
 import type { AskNeighbour } from '../neighbour-calls.ts';
@@ -7,28 +7,28 @@ import type { ApiReply, Caller, Route } from '../routes.ts';
 export interface MadeBy<C extends Caller> {
   readonly route: Route<C>;
   readonly routes: readonly Route<C>[];
-  /** The path of the POST, as it came. */
+  /** The path of the POST, as received. */
   readonly path: string;
   readonly body: unknown;
   readonly headers: Readonly<Record<string, string>>;
   readonly ask: AskNeighbour;
 }
 
-/** What is shown at the path of the POST and one word more: an id that was inserted, or a name. */
+/** Requests `PATH/ID` for each inserted ID or name. */
 export async function findMade<C extends Caller>(
   { route, routes, path, body, headers, ask }: MadeBy<C>,
   inserted: readonly InsertedRow[],
 ): Promise<ApiReply | undefined> {
   const below = `${route.path}/:`;
-  const word = routes
+  const parameterName = routes
     .filter((other) => other.method === 'GET' && other.path.startsWith(below))
     .map((other) => other.path.slice(below.length))
     .find((rest) => !rest.includes('/'));
-  // Such as a server's actions: it happened, but nothing shows what the answer was.
-  if (word === undefined) throw commonFailure('answer-lost');
-  const found: unknown[] = [];
+  // For example a server action: it was executed, but its response cannot be reconstructed.
+  if (parameterName === undefined) throw commonFailure('answer-lost');
+  const resources: unknown[] = [];
   const [many] = Object.entries(body ?? {}).find(([, value]) => Array.isArray(value)) ?? [];
-  for (const id of new Set(inserted.flatMap((row) => [row.id, row[word]]))) {
+  for (const id of new Set(inserted.flatMap((row) => [row.id, row[parameterName]]))) {
     if (id === undefined) continue;
     const at = `${path}/${encodeURIComponent(id)}`;
     const { status, text } = await ask({ method: 'GET', path: at, headers });
@@ -36,9 +36,9 @@ export async function findMade<C extends Caller>(
     if (status !== 200) continue;
     const shown: unknown = JSON.parse(text);
     if (many === undefined) return { status: 201, body: shown };
-    found.push(...Object.values(shown ?? {}));
+    resources.push(...Object.values(shown ?? {}));
   }
-  return many === undefined || found.length === 0
+  return many === undefined || resources.length === 0
     ? undefined
-    : { status: 201, body: { [many]: found } };
+    : { status: 201, body: { [many]: resources } };
 }

@@ -1,21 +1,21 @@
-/** What handlers read off a request first: who asks, for which project, about what. */
+/** Accessors for a request's caller, project, path parameters and flags. */
 import { commonFailure, failureOf, usualFailures } from '../failures.ts';
 import type { Caller } from '../routes.ts';
 
-/** The caller of a route that is not public. */
+/** Only for routes that are not public. */
 export function callerOf<C>(request: { readonly caller: C | undefined }): C {
   if (request.caller === undefined) throw failureOf(usualFailures, 'unauthorized');
   return request.caller;
 }
 
-/** The project that new things belong to. */
+/** The project that owns new resources. */
 export function projectOf(request: { readonly caller: Caller | undefined }): string {
   const { projectId } = callerOf(request);
   if (projectId === undefined) throw commonFailure('project-needed');
   return projectId;
 }
 
-/** A path parameter; the router has matched it, so it is there. */
+/** The router has matched the parameter, so it exists. */
 export function parameter(
   request: { readonly params: Readonly<Record<string, string>> },
   name: string,
@@ -28,7 +28,7 @@ export function parameter(
 const trueWords = new Set(['true', 't', '1', 'yes', 'y', 'on']);
 const falseWords = new Set(['false', 'f', '0', 'no', 'n', 'off', '']);
 
-/** A flag as clients write it, in bodies and queries alike; `refuse` says what is wrong with any other word. */
+/** Parses a boolean of a body or query; `refuse` builds the error for any other value. */
 export function readFlag(value: unknown, absent: boolean, refuse: (word: string) => Error) {
   if (value === undefined || value === null) return absent;
   if (typeof value === 'boolean') return value;

@@ -1,7 +1,4 @@
-/**
- * A collection of resources, declared once: its routes to list, create, show, update and delete, which bodies they take, and how a row
- * is shown. What only one collection does is a route of its own beside it.
- */
+/** Generates the list, create, show, update and delete routes of a resource collection. */
 import type { Static, TSchema } from 'typebox';
 import type { ApiReply, Method } from '../routes.ts';
 import { parameter } from './caller.ts';
@@ -10,7 +7,6 @@ export type View = Record<string, unknown>;
 
 export type CollectionVerb = 'list' | 'create' | 'show' | 'update' | 'delete';
 
-/** What a service's own declarer of routes is given. */
 export interface CollectionRoute<Q> {
   readonly method: Method;
   readonly path: string;
@@ -20,48 +16,47 @@ export interface CollectionRoute<Q> {
 }
 
 export interface Collection<Q, R, Row, C extends TSchema, U extends TSchema> {
-  /** Adds what the service's routes share, such as targets and versions. */
+  /** Adds the options that the service's routes share, such as targets and versions. */
   route(declaration: CollectionRoute<Q>, verb: CollectionVerb): R;
   readonly path: string;
-  /** `aggregate_id`: the path's parameter. */
+  /** The path parameter, such as `aggregate_id`. */
   readonly id: string;
-  /** `aggregate` and `aggregates`: the members of bodies. */
+  /** The keys in bodies, such as `aggregate` and `aggregates`. */
   readonly names: readonly [one: string, all: string];
   readonly policies: Readonly<Partial<Record<CollectionVerb, string>>>;
-  /** The row that the request may see, or the API's failure for one that is missing. */
+  /** Fails with the API's 404 unless the row exists and is visible to the caller. */
   find(request: Q, id: string): Promise<Row>;
-  /** Rows as they are shown, all of a page at once. */
+  /** Renders a whole page at once. */
   views(
     request: Q,
     rows: readonly Row[],
     verb: CollectionVerb,
   ): readonly View[] | Promise<readonly View[]>;
-  /** What one shows more when it is asked for by itself. */
+  /** Additional fields for `show`. */
   detail?(request: Q, row: Row): View | Promise<View>;
-  /** Whether a listing has it, where rows alone do not tell. */
+  /** A listing filter that needs the rendered view. */
   keep?(request: Q, view: View): boolean;
-  /** A page of rows, and what stands beside them in the answer, such as links. */
+  /** Returns a page of rows, and further response fields such as links. */
   list?(request: Q): Promise<{ readonly rows: readonly Row[]; readonly links?: View }>;
   readonly create?: {
     readonly body: C;
-    /** 201 unless said. */
+    /** Defaults to 201. */
     readonly status?: number;
     run(request: Q & { readonly body: Static<C> }): Promise<Row>;
   };
   readonly update?: {
     readonly body: U;
-    /** PUT unless said. */
+    /** Defaults to PUT. */
     readonly method?: 'PUT' | 'PATCH';
     run(request: Q & { readonly body: Static<U> }, row: Row): Promise<Row>;
   };
   readonly delete?: {
-    /** 204 unless said. */
+    /** Defaults to 204. */
     readonly status?: number;
     run(request: Q, row: Row): Promise<void>;
   };
 }
 
-/** Returns the declarer of collections for one kind of request and route. */
 export const collectionsFor =
   <Q extends { readonly params: Readonly<Record<string, string>> }, R>() =>
   <Row, C extends TSchema = TSchema, U extends TSchema = TSchema>(
@@ -78,7 +73,7 @@ export const collectionsFor =
       const policy = of.policies[verb];
       if (policy !== undefined) routes.push(of.route({ ...declaration, policy }, verb));
     };
-    // The server has checked each body against the schema that its route has.
+    // The server has validated each body against its route's schema.
     const { list, create, update, delete: remove } = of;
     if (list !== undefined)
       add('list', {
@@ -87,8 +82,8 @@ export const collectionsFor =
         handle: async (request) => {
           const { rows, links } = await list(request);
           const views = await of.views(request, rows, 'list');
-          const kept = views.filter((view) => of.keep?.(request, view) ?? true);
-          return { body: { [all]: kept, ...links } };
+          const listed = views.filter((view) => of.keep?.(request, view) ?? true);
+          return { body: { [all]: listed, ...links } };
         },
       });
     if (create !== undefined)

@@ -1,4 +1,4 @@
-/** One filter of a listing as SQL. What the reference implementations compare with or without case, so do these, on every engine. */
+/** Translates a listing filter to SQL, with upstream's case sensitivity on every engine. */
 import { type RawBuilder, sql } from 'kysely';
 
 export type FilterKind = 'text' | 'flag' | 'number';
@@ -7,7 +7,7 @@ export interface FilterValue {
   readonly kind: FilterKind;
   readonly name: string;
   readonly reference: RawBuilder<unknown>;
-  /** What follows `__` in the parameter: `contains`, `istartswith` … */
+  /** The suffix after `__`, such as `contains` or `istartswith`. */
   readonly comparator: string;
   readonly value: string;
   readonly operators: boolean;
@@ -43,11 +43,11 @@ function operated(filter: FilterValue, operator: string, operand: string): RawBu
   }
   const comparison = sql.raw(comparisons[operator] ?? '=');
   const condition = sql<boolean>`${reference} ${comparison} ${typed(filter, operand)}`;
-  // What has no value is certainly another one.
+  // NULL differs from every value.
   return operator === 'neq' ? sql<boolean>`(${condition} or ${reference} is null)` : condition;
 }
 
-/** Comma separated; a value with commas stands in double quotes, a quote in it behind a backslash. */
+/** Splits at commas. A value may be double-quoted, with a backslash to escape a quote. */
 function listOf(text: string): string[] {
   const parts = text.match(/"(?:[^"\\]|\\.)*"|[^,]+/g) ?? [''];
   return parts.map((part) =>
@@ -73,19 +73,19 @@ function equal(filter: FilterValue, value: string): RawBuilder<boolean> {
 function compared({ reference, comparator, value }: FilterValue): RawBuilder<boolean> | undefined {
   const insensitive = /^i(contains|startswith|endswith)$/.test(comparator);
   const column = insensitive ? sql`lower(${reference})` : reference;
-  const wanted = insensitive ? value.toLowerCase() : value;
-  // Not `like`: it ignores case on one engine and not on the other, and knows wildcards.
+  const needle = insensitive ? value.toLowerCase() : value;
+  // `like` is unsuitable: it has wildcards, and only SQLite ignores case.
   switch (insensitive ? comparator.slice(1) : comparator) {
     case 'eq':
       return value === ''
         ? sql<boolean>`${reference} is null`
         : sql<boolean>`${reference} = ${value}`;
     case 'contains':
-      return sql<boolean>`replace(${column}, ${wanted}, '') <> ${column}`;
+      return sql<boolean>`replace(${column}, ${needle}, '') <> ${column}`;
     case 'startswith':
-      return sql<boolean>`substr(${column}, 1, ${wanted.length}) = ${wanted}`;
+      return sql<boolean>`substr(${column}, 1, ${needle.length}) = ${needle}`;
     case 'endswith':
-      return sql<boolean>`(length(${column}) >= ${wanted.length} and substr(${column}, length(${column}) - ${wanted.length} + 1) = ${wanted})`;
+      return sql<boolean>`(length(${column}) >= ${needle.length} and substr(${column}, length(${column}) - ${needle.length} + 1) = ${needle})`;
     default:
       return undefined;
   }

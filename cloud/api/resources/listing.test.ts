@@ -97,7 +97,7 @@ describe.each(engines)('listings on %s', (engine) => {
     expect(await ids(text)).toBe(expected);
   });
 
-  it('give every row once, page by page, whatever the order', async () => {
+  it('return every row exactly once across pages, in any sort order', async () => {
     for (const sort of ['size:asc,name:desc', 'name:desc,size:desc', 'size:desc', 'name:asc']) {
       const all = await ids(`sort=${sort}`);
       for (const limit of [1, 2, 3]) {
@@ -113,7 +113,7 @@ describe.each(engines)('listings on %s', (engine) => {
     }
   });
 
-  it('continue after a marker that the filters exclude, and treat an unknown one as the API says', async () => {
+  it('continue after a filtered-out marker, and handle an unknown marker as configured', async () => {
     expect(await ids('enabled=true&marker=2')).toBe('34');
     expect(await ids('marker=gone')).toBe('');
     expect((await list('marker=gone', { unknownMarker: 'first-page' })).rows).toEqual(rows);
@@ -148,7 +148,7 @@ describe.each(engines)('listings on %s', (engine) => {
     await db.deleteFrom('thing').where('project_id', '=', 'many').execute();
   });
 
-  it('refuse what they cannot do', async () => {
+  it('reject unsupported sort keys, filters and limits', async () => {
     const said = (text: string) =>
       list(text).then(
         () => 'nothing',
@@ -161,7 +161,7 @@ describe.each(engines)('listings on %s', (engine) => {
   });
 });
 
-it('fields choose what is shown', () => {
+it('the fields parameter selects the returned fields', () => {
   const view = { id: '1', name: 'x', size: 3 };
   expect(pickFields(view, new URLSearchParams('fields=id,size'))).toEqual({ id: '1', size: 3 });
   expect(pickFields(view, new URLSearchParams('fields=id&fields=name'))).toEqual({

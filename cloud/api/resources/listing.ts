@@ -1,4 +1,4 @@
-/** Listings that are declared as data: from a query string to the filters, order and limit of a page. */
+/** Parses a listing's query string into filters, a sort order and a limit. */
 import { type RawBuilder, sql } from 'kysely';
 import { conditionOf, type FilterKind } from './filters.ts';
 import type { Sort } from './paging.ts';
@@ -7,14 +7,14 @@ import { wholeNumber } from './query-arguments.ts';
 export interface ListingRules {
   readonly table: string;
   /**
-   * Query parameter (a column) → how it compares: `text` by `name=x`, `name__contains=x` and its like, `flag` by true/false,
-   * `number` by whole numbers. A column of another name is named after a colon: `text:project_id`.
+   * The kind of each filter, by query parameter. `text` also accepts `name__contains=x` and the
+   * like. A column with another name follows a colon: `text:project_id`.
    */
   readonly filters: Readonly<Record<string, FilterKind | `${FilterKind}:${string}`>>;
   /** Filters also take `in:`, `eq:`, `neq:`, `gt:`, `gte:`, `lt:`, `lte:` before their value. */
   readonly operators?: boolean;
   readonly sortKeys: readonly string[];
-  /** Columns of sort keys that are called otherwise. */
+  /** Maps sort keys to columns, where the names differ. */
   readonly columns?: Readonly<Record<string, string>>;
   readonly defaultSort: string;
   readonly defaultDescending?: boolean;
@@ -23,7 +23,7 @@ export interface ListingRules {
 
 const sortsMax = 8;
 
-/** Reads what the query string says; parameters that are not filters of this listing are ignored, as upstream does. */
+/** Ignores unknown parameters, as upstream does. */
 export function parseListing(
   query: URLSearchParams,
   rules: ListingRules,
@@ -40,12 +40,12 @@ export function parseListing(
     const condition = conditionOf({ kind, name, reference, comparator, value, operators, refuse });
     if (condition !== undefined) where.push(condition);
   }
-  const asked = wholeNumber(query.get('limit'), () => refuse('limit must be a whole number.'));
-  const limit = Math.min(asked || rules.limitMax, rules.limitMax);
+  const requested = wholeNumber(query.get('limit'), () => refuse('limit must be a whole number.'));
+  const limit = Math.min(requested || rules.limitMax, rules.limitMax);
   return { query, where, order: sortsOf(query, rules, refuse), limit };
 }
 
-/** `sort=a:asc,b:desc`, or `sort_key=a&sort_dir=asc&sort_key=b` in the older way, or what is usual. */
+/** Accepts `sort=a:asc,b:desc` and the legacy `sort_key=a&sort_dir=asc&sort_key=b`. */
 function sortsOf(
   query: URLSearchParams,
   rules: ListingRules,
@@ -58,9 +58,9 @@ function sortsOf(
     together === null
       ? query.getAll('sort_key').map((key, at) => [key, directions[at] ?? directions.at(-1)])
       : together.split(',').map((part) => part.split(':'));
-  const asked = pairs.length === 0 ? [[rules.defaultSort, directions[0]]] : pairs;
-  if (asked.length > sortsMax) throw refuse(`Too many sort keys. Use at most ${sortsMax}.`);
-  const sorts = asked.map(([key = '', direction = usual]): Sort => {
+  const requested = pairs.length === 0 ? [[rules.defaultSort, directions[0]]] : pairs;
+  if (requested.length > sortsMax) throw refuse(`Too many sort keys. Use at most ${sortsMax}.`);
+  const sorts = requested.map(([key = '', direction = usual]): Sort => {
     if (!rules.sortKeys.includes(key))
       throw refuse(`Cannot sort by ${key.slice(0, 64)}. Use one of: ${rules.sortKeys.join(', ')}.`);
     if (direction !== 'asc' && direction !== 'desc')
@@ -70,7 +70,7 @@ function sortsOf(
   return [...sorts, ['id', sorts.at(-1)?.[1] ?? usual]];
 }
 
-/** `fields=id,name` or `fields=id&fields=name`: only these members of what would be answered; all when nothing is asked for. */
+/** Applies `fields=id,name` or `fields=id&fields=name`; without it, returns all fields. */
 export function pickFields<V extends object>(view: V, query: URLSearchParams): Partial<V> {
   const names = query.getAll('fields').flatMap((value) => value.split(','));
   if (names.length === 0) return view;

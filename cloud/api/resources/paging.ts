@@ -1,10 +1,9 @@
 /**
- * Keyset pagination in the database, shared by every API. A page continues after the sort values of the marker's row, so pages
- * neither repeat nor skip rows while others are created and deleted. Null sorts below every value on both engines.
+ * Keyset pagination for all APIs. A page continues after the sort values of the marker's row, so
+ * concurrent changes neither repeat nor skip rows. Null sorts lowest on both engines.
  */
 import { type RawBuilder, type SelectQueryBuilder, sql } from 'kysely';
 
-/** A column's name, or an expression. */
 export type SortColumn = string | RawBuilder<unknown>;
 export type Direction = 'asc' | 'desc';
 export type Sort = readonly [column: SortColumn, direction: Direction];
@@ -19,11 +18,11 @@ export interface Paging<DB, TB extends keyof DB, R, T = R> {
   readonly offset?: number | undefined;
   /** Overrides the query's marker. */
   readonly marker?: string | null;
-  /** The column that markers name; `id` by default. */
+  /** The column that a marker refers to; `id` by default. */
   readonly markerColumn?: string;
-  /** Where the marker is looked up. By default that is the listed statement without `where`: a marker need not match the filters. */
+  /** Where to look up the marker; by default the listed query without its filters. */
   readonly markerAmong?: SelectQueryBuilder<DB, TB, unknown>;
-  /** For a marker that is not found: the API's error, or the first page. By default the page is empty. */
+  /** The API's error, or the first page. By default an unknown marker gives an empty page. */
   readonly unknownMarker?: ((marker: string) => Error) | 'first-page';
   /** Filters a batch by what SQL cannot compute. Batches are read until the page is full. */
   readonly keep?: ((batch: readonly R[]) => readonly T[] | Promise<readonly T[]>) | undefined;
@@ -66,27 +65,27 @@ export async function readPage<DB, TB extends keyof DB, R extends object, T exte
   const remaining = () => (position ? matching.where(after(keys, position)) : matching);
   const ordered = () => remaining().orderBy(sql.join(keys.map(({ order }) => order)));
 
-  let found: T[] = [];
+  let results: T[] = [];
   let count = 0;
   if (keep === undefined) {
     const page = ordered().limit(limit + 1);
     // Without `keep`, T is R.
-    found = (await page.offset(offset).execute()) as object[] as T[];
+    results = (await page.offset(offset).execute()) as object[] as T[];
     if (counted) count = await countOf(remaining());
   } else {
     let size = Math.min(Math.max(offset + limit + 1, batchRowsMin), batchRowsMax);
-    while (counted || found.length <= limit) {
+    while (counted || results.length <= limit) {
       const batch = (await ordered().select(positions).limit(size).execute()) as R[];
       for (const row of batch) position = takePosition(row, keys);
       for (const row of await keep(batch))
-        if (count++ >= offset && found.length <= limit) found.push(row);
+        if (count++ >= offset && results.length <= limit) results.push(row);
       if (batch.length < size) break;
       size = Math.min(4 * size, batchRowsMax);
     }
   }
-  const last = found.length > limit || paging.linksFullPage ? found[limit - 1] : undefined;
+  const last = results.length > limit || paging.linksFullPage ? results[limit - 1] : undefined;
   const next = last && nextQuery(query, String(Reflect.get(last, markerColumn)));
-  return { rows: found.slice(0, limit), next, count: counted ? count : undefined };
+  return { rows: results.slice(0, limit), next, count: counted ? count : undefined };
 }
 
 async function countOf<DB, TB extends keyof DB>(rows: SelectQueryBuilder<DB, TB, unknown>) {
@@ -111,14 +110,14 @@ function sortKeys(sorts: readonly Sort[]) {
   });
 }
 
-/** Removes the sort values that were selected beside a row's own columns, and returns them. */
+/** Removes the extra sort values from a selected row, and returns them. */
 function takePosition(row: object, keys: SortKeys): unknown[] {
   const position = keys.map(({ alias }): unknown => Reflect.get(row, alias));
   for (const { alias } of keys) Reflect.deleteProperty(row, alias);
   return position;
 }
 
-/** Rows beyond a position in the first key, or equal in it and beyond in the other keys. */
+/** Rows after the position in the first key, or equal in it and after it in the others. */
 function after(keys: SortKeys, position: readonly unknown[]): RawBuilder<boolean> {
   return keys.reduceRight((rest, { value, descending, nullable }, index) => {
     const at = position[index];
@@ -132,7 +131,6 @@ function after(keys: SortKeys, position: readonly unknown[]): RawBuilder<boolean
   }, sql<boolean>`1 = 0`);
 }
 
-/** The same query, continuing after `marker`. */
 export function nextQuery(query: URLSearchParams, marker: string): string {
   const following = new URLSearchParams(query);
   following.delete('offset');
@@ -140,7 +138,7 @@ export function nextQuery(query: URLSearchParams, marker: string): string {
   return `?${following}`;
 }
 
-/** `servers_links` and the like: the URL of the next page, from its query string. */
+/** The `servers_links` style of link to the next page. */
 export function nextLinks(
   request: { readonly baseUrl: string; readonly url: string },
   next: string | undefined,

@@ -61,7 +61,7 @@ const call = async (method: string, path: string, body?: unknown) => {
   return [answer.status, answer.body];
 };
 
-it('reads, merges and replaces the whole, and shows, sets and deletes each key', async () => {
+it('reads, merges and replaces all properties, and shows, sets and deletes one key', async () => {
   stored = { a: '1' };
   const path = '/whole/x/metadata';
   expect(await call('POST', path, { metadata: { b: 2 } })).toEqual([
@@ -79,7 +79,7 @@ it('reads, merges and replaces the whole, and shows, sets and deletes each key',
   expect(stored).toEqual({ z: 'z' });
 });
 
-it('refuses keys that are not there, and bodies about another key', async () => {
+it("rejects missing keys, and a body whose key differs from the path's", async () => {
   stored = { a: '1' };
   const path = '/whole/x/metadata';
   const statuses = [
@@ -93,7 +93,7 @@ it('refuses keys that are not there, and bodies about another key', async () => 
   expect(stored).toEqual({ a: '1' });
 });
 
-it('has pairs without a member around them, and no route without a policy', async () => {
+it('supports unwrapped pairs, and omits routes that have no policy', async () => {
   stored = { a: '1' };
   expect(await call('POST', '/bare/specs', { specs: { b: '2' } })).toEqual([
     202,

@@ -1,17 +1,13 @@
-/**
- * Key-value properties of a resource (metadata, extra specs): the whole is read, merged and replaced, and each key is shown, set and
- * deleted. One declaration makes the six routes.
- */
+/** Generates the six routes for a resource's key-value properties (metadata, extra specs). */
 import Type, { type TSchema } from 'typebox';
 import type { ApiReply, Method } from '../routes.ts';
 import { parameter } from './caller.ts';
 
-/** Texts by key; some services keep null for a key without a value. */
+/** Some services store null for a key without a value. */
 export type Pairs = Readonly<Record<string, string | null>>;
 
 type Verb = 'list' | 'merge' | 'replace' | 'show' | 'set' | 'delete';
 
-/** What a service's own declarer of routes is given. */
 export interface PropertyRoute<Q> {
   readonly method: Method;
   readonly path: string;
@@ -21,29 +17,28 @@ export interface PropertyRoute<Q> {
 }
 
 export interface Properties<Q, R> {
-  /** Adds what the service's routes share, such as targets and versions. */
+  /** Adds the options that the service's routes share, such as targets and versions. */
   route(declaration: PropertyRoute<Q>): R;
   readonly path: string;
-  /** The member around the whole, such as `metadata`. */
+  /** The key that wraps all pairs, such as `metadata`. */
   readonly member: string;
-  /** The member around a single pair, such as `meta`; without it the pair stands by itself. */
+  /** The key that wraps a single pair, such as `meta`; without it the pair is unwrapped. */
   readonly single?: string;
-  /** Schema of pairs in a body, and of a single one where that is narrower. */
+  /** The schema of pairs in a body; a single pair may have a stricter one. */
   readonly pairs: TSchema;
   readonly pair?: TSchema;
   /** A verb without a policy has no route. */
   readonly policies: Readonly<Partial<Record<Verb, string>>>;
-  /** 200 unless said. */
+  /** Defaults to 200. */
   readonly statuses?: Readonly<Partial<Record<Verb, number>>>;
-  /** Whether a merge answers with what was given, instead of with all there is then. */
+  /** Whether a merge returns the request's pairs instead of the resulting ones. */
   readonly echoes?: boolean;
   read(request: Q): Promise<Pairs>;
-  /** Stores what `after` makes of the present pairs, and returns that; `given` is what the request brought. */
-  change(request: Q, after: (present: Pairs) => Pairs, given: Pairs): Promise<Pairs>;
+  /** Stores and returns `after(present)`. `input` holds the pairs of the request. */
+  change(request: Q, after: (present: Pairs) => Pairs, input: Pairs): Promise<Pairs>;
   headers?(request: Q, present: Pairs): Readonly<Record<string, string>>;
-  /** The failure for a key that is not there. */
   missing(request: Q, key: string): Error;
-  /** The failure for a body that holds another pair than the path names, or `count` of them. */
+  /** For a body whose key differs from the path's, or that has `count` pairs instead of one. */
   mismatched(count: number): Error;
 }
 
@@ -55,7 +50,7 @@ export function propertyRoutes<Q extends { readonly params: Readonly<Record<stri
     name === undefined ? schema : Type.Object({ [name]: schema }, { additionalProperties: false });
   const whole = wrapped(member, of.pairs);
   const one = wrapped(single, of.pair ?? of.pairs);
-  // The server has checked the body against the schema that the route has.
+  // The server has validated the body against the route's schema.
   const pairsIn = (body: unknown, name: string | undefined): Pairs => {
     const pairs = name === undefined ? body : (body as Readonly<Record<string, unknown>>)[name];
     return textsOf(pairs as Readonly<Record<string, string | number | null>>);
@@ -81,9 +76,9 @@ export function propertyRoutes<Q extends { readonly params: Readonly<Record<stri
       path,
       body: whole,
       handle: async (request) => {
-        const given = pairsIn(request.body, member);
-        const all = await of.change(request, (present) => ({ ...present, ...given }), given);
-        return { body: { [member]: of.echoes === true ? given : all } };
+        const input = pairsIn(request.body, member);
+        const all = await of.change(request, (present) => ({ ...present, ...input }), input);
+        return { body: { [member]: of.echoes === true ? input : all } };
       },
     },
     replace: {
@@ -91,8 +86,8 @@ export function propertyRoutes<Q extends { readonly params: Readonly<Record<stri
       path,
       body: whole,
       handle: async (request) => {
-        const given = pairsIn(request.body, member);
-        return { body: { [member]: await of.change(request, () => given, given) } };
+        const input = pairsIn(request.body, member);
+        return { body: { [member]: await of.change(request, () => input, input) } };
       },
     },
     show: {
@@ -109,12 +104,12 @@ export function propertyRoutes<Q extends { readonly params: Readonly<Record<stri
       path: `${path}/:key`,
       body: one,
       handle: async (request) => {
-        const given = pairsIn(request.body, single);
-        const names = Object.keys(given);
+        const input = pairsIn(request.body, single);
+        const names = Object.keys(input);
         if (names.length !== 1 || names[0] !== parameter(request, 'key'))
           throw of.mismatched(names.length);
-        await of.change(request, (present) => ({ ...present, ...given }), given);
-        return { body: pairReply(given) };
+        await of.change(request, (present) => ({ ...present, ...input }), input);
+        return { body: pairReply(input) };
       },
     },
     delete: {
@@ -122,7 +117,7 @@ export function propertyRoutes<Q extends { readonly params: Readonly<Record<stri
       path: `${path}/:key`,
       handle: async (request) => {
         const without = (present: Pairs) => {
-          const { [keyIn(request, present)]: _gone, ...rest } = present;
+          const { [keyIn(request, present)]: _removed, ...rest } = present;
           return rest;
         };
         await of.change(request, without, {});
@@ -145,7 +140,7 @@ export function propertyRoutes<Q extends { readonly params: Readonly<Record<stri
   });
 }
 
-/** Some APIs take numbers where they keep texts. */
+/** Some APIs accept numbers and store them as strings. */
 const textsOf = (pairs: Readonly<Record<string, string | number | null>>): Pairs =>
   Object.fromEntries(
     Object.entries(pairs).map(([key, value]) => [key, value === null ? null : String(value)]),

@@ -1,4 +1,4 @@
-/** Arguments in a query string, for APIs that refuse what they do not understand. */
+/** Strict parsing of query parameters. */
 import { invalid } from '../failures.ts';
 
 export function refuseUnknownArguments(query: URLSearchParams, known: readonly string[]): void {
@@ -18,9 +18,9 @@ export function parseFlag(text: string): boolean | undefined {
 /** OpenStack's tag filters, each a comma-separated list. */
 export const tagFilters = ['tags', 'tags-any', 'not-tags', 'not-tags-any'];
 
-/** The test of a resource's tags; `wanted` gives the tags that a filter names. */
-export function tagFilter(wanted: (filter: string) => readonly string[]) {
-  const [all = [], any = [], notAll = [], notAny = []] = tagFilters.map(wanted);
+/** Returns a predicate over a resource's tags; `tagsIn` returns the tags of one filter. */
+export function tagFilter(tagsIn: (filter: string) => readonly string[]) {
+  const [all = [], any = [], notAll = [], notAny = []] = tagFilters.map(tagsIn);
   return (tags: readonly unknown[]): boolean => {
     const has = (tag: string) => tags.includes(tag);
     const isExcluded = notAny.some(has) || (notAll.length > 0 && notAll.every(has));

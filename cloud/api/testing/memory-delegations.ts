@@ -1,4 +1,4 @@
-/** Delegations of test users, whose token is their name. `admin` has a role that the others lack; without it the token is `admin as member`. */
+/** In-memory delegations of test users. `admin` without its role becomes `admin as member`. */
 
 const lowered = ' as member';
 const prefix = 'by user-';
@@ -8,7 +8,6 @@ const isAdmin = (delegation: string) => delegation === `${prefix}admin`;
 const asMember = (delegation: string) => (isAdmin(delegation) ? delegation + lowered : delegation);
 
 export function memoryDelegations() {
-  /** Users whose delegations have ended. */
   const ended = new Set<string>();
   return {
     ended,

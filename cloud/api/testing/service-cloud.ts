@@ -1,4 +1,4 @@
-/** A service on a scratch database and a random port, asked by people whose tokens say who they are; for tests. */
+/** Starts a service for tests, on a scratch database and a random port, with fixed test users. */
 
 import {
   createOperations,
@@ -26,7 +26,7 @@ import { type ApiServer, type ApiServerOptions, startApiServer } from '../index.
 
 export const projects = { one: '1'.repeat(32), two: '2'.repeat(32) };
 
-/** Token → who that is. */
+/** By token. */
 const people: Readonly<Record<string, readonly [projectId: string, roles: readonly string[]]>> = {
   admin: [projects.one, ['admin', 'member', 'reader']],
   member: [projects.one, ['member', 'reader']],
@@ -35,7 +35,7 @@ const people: Readonly<Record<string, readonly [projectId: string, roles: readon
   other: [projects.two, ['member', 'reader']],
 };
 
-/** Whoever bears the token `admin`, `member`, `colleague`, `reader` or `other`; nobody by any other. */
+/** The user of the token `admin`, `member`, `colleague`, `reader` or `other`. */
 export function personOf(token: string) {
   const person = Object.hasOwn(people, token) ? people[token] : undefined;
   if (person === undefined) return undefined;
@@ -45,7 +45,7 @@ export function personOf(token: string) {
   return { token, userId, projectId, isAdmin: roles.includes('admin'), credentials };
 }
 
-/** Whoever a token such as `PROJECT/member,reader/USER` says. */
+/** Parses a token such as `PROJECT/member,reader/USER`. */
 export async function bearerOf(token: string) {
   const [project = '', roles = '', user = 'user'] = token.split('/');
   if (roles === '') return undefined;
@@ -54,7 +54,6 @@ export async function bearerOf(token: string) {
   return { userId: user, projectId, credentials };
 }
 
-/** What the service is made of. */
 export interface ServiceParts {
   readonly state: State;
   readonly operations: Operations;
@@ -68,7 +67,7 @@ export interface Answer {
   readonly status: number;
   readonly headers: Headers;
   readonly text: string;
-  /** Parsed; `undefined` when it is no JSON. */
+  /** Undefined if the body is not JSON. */
   // biome-ignore lint/suspicious/noExplicitAny: a parsed answer has whatever shape the API gave it
   readonly body: any;
 }
@@ -83,30 +82,30 @@ export type Call = (
 
 export interface ServiceCloud<S> extends ServiceParts {
   readonly server: ApiServer;
-  /** What `start` has made. */
+  /** The result of `start`. */
   readonly made: S;
-  /** Texts are sent as they are, everything else as JSON. */
+  /** Sends strings unchanged, and anything else as JSON. */
   readonly call: Call;
-  /** Resolves when no operation is at work any more. */
+  /** Resolves when no operation is unfinished. */
   settled(): Promise<void>;
   close(): Promise<void>;
 }
 
 export interface ServiceCloudOptions<S> {
   readonly engine?: EngineName;
-  /** A database that outlives this cloud, in place of a new one. */
+  /** An existing database, which outlives this cloud. */
   readonly database?: TestDatabase;
   readonly clock?: Clock;
-  /** Beside those of operations and quotas. */
+  /** In addition to those of operations and quotas. */
   readonly migrations: readonly ModuleMigrations[];
-  /** Told where operations could die. */
+  /** Called at each crash point of an operation. */
   readonly reached?: (point: string) => void;
-  /** Makes the service before operations begin. */
+  /** Creates the service, before operations start. */
   start(
     parts: ServiceParts,
   ): Promise<S & Pick<ApiServerOptions, 'services' | 'rawHandlers' | 'upgrades'>>;
-  /** Asked when everything has ended, before the database goes. */
-  check?(state: State, made: S): Promise<void>;
+  /** Runs after shutdown, before the database is removed. */
+  check?(state: State, instance: S): Promise<void>;
 }
 
 export async function startServiceCloud<S>(
@@ -131,9 +130,9 @@ export async function startServiceCloud<S>(
     ...common,
   });
   const parts = { state, operations, quotas: createQuotas(state), ...common };
-  const made = await options.start(parts);
+  const instance = await options.start(parts);
   await operations.open();
-  const { services, rawHandlers, upgrades } = made;
+  const { services, rawHandlers, upgrades } = instance;
   const server = await startApiServer({
     services,
     ...(rawHandlers === undefined ? {} : { rawHandlers }),
@@ -146,7 +145,7 @@ export async function startServiceCloud<S>(
   return {
     ...parts,
     server,
-    made,
+    made: instance,
     call: callerAt(server.url),
     settled: async () => {
       const open = await state.db
@@ -160,7 +159,7 @@ export async function startServiceCloud<S>(
     close: async () => {
       await server.close();
       await operations.close();
-      await options.check?.(state, made);
+      await options.check?.(state, instance);
       if (options.database === undefined) await database.remove();
     },
   };

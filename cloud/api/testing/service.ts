@@ -1,4 +1,4 @@
-/** A service in a dialect of its own on a random port, for tests of the machinery. */
+/** A minimal service on a random port, for tests of the API framework. */
 import { createMetrics, silentLogger, systemClock, systemRandom } from '#common';
 import type { FailureTable } from '../failures.ts';
 import {
@@ -11,10 +11,10 @@ import {
   startApiServer,
 } from '../index.ts';
 
-const say = (status: number, words: string) => ({
+const say = (status: number, message: string) => ({
   kind: 'invalid' as const,
   status,
-  say: (facts: Readonly<Record<string, unknown>>) => String(facts.detail ?? words),
+  say: (facts: Readonly<Record<string, unknown>>) => String(facts.detail ?? message),
 });
 
 export const testFailures = {

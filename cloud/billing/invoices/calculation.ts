@@ -1,4 +1,4 @@
-/** An invoice line as a sum of quantities times prices, from which a reader gets exactly the line's amount. */
+/** Splits an invoice line into quantities times prices that add up exactly to its amount. */
 import type { Charge } from '../money/charge.ts';
 import { type Decimal, decimalText, type Fraction, Sum, shortText } from '../money/exact.ts';
 import { type Tier, unitOf } from '../money/price-book.ts';
@@ -19,7 +19,7 @@ interface ExactPart extends Pick<LinePart, 'label' | 'unit'> {
 /** Enough for prices of 18 digits. */
 const placesMax = 80;
 
-/** The charge must cover one project and one month. Quantities get six decimal places, or as many as the amount needs. */
+/** For one project and month. Quantities get six decimal places, or more if needed. */
 export function partsOf(charge: Charge, digits: number): readonly LinePart[] {
   const parts = exactParts(charge);
   const amount = charge.amount.units(digits);

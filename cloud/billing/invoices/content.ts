@@ -1,4 +1,4 @@
-/** What stands on an invoice: a project's month line by line, taxes, and credits that pay a part. Every amount is a whole number of the currency's last place. */
+/** The lines, taxes and credits of an invoice. Amounts are in the currency's minor unit. */
 import { isoDate } from '#common';
 
 import type { BillingCore } from '../core.ts';
@@ -19,11 +19,11 @@ export interface PaidByCredit {
   readonly amount: string;
 }
 
-/** As they were when the invoice was issued. */
+/** A snapshot from when the invoice was issued. */
 export interface Terms {
   readonly customer: Customer | undefined;
   readonly credits: readonly PaidByCredit[];
-  /** Absent in format 1, which shows no calculations. An issued invoice keeps its format, because its digest covers the bytes. */
+  /** Absent in format 1. An issued invoice keeps its format, since its digest covers the bytes. */
   readonly format?: typeof currentFormat;
 }
 
@@ -78,7 +78,7 @@ export function monthOf(text: string): { readonly fromUs: number; readonly toUs:
   return { fromUs, toUs: monthStartUs(fromUs, 1) };
 }
 
-/** Of a credit note everything is negative. */
+/** All amounts of a credit note are negative. */
 export async function contentOf(
   core: Pick<BillingCore, 'costs' | 'priceBooks'>,
   head: Head,
@@ -149,7 +149,7 @@ export const shownTaxes = ({ taxes }: Content, { format }: Terms): readonly Tax[
 export const plainPart = ({ parts }: InvoiceLine): LinePart | undefined =>
   parts.find(({ label }) => label === '');
 
-/** What credits have paid of it, and what is left to pay. */
+/** The amount paid by credits, and the amount due. */
 export function settled(
   { corrects, digits, total }: Pick<Content, 'digits' | 'total'> & Pick<Head, 'corrects'>,
   { credits }: Terms,
@@ -162,7 +162,7 @@ export function settled(
   return { credits: paid, due: paid.reduce((sum, { amount }) => sum + amount, total) };
 }
 
-/** Of an amount as it is stored, which has no more places than the currency. */
+/** Converts a stored amount, which has no more decimal places than the currency. */
 export function unitsOf(text: string, digits: number): bigint {
   const [whole = '0', fraction = ''] = text.split('.');
   return BigInt(whole + fraction.slice(0, digits).padEnd(digits, '0'));

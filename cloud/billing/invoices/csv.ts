@@ -1,4 +1,4 @@
-/** An invoice as CSV. Format 2 appends columns to format 1, and its rows still add up to the total. */
+/** An invoice as CSV. Format 2 appends columns to format 1; its rows still sum to the total. */
 import { decimalText, shortText, withoutTrailingZeros } from '../money/exact.ts';
 import {
   type Content,
@@ -94,7 +94,7 @@ function taxCells(content: Content, { percent, net }: Tax): Row {
 const signed = ({ head }: Content, sum: string): string =>
   head.corrects === null ? sum : `(${sum}) * -1`;
 
-/** RFC 4180; what a spreadsheet would take for a formula is text. */
+/** RFC 4180 quoting. Values that a spreadsheet would run as a formula are escaped. */
 function cell(text: string): string {
   const safe = /^(?:[=+@\t\r]|-(?![\d.]+$))/.test(text) ? `'${text}` : text;
   return /[",\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;

@@ -1,4 +1,4 @@
-/** Invoices as PDF, drawn by a thread that ends when there is nothing to draw: fonts take time and memory. */
+/** Renders PDF invoices in a thread that exits when idle, since fonts take time and memory. */
 import { fileURLToPath } from 'node:url';
 import { Piscina } from 'piscina';
 import { currentTenant, FairGate } from '#common';

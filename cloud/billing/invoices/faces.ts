@@ -1,4 +1,4 @@
-/** Fonts for texts in any script: DejaVu comes along, and has Latin, Greek, Cyrillic, Arabic, Hebrew and more; others are those of the machine. */
+/** Fonts for invoices: the bundled DejaVu, and system fonts for scripts that it does not cover. */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -7,17 +7,17 @@ import { type Font, type FontCollection, openSync } from 'fontkit';
 export interface Face {
   readonly name: string;
   readonly file: string;
-  /** Which font of a file that has several. */
+  /** The font's name within a collection file. */
   readonly within: string | undefined;
   has(character: number): boolean;
 }
 
 const run = promisify(execFile);
-const lookTimeoutMs = 5_000;
-/** So many scripts one invoice may have beside those of DejaVu. */
+const lookupTimeoutMs = 5_000;
+/** Fallback fonts per invoice. */
 const othersMax = 8;
-/** Each look starts a program; a machine without the fonts for a text would be asked for every sign of it. */
-const looksMax = 16;
+/** Each lookup runs a program, which would otherwise happen for every unsupported character. */
+const lookupsMax = 16;
 
 const known = new Map<string, Face>();
 
@@ -27,8 +27,8 @@ export const bold = () =>
   faceOf('bold', fileURLToPath(import.meta.resolve('dejavu-fonts-ttf/ttf/DejaVuSans-Bold.ttf')));
 
 function faceOf(name: string, file: string, within?: string): Face {
-  const found = known.get(name);
-  if (found !== undefined) return found;
+  const cached = known.get(name);
+  if (cached !== undefined) return cached;
   const opened: Font | FontCollection = openSync(file, within);
   const font = 'fonts' in opened ? opened.fonts[0] : opened;
   const face = {
@@ -41,15 +41,15 @@ function faceOf(name: string, file: string, within?: string): Face {
   return face;
 }
 
-/** Those that the machine has for what DejaVu lacks; where it has none, signs stay empty boxes. */
+/** System fonts for characters that DejaVu does not have. Others print as empty boxes. */
 export async function othersFor(text: string): Promise<readonly Face[]> {
   const others: Face[] = [];
-  const lacking = new Set(Array.from(text, (sign) => sign.codePointAt(0) ?? 0));
-  let looks = 0;
-  for (const character of lacking) {
-    if (others.length === othersMax || looks === looksMax) break;
+  const characters = new Set(Array.from(text, (symbol) => symbol.codePointAt(0) ?? 0));
+  let lookups = 0;
+  for (const character of characters) {
+    if (others.length === othersMax || lookups === lookupsMax) break;
     if (character < 0x20 || [plain(), ...others].some((face) => face.has(character))) continue;
-    looks++;
+    lookups++;
     const face = await systemFace(character);
     if (face?.has(character) === true) others.push(face);
   }
@@ -60,13 +60,13 @@ async function systemFace(character: number): Promise<Face | undefined> {
   const pattern = `:charset=${character.toString(16)}`;
   try {
     const { stdout } = await run('fc-match', ['--format', '%{file}\n%{postscriptname}', pattern], {
-      timeout: lookTimeoutMs,
+      timeout: lookupTimeoutMs,
     });
     const [file = '', within = ''] = stdout.split('\n');
     if (!/\.(ttf|otf|ttc)$/i.test(file)) return undefined;
     return faceOf(`${file} ${within}`, file, /ttc$/i.test(file) ? within : undefined);
   } catch {
-    // No fontconfig, or a font that cannot be read: the invoice is drawn without it.
+    // Without fontconfig or a readable font, the invoice is rendered without the fallback.
     return undefined;
   }
 }

@@ -1,7 +1,6 @@
 /**
- * Invoices: a project's month, written down as CSV that can be recomputed to the byte.
- *
- * What is kept of one is its number, its digests, the price book that was in force and its terms; the lines follow from the usage, which is kept for good.
+ * Issues, corrects and verifies invoices. Only the number, digests, price book version and terms
+ * are stored; the lines are recomputed, byte for byte, from usage, which is never deleted.
  */
 import { createHash } from 'node:crypto';
 import { findRow, insertRows, updateRows } from '#cloud/state';
@@ -25,7 +24,7 @@ export interface Written {
   readonly terms: Terms;
 }
 
-/** What was issued, or would be now. */
+/** Computes an issued invoice, or a preview. */
 export async function written(core: BillingCore, row: InvoiceRow | Head): Promise<Written> {
   if ('terms' in row) {
     const terms = termsIn(row);
@@ -44,7 +43,7 @@ const termsIn = ({ terms }: Pick<InvoiceRow, 'terms'>): Terms =>
 
 const digestOf = (text: string) => createHash('sha256').update(text).digest('hex');
 
-/** Of a month that is over, once. */
+/** The month must have ended, and is invoiced only once. */
 export async function issue(
   core: BillingCore,
   projectId: string,
@@ -76,7 +75,7 @@ export async function issue(
   });
 }
 
-/** Takes an invoice back by a credit note, after which the month can have another one. */
+/** Reverses an invoice with a credit note, after which the month can be invoiced again. */
 export async function correct(core: BillingCore, number: number): Promise<InvoiceRow> {
   const corrected = await found(core.db, number);
   const { project_id, month, price_book } = corrected;
@@ -139,7 +138,7 @@ async function add(core: BillingCore, tx: Tx, { content, terms }: Written): Prom
   return row;
 }
 
-/** Recomputes it; what differs from when it was issued, if anything does. */
+/** Recomputes an invoice and reports any difference from when it was issued. */
 export async function verify(core: BillingCore, number: number) {
   const row = await found(core.db, number);
   const { content, terms } = await written(core, row);

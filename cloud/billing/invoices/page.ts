@@ -1,4 +1,4 @@
-/** An invoice as a page that prints. */
+/** Renders an invoice as printable HTML. */
 import { columns, type Sheet } from './sheet.ts';
 
 const escapes: Readonly<Record<string, string>> = {
@@ -7,7 +7,7 @@ const escapes: Readonly<Record<string, string>> = {
   '>': '&gt;',
   '"': '&quot;',
 };
-const text = (given: string) => given.replace(/[&<>"]/g, (sign) => escapes[sign] ?? sign);
+const text = (raw: string) => raw.replace(/[&<>"]/g, (sign) => escapes[sign] ?? sign);
 
 const style = `
   @page { size: A4; margin: 20mm }

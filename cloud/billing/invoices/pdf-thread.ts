@@ -1,4 +1,4 @@
-/** Draws invoices beside whoever serves requests. */
+/** The worker thread that renders PDF invoices. */
 import { pdfOf } from './pdf.ts';
 import type { Sheet } from './sheet.ts';
 

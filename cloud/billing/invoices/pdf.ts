@@ -1,4 +1,4 @@
-/** An invoice as PDF. Large: whoever wants one imports it then. */
+/** Renders an invoice as PDF. Import it lazily: its dependencies are large. */
 import PdfDocument from 'pdfkit';
 import { bold, type Face, othersFor, plain } from './faces.ts';
 import { piecesOf } from './pieces.ts';
@@ -10,8 +10,8 @@ const margin = 56;
 const breadth = 483;
 const bottom = 770;
 const lineHeight = 1.45;
-/** Where each column begins, and how broad it is. */
-const places = [
+/** The offset and width of each column. */
+const columnBounds = [
   [0, 190],
   [195, 130],
   [330, 65],
@@ -78,7 +78,7 @@ interface Block {
   readonly atEnd?: boolean;
 }
 
-/** Without them each word would be shaped alone, and words of Arabic stand in the wrong order. */
+/** Without features each word is shaped separately, which reverses the order of Arabic words. */
 const features = ['kern', 'liga'] as never;
 
 class Pen {
@@ -113,7 +113,7 @@ class Pen {
     const top = this.y;
     let end = top;
     for (const [at, text] of cells.entries()) {
-      const [x = 0, width = 0] = places[at] ?? [];
+      const [x = 0, width = 0] = columnBounds[at] ?? [];
       this.y = top;
       this.paragraph(text, { x, width, size: 8.5, isBold, atEnd: at > 0 });
       end = Math.max(end, this.y);
@@ -135,7 +135,7 @@ class Pen {
     }
   }
 
-  /** Broken between words, and within those that are longer than a line. */
+  /** Wraps between words, and inside words that are longer than a line. */
   private lines(text: string, block: Block): readonly string[] {
     const lines: string[] = [];
     let line = '';

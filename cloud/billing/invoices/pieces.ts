@@ -1,4 +1,4 @@
-/** A line of text as pieces that have one font and one direction each, from left to right as they are seen. */
+/** Splits a line of text into runs of one font and direction, in visual order. */
 import type { Face } from './faces.ts';
 
 export interface Piece {
@@ -16,7 +16,7 @@ export function piecesOf(text: string, faces: readonly Face[]): readonly Piece[]
   for (const sign of text) {
     const character = sign.codePointAt(0) ?? 0;
     const last = pieces.at(-1);
-    // Spaces and marks go on with what they follow.
+    // Spaces and punctuation continue the preceding run.
     const goesOn = neutral.test(sign) && last?.face.has(character) === true;
     const face = goesOn ? last.face : (faces.find((one) => one.has(character)) ?? usual);
     const isLeftward = goesOn ? last.isLeftward : toTheLeft.test(sign);
@@ -25,6 +25,6 @@ export function piecesOf(text: string, faces: readonly Face[]): readonly Piece[]
       last.text += sign;
     else pieces.push({ text: sign, face, isLeftward });
   }
-  // A text that begins in Arabic or Hebrew is read from the right as a whole.
+  // Text that begins in Arabic or Hebrew has a right-to-left base direction.
   return pieces[0]?.isLeftward === true ? pieces.toReversed() : pieces;
 }

@@ -1,4 +1,4 @@
-/** What people read of an invoice, before it is a page or a PDF. */
+/** The text of an invoice, shared by the HTML and PDF renderers. */
 
 import { isoDate } from '#common';
 import { decimalText, withoutTrailingZeros } from '../money/exact.ts';

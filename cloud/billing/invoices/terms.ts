@@ -1,4 +1,4 @@
-/** Whom a project's invoices are for, and the credits that pay for them. */
+/** The customer of a project's invoices, and the credits that pay them. */
 
 import { findRow, updateRows } from '#cloud/state';
 import type { BillingCore, Tx } from '../core.ts';
@@ -16,7 +16,7 @@ export const customerOf = async (db: Db, projectId: string): Promise<Customer | 
     'note',
   ]);
 
-/** What credits would pay of an invoice: those first that end first. One that ends within a month still pays for it. */
+/** Uses credits in order of expiry. A credit that expires within a month still pays for it. */
 export async function payable(db: Db, content: Content): Promise<readonly PaidByCredit[]> {
   const { head, digits, currency, total } = content;
   if (total <= 0n) return [];
@@ -48,16 +48,16 @@ export async function payable(db: Db, content: Content): Promise<readonly PaidBy
 
 export const payBy = (tx: Tx, credits: readonly PaidByCredit[]) => changeAll(tx, credits, -1n);
 
-/** An invoice that is taken back gives back what credits paid. */
+/** Refunds the credits of a reversed invoice. */
 export const payBack = (tx: Tx, credits: readonly PaidByCredit[]) => changeAll(tx, credits, 1n);
 
-/** Of the most precise currency that price books know. */
+/** The decimal places of the most precise supported currency. */
 const places = 6;
 
 async function changeAll(tx: Tx, credits: readonly PaidByCredit[], sign: bigint): Promise<void> {
   for (const { id, amount } of credits) {
     const row = await findRow(tx, 'billing_credit', { id }, ['remaining']);
-    // One that was withdrawn gets nothing back.
+    // A deleted credit is not refunded.
     if (row === undefined) continue;
     const left = unitsOf(row.remaining, places) + sign * unitsOf(amount, places);
     await updateRows(tx, 'billing_credit', { id }, { remaining: decimalText(left, places) });

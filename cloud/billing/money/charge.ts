@@ -1,7 +1,6 @@
 /**
- * What usage costs: spans times prices. Pure, and without any rounding: each line is rounded once, by whoever shows it.
- *
- * Each moment is charged by the price book that was in force then. A month is as long as it is, in UTC.
+ * Rates usage spans by the price book in force at each moment. Months are calendar months in UTC.
+ * Nothing is rounded here; the caller rounds each line once.
  */
 import type { UsageSpan } from '#cloud/usage';
 import { type Budget, isoDate } from '#common';
@@ -18,7 +17,7 @@ export interface Charge {
   readonly book: PriceBook;
   readonly line: PriceLine;
   readonly projectId: string;
-  /** The value of the label by which charges are told apart, if the resource has it. */
+  /** The resource's value of the label that charges are grouped by. */
   readonly label: string | undefined;
   readonly amount: Sum;
   /** In units times hours or months. */
@@ -27,7 +26,7 @@ export interface Charge {
   cappedCount: number;
 }
 
-/** A time with one price book in one month. */
+/** A period within one month and one price book. */
 interface Section extends Period {
   readonly book: PriceBook;
   readonly monthUs: bigint;
@@ -40,9 +39,8 @@ const sumBytes = 600;
 export class Bill {
   private readonly sections: readonly Section[];
   private readonly charges = new Map<PriceLine, Map<string, Charge>>();
-  /** What has its price only when all is counted: by line and month, costs of a resource that have a most, quantities of a project that have tiers. */
+  /** Costs with a cap and quantities with tiers, which can be priced only once all are summed. */
   private readonly held = new Map<PriceLine, Map<string, Map<Charge, Sum>>>();
-  /** Charges of spans that are not shown. */
   private readonly hidden = new Set<Charge>();
   private readonly budget: Budget | undefined;
 
@@ -65,7 +63,7 @@ export class Bill {
     }
   }
 
-  /** By project, then in the order of the price books. */
+  /** Sorted by project, then in price book order. */
   done(): readonly Charge[] {
     for (const [line, sums] of this.held) for (const parts of sums.values()) share(line, parts);
     this.held.clear();
@@ -83,7 +81,7 @@ export class Bill {
       );
   }
 
-  private charge({ book, monthUs, fromUs }: Section, line: PriceLine, span: Told, us: number) {
+  private charge({ book, monthUs, fromUs }: Section, line: PriceLine, span: LabeledSpan, us: number) {
     const { projectId, resourceId, label, facts, isShown } = span;
     const groups = this.charges.get(line) ?? new Map<string, Charge>();
     this.charges.set(line, groups);
@@ -101,7 +99,7 @@ export class Bill {
     groups.set(group, charge);
     if (!isShown) this.hidden.add(charge);
     const count = line.quantity === undefined ? 1 : Number(facts[line.quantity.fact] ?? 0);
-    // Facts are whole numbers; what is none counts for nothing.
+    // A fact that is not an integer counts as zero.
     const units = Number.isSafeInteger(count) ? BigInt(count) : 0n;
     const { part, whole } = timeOf(line, span, { us, monthUs });
     const above = units * part;
@@ -128,11 +126,11 @@ export class Bill {
   }
 }
 
-type Told = UsageSpan & Pick<Charge, 'label'> & { readonly isShown: boolean };
+type LabeledSpan = UsageSpan & Pick<Charge, 'label'> & { readonly isShown: boolean };
 
 const compared = (a = '', b = ''): number => (a === b ? 0 : a < b ? -1 : 1);
 
-/** The price of all of it, shared out by how much each has had. */
+/** Prices the total quantity, and divides the amount in proportion to usage. */
 function share(line: PriceLine, parts: ReadonlyMap<Charge, Sum>): void {
   const all = new Sum();
   for (const sum of parts.values()) all.addAll(sum);
@@ -143,7 +141,7 @@ function share(line: PriceLine, parts: ReadonlyMap<Charge, Sum>): void {
   }
 }
 
-/** How much of the time that its price is for something was there; of amounts that were counted, the part that fell into the section. */
+/** The duration in the price's time unit; for counters, the fraction within the section. */
 function timeOf(
   { per }: PriceLine,
   { fromUs, toUs }: UsageSpan,
@@ -154,7 +152,6 @@ function timeOf(
   return us === allUs ? { part: 1n, whole: 1n } : { part: BigInt(us), whole: BigInt(allUs) };
 }
 
-/** Each part of the quantity by the price of its tier. */
 function tiered(tiers: readonly Tier[], quantity: Sum): Sum {
   const total = new Sum();
   for (const [at, { above, price }] of tiers.entries()) {
@@ -179,7 +176,7 @@ function applies({ kind, when }: PriceLine, span: UsageSpan): boolean {
   });
 }
 
-/** The beginning of the month that lies so many months after the one of a moment. */
+/** The start of the month that is `later` months after the one containing `us`. */
 export function monthStartUs(us: number, later = 0): number {
   const date = new Date(us / 1_000);
   return Date.UTC(date.getUTCFullYear(), date.getUTCMonth() + later) * 1_000;
@@ -188,7 +185,7 @@ export function monthStartUs(us: number, later = 0): number {
 function sectionsOf(books: readonly PriceBook[], { fromUs, toUs }: Period): Section[] {
   const inOrder = books.toSorted((a, b) => a.validFromUs - b.validFromUs);
   const sections: Section[] = [];
-  // Nothing has a price before the first book, however early a period begins.
+  // Usage before the first price book is free.
   for (let at = Math.max(fromUs, inOrder[0]?.validFromUs ?? toUs); at < toUs; ) {
     const book = inOrder.findLast(({ validFromUs }) => validFromUs <= at);
     const nextBook = inOrder.find(({ validFromUs }) => validFromUs > at)?.validFromUs ?? toUs;

@@ -31,7 +31,7 @@ it.each([
   expect(() => acceptPriceBook(text)).toThrow(why);
 });
 
-it('reads small prices exactly, and every kind of line end', () => {
+it('parses small prices exactly, and accepts every kind of line ending', () => {
   const text = book('kind: object-traffic, quantity: requests, price: 0.00000045');
   const accepted = acceptPriceBook(text);
   expect(accepted.book.lines).toMatchObject([

@@ -1,29 +1,27 @@
-/**
- * What a new price book must satisfy beyond being readable. Stored price books are read without these checks: their invoices must stay the same.
- */
+/** Validates new price books. Stored ones skip these checks, so that invoices do not change. */
 import { isScalar, parseDocument, visit } from 'yaml';
 import { isoDate, withLineFeeds } from '#common';
 import { invalid } from '../failures.ts';
 import { factProblem, quantityProblem } from './facts.ts';
 import { type PriceBook, type PriceLine, parsePriceBook } from './price-book.ts';
 
-/** A double holds so many significant digits exactly. */
+/** A double holds this many significant digits exactly. */
 const digitsMax = 15;
 /** The YAML parser does not end a line there. */
 const bareReturn = /\r(?!\n)/;
 
-/** The price book, and its text as it is to be stored. */
-export function acceptPriceBook(given: string): { book: PriceBook; text: string } {
+/** Returns the price book and its normalized text. */
+export function acceptPriceBook(input: string): { book: PriceBook; text: string } {
   // Tools such as jq put the bytes of any file into the request's JSON.
-  if (given.includes('\0')) throw invalid('The price book is UTF-16 or binary: save it as UTF-8');
-  const text = bareReturn.test(given) ? withLineFeeds(given) : given;
+  if (input.includes('\0')) throw invalid('The price book is UTF-16 or binary: save it as UTF-8');
+  const text = bareReturn.test(input) ? withLineFeeds(input) : input;
   const book = parsePriceBook(text);
   const [problem] = priceBookProblems(text, book);
   if (problem !== undefined) throw invalid(`The price book is invalid: ${problem}`);
   return { book, text };
 }
 
-/** The places where a price book charges something other than what its author meant. */
+/** Finds likely mistakes: lines that would not charge what their author intended. */
 export function priceBookProblems(text: string, book: PriceBook): string[] {
   return [...textProblems(text, book), ...book.lines.flatMap(lineProblems)];
 }

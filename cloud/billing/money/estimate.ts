@@ -1,4 +1,4 @@
-/** What resources would cost that nobody has yet, by the same sums as invoices. */
+/** Cost estimates for planned resources, calculated like invoices. */
 import type { UsageFacts, UsageKind } from '#cloud/usage';
 import { Bill, monthStartUs, type Period } from './charge.ts';
 import { Sum } from './exact.ts';
@@ -12,21 +12,21 @@ export interface Wanted {
 
 export interface Estimate {
   readonly hour: Sum;
-  /** The present month from its beginning to its end. */
+  /** For the whole current month. */
   readonly month: Sum;
 }
 
 const hourUs = 3_600_000_000;
 
-export function estimateOf(book: PriceBook, wanted: readonly Wanted[], nowUs: number): Estimate {
+export function estimateOf(book: PriceBook, resources: readonly Wanted[], nowUs: number): Estimate {
   const fromUs = monthStartUs(nowUs);
   const within = (period: Period): Sum => {
-    // By today's prices, whatever they were at its beginning. What is free may be used up, so it counts.
+    // Uses current prices for the whole month, and ignores free amounts, which may be used up.
     const lines = book.lines.map((line) => ({ ...line, tiers: undefined }));
     const books = [{ ...book, lines, validFromUs: period.fromUs }];
     const total = new Sum();
     // Without tiers, equal resources cost the same.
-    for (const { kind, facts, count } of wanted) {
+    for (const { kind, facts, count } of resources) {
       const bill = new Bill(books, period);
       bill.add({ kind, facts, resourceId: '', projectId: '', ...period });
       for (const { amount } of bill.done()) total.addAll(amount, BigInt(count));

@@ -1,4 +1,4 @@
-/** Sums of money and quantities without any error: fractions of whole numbers, rounded when somebody reads them. */
+/** Exact arithmetic for money and quantities: integer fractions, rounded only for output. */
 
 export interface Fraction {
   readonly numerator: bigint;
@@ -8,7 +8,7 @@ export interface Fraction {
 /** Denominator → numerator. */
 export type Terms = ReadonlyMap<bigint, bigint>;
 
-/** Numerators by denominator: adding is one addition, and there are few denominators. */
+/** Keeps a numerator per denominator. There are few denominators, so adding is cheap. */
 export class Sum {
   private readonly parts = new Map<bigint, bigint>();
 
@@ -35,12 +35,12 @@ export class Sum {
     return a.numerator * b.denominator > b.numerator * a.denominator;
   }
 
-  /** With so many decimal places, halves away from zero: `-12.50`. */
+  /** Rounds to `digits` decimal places, half away from zero: `-12.50`. */
   text(digits: number): string {
     return decimalText(this.units(digits), digits);
   }
 
-  /** The same as a whole number of the last place. */
+  /** Rounds like `text`, to an integer of minor units. */
   units(digits: number): bigint {
     const { numerator, denominator } = this.fraction();
     const scaled = numerator * 10n ** BigInt(digits);
@@ -49,7 +49,7 @@ export class Sum {
     return scaled < 0n ? -rounded : rounded;
   }
 
-  /** What of it lies between two amounts; without an upper one, all above. */
+  /** The portion between two amounts; without `upTo`, everything above the first. */
   part(above: Decimal, upTo: Decimal | undefined): Fraction {
     const { numerator, denominator } = this.fraction();
     const top = upTo?.scale ?? 1n;
@@ -60,7 +60,7 @@ export class Sum {
     return { numerator: within > 0n ? within : 0n, denominator: scale };
   }
 
-  /** As much of it as a part is of a whole. */
+  /** Multiplies by `part / whole`. */
   shareOf(part: Sum, whole: Sum): Sum {
     const [own, some, all] = [this.fraction(), part.fraction(), whole.fraction()];
     const share = new Sum();
@@ -109,18 +109,18 @@ export const withoutTrailingZeros = (text: string): string =>
 export const shortText = ({ units, scale }: Decimal): string =>
   withoutTrailingZeros(decimalText(units, String(scale).length - 1));
 
-/** A number as people write it, without an exponent: `4e-7` is `0.0000004`. */
+/** Formats a number without an exponent: `4e-7` becomes `0.0000004`. */
 export function plainText(value: string | number): string {
-  const found = typeof value === 'number' ? /^(\d)\.?(\d*)e-(\d+)$/.exec(String(value)) : null;
-  if (found === null) return String(value);
-  const [, first, rest, exponent] = found;
+  const match = typeof value === 'number' ? /^(\d)\.?(\d*)e-(\d+)$/.exec(String(value)) : null;
+  if (match === null) return String(value);
+  const [, first, rest, exponent] = match;
   return `0.${'0'.repeat(Number(exponent) - 1)}${first}${rest}`;
 }
 
-/** `0.0125` to the last digit; undefined when it is no such number. */
+/** Parses a decimal such as `0.0125` exactly; undefined if it is malformed. */
 export function decimalOf(text: string): Decimal | undefined {
-  const found = /^(-?)(\d{1,18})(?:\.(\d{1,18}))?$/.exec(text);
-  if (found === null) return undefined;
-  const [, sign = '', whole = '0', fraction = ''] = found;
+  const match = /^(-?)(\d{1,18})(?:\.(\d{1,18}))?$/.exec(text);
+  if (match === null) return undefined;
+  const [, sign = '', whole = '0', fraction = ''] = match;
   return { units: BigInt(`${sign}${whole}${fraction}`), scale: 10n ** BigInt(fraction.length) };
 }

@@ -1,7 +1,7 @@
-/** The facts that usage records have for each kind of resource: what a price book or an estimate may refer to. */
+/** The usage attributes (facts) of each resource kind that price books and estimates may use. */
 import type { UsageKind } from '#cloud/usage';
 
-/** A list stands for the values that a fact can have. */
+/** A list enumerates the possible values. */
 type FactType = 'number' | 'text' | 'boolean' | 'id' | readonly string[];
 
 const serverStates = [
@@ -34,7 +34,7 @@ const factTypes: Readonly<Record<UsageKind, Readonly<Record<string, FactType>>>>
 
 export const factNames = (kind: UsageKind): readonly string[] => Object.keys(factTypes[kind]);
 
-/** Why no resource of this kind can have this fact with this value; undefined when one can. */
+/** An error message if this kind of resource cannot have this value; otherwise undefined. */
 export function factProblem(kind: UsageKind, name: string, value: unknown): string | undefined {
   const type = Object.hasOwn(factTypes[kind], name) ? factTypes[kind][name] : undefined;
   if (type === undefined)
@@ -43,7 +43,7 @@ export function factProblem(kind: UsageKind, name: string, value: unknown): stri
   return expected && `${name} cannot be ${JSON.stringify(value)}; it is ${expected}`;
 }
 
-/** Why a price cannot be multiplied by this fact; undefined when it can. */
+/** An error message if the fact cannot be a quantity; otherwise undefined. */
 export function quantityProblem(kind: UsageKind, name: string): string | undefined {
   const numbers = factNames(kind).filter((one) => factTypes[kind][one] === 'number');
   if (numbers.includes(name)) return undefined;

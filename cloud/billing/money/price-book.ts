@@ -1,4 +1,4 @@
-/** Price books: what is charged for which usage, in YAML. docs/operator/billing.md tells how they are written. */
+/** Parses price books. docs/operator/billing.md describes their YAML format. */
 import Type, { type Static } from 'typebox';
 import { Value } from 'typebox/value';
 import { parseDocument } from 'yaml';
@@ -22,13 +22,13 @@ export const chargedKinds = [
   'network-traffic',
 ] as const;
 
-/** Amounts, not times: their prices are for a unit, however long it took. */
+/** Counters, which are priced per unit instead of per unit of time. */
 const countedKinds: ReadonlySet<string> = new Set(['object-traffic', 'network-traffic']);
 
 const price = Type.Union([Type.Number({ minimum: 0 }), Type.String({ maxLength: 40 })]);
 const fact = Type.Union([Type.String({ maxLength: 255 }), Type.Number(), Type.Boolean()]);
 
-const GivenTier = Type.Object({ above: price, price }, { additionalProperties: false });
+const TierInput = Type.Object({ above: price, price }, { additionalProperties: false });
 
 const Line = Type.Object(
   {
@@ -42,7 +42,7 @@ const Line = Type.Object(
     monthly_cap: Type.Optional(price),
     free: Type.Optional(price),
     tiers: Type.Optional(
-      Type.Array(GivenTier, {
+      Type.Array(TierInput, {
         minItems: 1,
         maxItems: 20,
       }),
@@ -68,19 +68,19 @@ const Book = Type.Object(
 export interface PriceLine {
   readonly name: string;
   readonly kind: (typeof chargedKinds)[number];
-  /** Fact → the values with which it applies. */
+  /** The values of each fact for which the line applies. */
   readonly when: Readonly<Record<string, readonly (string | number | boolean)[]>>;
   readonly unit: string;
-  /** A fact that the price is multiplied by, and what that is divided by; without one it is 1. */
+  /** The price is multiplied by `fact / divisor`, or by 1 if this is undefined. */
   readonly quantity: { readonly fact: string; readonly divisor: bigint } | undefined;
   readonly price: Decimal;
-  /** As it was written. */
+  /** The price as written. */
   readonly priceText: string;
-  /** Undefined for what is counted. */
+  /** Undefined for counters. */
   readonly per: 'hour' | 'month' | undefined;
-  /** The most that one resource costs in a month. */
+  /** Per resource. */
   readonly monthlyCap: Decimal | undefined;
-  /** Prices of parts of what a project uses in a month, the first from nothing on; undefined when all has one price. */
+  /** Applies to a project's monthly quantity, starting at zero. Undefined for a flat price. */
   readonly tiers: readonly Tier[] | undefined;
   /** In percent. */
   readonly tax: Decimal;
@@ -96,59 +96,59 @@ export interface PriceBook {
   /** Decimal places of amounts. */
   readonly digits: number;
   readonly validFromUs: number;
-  /** Whoever writes the invoices: name, address, numbers. */
+  /** The name, address and registration numbers that invoices show. */
   readonly issuer: string;
   readonly taxName: string;
   readonly lines: readonly PriceLine[];
 }
 
 export function parsePriceBook(text: string): PriceBook {
-  const given = contentOf(text);
-  if (!Value.Check(Book, given))
-    throw invalid(`The price book is invalid at ${schemaProblem(given)}${typingHint(text)}`);
-  const validFromMs = Date.parse(`${given.valid_from}T00:00:00Z`);
+  const input = contentOf(text);
+  if (!Value.Check(Book, input))
+    throw invalid(`The price book is invalid at ${schemaProblem(input)}${typingHint(text)}`);
+  const validFromMs = Date.parse(`${input.valid_from}T00:00:00Z`);
   if (Number.isNaN(validFromMs))
     throw invalid(
-      `valid_from ${given.valid_from} is not a valid date; use a date such as 2026-12-01`,
+      `valid_from ${input.valid_from} is not a valid date; use a date such as 2026-12-01`,
     );
-  const names = new Set(given.lines.map(({ name }) => name));
-  if (names.size < given.lines.length)
+  const names = new Set(input.lines.map(({ name }) => name));
+  if (names.size < input.lines.length)
     throw invalid('Two lines of the price book have the same name. Give each line a unique name');
   return {
-    currency: given.currency,
-    digits: given.digits ?? 2,
+    currency: input.currency,
+    digits: input.digits ?? 2,
     validFromUs: validFromMs * 1_000,
-    issuer: given.issuer ?? '',
-    taxName: given.tax_name ?? 'Tax',
-    lines: given.lines.map((line) => lineOf(line, given.tax ?? 0)),
+    issuer: input.issuer ?? '',
+    taxName: input.tax_name ?? 'Tax',
+    lines: input.lines.map((line) => lineOf(line, input.tax ?? 0)),
   };
 }
 
-/** What a quantity is in: `GiB month`, `GB`. */
+/** Such as `GiB month` or `GB`. */
 export const unitOf = ({ unit, per }: PriceLine): string =>
   per === undefined ? unit : `${unit} ${per}`;
 
-/** A place, and what is wrong there. An unknown field comes first: it is often a required one, mistyped. */
-function schemaProblem(given: unknown): string {
-  const errors = Value.Errors(Book, given);
+/** Reports an unknown field first, since it is often a misspelled required field. */
+function schemaProblem(input: unknown): string {
+  const errors = Value.Errors(Book, input);
   const error = errors.find(({ keyword }) => keyword === 'boolean') ?? errors[0];
   const path = error?.instancePath ?? '';
-  const place = path.slice(0, 200) || 'its beginning';
+  const location = path.slice(0, 200) || 'its beginning';
   if (error?.keyword === 'boolean') {
-    const within = path.includes('/tiers/') ? GivenTier : path.startsWith('/lines/') ? Line : Book;
+    const within = path.includes('/tiers/') ? TierInput : path.startsWith('/lines/') ? Line : Book;
     const comma = /\/\d+$/.test(path) ? ' (write decimals with a point, and no separators)' : '';
-    return `${place}: unknown field${comma}; the fields are ${Object.keys(within.properties).join(', ')}`;
+    return `${location}: unknown field${comma}; the fields are ${Object.keys(within.properties).join(', ')}`;
   }
   if (error?.keyword === 'enum')
-    return `${place}: must be one of ${error.params.allowedValues.join(', ')}`;
-  if (given === null) return `${place}: it is empty`;
-  if (path === '/currency') return `${place}: must be three capital letters, such as EUR`;
-  if (path === '/valid_from') return `${place}: must be a date written as 2026-12-01`;
-  return `${place}: ${error?.message}`;
+    return `${location}: must be one of ${error.params.allowedValues.join(', ')}`;
+  if (input === null) return `${location}: it is empty`;
+  if (path === '/currency') return `${location}: must be three capital letters, such as EUR`;
+  if (path === '/valid_from') return `${location}: must be a date written as 2026-12-01`;
+  return `${location}: ${error?.message}`;
 }
 
 function contentOf(text: string): unknown {
-  // A number of up to 15 digits prints as it was written, so a price is its text.
+  // A number of up to 15 digits converts back to the text that was written.
   const document = parseDocument(text, { uniqueKeys: true, schema: 'core' });
   const [error] = document.errors;
   if (error !== undefined)
@@ -162,12 +162,12 @@ function contentOf(text: string): unknown {
 
 function lineOf(line: Static<typeof Line>, usualTax: string | number): PriceLine {
   const decimal = (name: string, value: string | number): Decimal => {
-    const found = decimalOf(plainText(value));
-    if (found === undefined || found.units < 0n)
+    const decimal = decimalOf(plainText(value));
+    if (decimal === undefined || decimal.units < 0n)
       throw invalid(
         `Price line ${line.name} has an invalid ${name}: ${value}; write a plain number such as 0.05, without a unit`,
       );
-    return found;
+    return decimal;
   };
   const tiers = tiersOf(line, decimal);
   const isCounted = countedKinds.has(line.kind);
@@ -198,13 +198,13 @@ function lineOf(line: Static<typeof Line>, usualTax: string | number): PriceLine
 
 const nothing: Decimal = { units: 0n, scale: 1n };
 
-/** What is free is a first part that costs nothing. */
+/** A free amount becomes a first tier with a price of zero. */
 function tiersOf(
   line: Static<typeof Line>,
   decimal: (name: string, value: string | number) => Decimal,
 ): readonly Tier[] | undefined {
-  const { free, tiers: given = [] } = line;
-  if (free === undefined && given.length === 0) return undefined;
+  const { free, tiers: input = [] } = line;
+  if (free === undefined && input.length === 0) return undefined;
   if (line.monthly_cap !== undefined)
     throw invalid(
       `Price line ${line.name} combines monthly_cap with free or tiers. Remove one of them`,
@@ -217,7 +217,7 @@ function tiersOf(
           { above: nothing, price: nothing },
           { ...first, above: decimal('free', free) },
         ]),
-    ...given.map((tier) => ({
+    ...input.map((tier) => ({
       above: decimal('tier', tier.above),
       price: decimal('tier', tier.price),
     })),
@@ -233,12 +233,12 @@ function tiersOf(
   return tiers;
 }
 
-/** `vcpus`, `memory_mib / 1024` */
+/** Parses `vcpus` or `memory_mib / 1024`. */
 function quantityOf(text: string): PriceLine['quantity'] {
-  const found = /^\s*(\w+)\s*(?:\/\s*([1-9]\d{0,15}))?\s*$/.exec(text);
-  if (found === null)
+  const match = /^\s*(\w+)\s*(?:\/\s*([1-9]\d{0,15}))?\s*$/.exec(text);
+  if (match === null)
     throw invalid(
       `Invalid quantity "${text}". Use a fact such as vcpus, or a quotient such as memory_mib / 1024`,
     );
-  return { fact: found[1] ?? '', divisor: BigInt(found[2] ?? 1) };
+  return { fact: match[1] ?? '', divisor: BigInt(match[2] ?? 1) };
 }

@@ -1,11 +1,13 @@
-/** The task that prices usage for a report. A worker thread loads it, so it imports neither the API server nor the database. */
+/**
+ * The task that rates usage for a report. It runs in a worker, so it imports no API or database.
+ */
 import type { UsageSpan } from '#cloud/usage';
 import type { TaskContext } from '#common';
 import { Bill, type Charge, type Period } from './charge.ts';
 import { Sum, type Terms } from './exact.ts';
 import type { PriceBook } from './price-book.ts';
 
-/** Name → the values that it may have. */
+/** The accepted values of each filter. */
 export type Filters = ReadonlyMap<string, ReadonlySet<string>>;
 
 export interface ReportQuestion {
@@ -17,7 +19,7 @@ export interface ReportQuestion {
 export type LabelledSpan = UsageSpan & { readonly label?: string | undefined };
 
 export interface UsageSource {
-  /** In the order of kind, resource and time. */
+  /** Sorted by kind, resource and time. */
   spans(limit: number, after: UsageSpan | undefined): Promise<readonly LabelledSpan[]>;
 }
 
@@ -62,5 +64,5 @@ function isShown({ facts, kind, resourceId, projectId }: UsageSpan, filters: Fil
     id: resourceId,
     project_id: projectId,
   };
-  return [...filters].every(([name, wanted]) => name in values && wanted.has(String(values[name])));
+  return [...filters].every(([name, allowed]) => name in values && allowed.has(String(values[name])));
 }

@@ -1,4 +1,4 @@
-/** What the service says about itself, in CloudKitty's words, and what of CloudKitty it does not do. */
+/** CloudKitty's info, module and scope routes, and those that are not implemented. */
 import { type Route, refuseUnknownArguments } from '#cloud/api';
 import { isoSeconds } from '#common';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
@@ -92,7 +92,7 @@ const scopeFilters = ['scope_id', 'scope_key', 'fetcher', 'collector'] as const;
 async function scopes(core: BillingCore, request: Request) {
   refuseUnknownArguments(request.query, [...scopeFilters, 'offset', 'limit']);
   const until = isoSeconds(core.nowUs(), '');
-  let found = (await core.projects()).map((scope_id) => ({
+  let matching = (await core.projects()).map((scope_id) => ({
     scope_id,
     scope_key: 'project_id',
     fetcher: 'keystone',
@@ -102,11 +102,11 @@ async function scopes(core: BillingCore, request: Request) {
     active: true,
   }));
   for (const name of scopeFilters) {
-    const wanted = new Set(listOf(request, name));
-    if (wanted.size > 0) found = found.filter((scope) => wanted.has(scope[name]));
+    const requested = new Set(listOf(request, name));
+    if (requested.size > 0) matching = matching.filter((scope) => requested.has(scope[name]));
   }
   const offset = wholeNumberOf(request, 'offset', 0);
-  return found.slice(offset, offset + wholeNumberOf(request, 'limit', found.length));
+  return matching.slice(offset, offset + wholeNumberOf(request, 'limit', matching.length));
 }
 
 const refused = [

@@ -1,4 +1,4 @@
-/** Price books: for all to see, set by operators. One that is in force never changes. */
+/** Price book routes. All users can read them; one that is in force never changes. */
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { isoDate } from '#common';
@@ -51,7 +51,7 @@ export function bookRoutes(core: BillingCore): Route<BillingCaller>[] {
             .orderBy('version', 'desc')
             .limit(1)
             .executeTakeFirst();
-          // Before the first one nothing had a price, so that one may begin whenever it likes.
+          // The first price book may be backdated, since no earlier usage has a price.
           if (last !== undefined && validFromUs <= core.nowUs())
             throw conflict(
               'A new price book cannot change current or past prices. Set valid_from to a future date',

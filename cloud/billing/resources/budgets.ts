@@ -1,4 +1,4 @@
-/** Budgets: each project sets its own. */
+/** Routes of spending budgets, which each project sets for itself. */
 import Type from 'typebox';
 import { closedObject, collectionsFor, type Route, refuseUnknownArguments } from '#cloud/api';
 import { deleteRows, findRow, findRows, insertRows, sortedRows, updateRows } from '#cloud/state';

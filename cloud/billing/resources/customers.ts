@@ -1,4 +1,4 @@
-/** Whom invoices are for, and credits that pay for them: set by operators, seen by the project. */
+/** Routes of customers and credits, which operators set and projects can read. */
 import Type from 'typebox';
 import { closedObject, type Route, refuseUnknownArguments } from '#cloud/api';
 import { findRow, insertRows, sortedRows } from '#cloud/state';
@@ -101,11 +101,11 @@ export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
     route.post(credits, {
       policy: 'credit:set',
       body: Credit,
-      handle: async ({ body: { valid_until: until, amount: given, ...rest } }) => {
+      handle: async ({ body: { valid_until: until, amount: input, ...rest } }) => {
         const untilUs = until === undefined ? null : parseIsoTime(until);
         if (untilUs === undefined)
           throw invalid(`valid_until ${until} is not a valid date. Use a date such as 2027-06-30`);
-        const amount = amountIn(given);
+        const amount = amountIn(input);
         const row: CreditRow = {
           ...rest,
           id: core.newId(),

@@ -1,4 +1,4 @@
-/** Prices before anybody pays them: CloudKitty's quote, which is a number for an hour, and one's own that says the currency and the month. */
+/** Price estimates: CloudKitty's hourly quote, and our own with a currency and a monthly cost. */
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import type { UsageFacts } from '#cloud/usage';
@@ -9,7 +9,7 @@ import { estimateOf } from '../money/estimate.ts';
 import { factProblem } from '../money/facts.ts';
 import { chargedKinds } from '../money/price-book.ts';
 
-/** Of rates, as in reports. */
+/** Decimal places of rates, as in reports. */
 const digits = 5;
 
 const kind = Type.Enum([...chargedKinds]);
@@ -21,14 +21,14 @@ const facts = Type.Record(
 const count = Type.Integer({ minimum: 1, maximum: 100 });
 const resourcesMax = 20;
 
-const Wanted = closedObject({
+const EstimateBody = closedObject({
   resources: Type.Array(closedObject({ kind, facts, count: Type.Optional(count) }), {
     minItems: 1,
     maxItems: resourcesMax,
   }),
 });
 
-/** CloudKitty's words for the same. */
+/** The body of CloudKitty's quote. */
 const Quoted = Type.Object({
   resources: Type.Array(
     Type.Object({ service: kind, desc: Type.Optional(facts), volume: Type.Optional(count) }),
@@ -36,11 +36,11 @@ const Quoted = Type.Object({
   ),
 });
 
-/** A mistyped fact would cost nothing. CloudKitty's `desc` is free metadata, and is not checked. */
-function checkFacts({ kind, facts }: Type.Static<typeof Wanted>['resources'][number]): void {
+/** A misspelled fact would be priced at zero. CloudKitty's free-form `desc` is not checked. */
+function checkFacts({ kind, facts }: Type.Static<typeof EstimateBody>['resources'][number]): void {
   for (const [name, value] of Object.entries(facts)) {
     const problem = value === null ? undefined : factProblem(kind, name, value);
-    // Quantities may come as text.
+    // Quantities may be strings.
     if (problem !== undefined && factProblem(kind, name, Number(value)) !== undefined)
       throw invalid(`Invalid input: ${problem}`);
   }
@@ -54,25 +54,25 @@ export function estimateRoutes(core: BillingCore): Route<BillingCaller>[] {
       body: Quoted,
       handle: async ({ body: { resources } }) => {
         const book = await core.presentBook();
-        const wanted = resources.map(({ service, desc = {}, volume = 1 }) => ({
+        const specs = resources.map(({ service, desc = {}, volume = 1 }) => ({
           kind: service,
           facts: desc as UsageFacts,
           count: volume,
         }));
-        const hour = book && estimateOf(book, wanted, core.nowUs()).hour;
+        const hour = book && estimateOf(book, specs, core.nowUs()).hour;
         return { body: Number(hour?.text(digits) ?? 0) };
       },
     }),
     route.post('/v1/estimates', {
       policy: 'rating:quote',
       isQuestion: true,
-      body: Wanted,
+      body: EstimateBody,
       handle: async ({ body: { resources } }) => {
         resources.forEach(checkFacts);
         const book = await core.presentBook();
         if (book === undefined) return { body: { estimate: null } };
-        const wanted = resources.map((one) => ({ count: 1, ...one }));
-        const { hour, month } = estimateOf(book, wanted, core.nowUs());
+        const specs = resources.map((one) => ({ count: 1, ...one }));
+        const { hour, month } = estimateOf(book, specs, core.nowUs());
         const estimate = {
           currency: book.currency,
           hour: hour.text(digits),

@@ -1,4 +1,4 @@
-/** Invoices and credit notes: written by operators, read by whom they are for. */
+/** Routes of invoices and credit notes, which operators issue and projects can read. */
 import { Buffer } from 'node:buffer';
 import Type from 'typebox';
 import {
@@ -33,12 +33,12 @@ const path = '/v1/invoices';
 const one = `${path}/:number`;
 const pageMax = 1_000;
 
-/** What credits have left of it. */
+/** The amount due after credits. */
 function toPay({ terms, total, corrects }: InvoiceRow): string {
   if (terms === null) return total;
   const digits = total.split('.')[1]?.length ?? 0;
-  const given = { corrects, digits, total: unitsOf(total, digits) };
-  return decimalText(settled(given, JSON.parse(terms) as Terms).due, digits);
+  const invoice = { corrects, digits, total: unitsOf(total, digits) };
+  return decimalText(settled(invoice, JSON.parse(terms) as Terms).due, digits);
 }
 
 const view = (row: InvoiceRow) => ({

@@ -1,4 +1,4 @@
-/** The arguments of reports: periods, pages and filters. */
+/** Query parameters of reports: periods, pages and filters. */
 import { parseFlag } from '#cloud/api';
 import { parseIsoTime } from '#common';
 import type { Request } from '../caller.ts';
@@ -9,7 +9,7 @@ import { factNames } from '../money/facts.ts';
 import { chargedKinds } from '../money/price-book.ts';
 import type { Reported } from '../report.ts';
 
-/** Undefined for all projects, which only operators may ask for. */
+/** Undefined means all projects, which only operators may request. */
 export function projectAsked({
   query,
   caller,
@@ -21,7 +21,7 @@ export function projectAsked({
   return isAll ? undefined : query.get('tenant_id') || caller?.projectId;
 }
 
-/** From the beginning of this month on, unless the request says otherwise. */
+/** Starts at the beginning of the current month by default. */
 export function periodOf(core: BillingCore, { query }: Pick<Request, 'query'>): Period {
   const time = (name: string, usual: number) => {
     const text = query.get(name);
@@ -55,7 +55,7 @@ export const pageOf = (request: Pick<Request, 'query'>) => ({
   limit: Math.min(wholeNumberOf(request, 'limit', 100), 1_000),
 });
 
-/** An argument may be repeated, and may hold several values with commas between them. */
+/** A parameter may be repeated, and may hold comma-separated values. */
 export const listOf = ({ query }: Pick<Request, 'query'>, name: string): readonly string[] =>
   query
     .getAll(name)
@@ -64,7 +64,7 @@ export const listOf = ({ query }: Pick<Request, 'query'>, name: string): readonl
 
 const usageFilters = [...new Set(['project_id', 'type', 'id', ...chargedKinds.flatMap(factNames)])];
 
-/** `filters=type:server,project_id:…`. Several values of one name are alternatives. A member gets only their own project. */
+/** `filters=type:server,project_id:…`. Values of one name are ORed; members see their project. */
 export function filtersOf(
   request: Request,
   known: readonly string[] = usageFilters,

@@ -1,4 +1,4 @@
-/** CloudKitty's reports, versions 1 and 2: what usage cost, by project and kind. */
+/** CloudKitty's v1 and v2 reports: rated usage by project and type. */
 import { type ApiReply, type Route, refuseUnknownArguments } from '#cloud/api';
 import { isoSeconds } from '#common';
 import { type BillingCaller, type Request, route } from '../caller.ts';
@@ -10,24 +10,24 @@ import { unitOf } from '../money/price-book.ts';
 import { type Reported, reportedCharges } from '../report.ts';
 import { filtersOf, listOf, pageOf, periodOf, projectAsked } from './report-query.ts';
 
-/** Of rates in reports: more than any currency has, so that small ones are seen. */
+/** Rates have more decimal places than currencies, so that small ones are visible. */
 const digits = 5;
 
 const v1Arguments = ['begin', 'end', 'service', 'tenant_id', 'all_tenants'];
 const v2Arguments = ['begin', 'end', 'service', 'filters', 'offset', 'limit'];
 
 export function reportRoutes(core: BillingCore): Route<BillingCaller>[] {
-  const asked = (request: Request) => ({ project_id: projectAsked(request) });
+  const projectTarget = (request: Request) => ({ project_id: projectAsked(request) });
   const own = (request: Request) => ({ project_id: request.caller?.projectId });
   return [
     route.get('/v1/report/summary', {
       policy: 'report:get_summary',
-      target: asked,
+      target: projectTarget,
       handle: (request) => summary(core, request),
     }),
     route.get('/v1/report/total', {
       policy: 'report:get_total',
-      target: asked,
+      target: projectTarget,
       handle: async (request) => {
         refuseUnknownArguments(request.query, v1Arguments);
         const charges = await chargesFor(core, request, { projectId: projectAsked(request) });
@@ -44,7 +44,7 @@ export function reportRoutes(core: BillingCore): Route<BillingCaller>[] {
     }),
     route.get('/v1/storage/dataframes', {
       policy: 'storage:list_data_frames',
-      target: asked,
+      target: projectTarget,
       handle: (request) => frames(core, request),
     }),
     route.get('/v2/summary', {
@@ -105,7 +105,7 @@ async function summary(core: BillingCore, request: Request): Promise<ApiReply> {
       by.includes('res_type') ? line.kind : 'ALL',
     ]),
   );
-  // A sum of nothing is a sum.
+  // An ungrouped summary has a row even without usage.
   if (groups.size === 0 && by.length === 0) groups.set('["ALL","ALL"]', []);
   return {
     body: {
@@ -128,8 +128,8 @@ async function frames(core: BillingCore, request: Request): Promise<ApiReply> {
   refuseUnknownArguments(request.query, [...v1Arguments, 'resource_type']);
   const charges = await chargesFor(core, request, { projectId: projectAsked(request) });
   const type = request.query.get('resource_type');
-  const wanted = type === null ? charges : charges.filter(({ line }) => line.kind === type);
-  const projects = Map.groupBy(wanted, ({ projectId }) => projectId);
+  const matching = type === null ? charges : charges.filter(({ line }) => line.kind === type);
+  const projects = Map.groupBy(matching, ({ projectId }) => projectId);
   return {
     body: {
       dataframes: [...projects].map(([tenant_id, some]) => ({
@@ -149,7 +149,7 @@ async function frames(core: BillingCore, request: Request): Promise<ApiReply> {
 
 const groupsMax = 16;
 const groupable = ['project_id', 'type'] as const;
-/** `label:team`: by the values of one label; what has none is null. */
+/** `label:team` groups by that label; resources without it get null. */
 const labelled = /^label:(.+)$/;
 
 async function table(core: BillingCore, request: Request): Promise<ApiReply> {

@@ -1,4 +1,4 @@
-/** Who would have paid how much by other prices: a month that has been, and a price book that is not in force. */
+/** Compares each project's costs in a past month with its costs under a draft price book. */
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { type BillingCaller, route } from '../caller.ts';

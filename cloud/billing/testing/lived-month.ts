@@ -1,6 +1,6 @@
 /**
- * A random month of servers, lived twice: through the cloud's records, with crashes, requests that are repeated, restarts and clocks that jump, and in the
- * plainest way there is. What the second life costs is computed without anything of the first.
+ * Simulates a random month of servers twice: through usage records, with crashes, retries and clock
+ * jumps, and in a simple model whose costs are computed independently.
  */
 import type { State } from '#cloud/state';
 import { endUsage, setUsage } from '#cloud/usage';
@@ -31,7 +31,7 @@ export interface LifeOptions {
   readonly projects: readonly string[];
   readonly month: Month;
   readonly seed: number;
-  /** As after a crash: whatever was in memory is gone. */
+  /** Discards all in-memory state, like a crash. */
   restart(): Promise<State>;
 }
 
@@ -60,7 +60,7 @@ export async function liveMonth(options: LifeOptions): Promise<readonly Lived[]>
     if (random.below(10) === 0) clockIsAheadUs = random.below(1_200_000_000) - 600_000_000;
     if (random.below(200) === 0) state = await options.restart();
     const some = changes.slice(at, at + changesAtOnce);
-    const told = (lateUs: number) =>
+    const apply = (lateUs: number) =>
       some.map((one) => ({ ...one, atUs: one.atUs + clockIsAheadUs + lateUs }));
     const write = (all: readonly Change[], dies: boolean) =>
       state.transaction(async (tx) => {
@@ -73,13 +73,13 @@ export async function liveMonth(options: LifeOptions): Promise<readonly Lived[]>
       });
     let lateUs = 0;
     while (random.below(12) === 0) {
-      await write(told(lateUs), true).catch(ifKilled);
+      await write(apply(lateUs), true).catch(ifKilled);
       lateUs += 1 + random.below(5_000_000);
     }
-    const done = told(lateUs);
+    const done = apply(lateUs);
     await write(done, false);
     for (const change of done) live(change, open, lived);
-    // An answer was lost, and the last request comes again.
+    // A response was lost, so the last request is retried.
     const last = done.at(-1);
     if (last !== undefined && random.below(12) === 0)
       await write([{ ...last, atUs: last.atUs + 7 }], false);
@@ -91,7 +91,7 @@ function ifKilled(error: unknown): void {
   if (error !== killed) throw error;
 }
 
-/** A clock that was set back ends nothing before it began. */
+/** A span never ends before it began, even if the clock was set back. */
 function live({ id, projectId, facts, atUs }: Change, open: Map<string, Lived>, lived: Lived[]) {
   const before = open.get(id);
   if (before !== undefined && JSON.stringify(before.facts) === JSON.stringify(facts)) return;
@@ -139,7 +139,7 @@ lines:
   - { name: Disks, kind: server, unit: GiB, quantity: disk_gib, price: 0.05, per: month }
 `;
 
-/** What stands on a project's invoice, in cents: each line that there is, the tax, the total. */
+/** The expected invoice of a project, in cents: each line, the tax and the total. */
 export function owed(
   lived: readonly Lived[],
   { fromUs, toUs }: Month,

@@ -1,4 +1,4 @@
-/** Compute hosts for administrators: those of this machine and of others, as the scheduler sees them and as they are connected. */
+/** Routes of compute hosts for administrators: their scheduling and connection state. */
 import Type from 'typebox';
 import {
   type ApiRequest,
@@ -20,12 +20,12 @@ export interface HostParts {
   readonly emptying: Emptying;
 }
 
-/** Brings the servers of a host to others; `server/` hands it in. */
+/** Moves a host's servers to other hosts; supplied by `server/`. */
 export interface Emptying {
   plan(host: string): Promise<readonly LeavingServer[]>;
   begin(
     host: string,
-    asker: Pick<Request, 'caller' | 'requestId'>,
+    origin: Pick<Request, 'caller' | 'requestId'>,
   ): Promise<readonly LeavingServer[]>;
 }
 
@@ -42,14 +42,14 @@ interface LeavingServer {
 type Request = ApiRequest<Caller, unknown>;
 
 const compute = '/compute/v2.1';
-/** The last one in which Nova's hypervisors say what is taken of them. */
+/** The last microversion in which Nova's hypervisors report their usage. */
 const version = 'compute 2.87';
 
 const NewHost = closedObject({ name: Type.String({ minLength: 1, maxLength: 63 }) });
 
 const Change = closedObject({
   enabled: Type.Boolean(),
-  /** Only where it is disabled. */
+  /** Only when disabling. */
   reason: Type.Optional(Type.String({ minLength: 1, maxLength: 255 })),
 });
 
@@ -66,7 +66,7 @@ export function hostRoutes(parts: HostParts): Route<Caller>[] {
       handle: async ({ body }) => ({
         status: 201,
         body: await asked(call, 'host-add', body),
-        // The host's private key is among it.
+        // The response contains the host's private key.
         headers: { 'Cache-Control': 'no-store' },
       }),
     }),
@@ -90,7 +90,7 @@ export function hostRoutes(parts: HostParts): Route<Caller>[] {
       policy: 'host:empty',
       handle: async (request) => {
         const { name = '' } = request.params;
-        // First, or what leaves would make room for new ones.
+        // Disable first, or the freed capacity would attract new servers.
         await setHost(parts, request, { reason: 'is being drained' });
         const servers = await told(() => parts.emptying.begin(name, request));
         return { status: 202, body: { servers: servers.map(leavingView) } };
@@ -116,7 +116,7 @@ const leavingView = ({ id, name, projectId, status, way, to, reason }: LeavingSe
   reason: reason ?? null,
 });
 
-/** Disabled when there is a reason: it gets no new servers, and keeps those that it has. */
+/** A reason disables the host: it gets no new servers, and keeps those that it has. */
 export async function setHost(
   { ask }: HostParts,
   request: Request,
@@ -166,14 +166,14 @@ async function hostsOf({ call, ask }: HostParts, request: Request) {
     return viewOf(name, { ...one, ...service }, members.get(name));
   });
   const names = new Set(known.map(({ name }) => name));
-  // Let in, and not here yet.
+  // Hosts that were invited but have not connected yet.
   const awaited = [...members].filter(([name]) => !names.has(name));
   return [...known, ...awaited.map(([name, member]) => viewOf(name, {}, member))];
 }
 
 const listIn = (answer: Json, name: string): readonly Json[] => (answer[name] ?? []) as Json[];
 
-/** What nobody knows of a host that was never here is null. */
+/** Fields are null for a host that has never connected. */
 function viewOf(name: string, seen: Json, member: Json | undefined) {
   return {
     name,
@@ -187,7 +187,7 @@ function viewOf(name: string, seen: Json, member: Json | undefined) {
     vcpus_used: seen.vcpus_used ?? null,
     memory_mib: seen.memory_mb ?? null,
     memory_used_mib: seen.memory_mb_used ?? null,
-    /** Null for hosts that this controller's own machine plays. */
+    /** Null for hosts on the controller's own machine. */
     tunnel: member?.tunnel ?? null,
     since: member?.since ?? null,
   };

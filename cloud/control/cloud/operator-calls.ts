@@ -1,13 +1,13 @@
-/** How this module asks what commands ask on the control socket, and how a refusal from there becomes an answer. */
+/** Makes operator calls, as commands do on the control socket, and maps their errors to HTTP. */
 import { Failure, type FailureKind, isFailure } from '#common';
 
-/** `server/` hands it in: the same calls, by the same names, with the same checks of what they are given. */
+/** Supplied by `server/`, with the same names and validation as on the control socket. */
 export type OperatorCall = (
   name: string,
   args?: Readonly<Record<string, unknown>>,
 ) => Promise<unknown>;
 
-/** Kinds whose sentences are written for whoever typed the command; the others are for the log. */
+/** The messages of these kinds are meant for the operator; others only go to the log. */
 const codes: Partial<Record<FailureKind, string>> = {
   invalid: 'operator-invalid',
   denied: 'operator-denied',
@@ -22,7 +22,7 @@ export const asked = (
   args?: Readonly<Record<string, unknown>>,
 ): Promise<unknown> => told(() => call(name, args));
 
-/** The same for anything else that others do. */
+/** Maps the errors of any other work in the same way. */
 export async function told<T>(work: () => Promise<T>): Promise<T> {
   try {
     return await work();

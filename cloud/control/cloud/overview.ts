@@ -1,4 +1,4 @@
-/** What the operator's overview needs besides the status: history, forecasts and the largest buckets. */
+/** Routes for the operator's overview: history, forecasts and the largest buckets. */
 import Type from 'typebox';
 import { type Caller, closedObject, type Route, routesFor } from '#cloud/api';
 import { limitIn } from '../views.ts';

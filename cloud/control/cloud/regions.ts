@@ -1,4 +1,4 @@
-/** Joined regions over HTTP. Inviting is left to the command line, because a region that joins receives every credential. */
+/** Routes of joined regions. Only the CLI can invite, since a region receives every credential. */
 import Type from 'typebox';
 import { type Caller, closedObject, type Route, routesFor } from '#cloud/api';
 import { asked, type OperatorCall } from './operator-calls.ts';

@@ -1,4 +1,4 @@
-/** The cloud's own parts for administrators: what `pileus status`, `ring` and `node` do, over HTTP. */
+/** `pileus status`, `ring` and `node` over HTTP, for administrators. */
 import Type from 'typebox';
 import { type ApiReply, type Caller, closedObject, type Route, routesFor } from '#cloud/api';
 import { isFailure } from '#common';
@@ -12,8 +12,8 @@ const route = routesFor<Caller>();
 const Name = Type.String({ minLength: 1, maxLength: 63 });
 const Zone = Type.Integer({ minimum: 0, maximum: 65_535 });
 
-/** What the ring is to become; the call itself knows which devices and figures are right. */
-const Wish = closedObject({
+/** The requested ring change; the operator call validates the devices and values. */
+const RingSpec = closedObject({
   weights: Type.Optional(Type.Record(Type.String({ maxLength: 6 }), Type.Number())),
   remove: Type.Optional(Type.Array(Name, { maxItems: 1000 })),
   replicas: Type.Optional(Type.Number()),
@@ -71,15 +71,15 @@ function deviceRoutes(call: OperatorCall): Route<Caller>[] {
     route.post('/v1/cloud/devices', {
       policy: 'device:add',
       body: NewDevice,
-      // Whoever asks from elsewhere sees no folders: only one with a disk of its own is certain to be meant.
+      // A remote caller cannot inspect the path, so it must be a mounted disk.
       handle: async ({ body }) =>
-        made(await asked(call, 'ring-add-device', { ...body, mounted: true })),
+        createdReply(await asked(call, 'ring-add-device', { ...body, mounted: true })),
     }),
   ];
 }
 
 function ringRoutes(call: OperatorCall): Route<Caller>[] {
-  const told = (does: 'pause' | 'resume' | 'undo') =>
+  const controlRoute = (does: 'pause' | 'resume' | 'undo') =>
     route.post(`/v1/cloud/ring/${does}`, {
       policy: `ring:${does}`,
       handle: async () => ({ status: 202, body: { ring: await asked(call, `ring-${does}`) } }),
@@ -88,11 +88,11 @@ function ringRoutes(call: OperatorCall): Route<Caller>[] {
     route.post(`/v1/cloud/ring/${does}`, {
       policy: `ring:${does}`,
       isQuestion: does === 'plan',
-      body: Wish,
+      body: RingSpec,
       handle: async ({ body }) => {
-        const { bytes_per_second: bytesPerSecond, ...wish } = body;
+        const { bytes_per_second: bytesPerSecond, ...spec } = body;
         const rate = bytesPerSecond === undefined ? {} : { bytesPerSecond };
-        const args = { weights: {}, remove: [], ...wish, ...rate };
+        const args = { weights: {}, remove: [], ...spec, ...rate };
         return { status, body: { plan: await asked(call, `ring-${does}`, args) } };
       },
     });
@@ -103,9 +103,9 @@ function ringRoutes(call: OperatorCall): Route<Caller>[] {
     }),
     wished('plan', 200),
     wished('apply', 202),
-    told('pause'),
-    told('resume'),
-    told('undo'),
+    controlRoute('pause'),
+    controlRoute('resume'),
+    controlRoute('undo'),
   ];
 }
 
@@ -118,7 +118,7 @@ function nodeRoutes(call: OperatorCall): Route<Caller>[] {
     route.post('/v1/cloud/nodes', {
       policy: 'node:add',
       body: NewNode,
-      handle: async ({ body }) => made(await asked(call, 'node-add', body)),
+      handle: async ({ body }) => createdReply(await asked(call, 'node-add', body)),
     }),
     route.delete('/v1/cloud/nodes/:name', {
       policy: 'node:remove',
@@ -134,7 +134,7 @@ function nodeRoutes(call: OperatorCall): Route<Caller>[] {
   ];
 }
 
-/** "No" is an answer here, not a failure. */
+/** A node that must not stop is a normal result here, not an error. */
 async function mayStop(call: OperatorCall, name: string | undefined) {
   try {
     await asked(call, 'node-may-stop', { name });
@@ -145,8 +145,8 @@ async function mayStop(call: OperatorCall, name: string | undefined) {
   }
 }
 
-/** Some of these answers are secrets: no cache keeps them. */
-const made = (body: unknown): ApiReply => ({
+/** Some of these responses contain secrets, so they must not be cached. */
+const createdReply = (body: unknown): ApiReply => ({
   status: 201,
   body,
   headers: { 'Cache-Control': 'no-store' },

@@ -1,7 +1,7 @@
 /** The counters of one process that the history records, read from its Prometheus metrics. */
 import { durationBuckets, type Metrics } from '#common';
 
-/** In the order of docs/formats/metrics-history.md. The cumulative latency histogram follows them. */
+/** In the order of docs/formats/metrics-history.md. The latency histogram follows them. */
 export const counterNames = [
   'requests',
   'client_errors',

@@ -1,4 +1,4 @@
-/** Records the traffic of the whole cluster. Every member does so, and fills its gaps from the others (docs/decisions/0074-operator-overview.md). */
+/** Records the cluster's traffic on every member, filling gaps from the others (decision 74). */
 import { type Clock, type Disk, type Logger, readWhole, replaceWhole } from '#common';
 import {
   addCounts,
@@ -22,8 +22,8 @@ export interface HistoryPeer {
   history(): Promise<History>;
 }
 
-/** Returns the answers of the other members that respond in time. */
-export type AskPeers = <T>(ask: (peer: HistoryPeer) => Promise<T>) => Promise<T[]>;
+/** Returns the results of the other members that respond in time. */
+export type AskPeers = <T>(call: (peer: HistoryPeer) => Promise<T>) => Promise<T[]>;
 
 export interface RecorderParts {
   readonly path: string;
@@ -36,7 +36,7 @@ export interface RecorderParts {
 
 const fileBytesMax = 4 * 1024 * 1024;
 const everyMs = { usage: 30_000, merge: 600_000, save: 600_000 } as const;
-/** What a member counted during a longer silence is dropped, since it would appear as one spike. */
+/** Counts from a longer gap are dropped, since they would appear as one spike. */
 const silenceMsMax = 60_000;
 
 export class HistoryRecorder {
@@ -57,7 +57,7 @@ export class HistoryRecorder {
     return { reading: this.parts.reading, history: async () => this.history };
   }
 
-  /** Graphs are no reason to refuse a start, so a file that cannot be read is only logged. */
+  /** An unreadable file is only logged, since missing graphs must not prevent a start. */
   async load(): Promise<void> {
     const { disk, path, log } = this.parts;
     try {

@@ -1,4 +1,4 @@
-/** A week of the cluster's counters at four resolutions, and its file (docs/formats/metrics-history.md). Pure. */
+/** A week of cluster counters at four resolutions (docs/formats/metrics-history.md). */
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
@@ -50,17 +50,17 @@ export const addCounts = (one: readonly number[], other: readonly number[]): num
 /** Drops expired samples, and those from the future after the clock was set back. */
 export function withSample(history: History, sample: Sample): History {
   return bySpan((span) => {
-    const kept = history[span].filter(
+    const retained = history[span].filter(
       ({ endS }) => endS <= sample.endS && endS > sample.endS - spans[span].lengthS,
     );
-    const last = kept.at(-1);
-    if (last === undefined || slotOf(last, span) !== slotOf(sample, span)) return [...kept, sample];
+    const last = retained.at(-1);
+    if (last === undefined || slotOf(last, span) !== slotOf(sample, span)) return [...retained, sample];
     const seconds = last.seconds + sample.seconds;
-    return kept.with(-1, { ...sample, seconds, counts: addCounts(sample.counts, last.counts) });
+    return retained.with(-1, { ...sample, seconds, counts: addCounts(sample.counts, last.counts) });
   });
 }
 
-/** Fills the intervals that `own` lacks or saw less than half of. Recent ones are left to `own`, which is still adding to them. */
+/** Fills intervals of which `own` observed less than half, except those after `untilS`. */
 export function mergeHistories(own: History, other: History, untilS: number): History {
   return bySpan((span) => {
     const slots = new Map(own[span].map((sample) => [slotOf(sample, span), sample]));

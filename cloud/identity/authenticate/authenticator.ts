@@ -1,12 +1,11 @@
 /**
- * From proofs of identity to a token.
+ * Authenticates a login and issues a token.
  *
- * 1. Every proof that a login names must hold, and all must be of one user.
- * 2. The methods proven, with those of a receipt, must complete one of the user's rules; else a receipt is given.
- * 3. The scope asked for must be the user's: a role there, or a trust.
+ * 1. Every method of the request must succeed, all for the same user.
+ * 2. With those of an auth receipt, they must satisfy an MFA rule; otherwise a receipt is issued.
+ * 3. The user must have a role in the requested scope, or be the trustee of the trust.
  *
- * Every refusal is the same 401 in the same time: nobody learns from it whether the user, the domain or the project
- * exists, or which of them was wrong.
+ * Every rejection is the same 401 and takes equally long, so it does not reveal what exists.
  */
 import { timingSafeEqual } from 'node:crypto';
 import { findRows } from '#cloud/state';
@@ -48,7 +47,7 @@ export type Proof =
     };
 
 export type WantedScope =
-  /** Not said: the user's default project when it has one and may use it. */
+  /** No scope was requested: the user's default project is used if possible. */
   | { readonly kind: 'default' }
   | { readonly kind: 'unscoped' }
   | { readonly kind: 'project'; readonly project: Reference }
@@ -61,7 +60,7 @@ export interface Issued {
   readonly info: TokenInfo;
 }
 
-/** The factors so far are right, and not enough. */
+/** The factors so far are valid but insufficient. */
 export interface Receipted {
   readonly text: string;
   readonly receipt: Receipt;
@@ -69,7 +68,7 @@ export interface Receipted {
   readonly required: readonly (readonly string[])[];
 }
 
-/** What one proof gave. */
+/** The result of one authentication method. */
 export interface Proven {
   readonly userId: string;
   readonly methods: readonly string[];
@@ -78,7 +77,6 @@ export interface Proven {
   readonly federated?: FederatedClaims;
 }
 
-/** The methods a login may name. */
 export const authMethods = [
   'password',
   'token',
@@ -99,22 +97,22 @@ export class Authenticator {
     this.passwords = new PasswordProofs(core, directories);
   }
 
-  /** As `authenticate`, for clients that know of no further factors: those are refused. */
-  async logIn(proofs: readonly Proof[], wanted: WantedScope): Promise<Issued> {
-    const result = await this.authenticate(proofs, wanted);
+  /** Like `authenticate`, for clients without MFA support: fails instead of issuing a receipt. */
+  async logIn(proofs: readonly Proof[], requested: WantedScope): Promise<Issued> {
+    const result = await this.authenticate(proofs, requested);
     if ('receipt' in result) throw refused();
     return result;
   }
 
   async authenticate(
     proofs: readonly Proof[],
-    wanted: WantedScope,
+    requested: WantedScope,
     receiptText?: string,
   ): Promise<Issued | Receipted> {
     const proven: Proven[] = [];
-    for (const proof of proofs) proven.push(await this.prove(proof, wanted));
+    for (const proof of proofs) proven.push(await this.prove(proof, requested));
     const [first] = proven;
-    // Several proofs must be of one user.
+    // All methods must authenticate the same user.
     if (first === undefined || proven.some((other) => other.userId !== first.userId))
       throw refused();
     const receipt = receiptText === undefined ? undefined : openReceipt(this.core, receiptText);
@@ -129,38 +127,39 @@ export class Authenticator {
     if (required.length > 0) return { ...sealReceipt(this.core, user.id, methods), user, required };
     if (methods.includes('password') || methods.includes('totp'))
       await this.passwords.noteSuccess(user);
-    return this.issueFor({ ...merged(proven), userId: user.id, methods }, wanted);
+    return this.issueFor({ ...merged(proven), userId: user.id, methods }, requested);
   }
 
-  /** Issues a token for an authenticated user, in the requested scope. */
-  async issueFor(proven: Proven, wanted: WantedScope): Promise<Issued> {
+  async issueFor(proven: Proven, requested: WantedScope): Promise<Issued> {
     const issued =
-      wanted.kind === 'trust'
-        ? await this.issueByTrust(proven, wanted.trustId)
-        : ((await this.issueByFormerName(proven, wanted)) ?? (await this.issue(proven, wanted)));
+      requested.kind === 'trust'
+        ? await this.issueByTrust(proven, requested.trustId)
+        : ((await this.issueByFormerName(proven, requested)) ?? (await this.issue(proven, requested)));
     if (issued === undefined) throw refused();
     return issued;
   }
 
-  /** The user whose password this is, expired or not, for putting another in its place. */
+  /** Verifies the password for a password change, even if it has expired. */
   async proveForChange(userId: string, password: string): Promise<UserRow> {
     const user = await this.passwords.prove({ id: userId }, password, 'change it');
     if (missingFactors(user, ['password']).length === 0) await this.passwords.noteSuccess(user);
     return user;
   }
 
-  /** For the project that had this name before the region joined others, if the user has a role there. */
+  /**
+   * Scopes to the project that had this name before a region join, if the user has a role there.
+   */
   private async issueByFormerName(
     proven: Proven,
-    wanted: WantedScope,
+    requested: WantedScope,
   ): Promise<Issued | undefined> {
-    if (wanted.kind !== 'project') return undefined;
-    const project = this.core.formerNames.resolve('project', wanted.project);
+    if (requested.kind !== 'project') return undefined;
+    const project = this.core.formerNames.resolve('project', requested.project);
     return project && this.issue(proven, { kind: 'project', project });
   }
 
-  private async issue(proven: Proven, wanted: WantedScope): Promise<Issued | undefined> {
-    const scope = await this.scopeOf(proven, wanted);
+  private async issue(proven: Proven, requested: WantedScope): Promise<Issued | undefined> {
+    const scope = await this.scopeOf(proven, requested);
     if (scope === undefined) return undefined;
     const { applicationCredential, ...rest } = proven;
     const request = {
@@ -170,13 +169,13 @@ export class Authenticator {
         : { applicationCredentialId: applicationCredential.id }),
     };
     const issued = await this.tokens.issue({ ...request, scope });
-    if (issued !== undefined || wanted.kind !== 'default') return issued;
-    // A default project that has become unusable is no reason to keep somebody out.
+    if (issued !== undefined || requested.kind !== 'default') return issued;
+    // An unusable default project must not prevent the login.
     if (applicationCredential !== undefined) return undefined;
     return this.tokens.issue({ ...request, scope: { kind: 'unscoped' } });
   }
 
-  /** Only the trustee gets a token by a trust; whoever else asks learns nothing of it. */
+  /** Only the trustee gets a token; other users cannot tell that the trust exists. */
   private async issueByTrust(proven: Proven, trustId: string): Promise<Issued | undefined> {
     const trust = await findUsableTrust(this.core.facts, trustId, this.core.clock.nowUs());
     if (trust === undefined || trust.trustee_user_id !== proven.userId) return undefined;
@@ -196,30 +195,30 @@ export class Authenticator {
     return issued;
   }
 
-  private async scopeOf(proven: Proven, wanted: WantedScope): Promise<TokenScope | undefined> {
+  private async scopeOf(proven: Proven, requested: WantedScope): Promise<TokenScope | undefined> {
     const { db } = this.core;
     const credential = proven.applicationCredential;
     if (credential !== undefined) {
-      // The credential is its scope; asking for the same project is fine, for anything else is not.
-      const asked = wanted.kind === 'project' ? await findProjectBy(db, wanted.project) : undefined;
-      const fits = wanted.kind === 'default' || asked === credential.projectId;
+      // The credential fixes the scope; the request may name only the same project.
+      const named = requested.kind === 'project' ? await findProjectBy(db, requested.project) : undefined;
+      const fits = requested.kind === 'default' || named === credential.projectId;
       return fits ? { kind: 'project', projectId: credential.projectId } : undefined;
     }
-    switch (wanted.kind) {
+    switch (requested.kind) {
       case 'unscoped':
       case 'system':
-        return wanted;
+        return requested;
       case 'default':
-        // Whom a provider vouches for starts without a scope.
+        // A federated login starts unscoped.
         return proven.federated === undefined
           ? this.defaultScopeOf(proven.userId)
           : { kind: 'unscoped' };
       case 'domain': {
-        const domainId = await findDomainBy(db, wanted.domain);
+        const domainId = await findDomainBy(db, requested.domain);
         return domainId === undefined ? undefined : { kind: 'domain', domainId };
       }
       case 'project': {
-        const projectId = await findProjectBy(db, wanted.project);
+        const projectId = await findProjectBy(db, requested.project);
         return projectId === undefined ? undefined : { kind: 'project', projectId };
       }
       case 'trust':
@@ -232,7 +231,7 @@ export class Authenticator {
     return projectId === null ? { kind: 'unscoped' } : { kind: 'project', projectId };
   }
 
-  private async prove(proof: Proof, wanted: WantedScope): Promise<Proven> {
+  private async prove(proof: Proof, requested: WantedScope): Promise<Proven> {
     switch (proof.method) {
       case 'password': {
         const user = await this.passwords.proveLogIn(proof.user, proof.password);
@@ -241,7 +240,7 @@ export class Authenticator {
       case 'totp':
         return this.proveTotp(proof.user, proof.passcode);
       case 'token':
-        return this.proveToken(proof.token, wanted);
+        return this.proveToken(proof.token, requested);
       case 'application_credential':
         return this.proveApplicationCredential(proof);
     }
@@ -250,7 +249,7 @@ export class Authenticator {
   private async proveTotp(reference: Reference, passcode: string): Promise<Proven> {
     const { db, clock, settings } = this.core;
     const user = await findUserBy(db, reference);
-    // Six digits are soon guessed: failures count towards the same lock as wrong passwords.
+    // Six digits are easy to guess, so failures count towards lockout like wrong passwords.
     if (user === undefined || user.enabled === 0 || this.passwords.isLocked(user)) throw refused();
     const rows = await findRows(db, 'identity_credential', { user_id: user.id, type: 'totp' });
     const right = rows.some((row) => {
@@ -266,11 +265,11 @@ export class Authenticator {
     return { userId: user.id, methods: ['totp'] };
   }
 
-  private async proveToken(token: string, wanted: WantedScope): Promise<Proven> {
+  private async proveToken(token: string, requested: WantedScope): Promise<Proven> {
     const info = await this.tokens.validate(token);
-    // Not a 401: upstream finds no such token, and clients that renew tell the two apart.
+    // Keystone returns 404 here, and clients that renew tokens distinguish it from 401.
     if (info === undefined) throw identityFailure('token-missing');
-    refuseExchange(info, wanted);
+    refuseExchange(info, requested);
     const { federated } = info;
     return {
       userId: info.user.id,
@@ -303,7 +302,7 @@ export class Authenticator {
 const refused = () => identityFailure('unauthorized');
 
 /** A delegated or restricted token must not be exchanged for a stronger one. */
-function refuseExchange(info: TokenInfo, wanted: WantedScope): void {
+function refuseExchange(info: TokenInfo, requested: WantedScope): void {
   const refuse = (action: string) => identityFailure('forbidden-action', { action });
   if (info.trust !== undefined)
     throw refuse(
@@ -311,20 +310,20 @@ function refuseExchange(info: TokenInfo, wanted: WantedScope): void {
     );
   if (info.applicationCredential !== undefined || isStandIn(info))
     throw refuse('Using a delegated token to create another token is not allowed.');
-  if (info.scope.kind === 'system' && (wanted.kind === 'project' || wanted.kind === 'domain'))
+  if (info.scope.kind === 'system' && (requested.kind === 'project' || requested.kind === 'domain'))
     throw refuse(
       'Using a system-scoped token to create a project-scoped or domain-scoped token is not allowed.',
     );
 }
 
-/** The user's rules when these methods complete none of them; nothing when they suffice. */
+/** Returns the user's MFA rules if these methods satisfy none of them. */
 export function missingFactors(
   user: UserRow,
   methods: readonly string[],
 ): readonly (readonly string[])[] {
   const known: ReadonlySet<string> = new Set(authMethods);
   const rules = factorRulesOf(user)
-    // As upstream: a method that nobody can use is left out of its rule.
+    // As in Keystone, an unsupported method is dropped from its rule.
     .map((rule) => rule.filter((method) => known.has(method)))
     .filter((rule) => rule.length > 0);
   const met = rules.some((rule) => rule.every((method) => methods.includes(method)));
@@ -344,9 +343,9 @@ function merged(proven: readonly Proven[]): Omit<Proven, 'userId' | 'methods'> {
   };
 }
 
-/** For secrets compared as text: as long for every wrong one of the same length. */
-export function sameSecret(given: string, expected: string): boolean {
-  const left = Buffer.from(given);
+/** Compares in constant time for strings of equal length. */
+export function sameSecret(actual: string, expected: string): boolean {
+  const left = Buffer.from(actual);
   const right = Buffer.from(expected);
   return left.length === right.length && timingSafeEqual(left, right);
 }

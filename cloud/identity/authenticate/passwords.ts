@@ -1,4 +1,6 @@
-/** Proof by password: the hash, lockout after failures, expiry. Computed in every case, so that a refusal tells nothing. */
+/**
+ * Password authentication with lockout and expiry. A hash is always computed, to hide the cause.
+ */
 import { isFailure, messageOf } from '#common';
 import type { IdentityCore } from '../core.ts';
 import type { Directories } from '../directory/directories.ts';
@@ -20,7 +22,7 @@ export class PasswordProofs {
     this.directories = directories;
   }
 
-  /** In a joined region a name may stand for two users, the one that had it here and the one that has it now. The password decides. */
+  /** After a region join a name may refer to two users; the password selects one. */
   async proveLogIn(reference: Reference, password: string): Promise<UserRow> {
     const { db, formerNames, passwords } = this.core;
     const formerReference = formerNames.resolve('user', reference);
@@ -37,7 +39,7 @@ export class PasswordProofs {
     }
   }
 
-  /** The user, when this is the password in force. An expired one still proves who somebody is, for changing it. */
+  /** An expired password is accepted only for changing it. */
   async prove(
     reference: Reference,
     password: string,
@@ -45,9 +47,9 @@ export class PasswordProofs {
   ): Promise<UserRow> {
     const { core } = this;
     const user = await findUserBy(core.db, reference);
-    const kept = await this.keptElsewhere(user, reference);
-    if (kept !== undefined)
-      return this.proveElsewhere({ ...kept, user }, reference, password, purpose);
+    const external = await this.findDirectory(user, reference);
+    if (external !== undefined)
+      return this.proveElsewhere({ ...external, user }, reference, password, purpose);
     const [stored] = user === undefined ? [] : await passwordsOf(core.db, user.id);
     const locked = user !== undefined && this.isLocked(user);
     const account = JSON.stringify(reference);
@@ -64,8 +66,8 @@ export class PasswordProofs {
     return user;
   }
 
-  /** The directory that keeps the user, or would if there were one of that name. */
-  private async keptElsewhere(user: UserRow | undefined, reference: Reference) {
+  /** The LDAP directory of the user's domain, even if the user is unknown. */
+  private async findDirectory(user: UserRow | undefined, reference: Reference) {
     const domainId =
       user?.domain_id ?? (reference.domain && (await findDomainBy(this.core.db, reference.domain)));
     const directory = domainId === undefined ? undefined : await this.directories.of(domainId);
@@ -106,13 +108,13 @@ export class PasswordProofs {
 
   async countFailure(user: UserRow): Promise<void> {
     const { lockoutFailuresMax: max } = this.core.settings;
-    // Nobody looks at the count while nothing is ever locked; then a guess must not cost a write.
+    // With lockout disabled the count is unused, so a wrong guess must not cost a write.
     if (max === 0) return;
     const over = user.failed_count >= max;
     await this.core.db
       .updateTable('identity_user')
       .set((set) => ({
-        // A lock that ran out starts a new count.
+        // The count restarts when a lockout has expired.
         failed_count: over ? 1 : set('failed_count', '+', 1),
         failed_at_us: this.core.clock.nowUs(),
       }))
@@ -120,7 +122,7 @@ export class PasswordProofs {
       .execute();
   }
 
-  /** Only after all factors: otherwise repeating the password would reset the count of wrong passcodes. */
+  /** Call only after all factors, or repeating the password would reset the passcode failures. */
   async noteSuccess(user: UserRow): Promise<void> {
     const nowUs = this.core.clock.nowUs();
     const today = Math.floor(nowUs / dayUs);
@@ -138,7 +140,7 @@ export class PasswordProofs {
       .execute();
   }
 
-  /** A hash of an older cost is replaced while the password is at hand. */
+  /** Rehashes with the current cost while the plain password is available. */
   private async renewDated(stored: PasswordRow, password: string): Promise<void> {
     if (!this.core.passwords.isDated(stored.hash)) return;
     try {
@@ -150,7 +152,7 @@ export class PasswordProofs {
         .where('hash', '=', stored.hash)
         .execute();
     } catch (error) {
-      // The login itself succeeded, and the old hash still serves; the next login tries again.
+      // The login succeeded and the old hash still works; the next login retries.
       this.core.log.warn(
         { reason: messageOf(error) },
         'cannot upgrade a password hash; the next login tries again',

@@ -1,6 +1,5 @@
 /**
- * Receipts: what a login is given when its factors are not enough yet. Sealed with the key of the stored secrets, so that
- * any process of the cloud can open one and nobody else can make or change one.
+ * Auth receipts for partial MFA logins, encrypted so that only this cloud can read or issue one.
  */
 import { isFailure } from '#common';
 import type { IdentityCore } from '../core.ts';
@@ -13,7 +12,7 @@ export interface Receipt {
 }
 
 const purpose = 'auth receipt';
-// Three encrypted methods and an id: a longer text is none of ours.
+// A genuine receipt, with three methods and an ID, is shorter.
 const charactersMax = 1024;
 
 export function sealReceipt(
@@ -27,18 +26,18 @@ export function sealReceipt(
   return { text: core.sealer.seal(purpose, JSON.stringify(receipt)), receipt };
 }
 
-/** Nothing when it is forged or over. */
+/** Undefined if the receipt is forged or expired. */
 export function openReceipt(core: IdentityCore, text: string): Receipt | undefined {
   if (text.length > charactersMax) return undefined;
   let opened: string;
   try {
     opened = core.sealer.open(purpose, text);
   } catch (error) {
-    // To the sealer a text that does not open is damage; from outside it is a forgery.
+    // Decryption reports corruption, which for client input means a forgery.
     if (isFailure(error, 'corrupt')) return undefined;
     throw error;
   }
-  // It opened, so it is as we wrote it.
+  // Decryption authenticated the text, so the cast is safe.
   const receipt = JSON.parse(opened) as Receipt;
   return receipt.expiresAtUs > core.clock.nowUs() ? receipt : undefined;
 }

@@ -1,8 +1,8 @@
-/** Users, domains and projects as a login names them: by id, or by a name in a domain. */
+/** Resolves the users, domains and projects of a login, by ID or by name. */
 import type { Db } from '../core.ts';
 import type { UserRow } from '../tables.ts';
 
-/** By id, or by name; a project or user by name also names its domain. */
+/** A reference to a user or project by name also needs a domain. */
 export interface DomainReference {
   readonly id?: string | undefined;
   readonly name?: string | undefined;
@@ -41,9 +41,9 @@ export async function findProjectBy(db: Db, reference: Reference): Promise<strin
   if (name === undefined || domain === undefined) return undefined;
   const domainId = await findDomainBy(db, domain);
   if (domainId === undefined) return undefined;
-  const found = await query
+  const row = await query
     .where('domain_id', '=', domainId)
     .where('name', '=', name)
     .executeTakeFirst();
-  return found?.id;
+  return row?.id;
 }

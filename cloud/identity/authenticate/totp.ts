@@ -1,10 +1,10 @@
-/** Time-based one-time passcodes (RFC 6238: HMAC-SHA-1, six digits, 30 s) of secrets kept as credentials of type `totp`. */
+/** TOTP passcodes (RFC 6238: HMAC-SHA-1, six digits, 30 s) for credentials of type `totp`. */
 import { createHmac } from 'node:crypto';
 
 const periodS = 30;
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 
-/** Base32 (RFC 4648) without regard to padding and case; nothing when it is none. */
+/** Base32 (RFC 4648), ignoring padding and case; undefined if malformed. */
 export function decodeBase32(text: string): Buffer | undefined {
   let bits = 0;
   let held = 0;
@@ -22,7 +22,7 @@ export function decodeBase32(text: string): Buffer | undefined {
   return bytes.length === 0 ? undefined : Buffer.from(bytes);
 }
 
-/** The passcode of one window; RFC 4226 tells how six digits are cut from a hash. */
+/** Truncates the HMAC to six digits as in RFC 4226. */
 export function passcodeAt(secret: Buffer, window: number): string {
   const counter = Buffer.alloc(8);
   counter.writeBigUInt64BE(BigInt(window));
@@ -32,7 +32,7 @@ export function passcodeAt(secret: Buffer, window: number): string {
   return String(number).padStart(6, '0');
 }
 
-/** The passcodes that hold now: of this window and of so many before it. */
+/** The passcodes of the current window and of `before` earlier ones. */
 export function passcodesNow(secret: Buffer, nowUs: number, before: number): string[] {
   const window = Math.floor(nowUs / 1e6 / periodS);
   return Array.from({ length: before + 1 }, (_, back) => passcodeAt(secret, window - back));

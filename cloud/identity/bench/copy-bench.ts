@@ -37,8 +37,8 @@ function heapBytes(): number {
 let cloud = await startTestCloud({ folder, settings });
 for (let at = 0; at < users; at++) {
   const name = `u${at}`;
-  const made = await cloud.identity.createUser({ project: name, name, password: name, s3: true });
-  keys.push(made.s3?.accessKey ?? '');
+  const created = await cloud.identity.createUser({ project: name, name, password: name, s3: true });
+  keys.push(created.s3?.accessKey ?? '');
 }
 console.log(`a change without a copy: ${await changeMs(cloud)}`);
 await cloud.close();

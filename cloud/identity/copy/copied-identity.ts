@@ -1,4 +1,4 @@
-/** One file of the copy in memory, and identity's rules over it. */
+/** The identity copy in memory, and the authorization rules over it. */
 import type { KeyObject } from 'node:crypto';
 import type { Clock } from '#common';
 import { type Fact, type FactEntry, type FactKind, type Facts, findFact } from '../facts/facts.ts';
@@ -15,7 +15,7 @@ export interface CopiedIdentityParts {
   readonly verifiedMax: number;
 }
 
-/** Only a signature check waits, and it comes first, so no `apply` comes between the lookups of one question. */
+/** Only the signature check waits, and it runs first, so `apply` never splits a lookup. */
 export class CopiedIdentity implements Facts {
   readonly tokens: SignedTokens;
   private readonly sealer: Sealer;
@@ -38,7 +38,7 @@ export class CopiedIdentity implements Facts {
 
   apply(entries: readonly FactEntry[]): void {
     for (const [kind, key, rows] of entries) {
-      // A revocation is deleted only when the tokens that it covers have expired. It leaves memory with the next file.
+      // Revocations are deleted only after their tokens expire, so they stay until a reload.
       if (kind === 'revocation') {
         for (const row of rows) this.revocations.remember(row as Fact<'revocation'>);
         continue;

@@ -1,4 +1,4 @@
-/** The bytes of the data plane's copy of identity: a header, then encrypted records. Layout: docs/formats/identity-copy.md. */
+/** The file format of the data plane's identity copy (docs/formats/identity-copy.md). */
 import { hkdfSync } from 'node:crypto';
 import {
   crc32c,
@@ -13,15 +13,15 @@ import {
 import type { FactEntry } from '../facts/facts.ts';
 
 /**
- * A reader answers from memory only while its last look at the file is younger than this. So this long after a
- * write, the change is in force in every reader, even in one that was frozen and has not been told.
+ * A reader uses its memory for at most this long after checking the file. A write is therefore in
+ * force after this long in every reader, even one that was frozen and missed the notification.
  */
 export const leaseMs = 100;
 
 export interface CopyHeader {
-  /** Random; a file that is rewritten gets another. */
+  /** Random, and new for each rewrite of the file. */
   readonly fileId: Buffer;
-  /** Where the last complete change ends. Bytes after it do not count. */
+  /** The end of the last complete change. Later bytes are ignored. */
   readonly end: number;
 }
 
@@ -30,7 +30,7 @@ export const fileIdBytes = 16;
 const magic = Buffer.from('PILEUSID');
 const version = 1;
 const prefixBytes = 4 + gcmNonceBytes + gcmTagBytes;
-/** A reader parses one record without a pause. */
+/** Bounded, because a reader parses a record without yielding. */
 const entriesPerRecord = 500;
 
 export function encodeHeader({ fileId, end }: CopyHeader): Buffer {
@@ -55,7 +55,7 @@ export async function readHeader(file: DiskFile): Promise<CopyHeader> {
   return { fileId: bytes.subarray(12, 28), end };
 }
 
-/** The records that hold `entries`, for the place `after.end` of that file. */
+/** Encodes `entries` as records to be written at the offset `after.end`. */
 export function encodeRecords(
   entries: readonly FactEntry[],
   after: CopyHeader,
@@ -67,7 +67,7 @@ export function encodeRecords(
   for (let at = 0; at < entries.length; at += entriesPerRecord) {
     const nonce = random.bytes(gcmNonceBytes);
     const text = JSON.stringify(entries.slice(at, at + entriesPerRecord));
-    const message = encryptGcm(key, text, { nonce, aad: placeOf(offset) });
+    const message = encryptGcm(key, text, { nonce, aad: positionOf(offset) });
     const length = Buffer.alloc(4);
     length.writeUInt32BE(Buffer.byteLength(text));
     parts.push(length, message);
@@ -76,7 +76,7 @@ export function encodeRecords(
   return Buffer.concat(parts);
 }
 
-/** The entries from the record at `from` to the header's end. A later entry replaces an earlier one of its kind and key. */
+/** Reads from `from` to the header's end. Later entries replace earlier ones with their key. */
 export async function readEntries(
   file: DiskFile,
   header: CopyHeader,
@@ -89,18 +89,18 @@ export async function readEntries(
     const length = prefix.readUInt32BE(0);
     const next = offset + prefixBytes + length;
     if (next > header.end) throw damaged(file, `the record at ${offset} is too long`);
-    const sealed = await readExactly(file, offset + prefixBytes, length);
-    const text = decryptGcm(key, Buffer.concat([prefix.subarray(4), sealed]), placeOf(offset));
+    const encrypted = await readExactly(file, offset + prefixBytes, length);
+    const text = decryptGcm(key, Buffer.concat([prefix.subarray(4), encrypted]), positionOf(offset));
     if (text === undefined)
       throw damaged(file, `the record at ${offset} cannot be decrypted with sealing.key`);
-    // Authenticated: only a writer of this version can have made it.
+    // The record is authenticated, so a writer of this version produced it.
     records.push(JSON.parse(text.toString('utf8')));
     offset = next;
   }
   return records.flat();
 }
 
-/** What entries amount to, whatever the order of their rows. */
+/** A canonical form of the entries, independent of row order. */
 export function contentOf(entries: readonly FactEntry[]): Map<string, string> {
   const content = new Map<string, string>();
   for (const [kind, key, rows] of entries) {
@@ -124,7 +124,7 @@ export async function readExactly(
 const fileKey = (sealingKey: Uint8Array, { fileId }: CopyHeader) =>
   Buffer.from(hkdfSync('sha256', sealingKey, fileId, 'pileus identity copy', 32));
 
-function placeOf(offset: number): Buffer {
+function positionOf(offset: number): Buffer {
   const bytes = Buffer.alloc(8);
   bytes.writeBigUInt64BE(BigInt(offset));
   return bytes;

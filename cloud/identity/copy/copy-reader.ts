@@ -26,7 +26,7 @@ export interface CopyReaderOptions {
 
 interface Loaded {
   readonly file: DiskFile;
-  /** What `Disk.identify` said of the file. */
+  /** From `Disk.identify`. */
   readonly inode: string | undefined;
   readonly sealingKey: Buffer;
   readonly identity: CopiedIdentity;
@@ -57,12 +57,12 @@ export class CopyReader {
     return loaded.identity;
   }
 
-  /** The next use looks at the file. */
+  /** Forces the next use to check the file. */
   endLease(): void {
     this.leaseEndMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Reads what memory lacks; fails if the file is missing or damaged. */
+  /** Reads new records; fails if the file is missing or damaged. */
   async catchUp(): Promise<CopiedIdentity> {
     for (;;) {
       if (this.isClosed)
@@ -106,7 +106,7 @@ export class CopyReader {
     await this.load();
   }
 
-  /** False if the file is not the loaded one with more records. */
+  /** Returns false unless the file is the loaded one with appended records. */
   private async readTail(loaded: Loaded): Promise<boolean> {
     const { file, sealingKey, header: known } = loaded;
     try {
@@ -130,7 +130,7 @@ export class CopyReader {
     try {
       const inode = disk.identify(path);
       const header = await readHeader(file);
-      // If it was replaced since it was opened, `inode` is another file's. `catchUp` begins again.
+      // If the file was replaced after opening, `inode` is wrong; `catchUp` starts over.
       if (!(await this.isAtPath(header))) return await file.close();
       const sealingKey = await readSealingKey(disk, sealingKeyPath);
       const sealer = new Sealer(sealingKey, random);

@@ -1,9 +1,9 @@
-/** Brings the copy's file from one machine to another, still encrypted: only the new records if the receiver has a prefix of it. */
+/** Transfers the encrypted identity copy between machines, incrementally where possible. */
 import { dirname } from 'node:path';
 import { type Disk, type DiskFile, isFailure, replaceWhole } from '#common';
 import { encodeHeader, headerBytes, readExactly, readHeader } from './copy-file.ts';
 
-/** Where a file ends. Two controllers may have appended different records to the same file, so the last bytes identify it. */
+/** Includes the last bytes, since two controllers may have appended different records. */
 export interface CopyEnd {
   readonly end: number;
   readonly lastBytes: Buffer;

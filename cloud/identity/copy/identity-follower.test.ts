@@ -1,4 +1,4 @@
-/** What the data plane answers while the control plane runs, is away, or comes back. */
+/** Authentication in the data plane while the control plane runs, is down, or restarts. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ async function start(): Promise<Planes> {
 }
 
 describe('without the control plane', () => {
-  it('answers for keys and tokens that it has never seen, also after a restart', async () => {
+  it('validates keys and tokens that it has never seen, also after a restart', async () => {
     const planes = await start();
     const ann = await userIn(planes, 'ann');
     await planes.stopControl();
@@ -34,7 +34,7 @@ describe('without the control plane', () => {
     expect(planes.asked).toEqual([]);
   });
 
-  it('fails log-ins and lent tokens as unavailable, not as wrong', async () => {
+  it('fails logins and delegation tokens as unavailable, not as invalid', async () => {
     const planes = await start();
     const ann = await userIn(planes, 'ann');
     const { follower, cloud } = planes;
@@ -56,7 +56,7 @@ describe('without the control plane', () => {
     expect(await failures()).toEqual(['unreachable', 'unreachable']);
   });
 
-  it('has no secret and no name readable on the disk', async () => {
+  it('stores no readable secret or name on disk', async () => {
     const planes = await start();
     const ann = await userIn(planes, 'annabelle');
     const text = (await planes.readCopy()).toString('latin1');
@@ -79,7 +79,7 @@ describe('a change', () => {
         isTold = true;
       });
       await planes.cloud.identity.removeUser('ann');
-      // A cache was emptied, or learns that it must not answer.
+      // Either the caches were cleared, or `isCurrent` prevents their use.
       expect([isTold, planes.follower.isCurrent()]).toEqual([link === 'up', link === 'up']);
       expect(await accepts(planes, ann)).toEqual([false, false]);
       expect(isTold).toBe(true);
@@ -98,7 +98,7 @@ describe('a change', () => {
     expect(await Promise.all(lives)).toEqual(names.map(() => [true, true, false, false]));
   });
 
-  it('writes as much among many users as among few', async () => {
+  it('writes the same amount however many users there are', async () => {
     const planes = await start();
     const growth = async (name: string) => {
       const before = (await planes.readCopy()).length;
@@ -110,7 +110,7 @@ describe('a change', () => {
     expect(await growth('bob')).toBe(amongFew);
   });
 
-  it('does not let the file or the log of changes grow without end', async () => {
+  it('keeps the file and the change log bounded', async () => {
     const planes = await start();
     const ann = await userIn(planes, 'ann');
     const db = planes.cloud.state.db.$extendTables<IdentityTables>();
@@ -152,7 +152,7 @@ describe('a change', () => {
 });
 
 describe('a start of the control plane', () => {
-  it('leaves a copy alone that is up to date', async () => {
+  it('does not rewrite a copy that is up to date', async () => {
     const planes = await start();
     await userIn(planes, 'ann');
     const before = await planes.readCopy();
@@ -214,7 +214,7 @@ describe('a lost copy', () => {
     'with a wrong last bit': flipped((length) => length - 1),
   };
 
-  it('refuses nobody, admits nobody, and is fetched again', async () => {
+  it('neither accepts nor rejects credentials, and is fetched again', async () => {
     const planes = await start();
     const ann = await userIn(planes, 'ann');
     for (const [name, damage] of Object.entries(damages)) {

@@ -1,4 +1,4 @@
-/** Identity in the data plane: answers from the copy, and asks the control plane only for what cannot be copied. */
+/** Identity in the data plane: uses the local copy, and calls the control plane for the rest. */
 import { Failure, isFailure, type Logger, reportFailure, reportSuccess, unlessLate } from '#common';
 import type { Identity, IdentitySource } from '../identity.ts';
 import { findProject } from '../project-owners.ts';
@@ -8,7 +8,7 @@ import { lentPrefix } from '../tokens/signed-tokens.ts';
 import type { CopiedIdentity } from './copied-identity.ts';
 import { CopyReader, type CopyReaderOptions } from './copy-reader.ts';
 
-/** What S3 and Swift need of identity. */
+/** The part of identity that S3 and Swift use. */
 export type ObjectIdentity = Pick<
   Identity,
   | 'authenticatePassword'
@@ -20,11 +20,11 @@ export type ObjectIdentity = Pick<
 >;
 
 export interface FollowerOptions extends CopyReaderOptions {
-  /** It may throw, and its calls may fail or never end. */
+  /** It may throw, and its calls may fail or hang. */
   readonly source: () => IdentitySource;
-  /** Other API nodes change the database too, so a key or token that the copy refuses may just be newer. */
+  /** Other API nodes share the database, so an unknown key or token may be newer than the copy. */
   readonly isShared: boolean;
-  /** On a cluster the file itself may be out of date: it counts only while this lease is current. */
+  /** On a cluster the file itself may be stale, so it is used only while this lease is current. */
   readonly lease?: () => { isCurrent(): boolean; confirm(): Promise<void> } | undefined;
   readonly log: Logger;
 }
@@ -34,7 +34,7 @@ const answerMs = 20_000;
 /** On a cluster they also wait for a failover. */
 const memberAnswerMs = 50_000;
 const updateMs = 1_000;
-/** While the copy is unusable, it is read and asked for this often. */
+/** The retry interval for reading and requesting an unusable copy. */
 const retryMs = 1_000;
 const work = { name: 'copy of identity' };
 
@@ -44,39 +44,39 @@ export class IdentityFollower implements ObjectIdentity {
   private readonly listeners = new Set<() => void>();
   private lost: { readonly failure: Failure; readonly untilMs: number } | undefined;
   private isRepairing = false;
-  /** Requests for an update that the control plane has not answered in time, nor since. */
+  /** Update requests that timed out and are still pending. */
   private overdue = 0;
 
   constructor(options: FollowerOptions) {
     this.options = options;
-    this.reader = new CopyReader(options, () => this.tellListeners());
+    this.reader = new CopyReader(options, () => this.notifyListeners());
   }
 
-  /** Whether earlier answers still hold. If not, the next question reads the change and calls the listeners. */
+  /** Whether cached results are valid. If not, the next lookup reloads and calls the listeners. */
   isCurrent(): boolean {
     return this.reader.current !== undefined && this.options.lease?.()?.isCurrent() !== false;
   }
 
-  /** The control plane has changed something. Resolves when that is in force here. */
+  /** Called after a change in the control plane; resolves when it is in force here. */
   async changed(): Promise<void> {
     this.forget();
     await this.copy();
   }
 
-  /** The same without waiting: the next question reads the change. */
+  /** Like `changed` without waiting: the next lookup reads the change. */
   forget(): void {
-    // Lent tokens depend on more than the file.
-    this.tellListeners();
-    this.lookAgain();
+    // Delegation tokens depend on more than the file.
+    this.notifyListeners();
+    this.endLease();
   }
 
   authenticatePassword(projectUser: string, password: string) {
-    return this.ask((source) => source.logIn(projectUser, password));
+    return this.callSource((source) => source.logIn(projectUser, password));
   }
 
   async validateToken(token: string, request?: ServiceRequest) {
     const info = token.startsWith(lentPrefix)
-      ? await this.ask((source) => source.validateLentToken(token))
+      ? await this.callSource((source) => source.validateLentToken(token))
       : await this.lookUp(
           (copy) => copy.tokens.validate(token),
           // A new key signs a moment before it is published.
@@ -114,10 +114,10 @@ export class IdentityFollower implements ObjectIdentity {
   ): Promise<T | undefined> {
     await this.options.lease?.()?.confirm();
     const copy = await this.copy();
-    const found = await find(copy);
-    if (found !== undefined) return found;
+    const result = await find(copy);
+    if (result !== undefined) return result;
     if (!this.options.isShared && mayBeBehind?.(copy) !== true) return undefined;
-    await this.askForUpdate();
+    await this.requestUpdate();
     return find(await this.copy());
   }
 
@@ -144,19 +144,19 @@ export class IdentityFollower implements ObjectIdentity {
         );
       reportFailure(log, work, failure);
       this.lost = { failure, untilMs: clock.monotonicMs() + retryMs };
-      void this.askForRepair();
+      void this.requestRepair();
       throw failure;
     }
   }
 
-  private async askForRepair(): Promise<void> {
+  private async requestRepair(): Promise<void> {
     if (this.isRepairing) return;
     this.isRepairing = true;
     try {
       await this.options.source().publishIdentity('repair');
-      this.lookAgain();
+      this.endLease();
     } catch (error) {
-      // A later request asks again, and a control plane that starts repairs the file unasked.
+      // A later request retries, and the control plane repairs the file at its next start.
       this.options.log.debug(
         { err: error },
         'the control plane did not repair the copy of identity',
@@ -166,23 +166,23 @@ export class IdentityFollower implements ObjectIdentity {
     }
   }
 
-  /** If the control plane fails or is late, the copy's answer stands. */
-  private async askForUpdate(): Promise<void> {
+  /** If the control plane fails or times out, the copy's result is used. */
+  private async requestUpdate(): Promise<void> {
     if (this.overdue > 0) return;
     const { source, clock, log } = this.options;
-    const asked = (async () => source().publishIdentity('update'))().then(
-      () => this.lookAgain(),
+    const request = (async () => source().publishIdentity('update'))().then(
+      () => this.endLease(),
       (error: unknown) => log.debug({ err: error }, 'the copy of identity was not updated'),
     );
-    if (await unlessLate(clock, updateMs, Promise.allSettled([asked]))) return;
+    if (await unlessLate(clock, updateMs, Promise.allSettled([request]))) return;
     this.overdue += 1;
-    void asked.then(() => {
+    void request.then(() => {
       this.overdue -= 1;
     });
   }
 
-  private async ask<T>(question: (source: IdentitySource) => Promise<T>): Promise<T> {
-    const answer = question(this.options.source());
+  private async callSource<T>(call: (source: IdentitySource) => Promise<T>): Promise<T> {
+    const answer = call(this.options.source());
     const limitMs = this.options.lease?.() === undefined ? answerMs : memberAnswerMs;
     if (await unlessLate(this.options.clock, limitMs, Promise.allSettled([answer]))) return answer;
     throw new Failure(
@@ -192,12 +192,12 @@ export class IdentityFollower implements ObjectIdentity {
     );
   }
 
-  private lookAgain(): void {
+  private endLease(): void {
     this.reader.endLease();
     if (this.lost !== undefined) this.lost = { ...this.lost, untilMs: Number.NEGATIVE_INFINITY };
   }
 
-  private tellListeners(): void {
+  private notifyListeners(): void {
     for (const listener of this.listeners) listener();
   }
 }

@@ -1,12 +1,12 @@
 /**
- * The control plane's side of the copy: the only writer of its file.
+ * The only writer of the identity copy, in the control plane.
  *
- *  1. A change commits. Triggers have noted the keys that it touched.
- *  2. The present rows of those keys are appended and synced; then the header is moved past them and synced.
- *  3. The data plane is told. If it does not answer, its lease is waited out.
+ *  1. A change commits. Triggers have logged the keys that it touched.
+ *  2. The current rows of those keys are appended and synced, and then the header.
+ *  3. The data plane is notified. Without a response, the publisher waits for its lease to expire.
  *  4. The change is acknowledged.
  *
- * Every start compares the whole file with the database. That repairs a crash between 1 and 2, and a restored database.
+ * Each start compares the file with the database, to repair a crash after step 1 or a restore.
  */
 import { dirname } from 'node:path';
 import type { State } from '#cloud/state';
@@ -38,9 +38,9 @@ import {
 export interface CopyTarget {
   readonly disk: Disk;
   readonly path: string;
-  /** Tells the data plane; resolves when the file's content is in force there. It may fail or never end. */
+  /** Notifies the data plane; resolves when the file is in force there. May fail or hang. */
   changed(): Promise<void>;
-  /** On a cluster: resolves when no other member answers without the file's content. A failure fails the change. */
+  /** Resolves when no other member serves an older copy. A failure fails the change. */
   readonly replicate?: (() => Promise<void>) | undefined;
 }
 
@@ -54,9 +54,9 @@ export interface PublisherOptions {
 }
 
 interface Written extends CopyHeader {
-  /** The file has every change up to this one. */
+  /** The file has every change up to this epoch. */
   readonly epoch: number;
-  /** The size at which the file is rewritten, without the entries that were replaced. */
+  /** The size at which the file is compacted. */
   readonly endMax: number;
 }
 
@@ -65,7 +65,7 @@ const slackBytes = 256 * 1024;
 
 export class Publisher {
   private readonly options: PublisherOptions;
-  /** Undefined while it is not known what the file holds. */
+  /** Undefined while the file's content is unknown. */
   private written: Written | undefined;
   private isDoubted = false;
   private running: Promise<unknown> = Promise.resolve();
@@ -79,30 +79,30 @@ export class Publisher {
     return this.written?.epoch === epoch;
   }
 
-  /** Resolves when every change that was committed before the call is in force in the data plane. */
+  /** Resolves when every change committed before the call is in force in the data plane. */
   async publish(): Promise<void> {
     const { copy, clock, log } = this.options;
     await this.update();
-    const told = new AbortController();
-    const tell = async () => {
+    const confirmed = new AbortController();
+    const notify = async () => {
       try {
         await copy.changed();
-        told.abort();
+        confirmed.abort();
       } catch (error) {
-        // It may be alive all the same, so the lease is waited out.
+        // It may still be running, so its lease must expire first.
         log.debug({ err: error }, 'the data plane did not confirm a change of identity');
       }
     };
     // Timers are accurate to a millisecond.
-    const leaseOver = clock.sleep(leaseMs + 2, told.signal);
-    void tell();
+    const leaseOver = clock.sleep(leaseMs + 2, confirmed.signal);
+    void notify();
     await leaseOver.catch((error: unknown) => {
-      if (!told.signal.aborted) throw error;
+      if (!confirmed.signal.aborted) throw error;
     });
     await copy.replicate?.();
   }
 
-  /** Resolves when the file has every change that was committed before the call. Concurrent callers share one write. */
+  /** Resolves when the file has all earlier commits. Concurrent callers share one write. */
   update(): Promise<void> {
     if (this.next !== undefined) return this.next;
     const next = this.running.then(() => {
@@ -114,7 +114,7 @@ export class Publisher {
     return next;
   }
 
-  /** The same, without believing that the file is as it was written. */
+  /** Like `update`, but verifies the file's content first. */
   repair(): Promise<void> {
     this.isDoubted = true;
     return this.update();
@@ -131,7 +131,7 @@ export class Publisher {
     if (written === undefined) return this.writeWhole();
     if (this.isAt(await storedEpoch(this.options.state.db.$extendTables<IdentityTables>()))) return;
     const { epoch, entries } = await this.read((db) => factsChangedSince(db, written.epoch));
-    // The database was set back, or its log no longer reaches to the file's epoch.
+    // The database was restored, or its change log no longer reaches the file's epoch.
     if (epoch < written.epoch || epoch - written.epoch > epochsLogged) return this.writeWhole();
     try {
       this.written = { ...written, epoch, end: await this.append(written, entries) };
@@ -172,7 +172,7 @@ export class Publisher {
       if (header === undefined) return await this.replace(epoch, entries);
       this.written = { ...header, epoch, endMax: endMaxFor(JSON.stringify(entries).length) };
     } catch (error) {
-      // Without a copy requests get 503; with this one they might get in with a revoked key.
+      // No copy means 503, whereas a stale copy could accept a revoked key.
       await disk.remove(path);
       await disk.syncDirectory(dirname(path));
       throw error;
@@ -200,16 +200,16 @@ export class Publisher {
     this.written = { ...header, epoch, endMax: endMaxFor(records.length) };
   }
 
-  /** The file's header, if it holds exactly these entries: then a start writes nothing and the data plane reloads nothing. */
+  /** Undefined unless the file holds exactly these entries, which spares a rewrite at startup. */
   private async headerIfHolding(entries: readonly FactEntry[]): Promise<CopyHeader | undefined> {
     const { sealingKey, log, copy } = this.options;
     try {
       return await this.withFile(async (file) => {
         const header = await readHeader(file);
         const held = contentOf(await readEntries(file, header, { sealingKey, from: headerBytes }));
-        const wanted = contentOf(entries);
-        if (held.size !== wanted.size) return undefined;
-        for (const [key, rows] of wanted) if (held.get(key) !== rows) return undefined;
+        const expected = contentOf(entries);
+        if (held.size !== expected.size) return undefined;
+        for (const [key, rows] of expected) if (held.get(key) !== rows) return undefined;
         // Its writer may have been killed before it was durable.
         await file.sync();
         await copy.disk.syncDirectory(dirname(copy.path));
@@ -222,7 +222,7 @@ export class Publisher {
     }
   }
 
-  /** One transaction, so that the entries are those of one moment. */
+  /** One transaction, for a consistent snapshot. */
   private read(entriesOf: (db: Db) => Promise<FactEntry[]>) {
     return this.options.state.transaction(async (transaction) => {
       const db = transaction.$extendTables<IdentityTables>();

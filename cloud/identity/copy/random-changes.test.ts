@@ -1,4 +1,4 @@
-/** After any changes and crashes, the copy holds what the database holds and answers as identity does. */
+/** After random changes and crashes, the copy matches the database and gives the same results. */
 // @slow
 // @also postgresql
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -25,7 +25,7 @@ async function contentOnDisk({ disk, sealingKey }: Planes) {
 const contentInDatabase = async ({ cloud }: Planes) =>
   contentOf(await allFacts(cloud.state.db.$extendTables<IdentityTables>()));
 
-/** The answers about the newest `count` tokens, keys and projects. */
+/** The results for the newest `count` tokens, keys and projects. */
 async function answersOf(identity: ObjectIdentity, made: RandomChanges, count: number) {
   const about = <T>(all: readonly string[], ask: (one: string) => Promise<T>) =>
     Promise.all(all.slice(-count).map(ask));
@@ -37,7 +37,7 @@ async function answersOf(identity: ObjectIdentity, made: RandomChanges, count: n
   };
 }
 
-/** The control plane dies at one of the next operations on the disk; sometimes the power fails with it. */
+/** Kills the control plane at one of the next disk operations, sometimes with a power loss. */
 async function crash(planes: Planes, changes: RandomChanges, random: Random): Promise<void> {
   let left = random.below(7);
   planes.link = 'cut';

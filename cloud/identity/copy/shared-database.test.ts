@@ -13,7 +13,7 @@ async function start(database: TestDatabase): Promise<Planes> {
 }
 
 describe('two API nodes on one database', () => {
-  it('accept at once what the other one made, and wait once for a frozen control plane', async () => {
+  it("accept each other's new credentials at once, and wait only once for a frozen control plane", async () => {
     const database = new TestDatabase('postgres');
     const [one, two] = [await start(database), await start(database)];
     const ann = await userIn(one, 'ann');

@@ -12,7 +12,7 @@ const certificatesMax = 1_000;
 /** RFC 4511's `busy` and `unavailable`. */
 const transientResults = [51, 52];
 
-/** Servers that failed recently are tried last; otherwise every lookup would wait for their timeout. */
+/** Recently failed servers are tried last, so that lookups do not wait for their timeout. */
 const failedUrls = new LRUCache<string, true>({ max: 1_000, ttl: 60_000 });
 
 export class Connection {
@@ -22,7 +22,7 @@ export class Connection {
     this.options = options;
   }
 
-  /** As the account that reads the directory. `work` runs again on the next server when one is unreachable or busy. */
+  /** Binds as the service account. Repeats `work` on the next server if one is down or busy. */
   async read<T>(work: (client: Client) => Promise<T>): Promise<T> {
     const user = this.options.text('user');
     return this.open(async (client) => {
@@ -31,9 +31,9 @@ export class Connection {
     });
   }
 
-  /** Whether the directory lets them in. Any refusal is one, whatever its reason: only busy ones may decide otherwise later. */
+  /** Binds as the user. Every LDAP error except a transient one counts as a wrong password. */
   async proves(dn: string, password: string): Promise<boolean> {
-    // A bind without a password is one of nobody, and succeeds (RFC 4513 §5.1.2).
+    // A bind with an empty password is anonymous, and succeeds (RFC 4513 §5.1.2).
     if (password === '') return false;
     const { ResultCodeError } = await import('ldapts');
     return this.open(async (client) => {
@@ -56,7 +56,7 @@ export class Connection {
     for (const url of this.options.list('url').toSorted((a, b) => rank(a) - rank(b))) {
       const { hostname } = new URL(url);
       const host = hostname.replace(/^\[|\]$/g, '');
-      // For a connection that becomes a secure one, too, this is whose certificate is wanted.
+      // StartTLS also needs the host name, to verify the certificate.
       const tlsOptions = { ...tls, host, ...(isIP(host) === 0 ? { servername: host } : {}) };
       const client = new Client({
         url,
@@ -76,7 +76,7 @@ export class Connection {
         failure = error;
         failedUrls.set(url, true);
       } finally {
-        // Unbind has no response and always closes the socket; a dead server must not delay or change the outcome.
+        // Unbind has no response and closes the socket; a dead server must not affect the result.
         client.unbind().catch(() => undefined);
       }
     }

@@ -1,6 +1,6 @@
 /**
- * Domains whose users are in a directory (`identity.driver` is `ldap` in their configuration). A user is copied here when
- * seen there, under an id made of the domain and the directory's own id, so that roles can be given; passwords stay there.
+ * Domains with `identity.driver` set to `ldap`. Their users get local shadow rows, with an ID
+ * derived from the domain and the LDAP ID, so that they can hold roles. Passwords stay in LDAP.
  */
 import { createHash } from 'node:crypto';
 import { deleteRows, findRow, insertRows } from '#cloud/state';
@@ -14,7 +14,7 @@ import type { UserRow } from '../tables.ts';
 import { Directory, type DirectoryGroup } from './directory.ts';
 import type { DirectoryUser } from './entries.ts';
 
-// Listings ask a directory so often and no oftener.
+// The minimum interval between LDAP searches for listings.
 const freshMs = 5_000;
 const batchRows = 500;
 
@@ -35,27 +35,27 @@ const idOf = (domainId: string, kind: 'user' | 'group', externalId: string): str
 export class Directories {
   private readonly core: IdentityCore;
   private readonly seenAtMs = new Map<string, number>();
-  /** Domains whose users are being copied: who comes meanwhile waits for that. */
+  /** Refreshes in progress, which concurrent callers share. */
   private readonly refreshing = new Map<string, Promise<void>>();
 
   constructor(core: IdentityCore) {
     this.core = core;
   }
 
-  /** Nothing for a domain whose users are here. */
+  /** Undefined for a domain with local users. */
   async of(domainId: string, db: Db = this.core.db): Promise<Directory | undefined> {
     const config = await configOf(this.core, db, domainId);
     if (config.identity?.driver !== 'ldap') return undefined;
     return new Directory(config, configDefaults(this.core.settings.listMax));
   }
 
-  /** Who is kept in a directory is changed there. */
+  /** LDAP users and groups are read-only. */
   async refuseWrite(domainId: string, db: Db = this.core.db): Promise<void> {
     if ((await this.of(domainId, db)) !== undefined)
       throw identityFailure('forbidden', { why: 'LDAP does not support write operations' });
   }
 
-  /** The user whose password this is in the domain's directory, as copied here; nothing when it is not. */
+  /** Returns the user's shadow row; undefined if LDAP rejects the password. */
   async prove(
     domainId: string,
     directory: Directory,
@@ -72,7 +72,7 @@ export class Directories {
     });
   }
 
-  /** Copies all users of a directory's domain, for a listing; those who are gone there are disabled here. */
+  /** Copies all users of the domain, and disables those that LDAP no longer has. */
   async refresh(domainId: string): Promise<void> {
     const seenMs = this.seenAtMs.get(domainId) ?? Number.NEGATIVE_INFINITY;
     if (this.core.clock.monotonicMs() - seenMs < freshMs) return;
@@ -89,7 +89,7 @@ export class Directories {
     const { users: entries, isWhole } = await directory.list();
     const before = new Map((await this.copied(domainId)).map((row) => [row.id, row]));
     const ids = entries.map(({ externalId }) => idOf(domainId, 'user', externalId));
-    // Two of one name are nobody in particular, here as at a login.
+    // Ambiguous names are skipped, as at login.
     const known = Map.groupBy(entries, ({ name }) => name.toLowerCase());
     const changed = entries.filter(
       (entry, at) =>
@@ -97,19 +97,19 @@ export class Directories {
         !isAs(before.get(ids[at] ?? ''), entry),
     );
     const there = new Set(ids);
-    // A part of them tells nothing about the others.
-    const gone = isWhole
+    // After an incomplete search, a missing user may still exist.
+    const removed = isWhole
       ? [...before.values()].filter(({ id, enabled }) => enabled === 1 && !there.has(id))
       : [];
-    // Others who change something wait for a batch at most.
+    // Batches keep other changes from waiting long.
     for (let at = 0; at < changed.length; at += batchRows)
       await this.core.change(async (transaction) => {
         for (const entry of changed.slice(at, at + batchRows))
           await this.copy(transaction, domainId, entry);
       });
-    for (let at = 0; at < gone.length; at += batchRows)
+    for (let at = 0; at < removed.length; at += batchRows)
       await this.core.change(async (transaction) => {
-        for (const row of gone.slice(at, at + batchRows)) {
+        for (const row of removed.slice(at, at + batchRows)) {
           await users.update(transaction, { ...row, enabled: 0 }, row.name);
           await this.core.revokeUser(transaction, row.id);
         }
@@ -169,7 +169,7 @@ export class Directories {
   }
 }
 
-/** The user's groups are those of the directory, and no others. */
+/** Replaces the user's memberships with those in LDAP. */
 async function copyGroups(
   transaction: Tx,
   domainId: string,

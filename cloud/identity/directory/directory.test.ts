@@ -1,4 +1,4 @@
-/** Users in a real directory: Debian's slapd, started for this test alone. */
+/** LDAP users, against a private instance of Debian's slapd. */
 // @needs slapd ldap-utils openssl
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -71,7 +71,7 @@ async function startSlapd(): Promise<void> {
     'rootpw root-word',
     `directory ${folder}/db`,
     'maxsize 268435456',
-    // Others get 500 entries in all, in pages or at once: the server's default.
+    // Other accounts get the server's default limit of 500 entries, paged or not.
     `limits dn.exact="uid=ann,ou=people,${suffix}" size.pr=1000 size.prtotal=unlimited`,
     `TLSCertificateFile ${folder}/own.pem`,
     `TLSCertificateKeyFile ${folder}/own.key`,
@@ -82,7 +82,7 @@ async function startSlapd(): Promise<void> {
   await writeFile(join(folder, 'slapd.conf'), conf.join('\n'));
   certify();
   await writeFile(join(folder, 'data.ldif'), `${ldif}\n`);
-  // Quickly: the disk need not have each entry before the next.
+  // `-q` skips the sync after each entry.
   const add = ['-q', '-f', join(folder, 'slapd.conf'), '-l', join(folder, 'data.ldif')];
   const added = spawnSync('/usr/sbin/slapadd', add, { encoding: 'utf8' });
   if (added.status !== 0) throw new Error(`slapadd: ${added.stderr}`);
@@ -94,7 +94,7 @@ async function startSlapd(): Promise<void> {
   });
 }
 
-/** A certificate that nobody knows but who is told of it. */
+/** Creates a certificate that the system does not trust. */
 function certify(): void {
   const files = ['-keyout', join(folder, 'own.key'), '-out', join(folder, 'own.pem')];
   const names = ['-subj', '/CN=directory', '-addext', 'subjectAltName=IP:127.0.0.1'];
@@ -123,7 +123,7 @@ const logIn = (name: string, password: string, domain = 'corp') =>
 const listed = (query = '', id = domainId) =>
   call(cloud, 'GET', `/v3/users?domain_id=${id}${query}`, { token: admin });
 
-/** A domain whose users are in the directory; its id, or how it was refused. */
+/** Creates an LDAP domain; returns its ID, or the error. */
 async function directoryDomain(name: string, options: object) {
   const body = { domain: { name } };
   const id = textAt(await call(cloud, 'POST', '/v3/domains', { token: admin, body }), 'domain.id');
@@ -161,8 +161,8 @@ afterAll(async () => {
   await rm(folder, { recursive: true });
 });
 
-describe('a domain whose users are in a directory', () => {
-  it('lets them in by the directory’s password alone', async () => {
+describe('an LDAP domain', () => {
+  it('authenticates users only by their LDAP password', async () => {
     const ann = await logIn('Ann', 'ann-word');
     expect(ann.status).toBe(201);
     for (const [name, password] of [
@@ -190,7 +190,7 @@ describe('a domain whose users are in a directory', () => {
     expect(byId.status).toBe(201);
   });
 
-  it('shows them, and their groups give roles', async () => {
+  it('lists its users, and grants roles through their groups', async () => {
     const rows = (await listed()).body.users;
     expect(rows).toMatchObject([
       { name: 'Ann', email: 'ann@example.org', enabled: true },
@@ -216,7 +216,7 @@ describe('a domain whose users are in a directory', () => {
     expect((await scoped('Bob (the builder)*', 'bob-word')).status).toBe(401);
   });
 
-  it('is changed there and not here', async () => {
+  it('is read-only, and follows changes in LDAP', async () => {
     const id = textAt(await listed(), 'users.0.id');
     const attempts: [string, string, unknown?][] = [
       ['PATCH', `/v3/users/${id}`, { user: { enabled: false } }],
@@ -239,19 +239,19 @@ describe('a domain whose users are in a directory', () => {
     expect((await logIn('Ann', 'ann-word')).status).toBe(401);
   });
 
-  it('is unavailable without its directory, and says so', async () => {
+  it('is reported as unavailable while LDAP is down', async () => {
     const url = 'ldap://127.0.0.1:1';
     await call(cloud, 'PATCH', `/v3/domains/${domainId}/config/ldap/url`, {
       token: admin,
       body: { config: { url } },
     });
     expect((await logIn('Ann', 'ann-word')).status).toBe(503);
-    // Other domains do not notice.
+    // Other domains are unaffected.
     expect(await adminToken(cloud)).toBeDefined();
   });
 });
 
-describe('a directory of 5,000', () => {
+describe('a directory of 5,000 users', () => {
   const staff = { user_tree_dn: `ou=staff,${suffix}` };
   const found = async (name: string, id: string) =>
     (await listed(`&name=${name}`, id)).body.users as { readonly enabled: boolean }[];
@@ -265,7 +265,7 @@ describe('a directory of 5,000', () => {
     ]);
   });
 
-  it('keeps those in of whom it does not tell', async () => {
+  it('does not disable users that a truncated search omits', async () => {
     const teller = { user: `uid=bob,ou=people,${suffix}`, password: 'bob-word' };
     const { id } = await directoryDomain('limited', { ...staff, ...teller });
     const token = (await logIn('u4999', 'u4999-word', 'limited')).headers['x-subject-token'];
@@ -279,8 +279,8 @@ describe('a directory of 5,000', () => {
   });
 });
 
-describe('options of a directory', () => {
-  it('lets a group say who is enabled', async () => {
+describe('LDAP options', () => {
+  it('enables users by group membership', async () => {
     const group = {
       user_enabled_emulation: true,
       user_enabled_emulation_dn: `cn=enabled,ou=groups,${suffix}`,
@@ -292,7 +292,7 @@ describe('options of a directory', () => {
     expect(rows.filter(({ enabled }) => enabled).map(({ name }) => name)).toEqual(['Out']);
   });
 
-  it('asks the next server when one is out of reach, and trusts its own authority', async () => {
+  it('fails over to the next server, and trusts a configured CA', async () => {
     const secure = `ldaps://127.0.0.1:${securePort}`;
     const bob = async (name: string, options: object) => {
       expect((await directoryDomain(name, options)).status).toBe(201);
@@ -307,13 +307,13 @@ describe('options of a directory', () => {
     expect(await bob('upgraded', { url: plain, use_tls: 'True', tls_cacertfile })).toBe(201);
   });
 
-  it('refuses what would do nothing', async () => {
+  it('rejects options that would have no effect', async () => {
     expect((await directoryDomain('chasing', { chase_referrals: true })).status).toBe(403);
     expect((await directoryDomain('aliases', { alias_dereferencing: 'always' })).status).toBe(403);
   });
 });
 
-it('writes values into filters as values', () => {
+it('escapes values in filters', () => {
   expect(escaped('a)(uid=*')).toBe('a\\29\\28uid=\\2a');
   expect(escaped('\\\0')).toBe('\\5c\\00');
 });

@@ -1,4 +1,4 @@
-/** A domain's users and groups in an LDAP directory, read with Keystone's `ldap` options. Nothing is ever written there. */
+/** Read-only access to a domain's users and groups in LDAP, with Keystone's `ldap` options. */
 import type { Client, SearchOptions } from 'ldapts';
 import type { Config } from '../resources/projects/domain-config-options.ts';
 import { Connection } from './connection.ts';
@@ -14,22 +14,21 @@ export interface DirectoryGroup {
 
 export interface DirectoryListing {
   readonly users: readonly DirectoryUser[];
-  /** False when there are more than the directory was willing to tell: who is missing may well be there. */
+  /** False if the search hit a size limit, so that missing users may still exist. */
   readonly isWhole: boolean;
 }
 
-/** Below the limits that servers have for one answer: 500 in OpenLDAP, 1,000 in Active Directory. */
+/** Within the default size limits: 500 in OpenLDAP, 1,000 in Active Directory. */
 const pageSize = 500;
-/** What a listing holds in memory at most. */
+/** Bounds the memory of a listing. */
 const usersMax = 200_000;
 
 export class Directory {
   private readonly options: Options;
   private readonly connection: Connection;
-  /** Whose members are enabled, where that is not said by an attribute. */
+  /** Set if group membership, instead of an attribute, enables users. */
   private readonly enabledGroup: EnabledGroup | undefined;
 
-  /** `config` is the domain's, upon upstream's defaults. */
   constructor(config: Config, defaults: Config) {
     this.options = new Options(config, defaults);
     this.connection = new Connection(this.options);
@@ -79,7 +78,7 @@ export class Directory {
     return this.connection.read(async (client) => {
       const { entries } = await this.search(client, 'user', filter, 2);
       const [entry, another] = entries;
-      // Two of one name are nobody in particular.
+      // An ambiguous name matches no user.
       if (entry === undefined || another !== undefined) return undefined;
       const user = this.userIn(entry);
       if (user === undefined || this.enabledGroup === undefined) return user;
@@ -90,11 +89,11 @@ export class Directory {
   private async search(client: Client, kind: 'user' | 'group', filter: string, max: number) {
     const { SizeLimitExceededError } = await import('ldapts');
     const own = this.options.text(`${kind}_filter`);
-    const asked = Number(this.options.text('page_size'));
+    const configured = Number(this.options.text('page_size'));
     const options: SearchOptions = {
       scope: this.options.text('query_scope') === 'sub' ? 'sub' : 'one',
       filter: `(&(objectClass=${this.options.text(`${kind}_objectclass`)})${own}${filter})`,
-      paged: { pageSize: asked > 0 ? asked : pageSize },
+      paged: { pageSize: configured > 0 ? configured : pageSize },
     };
     const entries: Entry[] = [];
     try {
@@ -120,25 +119,25 @@ export class Directory {
     const name = this.valueOf(entry, 'user_name_attribute');
     if (externalId === undefined || name === undefined) return undefined;
     const ignored = this.options.list('user_attribute_ignore');
-    const told = (field: string, option: string) =>
+    const mapped = (field: string, option: string) =>
       ignored.includes(field) ? undefined : this.valueOf(entry, option);
     return {
       dn: entry.dn,
       externalId,
       name,
-      email: told('email', 'user_mail_attribute'),
-      description: told('description', 'user_description_attribute'),
-      enabled: this.isEnabled(told('enabled', 'user_enabled_attribute')),
+      email: mapped('email', 'user_mail_attribute'),
+      description: mapped('description', 'user_description_attribute'),
+      enabled: this.isEnabled(mapped('enabled', 'user_enabled_attribute')),
     };
   }
 
-  /** A word, or with a mask a bit that says disabled (as Active Directory has it); either way round. */
+  /** Reads a boolean, possibly inverted, or with a mask Active Directory's "disabled" bit. */
   private isEnabled(held: string | undefined): boolean {
     const mask = Number(this.options.text('user_enabled_mask'));
     const value = held ?? this.options.text('user_enabled_default');
     if (mask !== 0) return (Number(value) & mask) !== mask;
-    const said = /^(true|1|yes)$/i.test(value);
-    return this.options.flag('user_enabled_invert') ? !said : said;
+    const isTrue = /^(true|1|yes)$/i.test(value);
+    return this.options.flag('user_enabled_invert') ? !isTrue : isTrue;
   }
 
   private valueOf(entry: Entry, option: string): string | undefined {

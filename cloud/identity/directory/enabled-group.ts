@@ -1,4 +1,4 @@
-/** Keystone's `user_enabled_emulation`: enabled is who is a member of a group, whatever an attribute says. */
+/** Keystone's `user_enabled_emulation`: only the members of one group are enabled. */
 import type { Client } from 'ldapts';
 import { type DirectoryUser, escaped, valuesOf } from './entries.ts';
 import type { Options } from './options.ts';
@@ -24,7 +24,7 @@ export class EnabledGroup {
     );
   }
 
-  /** The same users, each enabled or not. A server that tells only some of many members is asked for the others one by one. */
+  /** Sets `enabled`. If the server truncates the member list, the rest is checked one by one. */
   async mark(client: Client, users: readonly DirectoryUser[]): Promise<DirectoryUser[]> {
     const group = await this.find(client, '');
     const members = group === undefined ? [] : valuesOf(group, this.attribute);
@@ -55,7 +55,7 @@ export class EnabledGroup {
 
   private readonly nameOf = ({ dn, externalId }: DirectoryUser) => (this.hasIds ? externalId : dn);
 
-  /** Names are equal in whatever letters and blanks they are written. */
+  /** Distinguished names are compared ignoring case and spaces. */
   private readonly plain = (name: string) =>
     this.hasIds ? name : name.toLowerCase().replace(/\s*([,=+])\s*/g, '$1');
 }

@@ -1,4 +1,4 @@
-/** What a directory tells, and how it is asked for a value. */
+/** LDAP entries, their attributes, and escaping for filters. */
 export interface Entry {
   readonly dn: string;
   readonly [attribute: string]: unknown;
@@ -6,7 +6,7 @@ export interface Entry {
 
 export interface DirectoryUser {
   readonly dn: string;
-  /** What the directory knows the user by, for good. */
+  /** The user's permanent ID in the directory. */
   readonly externalId: string;
   readonly name: string;
   readonly email: string | undefined;
@@ -14,16 +14,16 @@ export interface DirectoryUser {
   readonly enabled: boolean;
 }
 
-/** What an entry has of an attribute, whose name may be written in any letters. */
+/** Attribute names are case-insensitive. */
 export function valuesOf(entry: Entry, attribute: string): string[] {
-  const wanted = attribute.toLowerCase();
-  const found = Object.entries(entry).find(([name]) => name.toLowerCase() === wanted)?.[1];
-  const all: readonly unknown[] = Array.isArray(found) ? found : [found ?? ''];
+  const lowerCase = attribute.toLowerCase();
+  const match = Object.entries(entry).find(([name]) => name.toLowerCase() === lowerCase)?.[1];
+  const all: readonly unknown[] = Array.isArray(match) ? match : [match ?? ''];
   const texts = all.map((one) => (Buffer.isBuffer(one) ? one.toString('utf8') : String(one)));
   return texts.filter((text) => text !== '');
 }
 
-/** A value within a filter (RFC 4515 §3): what would mean something there is written as its code. */
+/** Escapes a filter value (RFC 4515 §3). */
 export const escaped = (value: string): string =>
   value.replace(
     /[\\*()\0]/g,

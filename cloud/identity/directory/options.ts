@@ -1,10 +1,9 @@
-/** Keystone's `ldap` options as they are written: words, lists with commas, and truth in several spellings. */
+/** Parses Keystone's `ldap` options: strings, comma-separated lists and booleans. */
 import type { Config } from '../resources/projects/domain-config-options.ts';
 
 export class Options {
   private readonly values: Readonly<Record<string, unknown>>;
 
-  /** `config` is the domain's, upon upstream's defaults. */
   constructor(config: Config, defaults: Config) {
     this.values = { ...defaults.ldap, ...config.ldap };
   }

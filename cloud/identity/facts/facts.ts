@@ -1,12 +1,12 @@
 /**
- * The rows that decide what a token or an S3 key is good for, and the one way to look them up.
- * The rules read nothing else, so they give the same answers over the database and over the data plane's copy.
+ * The rows that authorization depends on. The rules read only this interface, so they give the same
+ * results for the database and for the data plane's copy.
  */
 import type { IdentityTables } from '../tables.ts';
 
 /**
- * For each table `identity_KIND`, the columns that the rules read. Rows are looked up by the first one.
- * A new kind or column needs a trigger (`migrations/0005-change-log.ts`) and a new version of the copy's file.
+ * The columns of each table `identity_KIND` that the rules read; the first is the lookup key. A new
+ * kind or column needs a trigger (`migrations/0005-change-log.ts`) and a new file version.
  */
 export const factColumns = {
   project: ['id', 'name', 'domain_id', 'parent_id', 'enabled', 'is_domain'],
@@ -43,7 +43,7 @@ export const factColumns = {
   provider: ['id', 'enabled'],
   token_key: ['kid', 'public_key'],
   revocation: ['id', 'audit_id', 'audit_chain_id', 'user_id', 'issued_before_us'],
-  // Only in joined regions, which no earlier release can be part of. The join logs its changes without a trigger.
+  // Only joined regions have these, so it needs no new version. A join logs them itself.
   former_name: ['name', 'kind', 'id'],
 } as const;
 
@@ -58,7 +58,7 @@ export type Fact<Kind extends FactKind> = Columns<
   (typeof factColumns)[Kind][number]
 >;
 
-/** All rows of a kind that have one key; none if they were deleted. */
+/** All rows of a kind with one key; empty if they were deleted. */
 export type FactEntry = readonly [kind: FactKind, key: string, rows: readonly object[]];
 
 export interface Facts {
@@ -74,7 +74,7 @@ export async function findFact<Kind extends FactKind>(
   return (await facts.find(kind, [key]))[0];
 }
 
-/** The ids in a column that holds a JSON array. */
+/** Parses a column that holds a JSON array of IDs. */
 export function idsIn(column: string): string[] {
   const ids: unknown = JSON.parse(column);
   return Array.isArray(ids) ? ids.filter((id) => typeof id === 'string') : [];

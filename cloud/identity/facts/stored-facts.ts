@@ -1,4 +1,4 @@
-/** Facts in the database: looked up, read whole, or read as far as they changed since an epoch. */
+/** Reads authorization rows from the database: by key, all, or those changed since an epoch. */
 import type { Kysely } from 'kysely';
 import type { Db } from '../tables.ts';
 import {
@@ -12,7 +12,7 @@ import {
 
 type Row = Record<string, unknown>;
 
-/** Keys in one statement: far below what either engine allows. */
+/** Keys per statement, far below the parameter limit of either engine. */
 const keysMax = 500;
 /** `identity_change` reaches at least this many epochs back. */
 export const epochsLogged = 1_000;
@@ -36,7 +36,7 @@ export async function allFacts(db: Db): Promise<FactEntry[]> {
   return entries;
 }
 
-/** The present rows of every key that a change after `epoch` has touched. */
+/** The current rows of every key that changed after `epoch`. */
 export async function factsChangedSince(db: Db, epoch: number): Promise<FactEntry[]> {
   const changes = await db
     .selectFrom('identity_change')
@@ -53,7 +53,7 @@ export async function factsChangedSince(db: Db, epoch: number): Promise<FactEntr
   return entries;
 }
 
-/** Inside the change that reached `epoch`. */
+/** Call inside the change that reached `epoch`. */
 export async function trimChanges(db: Db, epoch: number): Promise<void> {
   if (epoch % 100 !== 0) return;
   await db

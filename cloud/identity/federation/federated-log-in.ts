@@ -1,11 +1,11 @@
 /**
- * A login by a provider's access token.
+ * Federated login with an identity provider's access token.
  *
- * 1. The provider and the protocol are registered here, and the provider is enabled.
- * 2. The token is one of the provider's issuers, in force, and says who its bearer is.
- * 3. The protocol's mapping makes of its claims a user and groups; a user of the provider's is made at the first time.
+ * 1. The provider and the protocol must be registered, and the provider enabled.
+ * 2. The token must be valid, come from one of the provider's issuers, and identify a user.
+ * 3. The mapping turns its claims into a user and groups. The first login creates a shadow user.
  *
- * Whatever is wrong, the answer is the same 401; the log has the reason.
+ * Every failure gives the same 401; the log has the reason.
  */
 
 import { findRow } from '#cloud/state';
@@ -26,7 +26,7 @@ interface Trusted {
   readonly mapping: MappingRow;
 }
 
-// They travel in the token.
+// Bounded, because the token carries the groups.
 const groupsMax = 100;
 
 export class FederatedLogIns {
@@ -87,7 +87,7 @@ export class FederatedLogIns {
     return mapping && { provider, protocol, mapping };
   }
 
-  /** The mapping says that this is a user who is here already. */
+  /** For a mapping to an existing local user. */
   private async asLocalUser({ protocol, provider }: Trusted, { user }: Mapped): Promise<Issued> {
     const domain = user.domain ?? { id: provider.domain_id };
     const row = await findUserBy(this.core.db, { ...user, domain });
@@ -141,7 +141,7 @@ export class FederatedLogIns {
   }
 }
 
-/** The ids of the groups a mapping gives; nothing when one of those named by id is not there. */
+/** Undefined if a group that the mapping names by ID does not exist. */
 async function groupIdsOf(db: Db, mapped: Mapped): Promise<string[] | undefined> {
   const ids = new Set<string>();
   for (const id of mapped.groupIds) {
@@ -152,7 +152,7 @@ async function groupIdsOf(db: Db, mapped: Mapped): Promise<string[] | undefined>
   for (const { name, domain } of mapped.groups) {
     const domainId = await findDomainBy(db, domain);
     const row = await findRow(db, 'identity_group', { domain_id: domainId ?? '', name }, ['id']);
-    // As upstream: a group by a name that is not there is left out, as providers name many.
+    // As in Keystone, unknown group names are ignored, since providers send many.
     if (row !== undefined) ids.add(row.id);
   }
   return [...ids];

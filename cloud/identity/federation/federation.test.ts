@@ -1,4 +1,4 @@
-/** Log-ins by OpenID Connect, against `oidc-provider` and a bare provider of opaque tokens. */
+/** OpenID Connect logins, against `oidc-provider` and a minimal provider of opaque tokens. */
 
 import { generateKeyPairSync } from 'node:crypto';
 import { createServer, type Server } from 'node:http';
@@ -17,7 +17,7 @@ let opaqueIssuer: string;
 const keys = generateKeyPairSync('rsa', { modulusLength: 2048 });
 const audience = 'urn:pileus';
 
-/** Who the bearers are: a client each, whose tokens carry these claims. */
+/** One OAuth client per user, whose tokens carry these claims. */
 const people: Record<string, Record<string, unknown>> = {
   ann: { name: 'ann', email: 'ann@example.org', groups: ['devs'] },
   eve: { name: 'admin', email: 'eve@example.org', groups: 'devs;admins' },
@@ -63,7 +63,7 @@ async function startProvider(): Promise<string> {
   return url;
 }
 
-/** A provider whose tokens say nothing: it must be asked who they are of. */
+/** Its tokens are opaque, so only the userinfo endpoint identifies the user. */
 async function startOpaqueProvider(): Promise<string> {
   const server = createServer((request, response) => {
     const own = `http://${request.headers.host}`;
@@ -160,8 +160,8 @@ afterAll(async () => {
   }
 });
 
-describe('a log-in by OpenID Connect', () => {
-  it('gives an unscoped token, and its groups open projects', async () => {
+describe('an OpenID Connect login', () => {
+  it('gives an unscoped token whose groups grant access to projects', async () => {
     const first = await logIn(await bearerOf('ann'));
     expect(first.status).toBe(201);
     expect(first.body.token).toMatchObject({
@@ -185,7 +185,7 @@ describe('a log-in by OpenID Connect', () => {
     });
     expect(scoped.status).toBe(201);
     expect(scoped.body.token).toMatchObject({ roles: [{ name: 'member' }, { name: 'reader' }] });
-    // The same person is the same user at the next log-in.
+    // The next login maps to the same shadow user.
     const again = await logIn(await bearerOf('ann'));
     expect(textAt(again, 'token.user.id')).toBe(textAt(first, 'token.user.id'));
     const user = await call(cloud, 'GET', `/v3/users/${textAt(first, 'token.user.id')}`, { token });
@@ -195,14 +195,14 @@ describe('a log-in by OpenID Connect', () => {
     });
   });
 
-  it('asks the provider about a token that says nothing', async () => {
+  it("resolves an opaque token at the provider's userinfo endpoint", async () => {
     const answer = await logIn('opaque-bob', 'opaque');
     expect(answer.status).toBe(201);
     expect(textAt(answer, 'token.user.name')).toBe('bob');
     expect((await logIn('opaque-nobody', 'opaque')).status).toBe(401);
   });
 
-  it('ends with its provider', async () => {
+  it('is invalidated with its identity provider', async () => {
     const unscoped = String((await logIn(await bearerOf('ann'))).headers['x-subject-token']);
     const path = `${federation}/identity_providers/acme`;
     const set = (enabled: boolean) =>
@@ -214,11 +214,11 @@ describe('a log-in by OpenID Connect', () => {
   });
 });
 
-describe('a provider’s bearer gets no further', () => {
-  it('by the name or the groups of somebody else', async () => {
+describe('a federated user gains no access', () => {
+  it("through another user's name or groups", async () => {
     const answer = await logIn(await bearerOf('eve'));
     expect(answer.status).toBe(201);
-    // Called `admin` there, and nobody's administrator here; a semicolon makes no second group.
+    // The name `admin` grants nothing, and a semicolon does not add a group.
     expect(textAt(answer, 'token.user.id')).not.toBe(
       textAt(
         await call(cloud, 'GET', '/v3/users?name=admin&domain_id=default', { token }),
@@ -231,7 +231,7 @@ describe('a provider’s bearer gets no further', () => {
     expect(reach.body.projects).toEqual([]);
   });
 
-  it('by tokens that are forged, over, or for another', async () => {
+  it('through tokens that are forged, expired or for another audience', async () => {
     const claims = { ...people.ann, aud: audience };
     const signed = (
       key: Parameters<SignJWT['sign']>[0],
@@ -268,7 +268,7 @@ describe('a provider’s bearer gets no further', () => {
       expect((await logIn(await bearerOf('ann'), idp, protocol)).status).toBe(401);
   });
 
-  it('and providers share no issuer', async () => {
+  it('through an issuer that two providers share', async () => {
     const second = { identity_provider: { enabled: true, remote_ids: [issuer] } };
     const answer = await put(`${federation}/identity_providers/second`, second);
     expect(answer.status).toBe(409);

@@ -1,4 +1,6 @@
-/** Mapping rules as the API takes them: which claims of a provider (`remote`) make which user and groups here (`local`). */
+/**
+ * The schema of mapping rules, from a provider's claims (`remote`) to users and groups (`local`).
+ */
 import Type, { type Static } from 'typebox';
 import { closedObject } from '#cloud/api';
 

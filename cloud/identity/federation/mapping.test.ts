@@ -13,7 +13,7 @@ const ann = assertionOf({
 const user: MappingRule['local'][number] = { user: { name: '{0}', email: '{1}' } };
 const remote: MappingRule['remote'] = [{ type: 'OIDC-name' }, { type: 'HTTP_OIDC_EMAIL' }];
 
-test('values go where rules put them', () => {
+test('matched values are substituted into the local rules', () => {
   const mapped = mapAssertion(
     [
       { local: [user, { group: { id: 'g1' } }], remote },
@@ -39,7 +39,7 @@ test('values go where rules put them', () => {
   });
 });
 
-test('conditions let a rule apply or not', () => {
+test('conditions decide whether a rule applies', () => {
   const applies = (part: MappingRule['remote'][number]) =>
     mapAssertion([{ local: [user], remote: [...remote, part] }], ann) !== undefined;
   const type = 'OIDC-groups';
@@ -52,7 +52,7 @@ test('conditions let a rule apply or not', () => {
   expect(applies({ type: 'OIDC-absent' })).toBe(false);
 });
 
-test('blacklists take values away, and an empty place is no user', () => {
+test('blacklists remove values, and an empty placeholder maps to no user', () => {
   const groups = (part: MappingRule['remote'][number]) =>
     mapAssertion([{ local: [{ group_ids: '{0}' }], remote: [part] }], ann)?.groupIds;
   expect(groups({ type: 'OIDC-groups', blacklist: ['guests'] })).toEqual(['devs', 'ops']);
@@ -64,7 +64,7 @@ test('blacklists take values away, and an empty place is no user', () => {
   expect(mapAssertion(beyond, ann)).toBeUndefined();
 });
 
-test('a semicolon in a name is a part of the name', () => {
+test('a semicolon does not split a name', () => {
   const eve = assertionOf({ name: 'eve;admins', groups: 'guests;admins' });
   const rules: MappingRule[] = [
     {

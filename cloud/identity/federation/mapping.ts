@@ -1,13 +1,13 @@
 /**
- * The mapping engine: from what a provider says of somebody to who that is here. Pure.
+ * Keystone's mapping engine, from a provider's claims to a local user and groups.
  *
- * Each rule whose every `remote` part is met adds its `local` parts, in which `{0}`, `{1}` … are the values that the
- * parts without a condition matched, in order. Unlike upstream, where an assertion is text in which `;` separates values,
- * a claim that is one text stays one value: nobody gets into a group by putting a semicolon into their name.
+ * A rule whose `remote` parts all match adds its `local` parts, in which `{0}`, `{1}` … are the
+ * values of the unconditional parts. Unlike in Keystone, `;` does not split a claim, so a user
+ * cannot join a group by putting a semicolon into a name.
  */
 import type { LocalRule, MappingRule, RemoteRule } from './mapping-rules.ts';
 
-/** Claim by its several names → its values. */
+/** The values of each claim, under each of its aliases. */
 export type Assertion = ReadonlyMap<string, readonly string[]>;
 
 export interface DomainNamed {
@@ -32,7 +32,7 @@ export interface Mapped {
 
 type Match = readonly string[];
 
-/** Nothing when no rule applies, or a local part names a match that there is not. */
+/** Undefined if no rule applies, or a placeholder has no match. */
 export function mapAssertion(
   rules: readonly MappingRule[],
   assertion: Assertion,
@@ -49,7 +49,7 @@ export function mapAssertion(
   return gathered.result();
 }
 
-/** The values that the unconditional parts matched; nothing when a part is not met. */
+/** The values of the unconditional parts; undefined if any part does not match. */
 function matchesOf(
   remote: readonly RemoteRule[],
   assertion: Assertion,
@@ -58,8 +58,8 @@ function matchesOf(
   for (const part of remote) {
     const held = assertion.get(part.type);
     if (held === undefined || held.length === 0) return undefined;
-    const among = (wanted: readonly string[]) =>
-      held.filter((value) => isAmong(value, wanted, part));
+    const among = (patterns: readonly string[]) =>
+      held.filter((value) => isAmong(value, patterns, part));
     if ('any_one_of' in part) {
       if (among(part.any_one_of).length === 0) return undefined;
     } else if ('not_any_of' in part) {
@@ -73,19 +73,19 @@ function matchesOf(
   return matches;
 }
 
-// Expressions are an operator's, what they are matched against is not: a long text could keep one busy.
+// Claims are untrusted, and a long one could make a regular expression slow.
 const matchedCharactersMax = 1024;
 
-function isAmong(value: string, wanted: readonly string[], part: RemoteRule): boolean {
-  if (!('regex' in part) || part.regex !== true) return wanted.includes(value);
+function isAmong(value: string, patterns: readonly string[], part: RemoteRule): boolean {
+  if (!('regex' in part) || part.regex !== true) return patterns.includes(value);
   if (value.length > matchedCharactersMax) return false;
-  return wanted.some((expression) => new RegExp(expression).test(value));
+  return patterns.some((expression) => new RegExp(expression).test(value));
 }
 
 const whole = /^\{(\d+)\}$/;
 const within = /\{(\d+)\}/g;
 
-/** A local text with its places filled in: the list itself when it is one place only. Nothing when a place is empty. */
+/** A lone placeholder yields its whole list. Undefined if a placeholder has no value. */
 function fill(template: string, matches: readonly Match[]): Match | undefined {
   const only = whole.exec(template)?.[1];
   if (only !== undefined) return matches[Number(only)];
@@ -98,14 +98,14 @@ function fill(template: string, matches: readonly Match[]): Match | undefined {
   return complete ? [filled] : undefined;
 }
 
-/** What the local parts of all rules that apply come to. The first user counts. */
+/** Combines the local parts of all matching rules. The first user wins. */
 class Gathered {
   private user: MappedUser | undefined;
   private readonly groupIds = new Set<string>();
   private readonly groups: { name: string; domain: DomainNamed }[] = [];
   private projects: { name: string; roles: string[] }[] = [];
 
-  /** False when a place could not be filled. */
+  /** Returns false if a placeholder has no value. */
   add(local: LocalRule, matches: readonly Match[]): boolean {
     let complete = true;
     const list = (template: string): Match => {
@@ -149,20 +149,17 @@ class Gathered {
   }
 }
 
-/**
- * Claims under the names by which mappings made for Apache's mod_auth_openidc know them: `OIDC-claim`,
- * `OIDC_CLAIM_claim` and `HTTP_OIDC_CLAIM`.
- */
+/** Adds mod_auth_openidc's aliases: `OIDC-claim`, `OIDC_CLAIM_claim` and `HTTP_OIDC_CLAIM`. */
 export function assertionOf(claims: Readonly<Record<string, unknown>>): Assertion {
   const assertion = new Map<string, readonly string[]>();
   for (const [claim, value] of Object.entries(claims)) {
-    const given = (Array.isArray(value) ? value : [value])
+    const values = (Array.isArray(value) ? value : [value])
       .filter((one) => ['string', 'number', 'boolean'].includes(typeof one))
       .map(String);
-    if (given.length === 0) continue;
+    if (values.length === 0) continue;
     const upper = claim.toUpperCase().replace(/[^A-Z0-9]/g, '_');
     for (const name of [`OIDC-${claim}`, `OIDC_CLAIM_${claim}`, `HTTP_OIDC_${upper}`])
-      assertion.set(name, given);
+      assertion.set(name, values);
   }
   return assertion;
 }

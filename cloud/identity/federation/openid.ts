@@ -30,7 +30,7 @@ interface Provider {
 }
 
 const keepMs = 3_600_000;
-/** Anyone can present a token with an unknown key, so such tokens refresh the keys at most this often. */
+/** Anyone can present a token with an unknown key, so key refreshes are rate-limited. */
 const refreshMsMin = 10_000;
 const clockToleranceS = 60;
 const tokenCharactersMax = 16_384;
@@ -52,7 +52,7 @@ export class OpenIdProviders {
     this.random = random;
   }
 
-  /** Validates the ID token (OpenID Connect Core §3.1.3.7), gathers the user's claims, and returns their ticket. */
+  /** Validates the ID token (OpenID Connect Core §3.1.3.7); returns a ticket for its claims. */
   async signOn(tokens: SignOnTokens): Promise<string> {
     const { issuer, clientId, accessToken } = tokens;
     const id = await this.verify(
@@ -66,7 +66,7 @@ export class OpenIdProviders {
       throw loginRefused(
         'The ID token was issued to another client (azp). Check clientId in single-sign-on.yaml',
       );
-    // Keycloak puts roles into the access token only. Other providers' access tokens cannot be verified, and add nothing.
+    // Keycloak puts roles only into the access token. One that cannot be verified is ignored.
     const access = await this.verify(accessToken, { issuer, subject: String(id.sub) }).catch(
       (error: unknown) => {
         if (!isFailure(error, 'denied')) throw error;
@@ -78,7 +78,7 @@ export class OpenIdProviders {
     return ticket;
   }
 
-  /** The claims behind a ticket or an access token of one of these issuers. `audience`, unless empty, restricts access tokens. */
+  /** Accepts a ticket or an access token. A non-empty `audience` restricts access tokens. */
   async claimsOf(token: string, issuers: readonly string[], audience: string): Promise<Claims> {
     if (token.length > tokenCharactersMax)
       throw loginRefused(
@@ -101,7 +101,7 @@ export class OpenIdProviders {
     );
   }
 
-  /** Adds what the userinfo endpoint says, if it accepts the token. A ticket's claims are complete already. */
+  /** Adds the userinfo claims, if the endpoint accepts the token. Tickets already have them. */
   async withUserinfo(claims: Claims, token: string): Promise<Claims> {
     if (token.startsWith(ticketPrefix)) return claims;
     const info = await this.userinfo(token, String(claims.iss));

@@ -1,6 +1,6 @@
 /**
- * Makes a provider's mappings follow the renames of a region join. Otherwise its users would get the accounts, groups and projects
- * of their namesakes in the other region. The rules cannot be rewritten instead, because names may come from claims.
+ * Applies the renames of a region join to a mapping's result, which would otherwise name the other
+ * region's users and projects. The rules cannot be rewritten, since names come from claims.
  */
 import { defaultDomainId } from '../resources/projects/domain-rows.ts';
 import type { Db, FormerName, ProviderRow } from '../tables.ts';

@@ -1,4 +1,4 @@
-/** Requests to OpenID Connect providers, with limits on time and size. The HTTP client is loaded at the first one. */
+/** HTTP requests to OpenID Connect providers, with limits on time and size. */
 import type { Agent } from 'undici';
 import { type Clock, Failure, messageOf, retryDelayMs, systemTrust } from '#common';
 
@@ -19,7 +19,7 @@ export interface ProviderResponse {
 
 const responseBytesMax = 262_144;
 const responseMsMax = 10_000;
-/** A person is waiting, so only one short `Retry-After` is waited for. */
+/** A user is waiting, so only one short `Retry-After` is honored. */
 const retryAfterMsMax = 3_000;
 
 let agent: Agent | undefined;
@@ -54,7 +54,7 @@ export async function getJson(clock: Clock, url: string): Promise<Json> {
   return body;
 }
 
-/** Fails when the provider is silent or busy; returns any other response. */
+/** Fails if the provider is unresponsive or busy; returns any other response. */
 export async function askProvider(
   clock: Clock,
   url: string,

@@ -1,4 +1,4 @@
-/** Users whom a provider vouches for, as users of this cloud: made at their first login, known again at the next. */
+/** Shadow users: the local rows of federated users, created at their first login. */
 import { createHash } from 'node:crypto';
 import { findRow, insertRows } from '#cloud/state';
 import type { Db, IdentityCore, Tx } from '../core.ts';
@@ -40,34 +40,34 @@ export async function ensureShadowUser(
     await users.update(transaction, renamed, name);
     return renamed;
   }
-  const made = await insertUser(core, transaction, {
+  const created = await insertUser(core, transaction, {
     name,
     domainId: of.provider.domain_id,
     extra: of.email === undefined ? {} : { email: of.email },
   });
   await insertRows(transaction, 'identity_federated_user', {
     ...key,
-    user_id: made.id,
+    user_id: created.id,
     display_name: of.displayName,
   });
-  return made;
+  return created;
 }
 
-/** The name a provider gives, unless somebody else has it: being called like an administrator makes nobody one. */
+/** Adds a suffix if the name is taken, so a federated user never takes over an account. */
 async function freeName(db: Db, of: ShadowOf, ownId: string | undefined): Promise<string> {
-  const wanted = of.displayName.slice(0, 200);
+  const preferred = of.displayName.slice(0, 200);
   const taken = await findRow(
     db,
     'identity_user',
-    { domain_id: of.provider.domain_id, name: wanted },
+    { domain_id: of.provider.domain_id, name: preferred },
     ['id'],
   );
-  if (taken === undefined || taken.id === ownId) return wanted;
+  if (taken === undefined || taken.id === ownId) return preferred;
   const mark = createHash('sha256').update(`${of.provider.id} ${of.uniqueId}`).digest('hex');
-  return `${wanted} (${mark.slice(0, 16)})`;
+  return `${preferred} (${mark.slice(0, 16)})`;
 }
 
-/** Memberships last as long after a login as the provider's `authorization_ttl` says; without one, as the token. */
+/** Memberships last for the provider's `authorization_ttl`, or else only in the token. */
 export async function renewMemberships(
   core: IdentityCore,
   transaction: Tx,
@@ -76,7 +76,7 @@ export async function renewMemberships(
 ): Promise<void> {
   const minutes = provider.authorization_ttl ?? 0;
   const key = { user_id: user.id, idp_id: provider.id };
-  // What the provider does not say any more is over, whatever was to come of it.
+  // Memberships that the provider no longer asserts end at once.
   await transaction
     .deleteFrom('identity_expiring_membership')
     .where((where) => where.and(key))
@@ -92,7 +92,7 @@ export async function renewMemberships(
     });
 }
 
-/** Projects that a mapping names are made in the provider's domain, and the user gets the roles it names there. */
+/** Creates the mapping's projects in the provider's domain, and grants its roles there. */
 export async function provisionProjects(
   core: IdentityCore,
   transaction: Tx,

@@ -1,7 +1,4 @@
-/**
- * Joining renames a region, and those of its users, projects and domains whose names are taken. Within that region the former
- * names keep their meaning, so that its clients and scripts work unchanged.
- */
+/** Names that a region join changed. They keep working within that region, for its clients. */
 import type { Db, FormerName } from '../tables.ts';
 
 /** The name of a cloud that has joined no other, and afterwards an alias of the local region. */
@@ -35,7 +32,7 @@ export class FormerNames {
     return name === undefined ? undefined : this.ids.get(`${kind} ${name}`);
   }
 
-  /** What a reference by name meant before the join; undefined if it means the same now. */
+  /** Resolves a name as before the join; undefined if the join did not change it. */
   resolve(kind: 'user' | 'project', { id, name, domain }: Named): Named | undefined {
     if (id !== undefined || domain === undefined) return undefined;
     const domainId = domain.id === undefined ? this.find('domain', domain.name) : undefined;
@@ -45,7 +42,7 @@ export class FormerNames {
     return formerId === undefined ? undefined : { id: formerId };
   }
 
-  /** Roles of one name were merged, but stacks and alarms store delegations with the former role IDs. */
+  /** Roles of one name were merged, but stored delegations still have the former role IDs. */
   withMergedRoles(delegation: string): string {
     return this.isJoined
       ? delegation.replace(/\b[0-9a-f]{32}\b/g, (id) => this.find('role', id) ?? id)

@@ -1,4 +1,4 @@
-/** Identity's home: it decides the changes that other regions propose, and sends every change to all of them. */
+/** Identity's home region: commits the changes that others propose, and sends all changes out. */
 import { isFailure, unlessLate } from '#common';
 import type { IdentityCore, Tx } from '../core.ts';
 import { storedEpoch } from '../facts/stored-facts.ts';
@@ -40,7 +40,7 @@ export class Home {
     });
   }
 
-  /** Commits the changes unless a row that they write has changed after `base`, or a constraint refuses them now. */
+  /** Commits the changes unless one of their rows changed after `base`, or a constraint fails. */
   async decide(base: Position | undefined, changes: readonly RowChange[]): Promise<boolean> {
     if (base?.run !== this.run) return false;
     const scopeOf = (row: Omit<RowChange, 'row'>) =>

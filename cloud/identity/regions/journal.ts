@@ -1,4 +1,4 @@
-/** `identity_journal` holds, for each recently changed row, the epoch of its last change. Triggers fill it, so it includes cascades. */
+/** The epoch of each row's last change. Triggers fill `identity_journal`, to include cascades. */
 import { sql, type Transaction } from 'kysely';
 import { isPostgres } from '#cloud/state';
 import { epochsLogged } from '../facts/stored-facts.ts';
@@ -7,7 +7,7 @@ import { type Kind, kinds, type RowChange, replicatedTables } from './replicated
 
 export type RowAddress = Omit<RowChange, 'row'>;
 
-/** At each start of a joined region instead of in a migration, so that other clouds do not pay for the triggers. */
+/** Not a migration, so that clouds without joined regions do not pay for the triggers. */
 export async function ensureTriggers(db: Transaction<unknown>): Promise<void> {
   const array = isPostgres(db) ? 'json_build_array' : 'json_array';
   for (const kind of kinds) {
@@ -40,7 +40,7 @@ export async function ensureTriggers(db: Transaction<unknown>): Promise<void> {
   }
 }
 
-/** The rows that changed in the epochs after `from`. Lockout counters are written outside any change, under the next epoch. */
+/** Rows changed after `from`. Lockout counters bypass `change`, and get the next epoch. */
 export async function journalSince(
   db: Db,
   from: number,

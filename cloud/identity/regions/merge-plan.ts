@@ -1,6 +1,6 @@
 /**
- * What identity's home adds to its tables when a region joins. Users and projects keep their IDs, since data belongs to those.
- * A name that is taken gets the suffix `@REGION`: two users or projects are never merged. Roles and services of one name are.
+ * Plans the merge of a joining region's identity. Users and projects keep their IDs and are never
+ * merged; a taken name gets the suffix `@REGION`. Roles and services are merged by name.
  */
 import { Failure } from '#common';
 import { defaultDomainId } from '../resources/projects/domain-rows.ts';
@@ -31,8 +31,8 @@ export interface MergePlan {
 const idPattern = /\b[0-9a-f]{32}(?:[0-9a-f]{32})?\b/g;
 const isReference = (column: string): boolean => /(^|_)ids?$|^(filters|rules)$/.test(column);
 
-const rowsOf = (changes: readonly RowChange[], wanted: Kind): Row[] =>
-  changes.flatMap(({ kind, row }) => (kind === wanted && row !== null ? [row] : []));
+const rowsOf = (changes: readonly RowChange[], ofKind: Kind): Row[] =>
+  changes.flatMap(({ kind, row }) => (kind === ofKind && row !== null ? [row] : []));
 
 const mapRows = (changes: readonly RowChange[], map: (row: Row, kind: Kind) => Row): RowChange[] =>
   changes.flatMap(({ kind, row }) => (row === null ? [] : changeOf(kind, map(row, kind))));
@@ -58,7 +58,7 @@ export function planMerge(
   const homeRoles = new Set(rowsOf(home, 'role').map(({ id }) => id));
   const added = rows
     .filter((change) => !present.has(addressOf(change)))
-    // The newcomer's rules must not widen roles that the home's users already hold.
+    // The joining region's implied roles must not widen roles that users already hold.
     .filter(({ kind, row }) => kind !== 'implied_role' || !homeRoles.has(row?.prior_role_id));
   const newNames = new Map(renamed.map(({ id, new_name }) => [id, new_name]));
   const changes = mapRows(added, (row, kind) => {
@@ -79,7 +79,7 @@ export function planMerge(
   return { changes: [...all.values()], formerNames: [...renamed, ...mergedRoles] };
 }
 
-/** Moves everything from `RegionOne` to the region's new name. The region `RegionOne` itself stays, as the alias. */
+/** Moves everything from `RegionOne` to the new name. `RegionOne` itself stays as an alias. */
 export function withRegionName(rows: readonly RowChange[], region: string): RowChange[] {
   const moved = mapRows(rows, (row, kind) => {
     if (kind === 'endpoint_group')
@@ -93,7 +93,7 @@ export function withRegionName(rows: readonly RowChange[], region: string): RowC
   return [...moved, changeOf('region', row)];
 }
 
-/** Maps the newcomer's IDs to those of the home's rows that have the same values in `columns`. */
+/** Maps the joining region's IDs to those of the home's rows with equal `columns`. */
 function sameRows(
   home: readonly RowChange[],
   rows: readonly RowChange[],
@@ -141,8 +141,8 @@ function renames(
 }
 
 /**
- * A region that returns also has what the others have deleted since, such as revoked keys and roles. So it adds only its
- * projects, which may hold data, and the users that it created after it was removed, with what belongs to them.
+ * A returning region still has rows that the others have deleted since, such as revoked keys. So it
+ * adds only its projects, which may hold data, and the users created after its removal.
  */
 function sinceLeaving(
   home: readonly RowChange[],
@@ -167,7 +167,7 @@ function sinceLeaving(
   });
 }
 
-/** Rows whose keys people choose, and that cannot be renamed. */
+/** For rows with user-chosen keys, which cannot be renamed. */
 function refuseConflicts(home: readonly RowChange[], rows: readonly RowChange[]): void {
   const refusal = (what: string) =>
     new Failure(

@@ -1,9 +1,9 @@
-/** What identity needs of the link between regions, and the calls that it makes over it. */
+/** Identity's interface to the region link, and the calls that it makes over it. */
 import type { RowChange } from './replicated-tables.ts';
 
 export interface RegionView {
   readonly self: string;
-  /** Identity's home. */
+  /** The name of the home region. */
   readonly home: string;
   readonly peers: readonly { readonly name: string; readonly isReachable: boolean }[];
   readonly removed: readonly string[];
@@ -16,7 +16,7 @@ export interface RegionLink {
   peer(region: string, isUrgent: boolean): IdentityPeer;
 }
 
-/** A point in the home's history. The run is new at each start of the home, since its database may have been restored. */
+/** A point in the home's history. Each start begins a new run, in case of a restore. */
 export interface Position {
   readonly run: string;
   readonly epoch: number;
@@ -30,7 +30,7 @@ export interface Update {
 }
 
 export interface Receipt {
-  /** False asks for a snapshot. */
+  /** False requests a snapshot. */
   readonly isApplied: boolean;
   /** Logouts that the replica accepted while it was cut off. */
   readonly revocations: readonly RowChange[];
@@ -39,6 +39,6 @@ export interface Receipt {
 export interface IdentityPeer {
   /** From the home to a replica. */
   receive(update: Update): Promise<Receipt>;
-  /** From a replica to the home. False if the changes conflict with one after `base`. Either way the replica is brought up to date first. */
+  /** From a replica to the home, which first updates it. False on a conflict after `base`. */
   propose(base: Position | undefined, changes: Buffer): Promise<boolean>;
 }

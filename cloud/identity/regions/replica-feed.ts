@@ -18,7 +18,7 @@ export interface FeedParts {
 const urgentBytesMax = 64 * 1024;
 
 export class ReplicaFeed {
-  /** Of the last attempt. */
+  /** The error of the last attempt. */
   error: string | undefined;
   private readonly parts: FeedParts;
   /** The epoch that the replica has confirmed. */
@@ -40,7 +40,7 @@ export class ReplicaFeed {
     return this.confirmedUs;
   }
 
-  /** Sends every change that was committed before the call, or sets `error`. Concurrent callers share one update. */
+  /** Sends all earlier commits, or sets `error`. Concurrent callers share one update. */
   push(): Promise<void> {
     this.next ??= this.running.then(async () => {
       this.next = undefined;
@@ -67,7 +67,7 @@ export class ReplicaFeed {
     return isApplied;
   }
 
-  /** If the replica's position is unknown, an empty update asks for it: no snapshot is built for a replica that is down. */
+  /** Probes an unknown position with an empty update, to build no snapshot for a dead replica. */
   private async changes(): Promise<Update> {
     const { core, run } = this.parts;
     const from = this.epoch;

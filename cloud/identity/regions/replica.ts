@@ -21,7 +21,7 @@ export class Replica {
   /** In memory only, so that each start compares all rows with the home's. */
   position: Position | undefined;
   private readonly core: IdentityCore;
-  /** Revocations that the home lacks. Each snapshot finds them again. */
+  /** Revocations that the home does not have. Each snapshot finds them again. */
   private unsent: readonly RowChange[] = [];
 
   constructor(core: IdentityCore) {
@@ -50,7 +50,7 @@ export class Replica {
     return { ...rehearsal, changes: difference(present, rehearsal.changes) };
   }
 
-  /** Logouts and renewed federated logins do not wait for an unreachable home. Returns false for any other change. */
+  /** Logouts and renewed federated logins work without the home. False for any other change. */
   async applyOffline(changes: readonly RowChange[]): Promise<boolean> {
     if (!changes.every(({ kind }) => kind === 'revocation' || kind === 'expiring_membership'))
       return false;

@@ -1,4 +1,4 @@
-/** The tables that all joined regions share, and their rows as they travel (docs/formats/region-link.md). */
+/** The tables that joined regions share, and their wire format (docs/formats/region-link.md). */
 import { promisify } from 'node:util';
 import { deflate, inflate } from 'node:zlib';
 import { purposeOf as consumerPurpose } from '../resources/credentials/oauth1-consumers.ts';
@@ -15,7 +15,7 @@ export type Kind = Exclude<
   'change' | 'epoch' | 'journal' | 'former_name'
 >;
 
-/** A row's new content with its secret decrypted, or null if it was deleted. `key` is a JSON array of the primary key. */
+/** A decrypted row, or null if it was deleted. `key` is the primary key as a JSON array. */
 export interface RowChange {
   readonly kind: Kind;
   readonly key: string;
@@ -28,16 +28,16 @@ interface ReplicatedTable {
   readonly unique?: string;
   /** Columns that refer to the same table. */
   readonly parents?: readonly string[];
-  /** Each region encrypts this column with its own key. Without a purpose the value is stored in plain text. */
+  /** Encrypted with each region's own key; stored as plain text if there is no purpose. */
   readonly sealed?: { readonly column: string; purpose(row: Row): string | undefined };
-  /** Changes are validated against the whole table, as for cycles, so any two concurrent ones conflict. */
+  /** Changes are validated against the whole table, so any two concurrent ones conflict. */
   readonly isValidatedWhole?: true;
 }
 
 const key = ['id'];
 const named = { key, unique: 'name' };
 
-/** A table comes after those that it refers to. The type makes a new table of identity fail to compile until it is listed. */
+/** In foreign key order. The type forces every new table of identity to be listed. */
 export const replicatedTables: Readonly<Record<Kind, ReplicatedTable>> = {
   project: { ...named, parents: ['domain_id', 'parent_id'] },
   user: named,
@@ -112,14 +112,13 @@ export const isSameRow = (one: Row | null = null, other: Row | null = null): boo
     ? one === other
     : Object.keys(one).every((column) => one[column] === other[column]);
 
-/** The changes that turn the rows `present` into the rows `wanted`. */
 export function difference(
   present: readonly RowChange[],
-  wanted: readonly RowChange[],
+  desired: readonly RowChange[],
 ): RowChange[] {
-  const [before, after] = [rowsByAddress(present), rowsByAddress(wanted)];
+  const [before, after] = [rowsByAddress(present), rowsByAddress(desired)];
   return [
-    ...wanted.filter((change) => !isSameRow(change.row, before.get(addressOf(change)))),
+    ...desired.filter((change) => !isSameRow(change.row, before.get(addressOf(change)))),
     ...present
       .filter((change) => !after.has(addressOf(change)))
       .map((change) => ({ ...change, row: null })),

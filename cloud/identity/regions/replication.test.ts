@@ -21,7 +21,7 @@ const addUser = (at: Planes, name: string, password = 'secret') =>
   at.cloud.identity.createUser({ project: 'shop', name, password, s3: true });
 
 describe('joining', () => {
-  test('keeps namesakes apart, and every credential of the newcomer valid', async () => {
+  test("keeps users of one name apart, and all of the joining region's credentials valid", async () => {
     const [ours, theirs] = [await addUser(paris, 'ann', 'one'), await addUser(oslo, 'ann', 'two')];
     const token = await logIn(oslo.cloud, {
       name: 'ann',
@@ -75,7 +75,7 @@ describe('joining', () => {
     ]);
   });
 
-  test("makes the mappings of the newcomer's providers follow its renames", async () => {
+  test("applies its renames to the mappings of the joining region's providers", async () => {
     for (const [id, { cloud }] of Object.entries({ paris, oslo })) {
       const token = await adminToken(cloud);
       await call(cloud, 'POST', '/v3/groups', { token, body: { group: { name: 'ops' } } });
@@ -102,7 +102,7 @@ describe('joining', () => {
     }
   });
 
-  test("recognizes the newcomer's admin project by its ID", async () => {
+  test("recognizes the joining region's admin project by its ID", async () => {
     await regions.join('oslo');
     const { cloud, follower } = oslo;
     const user = { project: 'admin@shop', name: 'eve', password: 'secret', s3: true };
@@ -132,7 +132,7 @@ describe('joining', () => {
     expect(await regions.join('oslo')).toEqual(first);
   });
 
-  test('again after a removal brings back no deleted user', async () => {
+  test('again after a removal restores no deleted user', async () => {
     await regions.join('oslo');
     await addUser(paris, 'fired');
     regions.joined.delete('oslo');
@@ -147,7 +147,7 @@ describe('joining', () => {
   });
 });
 
-test('of concurrent changes in two regions, one takes a name and none is lost', async () => {
+test('concurrent changes in two regions are not lost, and only one gets a contested name', async () => {
   await regions.join('oslo');
   const outcomes = await Promise.allSettled([paris, oslo, oslo].map((at) => addUser(at, 'eve')));
   expect(

@@ -37,7 +37,7 @@ export interface IdentityLag {
 
 const attemptsMax = 8;
 const tickMs = 1_000;
-/** A join that was killed holds changes no longer than this. */
+/** An interrupted join blocks changes for at most this long. */
 const joinMsMax = 300_000;
 
 const unavailable = (why: string) => identityFailure('home-unavailable', { why });
@@ -102,11 +102,11 @@ export class IdentityReplication {
     return new IdentityReplication(core, link, catalog);
   }
 
-  /** What the region `from` may call. */
+  /** The calls that the region `from` may make. */
   peer(from: string): IdentityPeer {
     return {
       receive: async (update) => {
-        // Outside the gate too: two regions that both claim to be the home must not wait for each other.
+        // Also outside the lock: two regions that both claim to be the home must not deadlock.
         await this.requireHome(from);
         return this.writes.within(async () => {
           const { self } = await this.requireHome(from);
@@ -151,7 +151,7 @@ export class IdentityReplication {
     return this.home;
   }
 
-  /** Without a region: this one. */
+  /** Defaults to this region. */
   private async requireHome(region?: string): Promise<RegionView> {
     for (const fresh of [false, true]) {
       const view = await this.link.view(fresh);

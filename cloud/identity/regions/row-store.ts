@@ -37,27 +37,27 @@ export class RowStore {
   }
 
   async read(addresses: readonly RowAddress[]): Promise<RowChange[]> {
-    const found = new Map<string, Row>();
-    for (const [kind, wanted] of Map.groupBy(addresses, (address) => address.kind)) {
+    const byAddress = new Map<string, Row>();
+    for (const [kind, ofKind] of Map.groupBy(addresses, (address) => address.kind)) {
       const [column = ''] = replicatedTables[kind].key;
-      for (const page of pages([...new Set(wanted.map(({ key }): string => JSON.parse(key)[0]))])) {
+      for (const page of pages([...new Set(ofKind.map(({ key }): string => JSON.parse(key)[0]))])) {
         const rows = await this.db
           .selectFrom(tableOf(kind))
           .selectAll()
           .where(column, 'in', page)
           .execute();
-        for (const row of rows) found.set(addressOf(changeOf(kind, row)), row);
+        for (const row of rows) byAddress.set(addressOf(changeOf(kind, row)), row);
       }
     }
     return addresses.map(({ kind, key }) => {
-      const row = found.get(addressOf({ kind, key }));
+      const row = byAddress.get(addressOf({ kind, key }));
       return { kind, key, row: row === undefined ? null : this.convert('open', kind, row) };
     });
   }
 
   /**
-   * The changes may stand for many transactions, and constraints are checked after each statement. So unique values are
-   * released first, then rows are written parents first, and then deleted children first.
+   * Constraints are checked per statement, so this releases unique values, then writes parents
+   * first, then deletes children first.
    */
   async apply(changes: readonly RowChange[]): Promise<void> {
     const before = rowsByAddress(await this.read(changes));
@@ -124,7 +124,7 @@ export class RowStore {
   }
 }
 
-/** Each region records logins by itself. An older time from elsewhere must not make a user inactive here. */
+/** Each region records its own logins; an older remote time must not make a user inactive. */
 const withActivity = (row: Row, old: Row | null): Row =>
   Number(old?.last_active_at_us) > Number(row.last_active_at_us)
     ? { ...row, last_active_at_us: Number(old?.last_active_at_us) }

@@ -1,7 +1,4 @@
-/**
- * A collection of resources, declared once: list, create, show, update and delete of what has an id, a schema and a view.
- * What only one resource does is a hook here or a route of its own beside it.
- */
+/** Generates the list, create, show, update and delete routes of a Keystone resource. */
 import type { RawBuilder } from 'kysely';
 import Type, { type Static, type TSchema } from 'typebox';
 import {
@@ -17,7 +14,7 @@ import { identityFailure } from '../failures.ts';
 import type { Identified, Rows } from './rows.ts';
 import { linked, listLinks, listRows, type View } from './views.ts';
 
-/** How a row came to be written: from what to what, by which body, with what was prepared for it. */
+/** One write: the rows before and after, the request body, and the result of `prepare`. */
 export interface Written<R, G, P> {
   readonly before: R | undefined;
   readonly given: G;
@@ -31,47 +28,45 @@ export interface Collection<
   P = undefined,
 > {
   readonly rows: Rows<R>;
-  /** `regions`: in URLs, in links, around lists and in the names of policy rules. */
+  /** Such as `regions`; used in URLs, links, list bodies and policy rule names. */
   readonly plural: string;
-  /** `region`: around one, and in the names of policy rules. */
+  /** Such as `region`; used in bodies and policy rule names. */
   readonly member: string;
-  /** The name of the id in paths; `region_id` unless said. */
+  /** The path parameter; defaults to the member name with `_id`. */
   readonly idName?: string;
-  /** What stands between `/v3` and the collection, for extensions. */
+  /** An extension's path between `/v3` and the collection. */
   readonly prefix?: string;
   readonly create: C;
   readonly update: U;
   readonly listing: Omit<ListingRules, 'table' | 'limitMax'>;
-  /** Without links, which are the collection's matter. */
+  /** Without links, which are added here. */
   readonly view: (row: R) => View;
-  /** More than the row knows of itself, for all of a page at once. */
+  /** Adds data from other tables to a whole page at once. */
   readonly enrich?: (views: readonly View[], request: Request) => Promise<readonly View[]>;
-  /** What a policy rule sees of the row, or of nothing when it is not there. */
+  /** The policy target; `row` is undefined if it does not exist. */
   readonly target?: (row: R | undefined, request: Request) => PolicyTarget | Promise<PolicyTarget>;
-  /** The same of a row that is to be made. */
-  readonly createTarget?: (given: Static<C>, request: Request) => PolicyTarget;
+  readonly createTarget?: (input: Static<C>, request: Request) => PolicyTarget;
   readonly listTarget?: (request: Request) => PolicyTarget;
-  /** Confines a listing to what its caller may see. */
+  /** Restricts a listing to what the caller may see. */
   readonly where?: (request: Request) => readonly RawBuilder<boolean>[];
-  /** What a listing must know first. */
   readonly beforeList?: (request: Request) => Promise<void>;
   readonly keep?: (view: View, request: Request) => boolean;
-  /** Refuses to make, change and delete what is kept elsewhere. */
+  /** Rejects writes to rows that an external directory owns. */
   readonly guard?: (row: R, db: Db) => Promise<void>;
   /** Work that is too slow for a transaction. */
-  readonly prepare?: (given: Static<C> | Static<U>) => Promise<P | undefined>;
-  readonly fresh: (given: Static<C>, request: Request, transaction: Tx) => R | Promise<R>;
-  readonly changed: (before: R, given: Static<U>, transaction: Tx) => R | Promise<R>;
-  /** Before a row is written, and after. */
+  readonly prepare?: (input: Static<C> | Static<U>) => Promise<P | undefined>;
+  readonly fresh: (input: Static<C>, request: Request, transaction: Tx) => R | Promise<R>;
+  readonly changed: (before: R, input: Static<U>, transaction: Tx) => R | Promise<R>;
+  /** Hooks before and after a row is written. */
   readonly check?: (row: R, before: R | undefined, transaction: Tx) => Promise<void>;
   readonly written?: (
     row: R,
     how: Written<R, Static<C> | Static<U>, P>,
     transaction: Tx,
   ) => Promise<void>;
-  /** What goes with a row, or why it must stay. */
+  /** Deletes dependent rows, or rejects the deletion. */
   readonly removing?: (row: R, transaction: Tx) => Promise<void>;
-  /** More of one that is shown by itself. */
+  /** Additional fields for `show`. */
   readonly detail?: (row: R, request: Request) => Promise<View>;
   readonly verbs?: readonly CollectionVerb[];
 }
@@ -84,19 +79,19 @@ export function collectionRoutes<
 >(core: IdentityCore, of: Collection<R, C, U, P>): Route<IdentityCaller>[] {
   const { db } = core;
   const { member, plural, rows } = of;
-  const place = `${of.prefix ?? ''}/${plural}`.slice(1);
-  const path = `/v3/${place}`;
+  const basePath = `${of.prefix ?? ''}/${plural}`.slice(1);
+  const path = `/v3/${basePath}`;
   const idName = of.idName ?? `${member}_id`;
   const show = async (request: Request, shown: readonly R[]): Promise<readonly View[]> => {
     const views = shown.map(of.view);
     const full = of.enrich === undefined ? views : await of.enrich(views, request);
-    return full.map((view) => linked(request, place, view));
+    return full.map((view) => linked(request, basePath, view));
   };
   const target = async (request: Request) =>
     of.target === undefined
       ? {}
       : of.target(await rows.find(db, parameter(request, idName)), request);
-  const tell = (request: Request, what: string, row: R, transaction: Tx) =>
+  const notify = (request: Request, what: string, row: R, transaction: Tx) =>
     core.notify(transaction, {
       type: `identity.${member}.${what}`,
       resource: { type: member, id: row.id },
@@ -106,8 +101,8 @@ export function collectionRoutes<
     });
   const createBody = Type.Object({ [member]: of.create });
   const updateBody = Type.Object({ [member]: of.update });
-  // The schema says that the member is there; its type cannot, as its name is computed.
-  const given = <S>(body: { readonly [name: string]: S }): S => {
+  // The schema requires the member, but the type cannot express a computed key.
+  const memberOf = <S>(body: { readonly [name: string]: S }): S => {
     const value = body[member];
     if (value === undefined)
       throw identityFailure('schema-invalid', {
@@ -119,7 +114,7 @@ export function collectionRoutes<
   const targets: Readonly<Record<CollectionVerb, (request: Request) => unknown>> = {
     list: (request) => of.listTarget?.(request),
     create: (request) =>
-      of.createTarget?.(given<Static<C>>(request.body as Record<string, Static<C>>), request),
+      of.createTarget?.(memberOf<Static<C>>(request.body as Record<string, Static<C>>), request),
     show: target,
     update: target,
     delete: target,
@@ -150,16 +145,16 @@ export function collectionRoutes<
     create: {
       body: createBody,
       run: async (request) => {
-        const body = given<Static<C>>(request.body);
+        const body = memberOf<Static<C>>(request.body);
         const prepared = await of.prepare?.(body);
         return await core.change(async (transaction) => {
-          const made = await of.fresh(body, request, transaction);
-          await of.guard?.(made, transaction);
-          await of.check?.(made, undefined, transaction);
-          await rows.insert(transaction, made, nameOf(made));
-          await of.written?.(made, { before: undefined, given: body, prepared }, transaction);
-          await tell(request, 'created', made, transaction);
-          return made;
+          const created = await of.fresh(body, request, transaction);
+          await of.guard?.(created, transaction);
+          await of.check?.(created, undefined, transaction);
+          await rows.insert(transaction, created, nameOf(created));
+          await of.written?.(created, { before: undefined, given: body, prepared }, transaction);
+          await notify(request, 'created', created, transaction);
+          return created;
         });
       },
     },
@@ -167,7 +162,7 @@ export function collectionRoutes<
       method: 'PATCH',
       body: updateBody,
       run: async (request, row) => {
-        const changes = given<Static<U>>(request.body);
+        const changes = memberOf<Static<U>>(request.body);
         await of.guard?.(row, db);
         const prepared = await of.prepare?.(changes);
         return await core.change(async (transaction) => {
@@ -177,7 +172,7 @@ export function collectionRoutes<
           await of.check?.(after, before, transaction);
           await rows.update(transaction, after, nameOf(after));
           await of.written?.(after, { before, given: changes, prepared }, transaction);
-          await tell(request, 'updated', after, transaction);
+          await notify(request, 'updated', after, transaction);
           return after;
         });
       },
@@ -189,7 +184,7 @@ export function collectionRoutes<
           const row = await rows.get(transaction, id);
           await of.removing?.(row, transaction);
           await rows.remove(transaction, row.id);
-          await tell(request, 'deleted', row, transaction);
+          await notify(request, 'deleted', row, transaction);
         });
       },
     },
@@ -199,7 +194,7 @@ export function collectionRoutes<
 const nameOf = (row: Identified): string =>
   'name' in row && typeof row.name === 'string' ? row.name : row.id;
 
-/** Upstream lets a body repeat the id, never change it. */
+/** Keystone lets a body repeat the ID, but not change it. */
 export function refuseOtherId(changes: unknown, id: string): void {
   if (typeof changes !== 'object' || changes === null || !('id' in changes)) return;
   if (changes.id !== id) throw identityFailure('schema-invalid', { detail: 'Cannot change ID' });

@@ -1,4 +1,4 @@
-/** The fields that request bodies share, as schemas. Limits are Keystone's. */
+/** Shared schemas of request bodies, with Keystone's limits. */
 import Type from 'typebox';
 import { closedObject, nullable } from '#cloud/api';
 import { identityFailure } from '../failures.ts';
@@ -14,27 +14,26 @@ export const tag = Type.String({ minLength: 1, maxLength: 255, pattern: '^[^,/]+
 export const tags = Type.Array(tag, { maxItems: 80, uniqueItems: true });
 export const url = Type.String({ minLength: 1, maxLength: 2048, pattern: '^[a-zA-Z0-9+.-]+:.+' });
 
-/** The one option of projects, domains and roles: what is immutable is neither changed nor deleted until it is set free. */
+/** The only option of projects, domains and roles; it blocks updates and deletion. */
 export const options = closedObject({ immutable: Type.Optional(nullable(Type.Boolean())) });
 export type Options = Type.Static<typeof options>;
 
-/** An update names at least one field. */
+/** An update must have at least one field. */
 export const some = <P extends Type.TProperties>(properties: P) =>
   Type.Object(properties, { minProperties: 1 });
 
-/** The value after an update: not given, it stays. */
-export const changed = <T>(given: T | undefined, before: T): T =>
-  given === undefined ? before : given;
-export const changedFlag = (given: boolean | undefined, before: number): number =>
-  given === undefined ? before : Number(given);
+export const changed = <T>(input: T | undefined, before: T): T =>
+  input === undefined ? before : input;
+export const changedFlag = (input: boolean | undefined, before: number): number =>
+  input === undefined ? before : Number(input);
 
-/** What a resource keeps of fields that are nobody's: everything but the named ones. */
+/** Keystone's `extra`: all fields except the known ones. */
 export function extraOf(body: object, known: readonly string[]): Record<string, unknown> {
   const reserved = new Set([...known, 'id', 'links']);
   return Object.fromEntries(Object.entries(body).filter(([field]) => !reserved.has(field)));
 }
 
-/** An update's extra fields laid over the stored ones; null takes one away. */
+/** A null value removes a field. */
 export function mergeExtra(stored: string, changes: Record<string, unknown>): string {
   const merged = { ...parseExtra(stored), ...changes };
   return JSON.stringify(
@@ -47,21 +46,21 @@ export function parseExtra(stored: string): Record<string, unknown> {
   return typeof value === 'object' && value !== null ? { ...value } : {};
 }
 
-/** What belongs to a domain stays in it. */
-export function refuseOtherDomain(before: string, given: string | null | undefined): void {
-  if (given !== undefined && (given ?? '') !== before)
+/** A resource cannot move to another domain. */
+export function refuseOtherDomain(before: string, input: string | null | undefined): void {
+  if (input !== undefined && (input ?? '') !== before)
     throw identityFailure('schema-invalid', { detail: 'Cannot change Domain ID' });
 }
 
-/** A filter over a view, for lists that are computed rather than read from one table. */
+/** Filters a view, for computed listings that do not come from one table. */
 export function isWanted(
   view: Readonly<Record<string, unknown>>,
   query: URLSearchParams,
   name: string,
 ): boolean {
-  const wanted = query.get(name);
-  if (wanted === null) return true;
+  const filter = query.get(name);
+  if (filter === null) return true;
   const held = view[name];
-  if (typeof held === 'boolean') return held === !/^(0|false|no|off)$/i.test(wanted);
-  return wanted === '' ? held === null : held === wanted;
+  if (typeof held === 'boolean') return held === !/^(0|false|no|off)$/i.test(filter);
+  return filter === '' ? held === null : held === filter;
 }

@@ -1,4 +1,4 @@
-/** Resource options: what Keystone keeps under `options`; null takes one away. */
+/** Keystone's resource `options`. A null value removes an option. */
 import { identityFailure } from '../failures.ts';
 import { parseExtra } from './fields.ts';
 
@@ -7,25 +7,25 @@ interface WithOptions {
   readonly options: string;
 }
 
-export function mergeOptions(stored: string, given: object | undefined): string {
-  if (given === undefined) return stored;
-  const merged = Object.entries({ ...parseExtra(stored), ...given });
+export function mergeOptions(stored: string, input: object | undefined): string {
+  if (input === undefined) return stored;
+  const merged = Object.entries({ ...parseExtra(stored), ...input });
   return JSON.stringify(Object.fromEntries(merged.filter(([, value]) => value !== null)));
 }
 
 export const isImmutable = (row: WithOptions): boolean =>
   parseExtra(row.options).immutable === true;
 
-/** What is immutable takes one change: being set free, and nothing with it. */
+/** The only allowed update of an immutable resource is clearing that option. */
 export function refuseImmutable(row: WithOptions, changes: object, what: string): void {
   if (!isImmutable(row)) return;
   const options: unknown = 'options' in changes ? changes.options : undefined;
-  const frees =
+  const clearsOption =
     typeof options === 'object' &&
     options !== null &&
     'immutable' in options &&
     (options.immutable === false || options.immutable === null);
-  if (frees && Object.keys(changes).length === 1) return;
+  if (clearsOption && Object.keys(changes).length === 1) return;
   throw identityFailure('immutable', { verb: 'update', what, id: row.id });
 }
 

@@ -1,4 +1,4 @@
-/** Operations of upstream's that are not here, answered so instead of as if their URLs did not exist. */
+/** Keystone operations that are not implemented, and return 501 instead of 404. */
 import type { Method, Route } from '#cloud/api';
 import { type IdentityCaller, route } from '../caller.ts';
 import { identityFailure } from '../failures.ts';

@@ -6,7 +6,7 @@ import type { Tx } from '../core.ts';
 import { identityFailure } from '../failures.ts';
 import type { ActorType } from '../tables.ts';
 
-/** Turns a unique constraint's complaint into Keystone's conflict. */
+/** Turns a unique constraint violation into Keystone's 409. */
 export async function onDuplicate<T>(
   what: string,
   name: string,
@@ -42,7 +42,7 @@ export async function removeTarget(
     .execute();
 }
 
-/** What a foreign key complains of, in words: something that is named is not there, or something is still needed. */
+/** Turns a foreign key violation into the given failure. */
 export async function onForeignKey<T>(failure: () => Failure, work: () => Promise<T>): Promise<T> {
   try {
     return await work();

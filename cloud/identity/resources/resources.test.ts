@@ -34,7 +34,7 @@ describe.each(engines)('on %s', (engine) => {
   const remove = (path: string) => call(cloud, 'DELETE', path, { token });
   const patch = (path: string, body: object) => call(cloud, 'PATCH', path, { token, body });
 
-  /** Makes a thing and returns its id. */
+  /** Creates a resource and returns its ID. */
   async function make(collection: string, kind: string, fields: object): Promise<string> {
     const answer = await call(cloud, 'POST', `/v3/${collection}`, {
       token,
@@ -51,7 +51,7 @@ describe.each(engines)('on %s', (engine) => {
 
   const roleId = async (name: string) => textAt(await get(`/v3/roles?name=${name}`), 'roles.0.id');
 
-  it('are told of to whoever follows, when they are made, changed and deleted', async () => {
+  it('emit events when they are created, updated and deleted', async () => {
     const id = await make('groups', 'group', { name: 'followed' });
     await patch(`/v3/groups/${id}`, { group: { description: 'd' } });
     await remove(`/v3/groups/${id}`);
@@ -66,10 +66,10 @@ describe.each(engines)('on %s', (engine) => {
   });
 
   describe('listings', () => {
-    it('page through everything once, in order, both ways', async () => {
+    it('return every row once across pages, in both directions', async () => {
       const domainId = await make('domains', 'domain', { name: 'pages' });
-      const wanted = Array.from({ length: 23 }, (_, at) => `u${String(at).padStart(2, '0')}`);
-      for (const name of wanted) await make('users', 'user', { name, domain_id: domainId });
+      const requested = Array.from({ length: 23 }, (_, at) => `u${String(at).padStart(2, '0')}`);
+      for (const name of requested) await make('users', 'user', { name, domain_id: domainId });
       for (const direction of ['asc', 'desc']) {
         const seen: unknown[] = [];
         let next: string | undefined =
@@ -84,13 +84,13 @@ describe.each(engines)('on %s', (engine) => {
           pages++;
         }
         expect(pages).toBe(5);
-        expect(seen).toEqual(direction === 'asc' ? wanted : [...wanted].reverse());
+        expect(seen).toEqual(direction === 'asc' ? requested : [...requested].reverse());
       }
       const under = await get(`/identity/v3/users?domain_id=${domainId}&limit=1`);
       expect(textAt(under, 'links.next')).toContain(`${cloud.server.url}/identity/v3/users?`);
     });
 
-    it('filter exactly, by parts, and by flags', async () => {
+    it('filter by exact value, substring and flag', async () => {
       const domainId = await make('domains', 'domain', { name: 'filters' });
       for (const name of ['alpha', 'Alps', 'be_ta', 'be%ta', 'beta'])
         await make('users', 'user', { name, domain_id: domainId, enabled: name !== 'beta' });
@@ -105,7 +105,7 @@ describe.each(engines)('on %s', (engine) => {
       expect(await list('name__nonsense=x')).toHaveLength(5);
     });
 
-    it('know the four ways to filter by tags', async () => {
+    it('support the four tag filters', async () => {
       const domainId = await make('domains', 'domain', { name: 'tags' });
       for (const [name, tags] of [
         ['none', []],
@@ -123,7 +123,7 @@ describe.each(engines)('on %s', (engine) => {
   });
 
   describe('projects', () => {
-    it('nest so deep and no deeper, and go from the leaves', async () => {
+    it('nest to a limited depth, and are deleted leaves first', async () => {
       const domainId = await make('domains', 'domain', { name: 'tree' });
       const chain = [domainId];
       for (let depth = 1; depth < 5; depth++)
@@ -133,7 +133,7 @@ describe.each(engines)('on %s', (engine) => {
       const deeper = { project: { name: 'p5', parent_id: chain.at(-1) } };
       const refused = await call(cloud, 'POST', '/v3/projects', { token, body: deeper });
       expect(refused.status).toBe(403);
-      // Lists hold what the caller has a role on: nothing yet, then all of the domain.
+      // Lists include only projects with a role: none yet, then the whole domain.
       const path = `/v3/projects/${chain[2]}?parents_as_ids&subtree_as_list`;
       expect((await get(path)).body.project).toMatchObject({ subtree: [] });
       const reader = await roleId('reader');
@@ -154,7 +154,7 @@ describe.each(engines)('on %s', (engine) => {
       expect(moved.status).toBe(403);
     });
 
-    it('have one name in a domain, and keep what clients add', async () => {
+    it('have unique names within a domain, and keep extra fields', async () => {
       const fields = { name: 'dup', colour: 'blue', size: { h: 1 } };
       const id = await make('projects', 'project', fields);
       const again = await call(cloud, 'POST', '/v3/projects', { token, body: { project: fields } });
@@ -168,7 +168,7 @@ describe.each(engines)('on %s', (engine) => {
     });
   });
 
-  it('gives a role of one domain on another domain, and on no project of that', async () => {
+  it('allows a domain-specific role on another domain, but not on its projects', async () => {
     const own = await make('domains', 'domain', { name: 'with a role' });
     const other = await make('domains', 'domain', { name: 'without' });
     const role = await make('roles', 'role', { name: 'keeper', domain_id: own });
@@ -180,7 +180,7 @@ describe.each(engines)('on %s', (engine) => {
   });
 
   describe('a domain', () => {
-    it('is disabled first, and takes everything in it along', async () => {
+    it('must be disabled before deletion, which deletes everything in it', async () => {
       const domainId = await make('domains', 'domain', { name: 'doomed' });
       const projectId = await make('projects', 'project', { name: 'p', domain_id: domainId });
       await make('projects', 'project', { name: 'child', parent_id: projectId });
@@ -216,7 +216,7 @@ describe.each(engines)('on %s', (engine) => {
   });
 
   describe('roles', () => {
-    it('come by group, by inheritance and by implication', async () => {
+    it('are granted through groups, inheritance and implication', async () => {
       const domainId = await make('domains', 'domain', { name: 'kin' });
       const topId = await make('projects', 'project', { name: 'top', domain_id: domainId });
       const lowId = await make('projects', 'project', { name: 'low', parent_id: topId });
@@ -245,7 +245,7 @@ describe.each(engines)('on %s', (engine) => {
         return roles?.map((role) => role.name) ?? answer.status;
       };
       expect(await rolesIn(lowId)).toBe(401);
-      // Inherited from the project above: below it, not on it.
+      // An inherited role applies below the project, not on it.
       const inherited = `/v3/OS-INHERIT/projects/${topId}/groups/${groupId}/roles/${auditor}/inherited_to_projects`;
       expect((await put(inherited)).status).toBe(204);
       expect(await rolesIn(lowId)).toEqual(['auditor', 'reader']);
@@ -257,7 +257,7 @@ describe.each(engines)('on %s', (engine) => {
       expect(effective.text).toContain(`/groups/${groupId}/roles/${auditor}/inherited_to_projects`);
       expect((await remove(inherited)).status).toBe(204);
       expect(await rolesIn(lowId)).toBe(401);
-      // From the domain: on every project in it.
+      // Inherited from the domain, it applies to every project in it.
       const fromDomain = `/v3/OS-INHERIT/domains/${domainId}/users/${userId}/roles/${auditor}/inherited_to_projects`;
       expect((await put(fromDomain)).status).toBe(204);
       expect(await rolesIn(topId)).toEqual(['auditor', 'reader']);
@@ -273,7 +273,7 @@ describe.each(engines)('on %s', (engine) => {
       expect(await rolesIn(topId)).toBe(401);
     });
 
-    it('of a domain stay in it, and are in no token', async () => {
+    it('that are domain-specific stay in their domain, and appear in no token', async () => {
       const domainId = await make('domains', 'domain', { name: 'own' });
       const projectId = await make('projects', 'project', { name: 'p', domain_id: domainId });
       const userId = await make('users', 'user', { name: 'o', password: 'o', domain_id: domainId });
@@ -323,7 +323,7 @@ describe.each(engines)('on %s', (engine) => {
   });
 
   describe('the catalog', () => {
-    it('holds together', async () => {
+    it('keeps its regions, services and endpoints consistent', async () => {
       await make('regions', 'region', { id: 'north' });
       await make('regions', 'region', { id: 'oslo', parent_region_id: 'north' });
       const circle = await patch('/v3/regions/north', { region: { parent_region_id: 'oslo' } });
@@ -359,7 +359,7 @@ describe.each(engines)('on %s', (engine) => {
   });
 
   describe('the table of operations', () => {
-    it('names every route once, with its rule', () => {
+    it('lists every route once, with its policy rule', () => {
       const { operations } = cloud.identity.service;
       const names = operations.map(({ method, path }) => `${method} ${path}`);
       expect(new Set(names).size).toBe(names.length);

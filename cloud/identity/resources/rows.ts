@@ -1,4 +1,4 @@
-/** The four statements that every table with an `id` needs, in the words of Keystone's failures. */
+/** Basic statements for tables with an `id`, with Keystone's errors. */
 import { type RawBuilder, sql } from 'kysely';
 import type { Db, Tx } from '../core.ts';
 import { notFound } from '../failures.ts';
@@ -15,7 +15,7 @@ type TableWithId = {
 
 export class Rows<R extends Identified> {
   readonly table: string;
-  /** What one is called where it is missing or taken. */
+  /** The resource's name in error messages. */
   readonly what: string;
 
   constructor(table: string, what: string) {
@@ -24,11 +24,11 @@ export class Rows<R extends Identified> {
   }
 
   async find(db: Db, id: string): Promise<R | undefined> {
-    const found = await sql<R>`select * from ${sql.table(this.table)} where id = ${id}`.execute(db);
-    return found.rows[0];
+    const result = await sql<R>`select * from ${sql.table(this.table)} where id = ${id}`.execute(db);
+    return result.rows[0];
   }
 
-  /** The row, or Keystone's 404. */
+  /** Fails with Keystone's 404. */
   async get(db: Db, id: string): Promise<R> {
     const row = await this.find(db, id);
     if (row === undefined) throw notFound(this.what, id);
@@ -37,9 +37,9 @@ export class Rows<R extends Identified> {
 
   async list(db: Db, where: RawBuilder<boolean>, order = 'id'): Promise<R[]> {
     const table = sql.table(this.table);
-    const found =
+    const result =
       await sql<R>`select * from ${table} where ${where} order by ${sql.ref(order)}`.execute(db);
-    return found.rows;
+    return result.rows;
   }
 
   async insert(transaction: Tx, row: R, name = row.id): Promise<void> {

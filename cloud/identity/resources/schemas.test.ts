@@ -1,4 +1,4 @@
-/** Request bodies that Keystone accepts, though a tidy client would not send them. */
+/** Unusual request bodies that Keystone accepts. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { adminToken, call, textAt } from '../testing/client.ts';
 import { startTestCloud, type TestCloud } from '../testing/cloud.ts';

@@ -1,4 +1,4 @@
-/** Rows as the API shows them. */
+/** Response bodies, links and pagination of the identity API. */
 
 import { type RawBuilder, sql } from 'kysely';
 import {
@@ -17,12 +17,11 @@ import type { Identified } from './rows.ts';
 
 export type View = Record<string, unknown>;
 
-/** A resource with its link. */
 export function linked(request: Request, collection: string, view: View): View {
   return { ...view, links: { self: `${request.baseUrl}/v3/${collection}/${String(view.id)}` } };
 }
 
-/** What stands beside a listing: where it is, and where the next page is. */
+/** The `links` of a listing. */
 export function listLinks(request: Request, next?: string): View {
   const [following] = nextLinks(request, next);
   const self = `${request.baseUrl}${request.url}`;
@@ -39,7 +38,7 @@ export function listReply(
   return { body: { [collection]: views, ...listLinks(request, next) } };
 }
 
-/** Reads one page of a table. The marker must be there: after a row that is gone comes nothing in particular. */
+/** The marker must exist, since a deleted row has no position in the order. */
 export async function listRows<R extends Identified>(
   request: Request,
   db: Db,
@@ -54,7 +53,7 @@ export async function listRows<R extends Identified>(
   });
 }
 
-/** The row, or Keystone's 404. */
+/** Fails with Keystone's 404. */
 export function found<R>(row: R | undefined, what: string, id: string): R {
   if (row === undefined) throw notFound(what, id);
   return row;

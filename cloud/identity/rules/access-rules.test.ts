@@ -32,7 +32,7 @@ function may(patterns: readonly string[], path: string): boolean {
   return mayRequest({ applicationCredential }, { ...line, path });
 }
 
-test('rules on which a backtracking matcher would never end are answered', () => {
+test('patterns that would stall a backtracking matcher finish', () => {
   const patterns = Array.from({ length: 100 }, (_, at) => `/${'**a'.repeat(70)}z${at}`);
   expect(may(patterns, `/${'a'.repeat(4_095)}`)).toBe(false);
 });

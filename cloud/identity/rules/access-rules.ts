@@ -10,17 +10,17 @@ export interface AccessRule {
   readonly path: string;
 }
 
-/** A request as rules speak of it: the type of the service, and the path without its prefix. */
+/** The service type, the method, and the path without the service's prefix. */
 export interface ServiceRequest {
   readonly service: string;
   readonly method: string;
   readonly path: string;
 }
 
-/** No rule matches a longer path. The longest object name in the longest container name, percent-encoded, is shorter. */
+/** No rule matches a longer path. The longest percent-encoded object path is shorter. */
 const pathLengthMax = 4_096;
 
-/** A credential's rules in the order in which they were given; undefined if it is not confined. */
+/** In their original order; undefined if the credential has no access rules. */
 export async function rulesOf(
   facts: Facts,
   credential: Pick<Fact<'application_credential'>, 'access_rules'>,
@@ -31,7 +31,7 @@ export async function rulesOf(
   return rules.sort((a, b) => ids.indexOf(a.id) - ids.indexOf(b.id));
 }
 
-/** Whether a token may be used for a request: always, unless its application credential has rules. */
+/** Always true unless the token's application credential has access rules. */
 export function mayRequest(
   context: {
     readonly applicationCredential?:
@@ -45,10 +45,10 @@ export function mayRequest(
   return request !== undefined && rules.some((rule) => covers(rule, request));
 }
 
-/** Volumes are in the catalog by two types: a rule may name either. */
+/** Block storage has two service types in the catalog, and a rule may name either. */
 const typeOf = (service: string) => (service === 'block-storage' ? 'volumev3' : service);
 
-/** Whether one rule covers a request, as keystonemiddleware reads them. */
+/** Matches as keystonemiddleware does. */
 const covers = (rule: AccessRule, request: ServiceRequest): boolean =>
   typeOf(rule.service) === typeOf(request.service) &&
   rule.method === request.method &&

@@ -1,4 +1,4 @@
-/** A user in a scope, as it stands now: names, whether all of it is enabled, and the roles. */
+/** Resolves the authorization context of a user in a scope: names, enabled state and roles. */
 
 import { isoMicros } from '#common';
 import { type Fact, type Facts, findFact, idsIn } from '../facts/facts.ts';
@@ -46,13 +46,13 @@ export interface Context {
         readonly id: string;
         readonly name: string;
         readonly unrestricted: boolean;
-        /** The only requests it is good for; nothing for all. */
+        /** Undefined allows all requests. */
         readonly accessRules: readonly AccessRule[] | undefined;
       }
     | undefined;
-  /** The delegation it is of; the user is the trustor when that one impersonates. */
+  /** With impersonation, the context's user is the trustor. */
   readonly trust: TrustRef | undefined;
-  /** When it ends by itself, whatever a token says. */
+  /** The context's own expiry, independent of the token's. */
   readonly expiresAtUs: number | undefined;
 }
 
@@ -82,7 +82,7 @@ const unlimited = {
   expiresAtUs: undefined,
 } as const;
 
-/** Nothing when the user, the scope or a domain of theirs is missing or disabled, or no role is left in the scope. */
+/** Undefined if the user, scope or a domain is missing or disabled, or the scope has no role. */
 export async function resolveContext(
   facts: Facts,
   question: ContextQuestion,
@@ -102,7 +102,7 @@ export async function resolveContext(
     ...((await wasAdminProject(facts, scope)) ? { wasAdminProject: true } : {}),
   };
   if (trustId !== undefined) return narrowToTrust(facts, bare, { id: trustId, nowUs });
-  // A provider that is disabled or gone takes back what it said of its users.
+  // Disabling or deleting a provider invalidates its users' tokens.
   if (
     federated !== undefined &&
     (await findFact(facts, 'provider', federated.idpId))?.enabled !== 1
@@ -124,7 +124,7 @@ export async function isProjectOpen(facts: Facts, projectId: string): Promise<bo
   return (await findScope(facts, { kind: 'project', projectId })) !== undefined;
 }
 
-/** When each user's password ends; users whose password never ends are not among them. */
+/** The password expiry of each user whose password expires. */
 export async function expiriesOf(
   facts: Facts,
   userIds: readonly string[],
@@ -140,7 +140,7 @@ interface Narrowing {
   readonly nowUs: number;
 }
 
-/** A trust is good as long as both its users are, and the trustor still holds every role it gives. */
+/** A trust is valid while both users are, and the trustor holds all of its roles. */
 async function narrowToTrust(
   facts: Facts,
   context: Context,
@@ -239,7 +239,7 @@ async function findScope(facts: Facts, scope: TokenScope): Promise<ScopeInfo | u
   if (row === undefined) return undefined;
   if (scope.kind === 'domain')
     return row.is_domain === 1 ? { kind: 'domain', id: row.id, name: row.name } : undefined;
-  // A disabled domain or ancestor disables what is below it.
+  // A disabled domain or ancestor disables its descendants.
   const lineage = await lineageIn(facts, row.id);
   if (lineage.some((ancestor) => ancestor.enabled === 0)) return undefined;
   const domain = row.is_domain === 1 ? row : lineage.find((above) => above.id === row.domain_id);

@@ -1,16 +1,17 @@
 /**
- * The path patterns of access rules: `{name}` and `*` match one or more characters other than a slash, and `**` matches anything.
+ * Path patterns of access rules: `{name}` and `*` match one or more characters other than a slash,
+ * and `**` matches anything.
  *
- * A pattern is run as a set of states, one bit each (shift-and): bit n is set while the first n tokens can match what was read.
- * The time is the length of the path times the pattern's 32-bit words, whatever the pattern holds. A regular expression would backtrack.
+ * Matching uses shift-and: bit n is set while the first n tokens match the input so far. It takes
+ * time linear in the path for each 32 tokens, whereas a regular expression could backtrack.
  */
 import { LRUCache } from 'lru-cache';
 
 interface Compiled {
   readonly tokenCount: number;
-  /** For each character of the pattern, the states that reading it leads to. */
+  /** For each literal character, the states that it enters. */
   readonly entered: ReadonlyMap<number, Int32Array>;
-  /** The states after `*` and `{name}`, which any character but a slash leads to and keeps. */
+  /** The states after `*` and `{name}`, which any character but a slash enters and keeps. */
   readonly segments: Int32Array;
   /** The states followed by `**`, which any character keeps. */
   readonly anything: Int32Array;

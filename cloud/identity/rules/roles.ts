@@ -1,4 +1,4 @@
-/** Who may do what where: direct, group, inherited and implied role assignments made into one list of roles. */
+/** Computes effective roles from direct, group, inherited and implied assignments. */
 import { type Fact, type Facts, findFact } from '../facts/facts.ts';
 
 export interface RoleRef {
@@ -11,15 +11,15 @@ export type RoleTarget =
   | { readonly type: 'domain'; readonly id: string }
   | { readonly type: 'system' };
 
-/** Groups beside those that a user is in for good: given by a token, or by a mapping for a while. */
+/** Groups in addition to permanent memberships, from a token or a mapping. */
 export interface ActorsBeside {
   readonly groupIds?: readonly string[];
   readonly nowUs?: number;
-  /** Roles of domains as well, which only imply others and are in no token. */
+  /** Includes domain-specific roles, which only imply others and appear in no token. */
   readonly withDomainRoles?: boolean;
 }
 
-/** The roles a user holds on a target, implied ones included, by name. */
+/** Includes implied roles, sorted by name. */
 export async function effectiveRoles(
   facts: Facts,
   userId: string,
@@ -52,14 +52,14 @@ export async function assignmentsOfUser(
   );
 }
 
-/** A project's ancestors, nearest first, its domain last. The project itself is not among them. */
+/** Nearest first, ending with the domain. Excludes the project itself. */
 export async function ancestorsOf<Row extends Fact<'project'>>(
   find: (id: string) => Promise<Row | undefined>,
   projectId: string,
 ): Promise<Row[]> {
   const lineage: Row[] = [];
   let at = await find(projectId);
-  // Depth is bounded at creation; the bound here keeps a damaged table from turning this into a loop.
+  // Depth is limited at creation; this bound guards against a cycle in a damaged table.
   while (at !== undefined && lineage.length < 32) {
     const upId: string | null = at.parent_id ?? at.domain_id;
     at = upId === null ? undefined : await find(upId);
@@ -71,7 +71,6 @@ export async function ancestorsOf<Row extends Fact<'project'>>(
 export const lineageIn = (facts: Facts, projectId: string): Promise<Fact<'project'>[]> =>
   ancestorsOf((id) => findFact(facts, 'project', id), projectId);
 
-/** Whether an assignment gives its role on the target, given the target's ancestors. */
 function applies(
   row: Fact<'assignment'>,
   target: RoleTarget,
@@ -87,7 +86,7 @@ function applies(
   );
 }
 
-/** Follows implications to the end. Roles of a domain only imply others; no token carries one. */
+/** The transitive closure. Domain-specific roles only imply others; no token carries one. */
 export async function expandImplied(
   facts: Facts,
   roleIds: readonly string[],

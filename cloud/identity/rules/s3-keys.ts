@@ -1,4 +1,4 @@
-/** What a stored credential holds, and what an S3 access key opens. */
+/** Decrypts stored credentials, and resolves S3 access keys. */
 import { createHash } from 'node:crypto';
 import { type Fact, type Facts, findFact } from '../facts/facts.ts';
 import type { Sealer } from '../sealing.ts';
@@ -9,13 +9,12 @@ export interface KeyPair {
   readonly secretKey: string;
 }
 
-/** What a key pair's blob holds. */
 export interface StoredKeyPair extends KeyPair {
-  /** The application credential that made it, and whose limits it keeps. */
+  /** The application credential that created the key, whose restrictions apply to it. */
   readonly applicationCredentialId: string | undefined;
 }
 
-/** An S3 key: its secret, and whose it is, in which project, with which roles. */
+/** An S3 key's secret with its user, project and roles. */
 export interface S3Access extends Context {
   readonly secretKey: string;
 }
@@ -24,14 +23,14 @@ interface Sealing {
   readonly sealer: Sealer;
 }
 
-type Sealed = Pick<Fact<'credential'>, 'id' | 'sealed_blob'>;
+type EncryptedCredential = Pick<Fact<'credential'>, 'id' | 'sealed_blob'>;
 
 export const credentialIdOf = (accessKey: string) =>
   createHash('sha256').update(accessKey).digest('hex');
 
 export const purposeOf = (id: string) => `credential ${id}`;
 
-/** Nothing when there is no such key, or its user or project may not be used any more. */
+/** Undefined if the key is unknown, or its user or project is no longer usable. */
 export async function findS3Access(
   from: Sealing & { readonly facts: Facts },
   contexts: Resolver,
@@ -47,17 +46,16 @@ export async function findS3Access(
     ...(applicationCredentialId === undefined ? {} : { applicationCredentialId }),
   });
   if (context === undefined) return undefined;
-  // S3 requests are not what access rules speak of: a key of a credential that has some opens nothing.
+  // Access rules cannot describe S3 requests, so such a credential's key grants no access.
   if (context.applicationCredential?.accessRules !== undefined) return undefined;
   return { ...context, secretKey };
 }
 
-/** What a credential holds, opened. */
-export const secretOf = ({ sealer }: Sealing, row: Sealed): string =>
+export const secretOf = ({ sealer }: Sealing, row: EncryptedCredential): string =>
   sealer.open(purposeOf(row.id), row.sealed_blob);
 
-/** The pair in an EC2 credential; nothing when its blob is not one. */
-export const keyPairOf = (sealing: Sealing, row: Sealed): StoredKeyPair | undefined =>
+/** Undefined if the blob is not a key pair. */
+export const keyPairOf = (sealing: Sealing, row: EncryptedCredential): StoredKeyPair | undefined =>
   pairIn(secretOf(sealing, row));
 
 export function pairIn(blob: string): StoredKeyPair | undefined {
@@ -74,7 +72,7 @@ export function pairIn(blob: string): StoredKeyPair | undefined {
   const bound: unknown = Reflect.get(value, 'app_cred_id');
   if (typeof accessKey !== 'string' || typeof secretKey !== 'string') return undefined;
   if (accessKey === '' || secretKey === '') return undefined;
-  // A binding that cannot be read binds to nothing that exists, rather than to nothing at all.
+  // A malformed binding must fail closed, instead of leaving the key unbound.
   const applicationCredentialId = bound === undefined || bound === null ? undefined : String(bound);
   return { accessKey, secretKey, applicationCredentialId };
 }

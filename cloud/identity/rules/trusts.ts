@@ -1,4 +1,4 @@
-/** Which trusts hold now, and what they give. */
+/** The validity of trusts, and the roles that they delegate. */
 import { type Fact, type Facts, findFact, idsIn } from '../facts/facts.ts';
 import { effectiveRoles, expandImplied, type RoleRef } from './roles.ts';
 
@@ -6,11 +6,11 @@ type Trust = Fact<'trust'>;
 
 export const roleIdsOf = (trust: Pick<Trust, 'role_ids'>): string[] => idsIn(trust.role_ids);
 
-/** A trust and those it was handed on from, nearest first. */
+/** A trust and its redelegation ancestors, nearest first. */
 export async function pedigreeOf(facts: Facts, trust: Trust): Promise<Trust[]> {
   const chain = [trust];
   let aboveId = trust.redelegated_trust_id;
-  // As long as redelegation was allowed to go; the bound keeps a damaged table from turning this into a loop.
+  // Redelegation depth is limited; this bound guards against a cycle in a damaged table.
   while (aboveId !== null && chain.length <= 100) {
     const above = await findFact(facts, 'trust', aboveId);
     if (above === undefined) break;
@@ -38,7 +38,7 @@ export async function findUsableTrust(
   return trust;
 }
 
-/** The ids of all roles that a user holds on a project, those of domains among them. */
+/** Includes domain-specific roles. */
 export async function heldRoleIds(
   facts: Facts,
   who: { readonly userId: string; readonly projectId: string; readonly nowUs: number },
@@ -49,7 +49,7 @@ export async function heldRoleIds(
   return new Set(roles.map((role) => role.id));
 }
 
-/** The roles a trust gives now: nothing when the trustor, the first of its line, has lost one of them. */
+/** Undefined if the original trustor has lost any of the trust's roles. */
 export async function trustRoles(
   facts: Facts,
   trust: Trust,
@@ -59,7 +59,7 @@ export async function trustRoles(
   const first = (await pedigreeOf(facts, trust)).at(-1) ?? trust;
   const who = { userId: first.trustor_user_id, projectId: trust.project_id, nowUs };
   const held = await heldRoleIds(facts, who);
-  const given = roleIdsOf(trust);
-  if (given.length === 0 || !given.every((id) => held.has(id))) return undefined;
-  return expandImplied(facts, given);
+  const granted = roleIdsOf(trust);
+  if (granted.length === 0 || !granted.every((id) => held.has(id))) return undefined;
+  return expandImplied(facts, granted);
 }

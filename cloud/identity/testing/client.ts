@@ -10,7 +10,7 @@ export interface Answer {
   readonly text: string;
 }
 
-/** Parsed JSON that tests may look into without ceremony: what is not there is undefined. */
+/** Loosely typed JSON for assertions; missing properties are undefined. */
 export interface Json {
   readonly [name: string]: JsonValue;
 }
@@ -50,7 +50,7 @@ export async function call(
   };
 }
 
-/** The same text but for its first character: a forgery, whatever the text was. */
+/** Changes the first character, which invalidates any token or secret. */
 export const forgedFrom = (text: string) => `${text[0] === '0' ? '1' : '0'}${text.slice(1)}`;
 
 export interface LogIn {
@@ -74,7 +74,7 @@ export const inProject = (name: string, domain = 'Default') => ({
   project: { name, domain: { name: domain } },
 });
 
-/** Logs in and returns the token; throws when that is refused. */
+/** Returns the token; throws if the login fails. */
 export async function logIn(cloud: TestCloud, who: LogIn): Promise<string> {
   const answer = await call(cloud, 'POST', '/v3/auth/tokens', { body: authBody(who) });
   const token = answer.headers['x-subject-token'];
@@ -86,7 +86,6 @@ export async function logIn(cloud: TestCloud, who: LogIn): Promise<string> {
 export const adminToken = (cloud: TestCloud, scope: unknown = inProject('admin')) =>
   logIn(cloud, { name: cloud.admin.username, password: cloud.admin.password, scope });
 
-/** A text field of an answer, by path. */
 export function textAt(answer: Answer, path: string): string {
   let value: unknown = answer.body;
   for (const name of path.split('.')) {

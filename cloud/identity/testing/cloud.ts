@@ -39,15 +39,15 @@ export interface TestCloudOptions {
   readonly log?: Logger;
   readonly port?: number;
   readonly objectUrl?: string;
-  /** Another database than SQLite in the folder. */
+  /** Defaults to SQLite in the scratch folder. */
   readonly state?: StateSettings;
   readonly notify?: NonNullable<CoreOptions['notify']>;
   readonly copy?: NonNullable<CoreOptions['copy']>;
-  /** The same, by the engine's name. */
+  /** An alternative to `state`. */
   readonly engine?: EngineName;
 }
 
-/** A cheap hash: what it costs is tested where hashes are. */
+/** A cheap hash; `passwords.test.ts` covers the cost. */
 const cheap = { passwordCostLog2: 10 };
 
 export async function startTestCloud(options: TestCloudOptions = {}): Promise<TestCloud> {

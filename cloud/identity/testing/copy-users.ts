@@ -2,10 +2,10 @@
 import type { Planes } from './planes.ts';
 
 export async function userIn({ cloud: { identity } }: Planes, name: string) {
-  const made = await identity.createUser({ project: name, name, password: name, s3: true });
+  const created = await identity.createUser({ project: name, name, password: name, s3: true });
   const issued = await identity.authenticatePassword(`${name}:${name}`, name);
-  const { accessKey = '', secretKey = '' } = made.s3 ?? {};
-  return { ...made, accessKey, secretKey, token: String(issued?.token) };
+  const { accessKey = '', secretKey = '' } = created.s3 ?? {};
+  return { ...created, accessKey, secretKey, token: String(issued?.token) };
 }
 
 /** Whether the user's key and token are accepted. */

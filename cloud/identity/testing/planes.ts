@@ -1,4 +1,4 @@
-/** Identity and a follower of its copy, on a disk in memory, with a link between them that a test can cut or freeze. */
+/** Identity and a follower on an in-memory disk, over a link that a test can cut or freeze. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -23,7 +23,7 @@ export class Planes {
   readonly clock = shiftedClock();
   readonly database: TestDatabase;
   disk = new MemoryDisk();
-  /** In both directions, calls over a cut link fail, and those over a frozen one never end. */
+  /** In both directions, calls over a cut link fail, and those over a frozen one hang. */
   link: 'up' | 'cut' | 'frozen' = 'up';
   /** The calls that the follower has made. */
   readonly asked: string[] = [];
@@ -55,7 +55,7 @@ export class Planes {
       folder: this.database.folder,
       state: this.database.settings,
       clock: this.clock,
-      // Never within a test: nothing may depend on the periodic look.
+      // Longer than any test, so that nothing depends on polling.
       settings: { followMs: 3_600_000 },
       copy: {
         disk: this.disk,
@@ -87,7 +87,7 @@ export class Planes {
   }
 
   private newFollower(): IdentityFollower {
-    const ask = <T>(name: string, call: (source: IdentitySource) => Promise<T>) => {
+    const overLink = <T>(name: string, call: (source: IdentitySource) => Promise<T>) => {
       this.asked.push(name);
       const { running } = this;
       return this.over(async () => {
@@ -105,9 +105,9 @@ export class Planes {
       log: silentLogger,
       isShared: this.database.engine === 'postgres',
       source: () => ({
-        publishIdentity: (how) => ask(how, (source) => source.publishIdentity(how)),
-        logIn: (...given) => ask('logIn', (source) => source.logIn(...given)),
-        validateLentToken: (token) => ask('lent', (source) => source.validateLentToken(token)),
+        publishIdentity: (how) => overLink(how, (source) => source.publishIdentity(how)),
+        logIn: (...args) => overLink('logIn', (source) => source.logIn(...args)),
+        validateLentToken: (token) => overLink('lent', (source) => source.validateLentToken(token)),
       }),
     });
   }

@@ -1,4 +1,4 @@
-/** Random changes of identity through its API, and the tokens and keys that come of them. */
+/** Random changes through the identity API, and the resulting tokens and keys. */
 import { type Clock, isoMicros, type Random, systemRandom } from '#common';
 import { credentialIdOf } from '../rules/s3-keys.ts';
 import { Sealer } from '../sealing.ts';
@@ -20,7 +20,7 @@ const password = 'sesame';
 export class RandomChanges {
   readonly tokens: string[] = [];
   readonly accessKeys: string[] = [];
-  /** Ids, or paths for `grants` and `owned`. What was deleted stays, so that refusals occur too. */
+  /** IDs, or paths for `grants` and `owned`. Deleted ones stay, so that errors occur too. */
   readonly pools: Record<Pool, string[]> = {
     domains: [],
     projects: [],
@@ -43,13 +43,13 @@ export class RandomChanges {
     this.clock = planes.clock;
   }
 
-  /** One of everything. */
+  /** Creates one resource of each kind. */
   async begin(): Promise<void> {
     await this.logInAdmin();
     await this.create('domains', {});
     await this.create('projects', {});
     const provider = { enabled: true, domain_id: this.any('domains') };
-    await this.ask('PUT', '/OS-FEDERATION/identity_providers/idp', { identity_provider: provider });
+    await this.request('PUT', '/OS-FEDERATION/identity_providers/idp', { identity_provider: provider });
     for (const step of [...this.additions, ...this.additions]) await step();
   }
 
@@ -62,7 +62,7 @@ export class RandomChanges {
   }
 
   pick<T>(from: readonly T[]): T {
-    // Mostly one of the newest, which are likelier to be alive.
+    // Prefers recent entries, which are more likely to still exist.
     const among = from.length > 20 && this.random.below(4) > 0 ? from.slice(-6) : from;
     const one = among[this.random.below(among.length)];
     if (one === undefined) throw new Error('nothing to pick from');
@@ -94,15 +94,15 @@ export class RandomChanges {
   ];
 
   private readonly removals: readonly (() => Promise<unknown>)[] = [
-    () => this.ask('DELETE', this.any('grants')),
-    () => this.ask('DELETE', this.any('owned')),
-    () => this.ask('DELETE', this.anyResource().path),
+    () => this.request('DELETE', this.any('grants')),
+    () => this.request('DELETE', this.any('owned')),
+    () => this.request('DELETE', this.anyResource().path),
     () => this.update(this.anyResource(), { name: this.name() }),
     () => this.update(this.anyResource(), { enabled: this.random.below(3) > 0 }),
-    () => this.ask('PATCH', `/users/${this.any('users')}`, { user: { password } }),
+    () => this.request('PATCH', `/users/${this.any('users')}`, { user: { password } }),
     () => {
       const identity_provider = { enabled: this.random.below(2) > 0 };
-      return this.ask('PATCH', '/OS-FEDERATION/identity_providers/idp', { identity_provider });
+      return this.request('PATCH', '/OS-FEDERATION/identity_providers/idp', { identity_provider });
     },
     () => this.planes.cloud.identity.endLogIn(this.pick(this.tokens)),
     () => {
@@ -116,12 +116,12 @@ export class RandomChanges {
       await this.logInAdmin();
     },
     async () => {
-      // A whole domain goes at once, mostly by cascades.
+      // Deleting a domain exercises the cascades.
       const path = `/domains/${this.any('domains')}`;
       await this.create('domains', {});
       if (this.pools.domains.length < 3) return;
-      await this.ask('PATCH', path, { domain: { enabled: false } });
-      await this.ask('DELETE', path);
+      await this.request('PATCH', path, { domain: { enabled: false } });
+      await this.request('DELETE', path);
     },
   ];
 
@@ -140,22 +140,22 @@ export class RandomChanges {
     return `${pool}/${this.any(pool)}/roles/${this.any('roles')}`;
   }
 
-  private ask(method: string, path: string, body?: object, token = this.admin): Promise<Answer> {
+  private request(method: string, path: string, body?: object, token = this.admin): Promise<Answer> {
     return call(this.planes.cloud, method, `/v3${path}`, { token, body });
   }
 
   private update({ path, member }: { path: string; member: string }, fields: object) {
-    return this.ask('PATCH', path, { [member]: fields });
+    return this.request('PATCH', path, { [member]: fields });
   }
 
   private async create(pool: Pool, fields: object): Promise<void> {
     const member = pool.slice(0, -1);
-    const made = await this.ask('POST', `/${pool}`, { [member]: { name: this.name(), ...fields } });
-    if (made.status === 201) this.pools[pool].push(textAt(made, `${member}.id`));
+    const created = await this.request('POST', `/${pool}`, { [member]: { name: this.name(), ...fields } });
+    if (created.status === 201) this.pools[pool].push(textAt(created, `${member}.id`));
   }
 
   private async grant(path: string): Promise<void> {
-    await this.ask('PUT', path);
+    await this.request('PUT', path);
     this.pools.grants.push(path);
   }
 
@@ -173,7 +173,7 @@ export class RandomChanges {
 
   private async asMember(act: (member: Member) => Promise<void>): Promise<void> {
     const [userId, projectId] = [this.any('users'), this.any('projects')];
-    const roles = await this.ask('GET', '/roles?name=member');
+    const roles = await this.request('GET', '/roles?name=member');
     if (roles.status !== 200) return;
     await this.grant(`/projects/${projectId}/users/${userId}/roles/${textAt(roles, 'roles.0.id')}`);
     const token = await this.logIn(userId, { project: { id: projectId } });
@@ -182,9 +182,9 @@ export class RandomChanges {
 
   private async createKey({ userId, projectId, token }: Member): Promise<void> {
     const path = `/users/${userId}/credentials/OS-EC2`;
-    const made = await this.ask('POST', path, { tenant_id: projectId }, token);
-    if (made.status !== 201) return;
-    this.accessKeys.push(textAt(made, 'credential.access'));
+    const created = await this.request('POST', path, { tenant_id: projectId }, token);
+    if (created.status !== 201) return;
+    this.accessKeys.push(textAt(created, 'credential.access'));
     this.pools.owned.push(`${path}/${this.accessKeys.at(-1)}`);
   }
 
@@ -192,7 +192,7 @@ export class RandomChanges {
     const id = credentialIdOf(this.pick(this.accessKeys));
     const access = this.name();
     const blob = JSON.stringify({ access, secret: this.name() });
-    await this.ask('PATCH', `/credentials/${id}`, { credential: { blob } });
+    await this.request('PATCH', `/credentials/${id}`, { credential: { blob } });
     this.accessKeys.push(access);
   }
 
@@ -206,9 +206,9 @@ export class RandomChanges {
       ...(this.credentials++ % 2 === 0 ? { access_rules: [rule] } : {}),
       ...this.maybe(2, { expires_at: isoMicros(this.soon()) }),
     };
-    const made = await this.ask('POST', path, { application_credential }, member.token);
-    if (made.status !== 201) return;
-    const id = textAt(made, 'application_credential.id');
+    const created = await this.request('POST', path, { application_credential }, member.token);
+    if (created.status !== 201) return;
+    const id = textAt(created, 'application_credential.id');
     this.pools.owned.push(`${path}/${id}`);
     const methods = ['application_credential'];
     const token = await this.issue({ methods, application_credential: { id, secret: password } });
@@ -225,14 +225,14 @@ export class RandomChanges {
       impersonation: this.random.below(2) === 0,
       ...this.maybe(2, { expires_at: isoMicros(this.soon()) }),
     };
-    const made = await this.ask('POST', '/OS-TRUST/trusts', { trust }, token);
-    if (made.status !== 201) return;
-    const id = textAt(made, 'trust.id');
+    const created = await this.request('POST', '/OS-TRUST/trusts', { trust }, token);
+    if (created.status !== 201) return;
+    const id = textAt(created, 'trust.id');
     this.pools.owned.push(`/OS-TRUST/trusts/${id}`);
     await this.logIn(trustee, { 'OS-TRUST:trust': { id } });
   }
 
-  /** What a log-in at an identity provider leaves: a membership that expires, and a token that carries a group. */
+  /** Simulates a federated login: an expiring membership, and a token that carries a group. */
   private async federate(): Promise<void> {
     const { cloud, sealingKey } = this.planes;
     const db = cloud.state.db.$extendTables<IdentityTables>();
@@ -247,7 +247,7 @@ export class RandomChanges {
       `/groups/${groupId}`,
       '/OS-FEDERATION/identity_providers/idp',
     ];
-    for (const path of paths) if ((await this.ask('GET', path)).status !== 200) return;
+    for (const path of paths) if ((await this.request('GET', path)).status !== 200) return;
     const row = { user_id: userId, group_id: groupId, idp_id: 'idp', verified_at_us: nowUs };
     await db
       .insertInto('identity_expiring_membership')

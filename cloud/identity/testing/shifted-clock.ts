@@ -1,4 +1,4 @@
-/** The system's clock, with a wall time that a test moves on. */
+/** The system clock, with a wall time that a test can advance. */
 import { type Clock, systemClock } from '#common';
 
 export function shiftedClock(): Clock & { skip(seconds: number): void } {

@@ -22,17 +22,16 @@ const claims: TokenClaims = {
 };
 const part = (value: unknown) => Buffer.from(JSON.stringify(value)).toString('base64url');
 
-/** What a validator would accept of a token. */
 const accepted = (token: string, publicKey = key) => verifyToken(token, async () => publicKey);
 
 describe('tokens', () => {
-  it('of the first version still read as they were written', async () => {
+  it('of version 1 are still read correctly', async () => {
     for (const { claims: expected, token } of Object.values(golden.tokens))
       expect(await accepted(token)).toEqual(expected);
     expect(Object.keys(golden.tokens)).toHaveLength(5);
   });
 
-  it('of the second version do too, and are not mistaken for the first', async () => {
+  it('of version 2 are read correctly, and not mistaken for version 1', async () => {
     const second = goldenOf(2);
     for (const { claims: expected, token } of Object.values(second.tokens)) {
       expect(await accepted(token, publicKeyOf(second.publicKey))).toEqual(expected);
@@ -42,7 +41,7 @@ describe('tokens', () => {
     expect(Object.keys(second.tokens)).toHaveLength(3);
   });
 
-  it('are written as earlier releases verify them', async () => {
+  it('are written so that earlier releases can verify them', async () => {
     const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const options = { key: pair.publicKey, dsaEncoding: 'ieee-p1363' as const };
     for (const stored of Object.values(golden.tokens)) {
@@ -55,7 +54,7 @@ describe('tokens', () => {
     }
   });
 
-  it('come back as they went in', async () => {
+  it('keep their claims through encoding and verification', async () => {
     const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const token = await encodeToken(claims, 'k', pair.privateKey);
     expect(await accepted(token, pair.publicKey)).toEqual(claims);
@@ -73,7 +72,7 @@ describe('tokens', () => {
     }
   });
 
-  it('are refused with another algorithm, whoever signed', async () => {
+  it('are rejected with another algorithm, whatever the key', async () => {
     const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const payload = part({ iss: 'pileus', sub: 'u', iat: 1, exp: 2, openstack_audit_ids: ['a'] });
     const make = (header: object) => {
@@ -95,7 +94,7 @@ describe('tokens', () => {
       expect(await accepted(make(header), pair.publicKey)).toBeUndefined();
   });
 
-  it('are refused when they are no tokens', async () => {
+  it('are rejected when malformed', async () => {
     for (const text of [
       '',
       '.',
@@ -112,7 +111,7 @@ describe('tokens', () => {
     expect(await accepted(`${part('x')}.${part({})}.${signature}`)).toBeUndefined();
   });
 
-  it('with two scopes are not believed', async () => {
+  it('with two scopes are rejected', async () => {
     const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const signed = `${part({ alg: 'ES256', kid: 'k' })}.${part({
       iss: 'pileus',

@@ -1,6 +1,6 @@
 /**
- * A token: a JWS in compact form (RFC 7515), ES256, with Keystone's own claim names. Layout: docs/formats/token.md.
- * Everything about a token that could change meanwhile (names, roles, enabled) is deliberately not in it.
+ * The token format: a compact JWS (RFC 7515, ES256) with Keystone's claim names; see
+ * docs/formats/token.md. Mutable data, such as names and roles, is deliberately left out.
  */
 import { createPublicKey, type KeyObject } from 'node:crypto';
 
@@ -13,9 +13,9 @@ export type TokenScope =
 export interface TokenClaims {
   readonly userId: string;
   readonly scope: TokenScope;
-  /** How the user proved to be that user, in order: `password`, `token`, `application_credential` … */
+  /** The authentication methods in order, such as `password` and `token`. */
   readonly methods: readonly string[];
-  /** The token's own id, then the id of the first token it was made from. */
+  /** The token's own audit ID, then that of the first token in its chain. */
   readonly auditIds: readonly [string, string];
   readonly issuedAtUs: number;
   readonly expiresAtUs: number;
@@ -24,7 +24,7 @@ export interface TokenClaims {
   readonly federated?: FederatedClaims;
 }
 
-/** Who vouched for the user, and the groups that a mapping gave for this token alone. */
+/** The identity provider, and the groups that a mapping granted for this token only. */
 export interface FederatedClaims {
   readonly idpId: string;
   readonly protocolId: string;
@@ -46,7 +46,7 @@ export async function encodeToken(
     .sign(privateKey);
 }
 
-/** A 64-byte signature in canonical base64url. `jose` accepts other spellings too, and a token must have only one. */
+/** A 64-byte signature in canonical base64url; `jose` would accept other encodings too. */
 const tokenForm = /^([\w-]+)\.[\w-]+\.[\w-]{85}[AQgw]$/;
 
 /** The signing key that a token names, unverified; undefined if the text is not in our format. */
@@ -75,9 +75,9 @@ export async function verifyToken(
   }
 }
 
-/** Undefined when a later release wrote what this one cannot honour. */
+/** Undefined for claims of a later release that this one cannot enforce. */
 function readClaims(payload: Record<string, unknown> | undefined): TokenClaims | undefined {
-  // The second issuer is the first with claims that a program without them must not overlook.
+  // The second issuer marks tokens with claims that older releases must not ignore.
   if (payload === undefined || (payload.iss !== 'pileus' && payload.iss !== 'pileus2'))
     return undefined;
   const { sub, iat, exp } = payload;
@@ -137,9 +137,9 @@ function scopeOf(payload: Record<string, unknown>): TokenScope | undefined {
   const projectId = payload.openstack_project_id;
   const domainId = payload.openstack_domain_id;
   const system = payload.openstack_system;
-  const given = [projectId, domainId, system].filter((part) => part !== undefined);
-  if (given.length === 0) return { kind: 'unscoped' };
-  if (given.length > 1) return undefined;
+  const scopes = [projectId, domainId, system].filter((part) => part !== undefined);
+  if (scopes.length === 0) return { kind: 'unscoped' };
+  if (scopes.length > 1) return undefined;
   if (typeof projectId === 'string') return { kind: 'project', projectId };
   if (typeof domainId === 'string') return { kind: 'domain', domainId };
   return system === 'all' ? { kind: 'system' } : undefined;
@@ -153,7 +153,7 @@ function objectIn(json: Buffer): Record<string, unknown> | undefined {
   try {
     value = JSON.parse(json.toString('utf8'));
   } catch (error) {
-    // Not JSON: not a token. Anything but a syntax error would be news.
+    // Invalid JSON means an invalid token; any other error is a bug.
     if (error instanceof SyntaxError) return undefined;
     throw error;
   }

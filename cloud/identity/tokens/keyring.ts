@@ -1,6 +1,6 @@
 /**
- * The keys that sign tokens. One signs, all verify. A new key is stored before its first token exists; a process that
- * meets a token of a key it does not know looks into the state once, so rotation logs nobody out, in any process.
+ * Token signing keys: one signs, and all verify. A key is stored before its first use, and a
+ * process reloads the keys when it sees an unknown one, so rotation ends no session.
  */
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import type { Kysely, Transaction } from 'kysely';
@@ -24,16 +24,16 @@ interface SigningKey {
   readonly createdAtUs: number;
 }
 
-// Forged tokens that name unknown keys must not turn into a query each: so many looks in a second, no more.
-// Whoever rotates also raises the epoch, so even under such a flood a new key is known everywhere within `followMs`.
-const looksPerSecondMax = 10;
+// Limits the queries that forged key IDs can cause. Rotation also raises the epoch, so a new key
+// still reaches every process within `followMs`.
+const reloadsPerSecondMax = 10;
 
 export class Keyring {
   private readonly options: KeyringOptions;
   private verifying = new Map<string, KeyObject>();
   private signing: SigningKey | undefined;
-  private looks = 0;
-  private looksSinceMs = Number.NEGATIVE_INFINITY;
+  private reloads = 0;
+  private reloadsSinceMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: KeyringOptions) {
     this.options = options;
@@ -44,7 +44,7 @@ export class Keyring {
     return this.signing === undefined || ageUs > this.options.keyLifetimeS * 1e6;
   }
 
-  /** Inside a change: stores the key that signs from the next `reload` on. The old ones verify until their last token has expired. */
+  /** Call inside a change. The key signs after `reload`; old keys verify until tokens expire. */
   async rotate(transaction: Transaction<IdentityTables>): Promise<void> {
     const { clock, random, sealer } = this.options;
     const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
@@ -83,22 +83,22 @@ export class Keyring {
     return encodeToken(claims, this.signing.kid, this.signing.privateKey);
   }
 
-  /** The claims of a token with a genuine signature, expired or not. */
+  /** Checks the signature, but not the expiry. */
   async verify(token: string): Promise<TokenClaims | undefined> {
     return verifyToken(token, async (kid) => {
-      if (!this.verifying.has(kid) && this.mayLook()) await this.reload();
+      if (!this.verifying.has(kid) && this.mayReload()) await this.reload();
       return this.verifying.get(kid);
     });
   }
 
-  private mayLook(): boolean {
+  private mayReload(): boolean {
     const nowMs = this.options.clock.monotonicMs();
-    if (nowMs - this.looksSinceMs >= 1000) {
-      this.looksSinceMs = nowMs;
-      this.looks = 0;
+    if (nowMs - this.reloadsSinceMs >= 1000) {
+      this.reloadsSinceMs = nowMs;
+      this.reloads = 0;
     }
-    this.looks++;
-    return this.looks <= looksPerSecondMax;
+    this.reloads++;
+    return this.reloads <= reloadsPerSecondMax;
   }
 
   async reload(): Promise<void> {

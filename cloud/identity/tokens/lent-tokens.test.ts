@@ -1,4 +1,4 @@
-/** Acting for a user whose request is over. */
+/** Delegations, with which a service acts for a user after the request has ended. */
 // @also postgresql
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { engines } from '../../state/testing/engines.ts';
@@ -18,7 +18,7 @@ describe('a delegation', () => {
   });
   afterAll(() => cloud.close());
 
-  /** Somebody new in a project of his own, logged in. */
+  /** Creates and logs in a user with a new project. */
   async function somebody(): Promise<Account & { token: string; name: string }> {
     const name = `user-${count++}`;
     const account = await cloud.identity.createUser({ project: name, name, password: name });
@@ -51,7 +51,7 @@ describe('a delegation', () => {
     expect((await call(cloud, 'GET', `/v3/users/${user.userId}`, { token })).status).toBe(200);
   });
 
-  it('is never stronger than it was, and weaker when its user is', async () => {
+  it('never gains roles, and loses those that its user loses', async () => {
     const user = await somebody();
     const delegation = await cloud.identity.delegate(user.token);
     const before = await rolesOf(delegation);
@@ -66,7 +66,7 @@ describe('a delegation', () => {
     expect(await cloud.identity.tokenOf(delegation)).toBeUndefined();
   });
 
-  it("can be limited to another's roles, or to a member's", async () => {
+  it("can be limited to another delegation's roles, or to a member's", async () => {
     const { delegate, limitDelegation, memberDelegation, userOfDelegation } = cloud.identity;
     const user = await somebody();
     const [strong, weak] = [await delegate(admin), await delegate(user.token)];
@@ -82,7 +82,7 @@ describe('a delegation', () => {
     expect(limitDelegation(weak, strong)).toBe(weak);
   });
 
-  it('makes no tokens, credentials or trusts', async () => {
+  it('cannot create tokens, credentials or trusts', async () => {
     const user = await somebody();
     const token = String(await cloud.identity.tokenOf(await cloud.identity.delegate(user.token)));
     const identity = { methods: ['token'], token: { id: token } };
@@ -98,7 +98,7 @@ describe('a delegation', () => {
       expect((await call(cloud, 'POST', path, { token, body })).status, path).toBe(403);
   });
 
-  it('ends with the password that it came from, and is renewed by the next one', async () => {
+  it('ends with a password change, and can be renewed with the new password', async () => {
     const user = await somebody();
     const delegation = await cloud.identity.delegate(user.token);
     const token = String(await cloud.identity.tokenOf(delegation));
@@ -155,7 +155,7 @@ describe.each(engines)('a delegation that a revocation ended, on %s', (engine) =
     return identity.delegate(String(issued?.token));
   }
 
-  it('stays ended when the revocation is forgotten', async () => {
+  it('stays ended after the revocation record is pruned', async () => {
     const clock = shiftedClock();
     const cloud = await startTestCloud({ clock, engine });
     onTestFinished(() => cloud.close());
@@ -171,7 +171,7 @@ describe.each(engines)('a delegation that a revocation ended, on %s', (engine) =
     expect(await identity.tokenOf(later)).toBeDefined();
   });
 
-  it('is ended by the upgrade if an earlier release forgot the revocation', async () => {
+  it('is ended by the upgrade if an earlier release pruned the revocation', async () => {
     const clock = shiftedClock();
     const cloud = await startTestCloud({ clock, engine });
     onTestFinished(() => cloud.close());

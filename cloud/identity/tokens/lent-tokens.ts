@@ -1,9 +1,9 @@
 /**
- * How a service of this cloud acts for a user when the user's request has long ended: it keeps a delegation (a text without
- * secrets: who, where, with which roles, proven by what) and has it turned into a token whenever there is work to do.
+ * Delegation tokens, with which a service acts for a user after the request has ended. The service
+ * stores a delegation, which has no secrets, and exchanges it for a token when needed.
  *
- * Such a token is good in this process only, so none can be carried away. It opens no more than the user gave and still has,
- * and ends with the credential that the user had logged in with: the application credential, the trust, or the password.
+ * Such a token is valid only in this process, has only roles that the user delegated and still
+ * holds, and ends with the login's application credential, trust or password.
  */
 import { createHmac } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
@@ -22,7 +22,7 @@ interface Lent {
 const method = 'delegation';
 const memberRoles = ['member', 'reader'];
 
-/** Whether a token was got by something that stands in for its user, and so must not turn into anything that lasts longer. */
+/** Whether the token was obtained on a user's behalf, and so must not create credentials. */
 export const isStandIn = ({ methods }: Pick<TokenInfo, 'methods'>): boolean =>
   methods.includes('ec2credential') || methods.includes(method);
 
@@ -39,20 +39,20 @@ export class LentTokens {
     this.lent = new LRUCache({ max: core.settings.contextsMax });
   }
 
-  /** One delegation has one token at a time, so asking often costs nothing. */
+  /** Reuses one token per delegation, so frequent calls are cheap. */
   async tokenOf(delegation: string): Promise<string | undefined> {
-    const standing = readStanding(delegation);
+    const authorization = readStanding(delegation);
     const digest = createHmac('sha256', this.secret).update(delegation).digest('base64url');
     const token = lentPrefix + digest;
     const nowUs = this.core.clock.nowUs();
-    const { applicationCredentialId, trustId } = standing;
-    // A password that was changed ends what it was good for; other credentials outlive it, and what they are good for does, too.
+    const { applicationCredentialId, trustId } = authorization;
+    // A password change ends password logins, but not application credentials or trusts.
     const outlivesPassword = applicationCredentialId !== undefined || trustId !== undefined;
-    if (!outlivesPassword && (await this.isCutOff(standing))) return undefined;
+    if (!outlivesPassword && (await this.isCutOff(authorization))) return undefined;
     this.lent.set(token, {
-      standing,
+      standing: authorization,
       auditId: digest.slice(0, 22),
-      issuedAtUs: outlivesPassword ? nowUs : standing.issuedAtUs,
+      issuedAtUs: outlivesPassword ? nowUs : authorization.issuedAtUs,
       expiresAtUs: nowUs + this.core.settings.tokenLifetimeS * 1e6,
     });
     return (await this.validate(token)) === undefined ? undefined : token;
@@ -71,7 +71,7 @@ export class LentTokens {
       return undefined;
     const context = await this.contexts.resolve(standing);
     if (context === undefined) return undefined;
-    // Roles that the user got since were not given.
+    // Roles that the user has gained since were not delegated.
     const roles = context.roles.filter(
       ({ id, name }) =>
         standing.roleIds.includes(id) && (!standing.asMember || memberRoles.includes(name)),
@@ -88,7 +88,7 @@ export class LentTokens {
     };
   }
 
-  /** `validate` need not ask: a revocation is remembered for longer than a lent token lives. */
+  /** `validate` can skip this: revocation records outlive delegation tokens. */
   private async isCutOff({ userId, issuedAtUs }: Standing): Promise<boolean> {
     const cutoff = await this.core.db
       .selectFrom('identity_user_cutoff')

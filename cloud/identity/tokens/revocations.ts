@@ -1,4 +1,4 @@
-/** What was revoked: rows in the state, and the same in memory, where every validation looks. */
+/** Revocation records, in the database and in memory for token validation. */
 
 import type { Kysely, Transaction } from 'kysely';
 import { type Random, randomUuid } from '#common';
@@ -28,7 +28,7 @@ export class Revocations {
     for (const row of rows) this.remember(row);
   }
 
-  /** Writes one revocation and drops those that no living token can meet. */
+  /** Also deletes the records whose tokens have all expired. */
   async add(
     transaction: Transaction<IdentityTables>,
     revocation: Revocation,
@@ -46,7 +46,7 @@ export class Revocations {
         audit_chain_id: 'auditChainId' in revocation ? revocation.auditChainId : null,
         user_id: 'userId' in revocation ? revocation.userId : null,
         issued_before_us: 'userId' in revocation ? revocation.issuedBeforeUs : null,
-        // A minute more, for controllers whose clocks differ.
+        // An extra minute allows for clock skew between controllers.
         forget_at_us: when.nowUs + (when.tokenLifetimeS + 60) * 1e6,
       })
       .execute();

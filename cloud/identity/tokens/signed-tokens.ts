@@ -1,11 +1,11 @@
-/** Validates a signed token: its signature (or the memory of having checked it), its expiry, revocations, then the context. */
+/** Validates signed tokens: the signature (cached), expiry, revocations and the context. */
 import { LRUCache } from 'lru-cache';
 import type { Clock } from '#common';
 import type { Context, Resolver } from '../rules/context.ts';
 import type { FederatedClaims, TokenClaims } from './claims.ts';
 import type { Revocations } from './revocations.ts';
 
-/** A valid token and what it stands for now. */
+/** A valid token with its current authorization context. */
 export interface TokenInfo extends Context {
   readonly methods: readonly string[];
   readonly auditIds: readonly [string, string];
@@ -15,7 +15,7 @@ export interface TokenInfo extends Context {
 }
 
 export interface SignedTokensParts {
-  /** The claims of a token with a genuine signature. */
+  /** Checks the signature, but not the expiry. */
   readonly verify: (token: string) => Promise<TokenClaims | undefined>;
   readonly revocations: Revocations;
   readonly contexts: Resolver;
@@ -23,12 +23,12 @@ export interface SignedTokensParts {
   readonly verifiedMax: number;
 }
 
-/** The other kind of token begins with this (`lent-tokens.ts`). */
+/** The prefix of delegation tokens (`lent-tokens.ts`). */
 export const lentPrefix = 'lent.';
 
 export class SignedTokens {
   private readonly parts: SignedTokensParts;
-  /** Tokens whose signature was checked. Only genuine ones get in, so forgeries cannot push them out. */
+  /** Only tokens with a valid signature are cached, so forgeries cannot evict them. */
   private readonly verified: LRUCache<string, TokenClaims> | undefined;
 
   constructor(parts: SignedTokensParts) {

@@ -1,4 +1,4 @@
-/** Issues and validates tokens, signed and lent ones. */
+/** Issues and validates signed tokens and delegation tokens. */
 
 import type { Contexts } from '../contexts.ts';
 import type { IdentityCore } from '../core.ts';
@@ -13,16 +13,14 @@ export interface IssueRequest {
   readonly applicationCredentialId?: string;
   readonly trustId?: string;
   readonly federated?: FederatedClaims;
-  /** No later than this, whatever else. */
   readonly expiresAtUsMax?: number;
-  /** The token this one is made from: it lives no longer, and goes when the chain is revoked. */
+  /** For a token exchange: the new token inherits the parent's expiry and audit chain. */
   readonly parent?: { readonly auditIds: readonly [string, string]; readonly expiresAtUs: number };
 }
 
 export class Tokens {
   private readonly core: IdentityCore;
   private readonly contexts: Contexts;
-  /** Those that services of this process have, to act for users. */
   readonly lent: LentTokens;
   private readonly signed: SignedTokens;
 
@@ -39,7 +37,7 @@ export class Tokens {
     });
   }
 
-  /** Nothing when the user may not have this scope. */
+  /** Undefined if the user has no access to the scope. */
   async issue(request: IssueRequest): Promise<{ token: string; info: TokenInfo } | undefined> {
     const context = await this.contexts.resolve(request);
     if (context === undefined) return undefined;
@@ -53,7 +51,7 @@ export class Tokens {
       methods: request.methods,
       auditIds: [auditId, request.parent?.auditIds[1] ?? auditId],
       issuedAtUs: nowUs,
-      // Not longer than what it is made from: a token, an application credential, a trust.
+      // A token never outlives its parent token, application credential or trust.
       expiresAtUs: Math.min(latestUs, ...ends.filter((us) => us !== undefined)),
       ...(request.applicationCredentialId === undefined
         ? {}
@@ -65,10 +63,7 @@ export class Tokens {
     return { token, info: infoOf(claims, context) };
   }
 
-  /**
-   * What a token stands for; nothing when it is forged, expired, revoked, or its user or scope is gone. `graceS` is for
-   * services at work on something that took longer than their caller's token lived.
-   */
+  /** Undefined for an invalid token. `graceS` accepts a recently expired one, for long work. */
   async validate(token: string, graceS = 0): Promise<TokenInfo | undefined> {
     if (this.lent.isOne(token)) return this.lent.validate(token);
     return this.signed.validate(token, graceS);

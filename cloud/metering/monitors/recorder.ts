@@ -64,10 +64,10 @@ export class Recorder {
     const id = resourceIdOf(sample.id, creator);
     const { group, series } = await this.resource(id, sample, { creator, nowUs });
     const all = sample.meters.flatMap(({ name }, at) => {
-      const place = series.get(name);
-      return place === undefined
+      const seriesIndex = series.get(name);
+      return seriesIndex === undefined
         ? []
-        : (measures[at] ?? []).map((one) => ({ ...one, series: place }));
+        : (measures[at] ?? []).map((one) => ({ ...one, series: seriesIndex }));
     });
     await this.core.measures.append(group, all);
     return id;
@@ -100,10 +100,10 @@ export class Recorder {
   /** Resources of a type that were not told of any more have ended; their measures go when no period shows them. */
   async end(type: string, present: ReadonlySet<string>, atUs: number): Promise<void> {
     await this.refresh(present);
-    const going = (
+    const expiring = (
       await ownResources(this.core.db, type).where('ended_at_us', 'is', null).execute()
     ).filter(({ id }) => !present.has(id));
-    for (const { id } of going) {
+    for (const { id } of expiring) {
       this.known.delete(id);
       await this.core.change(async (tx) => {
         const row = await presentResource(tx, id);
@@ -154,7 +154,7 @@ export class Recorder {
     const known = this.known.get(id);
     if (known?.facts === facts && meters.every(({ name }) => known.series.has(name))) return known;
     const metrics = await this.core.change(async (tx) => {
-      const wanted = {
+      const spec = {
         user_id: userId,
         project_id: projectId,
         ended_at_us: null,
@@ -166,9 +166,9 @@ export class Recorder {
           tx,
           id,
           { type: sample.type, original_id: sample.id, creator },
-          { ...wanted, started_at_us: nowUs },
+          { ...spec, started_at_us: nowUs },
         );
-      else await revise(this.core, tx, before, { ...changing(before), ...wanted });
+      else await revise(this.core, tx, before, { ...changing(before), ...spec });
       return await this.metrics(tx, id, { meters, creator });
     });
     const fresh = { facts, ...metrics };

@@ -6,7 +6,7 @@ import { resourceIdOf } from '../resources/resource-rows.ts';
 import type { Monitor, Sample } from './monitor.ts';
 import { cloudItself, Recorder } from './recorder.ts';
 
-const lookEveryMs = 1_000;
+const pollMs = 1_000;
 const recordsAtOnce = 32;
 const leadUsMax = 10_000_000;
 
@@ -66,7 +66,7 @@ function startMonitor(core: MeteringCore, recorder: Recording, monitor: Monitor)
       return 'idle' as const;
     },
   };
-  return startWorker(work, { clock: core.clock, log: core.log, restRatio: 1, idleMs: lookEveryMs });
+  return startWorker(work, { clock: core.clock, log: core.log, restRatio: 1, idleMs: pollMs });
 }
 
 export async function sweep(

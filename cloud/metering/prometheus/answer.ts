@@ -31,16 +31,16 @@ export async function answerQuestion(
   context: TaskContext<MetricSource>,
 ): Promise<Uint8Array> {
   const { kind, parameters, scope, ...rest } = question;
-  const given: Given = {
+  const input: Given = {
     ...rest,
     budget: context.budget,
     finder: new Finder(scope, context),
     query: new URLSearchParams(parameters),
     warnings: [],
   };
-  const data = await answers[kind](given);
+  const data = await answers[kind](input);
   const warnings =
-    given.warnings.length === 0 ? '' : `"warnings":${JSON.stringify(given.warnings)},`;
+    input.warnings.length === 0 ? '' : `"warnings":${JSON.stringify(input.warnings)},`;
   return Buffer.from(`{"status":"success",${warnings}"data":${data}}`);
 }
 
@@ -48,11 +48,11 @@ export async function answerQuestion(
 const answers = {
   query: instant,
   query_range: range,
-  series: async (given: Given) =>
-    `[${(await seriesList(given)).map((labels) => labelsText(labels, given.budget)).join()}]`,
-  labels: async (given: Given) => JSON.stringify(await labelNames(given)),
-  values: async (given: Given) => JSON.stringify(await labelValues(given)),
-  metadata: async (given: Given) => JSON.stringify(await metadata(given)),
+  series: async (context: Given) =>
+    `[${(await seriesList(context)).map((labels) => labelsText(labels, context.budget)).join()}]`,
+  labels: async (context: Given) => JSON.stringify(await labelNames(context)),
+  values: async (context: Given) => JSON.stringify(await labelValues(context)),
+  metadata: async (context: Given) => JSON.stringify(await metadata(context)),
 };
 
 const optionsOf = ({ query, finder, budget }: Given, steps: Steps): EvaluateOptions => ({
@@ -62,24 +62,24 @@ const optionsOf = ({ query, finder, budget }: Given, steps: Steps): EvaluateOpti
   lookbackMs: spanMs(query, 'lookback_delta') ?? lookbackMs,
 });
 
-async function instant(given: Given): Promise<string> {
-  const { query, budget } = given;
-  const atMs = timeMs(query, 'time', given.nowMs);
-  const options = optionsOf(given, { startMs: atMs, endMs: atMs, stepMs: 0 });
+async function instant(context: Given): Promise<string> {
+  const { query, budget } = context;
+  const atMs = timeMs(query, 'time', context.nowMs);
+  const options = optionsOf(context, { startMs: atMs, endMs: atMs, stepMs: 0 });
   const node = parseQuery(query.get('query') ?? '', budget);
   if (node.kind === 'window' || node.kind === 'subquery')
-    return matrix(limited(given, await stretchesOf(node, options)), budget);
+    return matrix(limited(context, await stretchesOf(node, options)), budget);
   const value = await evaluateInstant(node, options);
   if (typeof value === 'number') return resultText('scalar', pointText(atMs, value));
   if (typeof value === 'string') return resultText('string', JSON.stringify([atMs / 1_000, value]));
-  const rows = limited(given, value).map(
+  const rows = limited(context, value).map(
     (one) => `{"metric":${labelsText(one.labels, budget)},"value":${pointText(atMs, one.value)}}`,
   );
   return resultText('vector', `[${rows.join()}]`);
 }
 
-async function range(given: Given): Promise<string> {
-  const { query, budget } = given;
+async function range(context: Given): Promise<string> {
+  const { query, budget } = context;
   const [startMs, endMs] = [timeMs(query, 'start'), timeMs(query, 'end')];
   const stepMs = durationMs(query.get('step') ?? '') ?? 0;
   if (stepMs <= 0)
@@ -87,9 +87,9 @@ async function range(given: Given): Promise<string> {
       'zero or negative query resolution step widths are not accepted. Try a positive integer',
     );
   if (endMs < startMs) throw invalid('end timestamp must not be before start time');
-  const options = optionsOf(given, { startMs, endMs, stepMs });
+  const options = optionsOf(context, { startMs, endMs, stepMs });
   const node = parseQuery(query.get('query') ?? '', budget);
-  return matrix(limited(given, await evaluateRange(node, options)), budget);
+  return matrix(limited(context, await evaluateRange(node, options)), budget);
 }
 
 /** Of a point's text, which is held as a string and as bytes. */

@@ -19,16 +19,16 @@ type Resource = Pick<
   'id' | 'type' | 'project_id' | 'creator_project_id' | 'original_id' | 'attributes'
 >;
 
-interface Wanted {
+interface MetricFilter {
   /** Leaves out what cannot have this `project_id` label. */
   readonly projectId: string | undefined;
   readonly limit: number;
 }
 
 export interface MetricSource extends PartSource {
-  metricNames(wanted: Wanted): Promise<readonly string[]>;
+  metricNames(filter: MetricFilter): Promise<readonly string[]>;
   /** Of these names, or of all. */
-  metrics(wanted: Wanted, names: readonly string[] | undefined): Promise<readonly Metric[]>;
+  metrics(filter: MetricFilter, names: readonly string[] | undefined): Promise<readonly Metric[]>;
   resources(ids: readonly string[]): Promise<readonly Resource[]>;
 }
 
@@ -84,7 +84,7 @@ export class Finder {
     const isFit = fits(matchers, this.budget);
     const candidates = await this.candidates(matchers);
     await this.readResources(candidates);
-    const found: LabelledMetric[] = [];
+    const matches: LabelledMetric[] = [];
     for (const metric of candidates) {
       const common = this.resources.get(metric.resource_id ?? '');
       if (common === undefined) continue;
@@ -93,9 +93,9 @@ export class Finder {
       const labels = { ...common.labels, [nameLabel]: common.isWritten ? name : promName(name) };
       if (!isFit(labels)) continue;
       this.budget.charge(0, 400 + common.count * 32);
-      if (found.push({ labels, metric }) > this.scope.seriesMax) throw this.tooMany();
+      if (matches.push({ labels, metric }) > this.scope.seriesMax) throw this.tooMany();
     }
-    return found.sort((a, b) => (a.metric.id < b.metric.id ? -1 : 1));
+    return matches.sort((a, b) => (a.metric.id < b.metric.id ? -1 : 1));
   }
 
   readonly series: Find = async (matchers, span) => {
@@ -172,17 +172,17 @@ export class Finder {
     group: readonly LabelledMetric[],
     { fromMs, toMs }: Parameters<Find>[1],
   ): Promise<readonly Series[]> {
-    const wanted = new Set(group.map(({ metric }) => metric.series));
-    const found = new Map(
-      [...wanted].map((id) => [
+    const indexes = new Set(group.map(({ metric }) => metric.series));
+    const bySeries = new Map(
+      [...indexes].map((id) => [
         id,
         { times: [] as number[], values: [] as number[], staleTimes: [] as number[] },
       ]),
     );
     const span = { fromUs: Math.max(0, fromMs * msUs), toUs: toMs * msUs + 1 };
-    for await (const day of this.reader.days(group[0]?.metric.series_group ?? '', span, wanted))
+    for await (const day of this.reader.days(group[0]?.metric.series_group ?? '', span, indexes))
       for (const [id, { times, values }] of day) {
-        const series = found.get(id);
+        const series = bySeries.get(id);
         if (series === undefined) continue;
         const from = times.findIndex((timeUs) => timeUs / msUs > fromMs);
         const to = from < 0 ? from : times.findLastIndex((timeUs) => timeUs / msUs <= toMs) + 1;
@@ -194,7 +194,7 @@ export class Finder {
         }
       }
     return group.flatMap(({ labels, metric }) => {
-      const series = found.get(metric.series);
+      const series = bySeries.get(metric.series);
       return series === undefined || series.times.length === 0 ? [] : [{ labels, ...series }];
     });
   }

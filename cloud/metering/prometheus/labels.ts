@@ -9,26 +9,26 @@ import { type Given, limited, timeMs } from './parameters.ts';
 
 const readsAtOnce = 8;
 
-export async function seriesList(given: Given): Promise<readonly Labels[]> {
-  return limited(given, [...(await found(given, (labels) => [keyOf(labels)])).values()]);
+export async function seriesList(context: Given): Promise<readonly Labels[]> {
+  return limited(context, [...(await matchingKeys(context, (labels) => [keyOf(labels)])).values()]);
 }
 
-export async function labelNames(given: Given): Promise<readonly string[]> {
-  return limited(given, [...(await found(given, Object.keys)).keys()].sort());
+export async function labelNames(context: Given): Promise<readonly string[]> {
+  return limited(context, [...(await matchingKeys(context, Object.keys)).keys()].sort());
 }
 
-export async function labelValues(given: Given): Promise<readonly string[]> {
-  const values = await found(given, (labels) =>
-    [labelOf(labels, given.label)].filter((one) => one !== ''),
+export async function labelValues(context: Given): Promise<readonly string[]> {
+  const values = await matchingKeys(context, (labels) =>
+    [labelOf(labels, context.label)].filter((one) => one !== ''),
   );
-  return limited(given, [...values.keys()].sort());
+  return limited(context, [...values.keys()].sort());
 }
 
 /** Ceilometer's units, by the names that queries know. Each name has one entry, so `limit_per_metric` always holds. */
-export async function metadata(given: Given): Promise<unknown> {
-  const { finder, query } = given;
-  const wanted = query.get('metric');
-  const matchers = wanted ? [{ name: nameLabel, op: '=', value: wanted } as const] : [];
+export async function metadata(context: Given): Promise<unknown> {
+  const { finder, query } = context;
+  const metricName = query.get('metric');
+  const matchers = metricName ? [{ name: nameLabel, op: '=', value: metricName } as const] : [];
   const entries = new Map(
     (await finder.metrics(matchers)).map(({ labels, metric }) => [
       labelOf(labels, nameLabel),
@@ -37,15 +37,15 @@ export async function metadata(given: Given): Promise<unknown> {
   );
   // Here a negative limit is none.
   const isLimited = !/^-\d+$/.test(query.get('limit') ?? '');
-  return Object.fromEntries(isLimited ? limited(given, [...entries]) : entries);
+  return Object.fromEntries(isLimited ? limited(context, [...entries]) : entries);
 }
 
 /** The keys of the series that fit `match[]` and have a sample between `start` and `end`. A series that adds no key is not read. */
-async function found(
-  given: Given,
+async function matchingKeys(
+  context: Given,
   keysOf: (labels: Labels) => readonly string[],
 ): Promise<ReadonlyMap<string, Labels>> {
-  const { finder, query, budget } = given;
+  const { finder, query, budget } = context;
   const range = {
     fromUs: timeMs(query, 'start', Number.NEGATIVE_INFINITY) * 1_000,
     toUs: timeMs(query, 'end', Number.POSITIVE_INFINITY) * 1_000 + 1,
@@ -54,7 +54,7 @@ async function found(
   const add = ({ labels }: LabelledMetric) => {
     for (const key of keysOf(labels)) keys.set(key, labels);
   };
-  const metrics = await matching(given);
+  const metrics = await matching(context);
   for (const { labels } of metrics) {
     const { count, characters } = sizeOf(labels);
     budget.charge(count * costs.label + characters / 8, 2 * characters);

@@ -7,12 +7,12 @@ import type { MetricSource } from './find.ts';
 import { labelledType } from './labelled.ts';
 
 /** With or without what Prometheus servers have written. */
-export function metricSource(core: MeteringCore, asking: Asking, written = true): MetricSource {
-  const reader = creatorOf(asking).projectId;
+export function metricSource(core: MeteringCore, request: Asking, written = true): MetricSource {
+  const reader = creatorOf(request).projectId;
   const visible = core.db
     .selectFrom('metering_resource as resource')
     .where('resource.revision', '=', 0)
-    .where(allowedBy(asking, 'search resource', 'resource'))
+    .where(allowedBy(request, 'search resource', 'resource'))
     .$if(!written, (some) => some.where('resource.type', '<>', labelledType));
   const metricsOf = (projectId: string | undefined) =>
     visible

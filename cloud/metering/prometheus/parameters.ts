@@ -18,8 +18,8 @@ export interface Given {
 /** The longest pause between two looks of the cloud at something, twice. */
 export const lookbackMs = 600_000;
 
-const unparsable = (name: string, text: string, wanted: string) =>
-  invalid(`invalid parameter "${name}": cannot parse "${text.slice(0, 64)}" to a valid ${wanted}`);
+const unparsable = (name: string, text: string, expected: string) =>
+  invalid(`invalid parameter "${name}": cannot parse "${text.slice(0, 64)}" to a valid ${expected}`);
 
 export function timeMs(query: URLSearchParams, name: string, usual?: number): number {
   const text = query.get(name) ?? '';

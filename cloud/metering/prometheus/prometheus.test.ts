@@ -31,10 +31,10 @@ beforeAll(async () => {
 afterAll(() => cloud.close());
 
 const ask = async (token: string, end: string, query: Record<string, string>, form = false) => {
-  const asked = new URLSearchParams(query);
-  const response = await fetch(`${cloud.url}/prometheus/${end}${form ? '' : `?${asked}`}`, {
+  const requested = new URLSearchParams(query);
+  const response = await fetch(`${cloud.url}/prometheus/${end}${form ? '' : `?${requested}`}`, {
     headers: { 'X-Auth-Token': token },
-    ...(form ? { method: 'POST', body: asked } : {}),
+    ...(form ? { method: 'POST', body: requested } : {}),
   });
   const text = await response.text();
   return { status: response.status, text, data: end === 'metrics' ? text : JSON.parse(text).data };

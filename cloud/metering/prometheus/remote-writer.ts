@@ -38,7 +38,7 @@ interface Refusal {
 const seriesAtOnce = 2_000;
 const answerTimeoutMs = 30_000;
 const backoff = { firstMs: 1_000, maxMs: 60_000 };
-const lookEveryMs = 1_000;
+const pollMs = 1_000;
 
 export class RemoteWriter {
   readonly name = 'remote-write';
@@ -79,7 +79,7 @@ export class RemoteWriter {
 
   start(): RunningWorker {
     const { clock, log } = this.parts;
-    return startWorker(this, { clock, log, restRatio: 0, idleMs: lookEveryMs });
+    return startWorker(this, { clock, log, restRatio: 0, idleMs: pollMs });
   }
 
   /** Sends some of what waits. */

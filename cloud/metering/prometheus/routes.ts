@@ -21,7 +21,7 @@ const reading = {
 };
 
 export function prometheusRoutes(core: MeteringCore): Route<MeteringCaller>[] {
-  const asked = (kind: Question['kind']) =>
+  const handlerFor = (kind: Question['kind']) =>
     (['GET', 'POST'] as const).map((method) =>
       route({
         method,
@@ -30,18 +30,18 @@ export function prometheusRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         ...(method === 'POST'
           ? { body: 'stream', bodyBytesMax: formBytesMax, isQuestion: true }
           : {}),
-        handle: (request) => told(core, request, kind),
+        handle: (request) => inPrometheusFormat(core, request, kind),
       }),
     );
   return [
-    ...(['query', 'query_range', 'series', 'labels'] as const).flatMap(asked),
+    ...(['query', 'query_range', 'series', 'labels'] as const).flatMap(handlerFor),
     route.get(`${root}/label/:name/values`, {
       ...reading,
-      handle: (request) => told(core, request, 'values'),
+      handle: (request) => inPrometheusFormat(core, request, 'values'),
     }),
     route.get(`${root}/metadata`, {
       ...reading,
-      handle: (request) => told(core, request, 'metadata'),
+      handle: (request) => inPrometheusFormat(core, request, 'metadata'),
     }),
     route.get(`${root}/status/buildinfo`, {
       ...reading,
@@ -63,7 +63,7 @@ const viewOf = (core: MeteringCore, request: Request) => ({
 });
 
 /** In Prometheus' own form, refusals too: clients show them beside the query. */
-async function told(
+async function inPrometheusFormat(
   core: MeteringCore,
   request: Request,
   kind: Question['kind'],

@@ -98,9 +98,9 @@ const malformed = () =>
   invalid('The remote write body is not valid protobuf. Send a prometheus.WriteRequest');
 
 function only(fields: readonly Field[], number: number, kind: number): readonly Field[] {
-  const found = fields.filter((one) => one.number === number);
-  if (found.some((one) => one.kind !== kind)) throw malformed();
-  return found;
+  const matches = fields.filter((one) => one.number === number);
+  if (matches.some((one) => one.kind !== kind)) throw malformed();
+  return matches;
 }
 
 const none = Buffer.alloc(0);

@@ -79,7 +79,7 @@ async function store(
           meters: series.map(({ name }) => ({ name, unit: '', value: 0 })),
         };
         const measures = series.map(({ timesUs, values }) =>
-          timesUs.map((timeUs, place) => ({ timeUs, value: values[place] ?? null })),
+          timesUs.map((timeUs, index) => ({ timeUs, value: values[index] ?? null })),
         );
         await recorder.keep(sample, { creator, nowUs, measures });
       }),

@@ -15,13 +15,13 @@ export interface Calling {
   readonly sets: LabelSets;
 }
 
-export function called(given: readonly Result[], calling: Calling): Result {
+export function called(args: readonly Result[], calling: Calling): Result {
   const { node, atMs, sets } = calling;
   const { name } = node;
-  const [first] = given;
+  const [first] = args;
   const perValue = Object.hasOwn(each, name) ? each[name] : undefined;
   if (perValue !== undefined) {
-    const parameters = given.slice(1).map((one) => scalar(name, one));
+    const parameters = args.slice(1).map((one) => scalar(name, one));
     const [min = 0, max = 0] = parameters;
     if (name === 'clamp' && min > max) return [];
     return vector(first).map(({ labels, value }) => ({
@@ -42,7 +42,7 @@ export function called(given: readonly Result[], calling: Calling): Result {
   const whole = Object.hasOwn(wholes, name) ? wholes[name] : undefined;
   if (whole === undefined)
     throw invalid(`The PromQL function ${name} is not implemented. Rewrite the query without it`);
-  return whole(given, calling);
+  return whole(args, calling);
 }
 
 export function vector(value: Result | undefined): readonly Sample[] {
@@ -75,7 +75,7 @@ function namedBy(node: Node | undefined): Labels {
   );
 }
 
-type Whole = (given: readonly Result[], calling: Calling) => Result;
+type Whole = (args: readonly Result[], calling: Calling) => Result;
 
 const sorting =
   (sign: number): Whole =>

@@ -52,7 +52,7 @@ export async function evaluateRange(
       'exceeded maximum resolution of 11,000 points per timeseries. Try decreasing the query resolution (?step=XX)',
     );
   const evaluation = await loaded(node, options);
-  const found: Collected = new Map();
+  const collected: Collected = new Map();
   for (let step = 0; step < count; step++) {
     const atMs = startMs + step * stepMs;
     const result = evaluation.result(node, atMs);
@@ -60,9 +60,9 @@ export async function evaluateRange(
       throw invalid(
         'invalid expression type "string" for range query, must be Scalar or instant Vector',
       );
-    evaluation.collect(found, result, atMs);
+    evaluation.collect(collected, result, atMs);
   }
-  return [...found.values()];
+  return [...collected.values()];
 }
 
 /** The values themselves, where a query asks for a range and nothing else. */
@@ -127,8 +127,8 @@ class Evaluation {
 
   private async read(selector: Selector, span: Span, backMs: number): Promise<void> {
     const { fromMs, toMs } = this.moved(selector, span);
-    const found = await this.options.find(selector.matchers, { fromMs: fromMs - backMs, toMs });
-    const equals = Map.groupBy(found, ({ labels }) => this.sets.intern(labels));
+    const selected = await this.options.find(selector.matchers, { fromMs: fromMs - backMs, toMs });
+    const equals = Map.groupBy(selected, ({ labels }) => this.sets.intern(labels));
     this.loaded.set(
       selector,
       [...equals].map(([labels, all]) => ({ ...merged(all, this.budget), labels })),
@@ -154,16 +154,16 @@ class Evaluation {
   }
 
   /** Returns the bytes that it has charged. */
-  collect(found: Collected, result: Result, atMs: number): number {
+  collect(collected: Collected, result: Result, atMs: number): number {
     const samples =
       typeof result === 'number' ? [{ labels: this.sets.none, value: result }] : vector(result);
     this.budget.charge(samples.length * costs.sample, samples.length * pointBytes);
     for (const { labels, value } of samples) {
-      let series = found.get(labels);
+      let series = collected.get(labels);
       if (series === undefined) {
         this.budget.charge(costs.groupedSample);
         series = { labels, times: [], values: [] };
-        found.set(labels, series);
+        collected.set(labels, series);
       }
       series.times.push(atMs);
       series.values.push(value);
@@ -202,8 +202,8 @@ class Evaluation {
       case 'binary':
         return operated(node, this.side(node.left, atMs), this.side(node.right, atMs), sets);
       case 'aggregate': {
-        const { parameter: given, op } = node;
-        const parameter = given === undefined ? undefined : this.at(given, atMs);
+        const { parameter: args, op } = node;
+        const parameter = args === undefined ? undefined : this.at(args, atMs);
         if (typeof parameter === 'object') throw invalid(`expected type scalar in ${op}`);
         return aggregated(node, vector(this.at(node.of, atMs)), parameter, sets);
       }
@@ -241,12 +241,12 @@ class Evaluation {
   }
 
   stretches(node: Window | Subquery, atMs: number): readonly Stretch[] {
-    const found: Stretch[] = [];
+    const ranges: Stretch[] = [];
     this.eachStretch(node, atMs, (stretch) => {
       this.budget.charge(0, stretch.times.length * pointBytes);
-      found.push(stretch);
+      ranges.push(stretch);
     });
-    return found;
+    return ranges;
   }
 
   private eachStretch(node: Window | Subquery, nowMs: number, take: (one: Stretch) => void): void {
@@ -274,14 +274,14 @@ class Evaluation {
   /** A subquery's steps stand at multiples of their length. */
   private steps(node: Subquery, fromMs: number, toMs: number) {
     const stepMs = node.stepMs ?? (this.options.stepMs > 0 ? this.options.stepMs : usualStepMs);
-    const found: Collected = new Map();
+    const collected: Collected = new Map();
     const firstMs = (Math.floor(fromMs / stepMs) + 1) * stepMs;
     // In advance, so that far too many steps are refused at once.
     if (firstMs <= toMs) this.budget.charge(((toMs - firstMs) / stepMs) * costs.sample);
     let bytes = 0;
     for (let at = firstMs; at <= toMs; at += stepMs)
-      bytes += this.collect(found, this.at(node.of, at), at);
-    return { all: [...found.values()], bytes };
+      bytes += this.collect(collected, this.at(node.of, at), at);
+    return { all: [...collected.values()], bytes };
   }
 
   private over(call: Call, range: Window | Subquery, atMs: number): Result {

@@ -105,12 +105,12 @@ export function histogramQuantile(
   }));
 }
 
-function within(share: number, given: readonly Bucket[]): number {
+function within(share: number, input: readonly Bucket[]): number {
   if (Number.isNaN(share)) return Number.NaN;
   if (share < 0) return Number.NEGATIVE_INFINITY;
   if (share > 1) return Number.POSITIVE_INFINITY;
   let most = 0;
-  const buckets = given.map(({ upper, count }) => {
+  const buckets = input.map(({ upper, count }) => {
     most = Math.max(most, count);
     return { upper, count: most };
   });
@@ -118,11 +118,11 @@ function within(share: number, given: readonly Bucket[]): number {
   if (last?.upper !== Number.POSITIVE_INFINITY || buckets.length < 2 || last.count === 0)
     return Number.NaN;
   const rank = share * last.count;
-  const place = buckets.findIndex(({ count }) => count >= rank);
-  const found = buckets[place];
-  if (found === undefined || found === last) return buckets.at(-2)?.upper ?? Number.NaN;
-  if (place === 0 && found.upper <= 0) return found.upper;
-  const before = buckets[place - 1] ?? { upper: 0, count: 0 };
-  const part = (rank - before.count) / (found.count - before.count);
-  return before.upper + (found.upper - before.upper) * part;
+  const index = buckets.findIndex(({ count }) => count >= rank);
+  const bucket = buckets[index];
+  if (bucket === undefined || bucket === last) return buckets.at(-2)?.upper ?? Number.NaN;
+  if (index === 0 && bucket.upper <= 0) return bucket.upper;
+  const before = buckets[index - 1] ?? { upper: 0, count: 0 };
+  const part = (rank - before.count) / (bucket.count - before.count);
+  return before.upper + (bucket.upper - before.upper) * part;
 }

@@ -37,12 +37,12 @@ export class LabelSets {
 
   /** The function that belongs to `owner`, a part of the expression that lists so many label names. `make` is called once. */
   relabel(owner: object, names: number, make: () => Relabel): Relabel {
-    let found = this.relabels.get(owner);
-    if (found === undefined) {
-      found = this.remembered(make(), names);
-      this.relabels.set(owner, found);
+    let cached = this.relabels.get(owner);
+    if (cached === undefined) {
+      cached = this.remembered(make(), names);
+      this.relabels.set(owner, cached);
     }
-    return found;
+    return cached;
   }
 
   private remembered(change: Relabel, names: number): Relabel {

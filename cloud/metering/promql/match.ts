@@ -150,7 +150,7 @@ function resultLabels(node: Binary, sets: LabelSets): (own: Labels, other: Label
       names.length,
       () => (own) => (on ? only(named(own), names) : without(named(own), names)),
     );
-  const kept = sets.relabel(node, included.length, () => (own) => without(named(own), included));
+  const retained = sets.relabel(node, included.length, () => (own) => without(named(own), included));
   const taken = sets.relabel(
     included,
     included.length,
@@ -158,6 +158,6 @@ function resultLabels(node: Binary, sets: LabelSets): (own: Labels, other: Label
   );
   return (own, other) => {
     const more = taken(other);
-    return sets.relabel(more, 0, () => (labels) => ({ ...labels, ...more }))(kept(own));
+    return sets.relabel(more, 0, () => (labels) => ({ ...labels, ...more }))(retained(own));
   };
 }

@@ -9,8 +9,8 @@ export function fits(matchers: readonly Matcher[], budget: Budget): (labels: Lab
   const checks = matchers.map(({ name, op, value }) => {
     const isSame =
       op === '=' || op === '!=' ? (text: string) => text === value : fitter(value, budget);
-    const wanted = op === '=' || op === '=~';
-    return (labels: Labels) => isSame(labelOf(labels, name)) === wanted;
+    const isPositive = op === '=' || op === '=~';
+    return (labels: Labels) => isSame(labelOf(labels, name)) === isPositive;
   });
   return (labels) => {
     budget.charge(checks.length);

@@ -219,8 +219,8 @@ class Reader {
 
   private aggregate(node: SyntaxNode, inner: (one: SyntaxNode) => Node): Node {
     const body = node.getChild('FunctionCallBody');
-    const given = body === null ? [] : expressions(body).map(inner);
-    const of = given.at(-1);
+    const args = body === null ? [] : expressions(body).map(inner);
+    const of = args.at(-1);
     if (of === undefined) throw wrong(this.text, node.from);
     const modifier = node.getChild('AggregateModifier');
     const grouping: Grouping = {
@@ -228,13 +228,13 @@ class Reader {
       labels: this.labels(modifier),
     };
     const op = this.of(node.getChild('AggregateOp') ?? node).toLowerCase();
-    checkArguments(op, given);
+    checkArguments(op, args);
     return {
       kind: 'aggregate',
       op,
       of,
       grouping,
-      parameter: given.length > 1 ? given[0] : undefined,
+      parameter: args.length > 1 ? args[0] : undefined,
     };
   }
 

@@ -29,8 +29,8 @@ export function keyOf(labels: Labels): string {
 }
 
 export function without(labels: Labels, names: readonly string[]): Labels {
-  const gone = new Set(names);
-  return Object.fromEntries(Object.entries(labels).filter(([name]) => !gone.has(name)));
+  const dropped = new Set(names);
+  return Object.fromEntries(Object.entries(labels).filter(([name]) => !dropped.has(name)));
 }
 
 export const only = (labels: Labels, names: readonly string[]): Labels =>

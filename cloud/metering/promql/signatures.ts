@@ -33,25 +33,25 @@ const signatures: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** For a function or an aggregation. */
-export function checkArguments(name: string, given: readonly Node[]): void {
+export function checkArguments(name: string, args: readonly Node[]): void {
   const signature = signatures.get(name);
   if (signature === undefined)
     throw invalid(`The PromQL function ${name} is not implemented. Rewrite the query without it`);
   const types = [...signature.replace(/[?*]$/, '')] as Type[];
   const least = types.length - (signature.length - types.length);
   const most = signature.endsWith('*') ? Number.POSITIVE_INFINITY : types.length;
-  if (given.length < least || given.length > most) {
+  if (args.length < least || args.length > most) {
     const count =
-      least === most ? least : given.length < least ? `at least ${least}` : `at most ${most}`;
+      least === most ? least : args.length < least ? `at least ${least}` : `at most ${most}`;
     throw invalid(
-      `parse error: expected ${count} argument(s) in call to "${name}", got ${given.length}`,
+      `parse error: expected ${count} argument(s) in call to "${name}", got ${args.length}`,
     );
   }
-  for (const [at, node] of given.entries()) {
-    const [wanted = 'v', found] = [types[at] ?? types.at(-1), typeOf(node)];
-    if (found !== wanted)
+  for (const [at, node] of args.entries()) {
+    const [expected = 'v', actual] = [types[at] ?? types.at(-1), typeOf(node)];
+    if (actual !== expected)
       throw invalid(
-        `parse error: expected type ${typeNames[wanted]} in call to "${name}", got ${typeNames[found]}`,
+        `parse error: expected type ${typeNames[expected]} in call to "${name}", got ${typeNames[actual]}`,
       );
   }
 }

@@ -140,9 +140,9 @@ export function quantileOf(values: readonly number[], share: number): number {
   if (share > 1) return Number.POSITIVE_INFINITY;
   // What is no number is less than all.
   const sorted = values.toSorted((a, b) => (Number.isNaN(a) ? -1 : Number.isNaN(b) ? 1 : a - b));
-  const place = (sorted.length - 1) * share;
-  const [below = 0, above = below] = [sorted[Math.floor(place)], sorted[Math.ceil(place)]];
-  const beyond = place - Math.floor(place);
+  const index = (sorted.length - 1) * share;
+  const [below = 0, above = below] = [sorted[Math.floor(index)], sorted[Math.ceil(index)]];
+  const beyond = index - Math.floor(index);
   return below * (1 - beyond) + above * beyond;
 }
 

@@ -86,7 +86,7 @@ export function aggregateRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   ];
 }
 
-interface GivenAggregates {
+interface AggregatesInput {
   readonly operations: unknown;
   readonly resource_type?: string;
   readonly search?: unknown;
@@ -96,9 +96,9 @@ interface GivenAggregates {
 export async function aggregates(
   core: MeteringCore,
   request: Asking,
-  given: GivenAggregates,
+  input: AggregatesInput,
 ): Promise<string> {
-  const operations = parseOperations(given.operations);
+  const operations = parseOperations(input.operations);
   const refs = refsIn(operations);
   if (refs.length === 0) throw invalid("Operations is invalid: At least one 'metric' is required");
   if (flagOf(request, 'use_history'))
@@ -111,8 +111,8 @@ export async function aggregates(
     all: readonly (readonly Reference[])[],
     detailsOf: typeof metricsIn | typeof resourcesIn,
   ) => {
-    const wanted = all.map((references) => ({ references, operations }));
-    const measures = await computed(core, request, wanted, { work, usualFill: 'dropna' });
+    const specs = all.map((references) => ({ references, operations }));
+    const measures = await computed(core, request, specs, { work, usualFill: 'dropna' });
     const texts: string[] = [];
     for (const [at, references] of all.entries()) {
       const details = isDetailed
@@ -123,21 +123,21 @@ export async function aggregates(
     }
     return texts;
   };
-  if (given.search === undefined)
+  if (input.search === undefined)
     return (await answers([await byIds(core, request, refs, noMetrics)], metricsIn)).join();
-  const typeName = given.resource_type ?? 'generic';
-  const resources = await searchedResources(core, request, typeName, given.search);
+  const typeName = input.resource_type ?? 'generic';
+  const resources = await searchedResources(core, request, typeName, input.search);
   const groups = await groupsOf(core, request, typeName, resources);
   const referencesOf = await byNames(core, resources, refs, work);
-  const found = (groups ?? [{ group: {}, resources }])
+  const members = (groups ?? [{ group: {}, resources }])
     .map(({ group, resources: some }) => ({ group, references: referencesOf(some) }))
     .filter(({ references }) => references.length > 0);
-  if (found.length === 0) throw noneNamed(refs);
+  if (members.length === 0) throw noneNamed(refs);
   const texts = await answers(
-    found.map(({ references }) => references),
+    members.map(({ references }) => references),
     resourcesIn,
   );
-  return groups === undefined ? texts.join() : groupedText(found, texts);
+  return groups === undefined ? texts.join() : groupedText(members, texts);
 }
 
 const groupedText = (groups: readonly Pick<Group, 'group'>[], measures: readonly string[]) =>
@@ -185,13 +185,13 @@ async function byIds(
     if (id === undefined) throw invalid(`Invalid metric references: ${text.slice(0, 64)}`);
     return id;
   });
-  const found = new Map(
+  const byId = new Map(
     (await visibleMetrics(core, request, [...new Set(ids)])).map(({ row }) => [row.id, row]),
   );
-  const unknown = ids.filter((id) => !found.has(id));
+  const unknown = ids.filter((id) => !byId.has(id));
   if (unknown.length > 0) throw refuse([...new Set(unknown)]);
   return refs.flatMap((ref, at) => {
-    const metric = found.get(ids[at] ?? '');
+    const metric = byId.get(ids[at] ?? '');
     return metric === undefined ? [] : [{ ref, metric, method: ref[1] }];
   });
 }
@@ -206,7 +206,7 @@ async function byNames(
   const patterns = refs.map(([pattern]) => pattern);
   const rows: MetricRow[] = [];
   for (const some of inChunks(resources, keysAtOnce)) {
-    const found = await core.db
+    const metricRows = await core.db
       .selectFrom('metering_metric')
       .selectAll()
       .where(
@@ -219,8 +219,8 @@ async function byNames(
       .orderBy('name')
       .limit(Math.floor(work.budget.valuesLeft / costs.row) + 1)
       .execute();
-    work.budget.charge(costs.statement + found.length * costs.row, found.length * rowBytes);
-    for (const row of found) rows.push(row);
+    work.budget.charge(costs.statement + metricRows.length * costs.row, metricRows.length * rowBytes);
+    for (const row of metricRows) rows.push(row);
   }
   const names = [...new Set(rows.map(({ name }) => name ?? ''))];
   const matches = await work.run(tasks.matchNames, { patterns, names });
@@ -284,8 +284,8 @@ async function groupsOf(
   const groups = new Map<string, { group: Group['group']; resources: ResourceRow[] }>();
   for (const resource of resources) {
     const view = resourceView(resource, type);
-    const kept = attributesOf(resource);
-    const group = Object.fromEntries(names.map((name) => [name, view[name] ?? kept[name] ?? null]));
+    const attributes = attributesOf(resource);
+    const group = Object.fromEntries(names.map((name) => [name, view[name] ?? attributes[name] ?? null]));
     const key = JSON.stringify(group);
     const known = groups.get(key) ?? { group, resources: [] };
     known.resources.push(resource);
@@ -303,12 +303,12 @@ async function together(
   all: readonly (readonly Reference[])[],
   work: RequestWork,
 ): Promise<readonly string[]> {
-  const wanted = all
+  const specs = all
     .filter((references) => references.length > 0)
     .map((references) => ({ references, operations: operationsFor(request, references) }));
-  if (wanted.length === 0) return all.map(() => '[]');
+  if (specs.length === 0) return all.map(() => '[]');
   const texts = (
-    await computed(core, request, wanted, { work, usualFill: 'overlap', flat: true })
+    await computed(core, request, specs, { work, usualFill: 'overlap', flat: true })
   ).values();
   return all.map((references) => (references.length > 0 && texts.next().value) || '[]');
 }

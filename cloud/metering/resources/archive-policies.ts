@@ -80,16 +80,16 @@ export function archivePolicyRoutes(core: MeteringCore): Route<MeteringCaller>[]
 }
 
 async function policyOf(core: MeteringCore, request: Request): Promise<ArchivePolicy> {
-  const wanted = parameter(request, 'archive_policy');
-  const found = await findArchivePolicy(core.db, wanted);
-  if (found === undefined) throw noPolicy(wanted);
-  return found;
+  const name = parameter(request, 'archive_policy');
+  const row = await findArchivePolicy(core.db, name);
+  if (row === undefined) throw noPolicy(name);
+  return row;
 }
 
 async function createPolicy(
   core: MeteringCore,
   request: Request,
-  given: {
+  input: {
     readonly name: string;
     readonly back_window?: number | string;
     readonly aggregation_methods?: readonly string[];
@@ -97,10 +97,10 @@ async function createPolicy(
   },
 ): Promise<ApiReply> {
   const policy: ArchivePolicy = {
-    name: given.name,
-    backWindow: Number(given.back_window ?? 0),
-    definition: periodsOf(given.definition, refusePeriod),
-    methods: given.aggregation_methods ?? usualMethods,
+    name: input.name,
+    backWindow: Number(input.back_window ?? 0),
+    definition: periodsOf(input.definition, refusePeriod),
+    methods: input.aggregation_methods ?? usualMethods,
   };
   const unknown = unknownMethod(policy.methods);
   if (unknown !== undefined) throw invalid(`Invalid value for aggregation_methods: ${unknown}`);
@@ -123,22 +123,22 @@ async function createPolicy(
 async function changePolicy(
   core: MeteringCore,
   request: Request,
-  given: { readonly definition: readonly GivenPeriod[]; readonly back_window?: number | string },
+  input: { readonly definition: readonly GivenPeriod[]; readonly back_window?: number | string },
 ): Promise<ApiReply> {
   const before = await policyOf(core, request);
   const refuse = (why: string) =>
     invalid(`Archive policy ${before.name} does not support change: ${why}`);
-  const periods = periodsOf(given.definition, refusePeriod);
+  const periods = periodsOf(input.definition, refusePeriod);
   if (periods.length !== before.definition.length) throw refuse('Cannot add or drop granularities');
   const byLength = (policy: readonly { readonly granularityUs: number }[]) =>
     policy.map(({ granularityUs }) => granularityUs).sort((a, b) => a - b);
-  const kept = byLength(periods);
-  const lost = byLength(before.definition).find((us, at) => kept[at] !== us);
+  const current = byLength(periods);
+  const lost = byLength(before.definition).find((us, at) => current[at] !== us);
   if (lost !== undefined) throw refuse(`${secondsText(lost)} granularity interval was changed`);
   const changed = {
     ...before,
     definition: periods,
-    backWindow: Number(given.back_window ?? before.backWindow),
+    backWindow: Number(input.back_window ?? before.backWindow),
   };
   await core.db
     .updateTable('metering_archive_policy')
@@ -174,10 +174,10 @@ function ruleRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   const one = '/v1/archive_policy_rule/:archive_policy_rule';
   const rules = () => core.db.selectFrom('metering_archive_rule').selectAll();
   const ruleOf = async (request: Request) => {
-    const wanted = parameter(request, 'archive_policy_rule');
-    const found = await rules().where('name', '=', wanted).executeTakeFirst();
-    if (found === undefined) throw noRule(wanted);
-    return found;
+    const name = parameter(request, 'archive_policy_rule');
+    const row = await rules().where('name', '=', name).executeTakeFirst();
+    if (row === undefined) throw noRule(name);
+    return row;
   };
   return [
     route.get('/v1/archive_policy_rule', {

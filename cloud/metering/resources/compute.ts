@@ -48,17 +48,17 @@ export async function computed(
       { ...policy, known: methodsOf(policy) },
     ]),
   );
-  const asked = granularitiesOf(request);
+  const requested = granularitiesOf(request);
   const computations = all.map(({ references, operations }) => {
     if (references.length > metricsPerAnswerMax)
       throw invalid(
         `The query refers to more than ${metricsPerAnswerMax} metrics. Split it into several queries`,
       );
-    work.budget.charge(references.length * (asked?.length ?? 0) * 50);
-    const wanted = periodsOf(policies, asked, references, flat);
+    work.budget.charge(references.length * (requested?.length ?? 0) * 50);
+    const periods = periodsOf(policies, requested, references, flat);
     const sources = references.map(({ ref, metric, resource }, at) => ({
       ref,
-      wanted: wanted[at] ?? [],
+      wanted: periods[at] ?? [],
       place: { group: metric.series_group, series: metric.series },
       path: resource === undefined ? [metric.id] : [resource.id, metric.name ?? ''],
     }));
@@ -78,7 +78,7 @@ export async function computed(
 /** Each reference's periods: those that are asked for, or all that every metric has. */
 function periodsOf(
   policies: Policies,
-  asked: readonly number[] | undefined,
+  requested: readonly number[] | undefined,
   references: readonly Reference[],
   flat: boolean,
 ) {
@@ -92,7 +92,7 @@ function periodsOf(
     });
   });
   const lacking = references.flatMap(({ metric, method }, at) =>
-    (asked ?? [])
+    (requested ?? [])
       .filter((us) => !known[at]?.definition.some(({ granularityUs }) => granularityUs === us))
       .map((us) => [metric.id, method, us / 1_000_000]),
   );
@@ -102,14 +102,14 @@ function periodsOf(
     .filter((us) =>
       known.every(({ definition }) => definition.some(({ granularityUs }) => granularityUs === us)),
     );
-  if (asked === undefined && common?.length === 0)
+  if (requested === undefined && common?.length === 0)
     throw notAggregable(
       'No granularity match',
       references.map(({ metric, method }) => [metric.id, method]),
     );
   return known.map((policy, at) => {
     const { metric, method } = references[at] ?? {};
-    return periodsAsked(metric?.id ?? '', policy, method ?? '', asked ?? common);
+    return periodsAsked(metric?.id ?? '', policy, method ?? '', requested ?? common);
   });
 }
 
@@ -120,10 +120,10 @@ interface Filling {
 }
 
 function fillingOf({ query }: Asking, usual: 'dropna' | 'overlap'): Filling {
-  const asked = query.get('needed_overlap');
-  const needed = asked === null ? 100 : Number(asked);
-  if (asked === '' || !Number.isFinite(needed))
+  const requested = query.get('needed_overlap');
+  const needed = requested === null ? 100 : Number(requested);
+  if (requested === '' || !Number.isFinite(needed))
     throw invalidArgument('needed_overlap', 'Must be a number');
-  const fill = fillOf(query.get('fill')) ?? { kind: asked === null ? usual : 'overlap' };
+  const fill = fillOf(query.get('fill')) ?? { kind: requested === null ? usual : 'overlap' };
   return { fill, needed };
 }

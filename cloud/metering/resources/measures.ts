@@ -48,7 +48,7 @@ const measure = Type.Object({
   value: Type.Union([Type.Number(), Type.String({ maxLength: 64 })]),
 });
 const measures = Type.Array(measure);
-type GivenMeasure = Type.Static<typeof measure>;
+type MeasureInput = Type.Static<typeof measure>;
 
 const ofMetric = [
   '/v1/metric/:metric_id',
@@ -108,8 +108,8 @@ const namedMeasures = Type.Union([
 
 type Plain = Omit<Measure, 'series'>;
 
-function measuresOf(given: readonly GivenMeasure[], nowUs: number): Plain[] {
-  return given.map(({ timestamp, value }) => {
+function measuresOf(input: readonly MeasureInput[], nowUs: number): Plain[] {
+  return input.map(({ timestamp, value }) => {
     const timeUs = timeOf(timestamp, nowUs);
     if (timeUs === undefined)
       throw invalidInput(`unexpected timestamp '${String(timestamp).slice(0, 64)}'`);
@@ -147,17 +147,17 @@ async function add(
 async function addToMetrics(
   core: MeteringCore,
   request: Request,
-  given: Readonly<Record<string, readonly GivenMeasure[]>>,
+  input: Readonly<Record<string, readonly MeasureInput[]>>,
 ): Promise<ApiReply> {
-  const ids = new Map(Object.keys(given).map((text) => [text, uuidOf(text) ?? text]));
-  const found = await visibleMetrics(core, request, [...new Set(ids.values())]);
-  const known = new Map(found.map((one) => [one.row.id, one]));
+  const ids = new Map(Object.keys(input).map((text) => [text, uuidOf(text) ?? text]));
+  const metrics = await visibleMetrics(core, request, [...new Set(ids.values())]);
+  const known = new Map(metrics.map((one) => [one.row.id, one]));
   const unknown = [...ids.values()].filter((id) => !known.has(id)).sort();
   if (unknown.length > 0) throw invalid(`Unknown metrics: ${unknown.join(', ')}`);
-  checkPosting(request, found);
+  checkPosting(request, metrics);
   const nowUs = core.nowUs();
   const byMetric = new Map<MetricRow, Plain[]>();
-  for (const [text, added] of Object.entries(given)) {
+  for (const [text, added] of Object.entries(input)) {
     const metric = known.get(ids.get(text) ?? '');
     if (metric === undefined) continue;
     // An id has several spellings.
@@ -169,8 +169,8 @@ async function addToMetrics(
   return { status: 202 };
 }
 
-function checkPosting(request: Request, found: readonly FoundMetric[]): void {
-  if (found.every((one) => request.may('post measures', metricTarget(one)))) return;
+function checkPosting(request: Request, metrics: readonly FoundMetric[]): void {
+  if (metrics.every((one) => request.may('post measures', metricTarget(one)))) return;
   throw meteringFailure('forbidden-action');
 }
 
@@ -179,7 +179,7 @@ type NamedMeasures = Type.Static<typeof namedMeasures>;
 async function addToResources(
   core: MeteringCore,
   request: Request,
-  given: Readonly<Record<string, Readonly<Record<string, NamedMeasures>>>>,
+  input: Readonly<Record<string, Readonly<Record<string, NamedMeasures>>>>,
 ): Promise<ApiReply> {
   const creator = creatorOf(request);
   const creates = flagOf(request, 'create_metrics');
@@ -188,7 +188,7 @@ async function addToResources(
   const unknown: string[] = [];
   /** Ids of resources that are not there, and how they were written. */
   const nowhere = new Map<string, string>();
-  for (const [text, named] of Object.entries(given)) {
+  for (const [text, named] of Object.entries(input)) {
     const resourceId = resourceIdOf(text, creator);
     const rows = await findRows(core.db, 'metering_metric', { resource_id: resourceId });
     const seen = new Map(
@@ -202,7 +202,7 @@ async function addToResources(
     );
     for (const [name, one] of Object.entries(named)) {
       const { measures: added, ...more } = 'measures' in one ? one : { measures: one };
-      const parsed = measuresOf(added as readonly GivenMeasure[], nowUs);
+      const parsed = measuresOf(added as readonly MeasureInput[], nowUs);
       const metric = seen.get(name);
       if (metric !== undefined) checkPosting(request, [metric]);
       const row =
@@ -233,10 +233,10 @@ async function newMetric(
   request: Request,
   resourceId: string,
   name: string,
-  given: { readonly archive_policy_name?: string; readonly unit?: string },
+  input: { readonly archive_policy_name?: string; readonly unit?: string },
 ): Promise<MetricRow | undefined> {
   const creator = projectCreatorOf(request);
-  const { archive_policy_name: policy, unit = null } = given;
+  const { archive_policy_name: policy, unit = null } = input;
   return await core.changeOf(creator.projectId, async (tx) => {
     const resource = await presentResource(tx, resourceId);
     if (resource === undefined || !request.may('update resource', resourceTarget(resource)))
@@ -261,9 +261,9 @@ export function rangeOf(core: MeteringCore, { query }: Pick<Request, 'query'>): 
 }
 
 export function granularitiesOf({ query }: Pick<Request, 'query'>): readonly number[] | undefined {
-  const given = query.getAll('granularity').filter((text) => text !== '');
-  if (given.length === 0) return undefined;
-  return [...new Set(given)].map((text) => {
+  const input = query.getAll('granularity').filter((text) => text !== '');
+  if (input.length === 0) return undefined;
+  return [...new Set(input)].map((text) => {
     const us = timespanOf(text);
     if (us === undefined) throw invalidArgument('granularity', 'Unable to parse timespan');
     if (us <= 0) throw invalidArgument('granularity', 'Timespan must be positive');
@@ -278,8 +278,8 @@ export function periodsAsked(
   method: string,
   granularities: readonly number[] | undefined,
 ) {
-  const asked = granularities ?? policy.definition.map(({ granularityUs }) => granularityUs);
-  return [...new Set(asked)]
+  const requested = granularities ?? policy.definition.map(({ granularityUs }) => granularityUs);
+  return [...new Set(requested)]
     .sort((a, b) => b - a)
     .map((granularityUs) => {
       const period = policy.definition.find((one) => one.granularityUs === granularityUs);

@@ -44,7 +44,7 @@ export function metricTarget({ row, resource }: FoundMetric): PolicyTarget {
 /** The one that the path names, by its id or by its name below a resource; undefined when the caller may not see it. */
 async function findMetric(core: MeteringCore, request: Asking): Promise<FoundMetric | undefined> {
   const metrics = core.db.selectFrom('metering_metric').selectAll();
-  let found: FoundMetric | undefined;
+  let metric: FoundMetric | undefined;
   if (request.params.metric_name === undefined) {
     const id = uuidOf(parameter(request, 'metric_id'));
     const row =
@@ -52,7 +52,7 @@ async function findMetric(core: MeteringCore, request: Asking): Promise<FoundMet
     if (row === undefined) return undefined;
     const resource =
       row.resource_id === null ? undefined : await presentResource(core.db, row.resource_id);
-    found = { row, resource };
+    metric = { row, resource };
   } else {
     const resource = await findResource(core, request);
     if (resource === undefined) return undefined;
@@ -61,21 +61,21 @@ async function findMetric(core: MeteringCore, request: Asking): Promise<FoundMet
       .where('name', '=', request.params.metric_name)
       .executeTakeFirst();
     if (row === undefined) return undefined;
-    found = { row, resource };
+    metric = { row, resource };
   }
-  return request.may('get metric', metricTarget(found)) ? found : undefined;
+  return request.may('get metric', metricTarget(metric)) ? metric : undefined;
 }
 
 export const targetOfMetric =
   (core: MeteringCore) =>
   async (request: Request): Promise<PolicyTarget> => {
-    const found = await findMetric(core, request);
-    return found === undefined ? ownTarget(request) : metricTarget(found);
+    const metric = await findMetric(core, request);
+    return metric === undefined ? ownTarget(request) : metricTarget(metric);
   };
 
 export async function metricOf(core: MeteringCore, request: Asking): Promise<FoundMetric> {
-  const found = await findMetric(core, request);
-  if (found !== undefined) return found;
+  const metric = await findMetric(core, request);
+  if (metric !== undefined) return metric;
   const { metric_id, metric_name, resource_id } = request.params;
   if (metric_name !== undefined && (await findResource(core, request)) === undefined)
     throw missing(`Resource ${resource_id} does not exist`);
@@ -88,16 +88,16 @@ export async function visibleMetrics(
   request: Asking,
   ids: readonly string[],
 ): Promise<readonly FoundMetric[]> {
-  const found: FoundMetric[] = [];
+  const metrics: FoundMetric[] = [];
   for (const some of inChunks(ids, keysAtOnce)) {
     const rows = await core.db
       .selectFrom('metering_metric')
       .selectAll()
       .where('id', 'in', some)
       .execute();
-    found.push(...(await withResources(core.db, rows)));
+    metrics.push(...(await withResources(core.db, rows)));
   }
-  return found.filter((one) => request.may('get metric', metricTarget(one)));
+  return metrics.filter((one) => request.may('get metric', metricTarget(one)));
 }
 
 export async function withResources(
@@ -160,11 +160,11 @@ export async function insertMetric(
   core: MeteringCore,
   tx: Tx,
   creator: Creator,
-  wanted: WantedMetric,
+  spec: WantedMetric,
 ): Promise<MetricRow> {
-  const { name, unit, resourceId, shared } = wanted;
+  const { name, unit, resourceId, shared } = spec;
   if (name?.includes('/')) throw invalid("'/' is not supported in metric name");
-  const policy = wanted.policy ?? (await policyByRule(tx, name));
+  const policy = spec.policy ?? (await policyByRule(tx, name));
   if ((await findArchivePolicy(tx, policy)) === undefined)
     throw invalid(`Archive policy ${policy} does not exist`);
   const id = core.newId();

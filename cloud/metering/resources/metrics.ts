@@ -98,20 +98,20 @@ export function metricRoutes(core: MeteringCore): Route<MeteringCaller>[] {
       handle: async (request) => {
         const resource = await resourceOf(core, request);
         const creator = projectCreatorOf(request);
-        const given: GivenMetrics = request.body;
+        const input: GivenMetrics = request.body;
         await core.changeOf(creator.projectId, (tx) =>
-          addMetrics(core, tx, creator, resource, given),
+          addMetrics(core, tx, creator, resource, input),
         );
-        return { body: await metricsBelow(core, resource.id, Object.keys(given)) };
+        return { body: await metricsBelow(core, resource.id, Object.keys(input)) };
       },
     }),
   ];
 }
 
-async function shown(core: MeteringCore, found: FoundMetric) {
-  const policy = await findArchivePolicy(core.db, found.row.archive_policy_name);
-  if (policy === undefined) throw noMetric(found.row.id);
-  return metricView(found, policy);
+async function shown(core: MeteringCore, metric: FoundMetric) {
+  const policy = await findArchivePolicy(core.db, metric.row.archive_policy_name);
+  if (policy === undefined) throw noMetric(metric.row.id);
+  return metricView(metric, policy);
 }
 
 /** `first` stand before the others: clients take the first for the one that they have made. */
@@ -124,12 +124,12 @@ async function metricsBelow(core: MeteringCore, resourceId: string, first: reado
 async function createMetric(
   core: MeteringCore,
   request: Request,
-  given: Type.Static<typeof newMetric>,
+  input: Type.Static<typeof newMetric>,
 ): Promise<ApiReply> {
   const creator = projectCreatorOf(request);
-  const { name = null, unit = null, archive_policy_name: policy } = given;
+  const { name = null, unit = null, archive_policy_name: policy } = input;
   const resourceId =
-    given.resource_id === undefined ? null : resourceIdOf(given.resource_id, creator);
+    input.resource_id === undefined ? null : resourceIdOf(input.resource_id, creator);
   if (resourceId !== null && name === null)
     throw explained('invalid', {
       cause: 'Attribute value error',
@@ -137,7 +137,7 @@ async function createMetric(
       reason: 'Name cannot be null if resource_id is not null',
     });
   const row = await core.changeOf(creator.projectId, async (tx) => {
-    if (resourceId !== null) await checkPlace(request, tx, resourceId, name ?? '');
+    if (resourceId !== null) await checkResourceAndName(request, tx, resourceId, name ?? '');
     return await insertMetric(core, tx, creator, { name, unit, policy, resourceId });
   });
   const headers = { Location: `${request.baseUrl}/v1/metric/${row.id}` };
@@ -145,7 +145,7 @@ async function createMetric(
 }
 
 /** A resource that the caller may change, and a name that is free there. */
-async function checkPlace(
+async function checkResourceAndName(
   request: Request,
   tx: Tx,
   resourceId: string,
@@ -179,10 +179,10 @@ function visible(request: Request): Condition {
   if (request.may('list metric', {})) return own;
   const { projectId } = creatorOf(request);
   const ofResources = sql<boolean>`metric.resource_id in (select resource.id from metering_resource as resource where resource.revision = 0 and ${own})`;
-  const made = request.may('list metric', { created_by_project_id: projectId })
+  const created = request.may('list metric', { created_by_project_id: projectId })
     ? sql<boolean>`metric.creator_project_id = ${projectId}`
     : sql<boolean>`1 = 0`;
-  return projectId === '' ? sql<boolean>`1 = 0` : sql<boolean>`(${made} or ${ofResources})`;
+  return projectId === '' ? sql<boolean>`1 = 0` : sql<boolean>`(${created} or ${ofResources})`;
 }
 
 async function listMetrics(core: MeteringCore, request: Request): Promise<ApiReply> {
@@ -220,8 +220,8 @@ function filtered({ query }: Request): Condition {
   for (const [name, of] of Object.entries(filters)) {
     const value = query.get(name);
     if (value === null) continue;
-    const wanted = name === 'id' ? (uuidOf(value) ?? value) : value;
-    conditions.push(sql<boolean>`${sql.ref(`metric.${of}`)} = ${wanted}`);
+    const expected = name === 'id' ? (uuidOf(value) ?? value) : value;
+    conditions.push(sql<boolean>`${sql.ref(`metric.${of}`)} = ${expected}`);
   }
   const creator = query.get('creator');
   if (creator !== null) {

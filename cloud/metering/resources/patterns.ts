@@ -24,13 +24,13 @@ export function matchNames(
     };
   });
   return names.map((name) => {
-    const found: number[] = [];
+    const indexes: number[] = [];
     for (const [at, { parts, length, retried }] of all.entries()) {
       budget.charge(2 + (length + name.length * retried) / 8);
-      if (matches(parts, name)) found.push(at);
+      if (matches(parts, name)) indexes.push(at);
     }
-    budget.charge(0, found.length * 8);
-    return found;
+    budget.charge(0, indexes.length * 8);
+    return indexes;
   });
 }
 
@@ -66,7 +66,7 @@ function partsOf(pattern: string): Part[] {
       parts.push(setOf(pattern.slice(at + 1, end)));
       at = end;
     } else if (character === '*') parts.push('any');
-    else parts.push(character === '?' ? () => true : (found) => found === character);
+    else parts.push(character === '?' ? () => true : (one) => one === character);
   }
   return parts;
 }

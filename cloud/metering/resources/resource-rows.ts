@@ -138,7 +138,7 @@ export function resourceView(
   type: ResourceType | undefined,
   metrics: MetricIds = {},
 ): Readonly<Record<string, unknown>> {
-  const kept = attributesOf(row);
+  const stored = attributesOf(row);
   const time = (us: number | null) => (us === null ? null : resourceTime(us));
   return {
     id: row.id,
@@ -157,7 +157,7 @@ export function resourceView(
     ...Object.fromEntries(
       Object.entries(type?.attributes ?? {}).map(([name, attribute]) => [
         name,
-        shownValue(attribute, kept[name]),
+        shownValue(attribute, stored[name]),
       ]),
     ),
   };

@@ -26,7 +26,7 @@ const attribute = closedObject({
   max: bound,
   options,
 });
-type GivenAttribute = Type.Static<typeof attribute>;
+type AttributeInput = Type.Static<typeof attribute>;
 
 const path = '/v1/resource_type';
 const one = `${path}/:resource_type`;
@@ -121,11 +121,11 @@ const reserved = new Set(
   ].flatMap((names) => names.split(' ')),
 );
 
-function attributesOf(given: Readonly<Record<string, GivenAttribute>>): ResourceType['attributes'] {
-  if (Object.keys(given).length > attributesMax)
+function attributesOf(input: Readonly<Record<string, AttributeInput>>): ResourceType['attributes'] {
+  if (Object.keys(input).length > attributesMax)
     throw invalid(`A resource type can have at most ${attributesMax} attributes. Remove some`);
   return Object.fromEntries(
-    Object.entries(given).map(([name, one]) => {
+    Object.entries(input).map(([name, one]) => {
       if (!/^[a-zA-Z0-9][\w-]{0,62}$/.test(name) || reserved.has(name))
         throw invalid(`Invalid input: Resource attribute name ${name.slice(0, 64)} is invalid`);
       return [name, attributeOf(one)];
@@ -133,8 +133,8 @@ function attributesOf(given: Readonly<Record<string, GivenAttribute>>): Resource
   );
 }
 
-function attributeOf(given: GivenAttribute): Attribute {
-  const { type, required = true } = given;
+function attributeOf(input: AttributeInput): Attribute {
+  const { type, required = true } = input;
   const bounds = {
     min_length: 'string',
     max_length: 'string',
@@ -142,7 +142,7 @@ function attributeOf(given: GivenAttribute): Attribute {
     max: 'number',
   } as const;
   for (const [bound, of] of Object.entries(bounds))
-    if (of !== type && (given[bound as keyof typeof bounds] ?? null) !== null)
+    if (of !== type && (input[bound as keyof typeof bounds] ?? null) !== null)
       throw invalid(`Invalid input: ${bound} is for attributes of type ${of}, not ${type}`);
   const ordered = (least: number, most: number) => {
     if (least > most)
@@ -151,12 +151,12 @@ function attributeOf(given: GivenAttribute): Attribute {
       );
   };
   if (type === 'string') {
-    const { min_length = 0, max_length = 255 } = given;
+    const { min_length = 0, max_length = 255 } = input;
     ordered(min_length, max_length);
     return { type, required, min_length, max_length };
   }
   if (type !== 'number') return { type, required };
-  const { min = null, max = null } = given;
+  const { min = null, max = null } = input;
   ordered(min ?? Number.NEGATIVE_INFINITY, max ?? Number.POSITIVE_INFINITY);
   return { type, required, min, max };
 }
@@ -164,7 +164,7 @@ function attributeOf(given: GivenAttribute): Attribute {
 interface PatchStep {
   readonly op: 'add' | 'remove';
   readonly path: string;
-  readonly value?: GivenAttribute;
+  readonly value?: AttributeInput;
 }
 
 async function patched(
@@ -186,20 +186,20 @@ async function patched(
         continue;
       }
       if (value === undefined) throw invalid("The operation does not contain a 'value' member.");
-      const wanted = attributesOf({ [key]: value })[key];
-      if (wanted === undefined) continue;
+      const spec = attributesOf({ [key]: value })[key];
+      if (spec === undefined) continue;
       const present = attributes[key];
-      if (present !== undefined && present.type !== wanted.type)
+      if (present !== undefined && present.type !== spec.type)
         throw invalid(
-          `Type update is not available yet. Changing ${present.type} to ${wanted.type} for attribute ${key} of resource ${name}`,
+          `Type update is not available yet. Changing ${present.type} to ${spec.type} for attribute ${key} of resource ${name}`,
         );
       const fill = value.options?.fill;
-      if (fill !== undefined && fill !== null) fills[key] = filled(key, wanted, fill, core.nowUs());
-      else if (wanted.required && present?.required !== true)
+      if (fill !== undefined && fill !== null) fills[key] = filled(key, spec, fill, core.nowUs());
+      else if (spec.required && present?.required !== true)
         throw invalid(
           `Invalid input: Option 'fill' of resource attribute ${key} is invalid: must not be empty if required=True`,
         );
-      attributes[key] = wanted;
+      attributes[key] = spec;
     }
     await tx
       .updateTable('metering_resource_type')
@@ -212,9 +212,9 @@ async function patched(
   return { body: view(type) };
 }
 
-function filled(name: string, wanted: Attribute, fill: unknown, nowUs: number): KeptValue {
+function filled(name: string, spec: Attribute, fill: unknown, nowUs: number): KeptValue {
   try {
-    return keptValue(name, wanted, fill, nowUs);
+    return keptValue(name, spec, fill, nowUs);
   } catch (error) {
     if (!isFailure(error, 'invalid')) throw error;
     const why = String(error.facts.reason).replace(/ for dictionary value.*/, '');
@@ -232,10 +232,10 @@ async function refit(
   const rows = await findRows(tx, 'metering_resource', { type }, ['id', 'revision', 'attributes']);
   for (const row of rows) {
     const present = JSON.parse(row.attributes) as Record<string, KeptValue>;
-    const kept = Object.entries({ ...fills, ...present }).filter(([name]) =>
+    const retained = Object.entries({ ...fills, ...present }).filter(([name]) =>
       Object.hasOwn(attributes, name),
     );
-    const text = JSON.stringify(Object.fromEntries(kept));
+    const text = JSON.stringify(Object.fromEntries(retained));
     if (text === row.attributes) continue;
     await tx
       .updateTable('metering_resource')

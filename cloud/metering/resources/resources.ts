@@ -95,11 +95,11 @@ export function resourceRoutes(core: MeteringCore): Route<MeteringCaller>[] {
       body: Type.Object(fields),
       handle: async (request) => {
         const { id, type: typeName } = await present(core, request);
-        const given: GivenResource = request.body;
-        checkProject(request, given.project_id);
-        if (given.id !== undefined) throw invalidInput('extra keys not allowed', 'id');
+        const input: GivenResource = request.body;
+        checkProject(request, input.project_id);
+        if (input.id !== undefined) throw invalidInput('extra keys not allowed', 'id');
         const type = await resourceTypeOf(core.db, typeName);
-        const row = await updateResource(core, creatorOf(request), type, id, given);
+        const row = await updateResource(core, creatorOf(request), type, id, input);
         if (row === undefined) throw noResource(id);
         return await shown(core, row);
       },
@@ -157,8 +157,8 @@ const etagOf = ({ id, revision_start_us }: ResourceRow): string =>
 function preconditionsHold({ headers }: Request, row: ResourceRow): boolean {
   const names = (header: string | undefined) => header?.split(',').map((name) => name.trim());
   const own = [etagOf(row), '*'];
-  const wanted = names(headers['if-match']);
-  if (wanted?.some((name) => own.includes(name)) === false)
+  const etags = names(headers['if-match']);
+  if (etags?.some((name) => own.includes(name)) === false)
     throw meteringFailure('precondition-failed');
   return names(headers['if-none-match'])?.some((name) => own.includes(name)) !== true;
 }
@@ -228,7 +228,7 @@ async function deleteMany(core: MeteringCore, request: Request, body: unknown): 
   });
   let deleted = 0;
   for (;;) {
-    const found = await core.change(async (tx) => {
+    const batch = await core.change(async (tx) => {
       const rows = await tx
         .selectFrom('metering_resource as resource')
         .select('resource.id')
@@ -238,7 +238,7 @@ async function deleteMany(core: MeteringCore, request: Request, body: unknown): 
       for (const { id } of rows) await deleteResource(core, tx, id);
       return rows.length;
     });
-    deleted += found;
-    if (found < deletedAtOnce) return { body: { deleted } };
+    deleted += batch;
+    if (batch < deletedAtOnce) return { body: { deleted } };
   }
 }

@@ -16,14 +16,14 @@ export type GivenMetrics = Readonly<
 >;
 
 /** What every resource has beside the attributes of its type. */
-interface GivenFields {
+interface CommonFields {
   readonly started_at?: unknown;
   readonly ended_at?: unknown;
   readonly user_id?: string | null;
   readonly project_id?: string | null;
 }
 
-export type GivenResource = GivenFields & {
+export type GivenResource = CommonFields & {
   readonly id?: string;
   readonly metrics?: GivenMetrics;
 } & Readonly<Record<string, unknown>>;
@@ -41,25 +41,25 @@ type Changing = Pick<
 /** Checks what is given and puts it over what is there. */
 function changed(
   type: ResourceType,
-  given: GivenResource,
+  input: GivenResource,
   before: Changing,
   nowUs: number,
 ): Changing {
   const time = (name: 'started_at' | 'ended_at', present: number | null): number | null => {
-    if (given[name] === undefined) return present;
-    const us = timeOf(given[name], nowUs);
+    if (input[name] === undefined) return present;
+    const us = timeOf(input[name], nowUs);
     if (us === undefined || us < 0 || us >= year10000Us)
       throw invalidInput('expected a timestamp', name);
     return us;
   };
   const attributes: Record<string, KeptValue> = { ...JSON.parse(before.attributes) };
-  for (const [name, value] of Object.entries(given)) {
+  for (const [name, value] of Object.entries(input)) {
     if (fields.includes(name)) continue;
     const attribute = Object.hasOwn(type.attributes, name) ? type.attributes[name] : undefined;
     if (attribute === undefined) throw invalidInput('extra keys not allowed', name);
     attributes[name] = keptValue(name, attribute, value, nowUs);
   }
-  const { labels } = type.name === labelledType ? given : {};
+  const { labels } = type.name === labelledType ? input : {};
   if (typeof labels === 'string' && parseLabels(labels) === undefined)
     throw invalidInput('expected a JSON object of strings', 'labels');
   const lacking = Object.entries(type.attributes).find(
@@ -69,8 +69,8 @@ function changed(
   const after = {
     started_at_us: time('started_at', before.started_at_us) ?? before.started_at_us,
     ended_at_us: time('ended_at', before.ended_at_us),
-    user_id: given.user_id === undefined ? before.user_id : given.user_id,
-    project_id: given.project_id === undefined ? before.project_id : given.project_id,
+    user_id: input.user_id === undefined ? before.user_id : input.user_id,
+    project_id: input.project_id === undefined ? before.project_id : input.project_id,
     attributes: JSON.stringify(
       Object.fromEntries(Object.entries(attributes).sort(([a], [b]) => (a < b ? -1 : 1))),
     ),
@@ -84,19 +84,19 @@ export async function createResource(
   core: MeteringCore,
   creator: Creator,
   type: ResourceType,
-  given: GivenResource & { readonly id: string },
+  input: GivenResource & { readonly id: string },
 ): Promise<ResourceRow> {
   const nowUs = core.nowUs();
-  const id = resourceIdOf(given.id, creator);
+  const id = resourceIdOf(input.id, creator);
   const nothing = { ended_at_us: null, user_id: null, project_id: null, attributes: '{}' };
   const row: ResourceRow = {
     id,
     revision: 0,
     type: type.name,
-    original_id: given.id,
+    original_id: input.id,
     creator_user_id: creator.userId,
     creator_project_id: creator.projectId,
-    ...changed(type, given, { ...nothing, started_at_us: nowUs }, nowUs),
+    ...changed(type, input, { ...nothing, started_at_us: nowUs }, nowUs),
     revision_start_us: nowUs,
     revision_end_us: null,
   };
@@ -104,7 +104,7 @@ export async function createResource(
     if ((await presentResource(tx, id)) !== undefined)
       throw conflict(`Resource ${id} already exists`);
     await insertRows(tx, 'metering_resource', row);
-    await addMetrics(core, tx, creator, row, given.metrics ?? {});
+    await addMetrics(core, tx, creator, row, input.metrics ?? {});
   });
   return row;
 }
@@ -114,16 +114,16 @@ export async function updateResource(
   creator: Creator,
   type: ResourceType,
   id: string,
-  given: GivenResource,
+  input: GivenResource,
 ): Promise<ResourceRow | undefined> {
   return await core.changeOf(creator.projectId, async (tx) => {
     const before = await presentResource(tx, id);
     if (before === undefined) return undefined;
-    const after = changed(type, given, before, core.nowUs());
-    if (given.metrics !== undefined) {
+    const after = changed(type, input, before, core.nowUs());
+    if (input.metrics !== undefined) {
       // The metrics that are given are all that it has from now on.
       await updateRows(tx, 'metering_metric', { resource_id: id }, { resource_id: null });
-      await addMetrics(core, tx, creator, before, given.metrics);
+      await addMetrics(core, tx, creator, before, input.metrics);
     }
     return await revise(core, tx, before, after);
   });
@@ -166,28 +166,28 @@ export async function addMetrics(
   tx: Tx,
   creator: Creator,
   resource: Pick<ResourceRow, 'id' | 'creator_project_id'>,
-  given: GivenMetrics,
+  input: GivenMetrics,
 ): Promise<void> {
-  for (const [name, wanted] of Object.entries(given)) {
+  for (const [name, spec] of Object.entries(input)) {
     const clash = await findRow(tx, 'metering_metric', { resource_id: resource.id, name }, ['id']);
     if (clash !== undefined) throw conflict(`Named metric ${name} already exists`);
-    if (typeof wanted !== 'string') {
+    if (typeof spec !== 'string') {
       await insertMetric(core, tx, creator, {
         name,
-        unit: wanted.unit ?? null,
+        unit: spec.unit ?? null,
         resourceId: resource.id,
-        policy: wanted.archive_policy_name,
+        policy: spec.archive_policy_name,
       });
       continue;
     }
     const { numUpdatedRows } = await tx
       .updateTable('metering_metric')
       .set({ name, resource_id: resource.id })
-      .where('id', '=', uuidOf(wanted) ?? wanted)
+      .where('id', '=', uuidOf(spec) ?? spec)
       .where('resource_id', 'is', null)
       .where('creator_project_id', '=', resource.creator_project_id)
       .executeTakeFirst();
-    if (numUpdatedRows !== 1n) throw invalid(noMetric(wanted).message);
+    if (numUpdatedRows !== 1n) throw invalid(noMetric(spec).message);
   }
 }
 

@@ -56,19 +56,19 @@ export function filterOf(tree: unknown, context: FilterContext): Condition {
     const [entry, ...others] = Object.entries(objectOf(node, ...below));
     if (entry === undefined) return sql<boolean>`1 = 1`;
     if (others.length > 0) throw invalidInput('length of value must be at most 1');
-    const [given, operand] = entry;
-    const operator = Object.hasOwn(names, given) ? names[given] : undefined;
-    if (operator === undefined) throw invalidInput('extra keys not allowed', given);
-    if (operator === 'in') listed += Object.values(objectOf(operand, given)).flat().length;
+    const [input, operand] = entry;
+    const operator = Object.hasOwn(names, input) ? names[input] : undefined;
+    if (operator === undefined) throw invalidInput('extra keys not allowed', input);
+    if (operator === 'in') listed += Object.values(objectOf(operand, input)).flat().length;
     if (listed > listedMax)
       throw invalid(
         `The lists of the filter have more than ${listedMax} values in total. Split the search`,
       );
-    if (operator === 'not') return sql<boolean>`(not coalesce(${build(operand, given)}, false))`;
+    if (operator === 'not') return sql<boolean>`(not coalesce(${build(operand, input)}, false))`;
     if (operator !== 'and' && operator !== 'or')
-      return comparison(given, operator, operand, context);
-    if (!Array.isArray(operand)) throw invalidInput('expected a list', given);
-    if (operand.length === 0) throw invalidInput('length of value must be at least 1', given);
+      return comparison(input, operator, operand, context);
+    if (!Array.isArray(operand)) throw invalidInput('expected a list', input);
+    if (operand.length === 0) throw invalidInput('length of value must be at least 1', input);
     return sql<boolean>`(${sql.join(
       operand.map((one) => build(one)),
       sql.raw(` ${operator} `),
@@ -83,51 +83,51 @@ function objectOf(node: unknown, ...at: string[]): object {
 }
 
 function comparison(
-  given: string,
+  input: string,
   operator: string,
   operand: unknown,
   context: FilterContext,
 ): Condition {
-  const [entry, ...others] = Object.entries(objectOf(operand, given));
+  const [entry, ...others] = Object.entries(objectOf(operand, input));
   if (entry === undefined || others.length > 0)
-    throw invalidInput('length of value must be at least 1', given);
+    throw invalidInput('length of value must be at least 1', input);
   const [name, value] = entry;
   const { fields, alias } = context;
   const field = fields.find(name);
   if (field === undefined)
     throw invalid(`Resource type ${fields.typeName} has no ${name.slice(0, 64)} attribute`);
   const reference = field.of(alias);
-  const kept = (one: unknown) => {
-    if (typeof one === 'object') throw invalidInput('expected str', given, name);
-    return keptOf(field, name, one, context);
+  const stored = (one: unknown) => {
+    if (typeof one === 'object') throw invalidInput('expected str', input, name);
+    return storedValueOf(field, name, one, context);
   };
   if (operator === 'in') {
-    if (!Array.isArray(value)) throw invalidInput('expected a list', given, name);
-    if (value.length === 0) throw invalidInput('length of value must be at least 1', given, name);
+    if (!Array.isArray(value)) throw invalidInput('expected a list', input, name);
+    if (value.length === 0) throw invalidInput('length of value must be at least 1', input, name);
     if (value.length > conditionsMax)
       throw invalid(`A list in the filter has more than ${conditionsMax} values. Split the search`);
-    return sql<boolean>`${reference} in (${sql.join(value.map(kept))})`;
+    return sql<boolean>`${reference} in (${sql.join(value.map(stored))})`;
   }
   if (value === null) {
     if (operator === '=') return sql<boolean>`${reference} is null`;
     return operator === '<>' ? sql<boolean>`${reference} is not null` : sql<boolean>`1 = 0`;
   }
-  if (typeof value === 'object') throw invalidInput('expected str', given, name);
+  if (typeof value === 'object') throw invalidInput('expected str', input, name);
   // One engine ignores case and the other does not.
   if (operator === 'like')
     return sql<boolean>`lower(${reference}) like ${String(value).toLowerCase()} escape '\\'`;
-  const compared = sql<boolean>`${reference} ${sql.raw(operator)} ${kept(value)}`;
+  const compared = sql<boolean>`${reference} ${sql.raw(operator)} ${stored(value)}`;
   // What has no value certainly has another one.
   return operator === '<>' ? sql<boolean>`(${compared} or ${reference} is null)` : compared;
 }
 
-function keptOf(
+function storedValueOf(
   { kind }: Field,
   name: string,
   value: unknown,
   { nowUs, resourceId }: FilterContext,
 ): string | number {
-  const kept = {
+  const stored = {
     text: () => String(value),
     id: () => resourceId(String(value)),
     uuid: () => uuidOf(String(value)),
@@ -140,7 +140,7 @@ function keptOf(
     time: () => timeOf(value, nowUs),
     span: () => timespanOf(value),
   }[kind]();
-  if (kept === undefined)
+  if (stored === undefined)
     throw invalid(`Invalid value: \`${String(value).slice(0, 64)}' for field \`${name}'`);
-  return kept;
+  return stored;
 }

@@ -17,14 +17,14 @@ export interface PagingRules {
 }
 
 export function pagingOf(request: Pick<Request, 'query'>, rules: PagingRules) {
-  const asked = request.query.get('limit');
-  if (asked !== null && !/^[1-9]\d{0,8}$/.test(asked))
+  const requested = request.query.get('limit');
+  if (requested !== null && !/^[1-9]\d{0,8}$/.test(requested))
     throw invalid('Argument value error: limit must be a whole number, at least 1');
-  const limit = Math.min(asked === null ? rules.limitMax : Number(asked), rules.limitMax);
-  const given = request.query.getAll('sort').filter((text) => text !== '');
-  if (given.length > keysMax)
+  const limit = Math.min(requested === null ? rules.limitMax : Number(requested), rules.limitMax);
+  const input = request.query.getAll('sort').filter((text) => text !== '');
+  if (input.length > keysMax)
     throw invalid(`The request has more than ${keysMax} sort keys. Remove some`);
-  const sort = given.length === 0 ? rules.usual : given;
+  const sort = input.length === 0 ? rules.usual : input;
   const unique = rules.unique.map((column): Sort => [column, 'asc']);
   const order = [...sort.flatMap((text) => keysOf(text, rules)), ...unique];
   const marker = request.query.get('marker')?.slice(0, 80);
@@ -34,9 +34,9 @@ export function pagingOf(request: Pick<Request, 'query'>, rules: PagingRules) {
 
 /** `user_id`, `user_id:desc`, `user_id:desc-nullslast` */
 function keysOf(text: string, rules: PagingRules): Sort[] {
-  const found = /^(\w+)(?::(asc|desc)(?:-(nullsfirst|nullslast))?)?$/.exec(text);
-  const [, name = text.slice(0, 64), direction, nulls] = found ?? [];
-  const field = found === null ? undefined : rules.find(name);
+  const match = /^(\w+)(?::(asc|desc)(?:-(nullsfirst|nullslast))?)?$/.exec(text);
+  const [, name = text.slice(0, 64), direction, nulls] = match ?? [];
+  const field = match === null ? undefined : rules.find(name);
   if (field === undefined)
     throw invalid(`Invalid pagination: \`Sort key supplied is invalid: ${name}'`);
   const value: Sort = [field.of(rules.alias), direction === 'desc' ? 'desc' : 'asc'];

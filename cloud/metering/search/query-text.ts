@@ -1,26 +1,26 @@
 /** Filters as people write them, `project_id=… and not (flavor_name in ["a", "b"])`, into the tree that programs send. */
 import { invalid } from '../failures.ts';
 
-const word =
+const tokenPattern =
   /\s*(?:("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')|([()[\],∧∨])|(>=|<=|!=|==|[=<>≠≥≤])|([^\s()[\],∧∨=<>!≠≥≤"']+))/uy;
 
 const operators = new Set('>= <= != == = < > ≠ ≥ ≤ eq ne lt gt ge le in like'.split(' '));
 
 const negationsMax = 500;
 
-interface Word {
+interface Token {
   readonly text: string;
   readonly quoted: boolean;
 }
 
 export function parseQuery(text: string): unknown {
-  const words = wordsOf(text);
+  const tokens = tokenize(text);
   let at = 0;
   const refuse = () => invalid(`Invalid filter: ${text.slice(0, 200)}`);
-  const next = (): Word => words[at++] ?? raise(refuse());
-  const isNext = (...wanted: readonly string[]) => {
-    const found = words[at];
-    return found !== undefined && !found.quoted && wanted.includes(found.text.toLowerCase());
+  const next = (): Token => tokens[at++] ?? raise(refuse());
+  const isNext = (...expected: readonly string[]) => {
+    const token = tokens[at];
+    return token !== undefined && !token.quoted && expected.includes(token.text.toLowerCase());
   };
   const many = (name: 'or' | 'and', signs: readonly string[], one: () => unknown): unknown => {
     const parts = [one()];
@@ -34,9 +34,9 @@ export function parseQuery(text: string): unknown {
   let negations = 0;
   const anyOf = (): unknown => {
     if (++depth > 32) throw refuse();
-    const found = many('or', ['or', '∨'], () => many('and', ['and', '∧'], one));
+    const node = many('or', ['or', '∨'], () => many('and', ['and', '∧'], one));
     depth--;
-    return found;
+    return node;
   };
   const one = (): unknown => {
     if (isNext('not')) {
@@ -67,28 +67,28 @@ export function parseQuery(text: string): unknown {
     return values;
   };
   const whole = anyOf();
-  if (at < words.length) throw refuse();
+  if (at < tokens.length) throw refuse();
   return whole;
 }
 
-function wordsOf(text: string): Word[] {
-  const words: Word[] = [];
-  word.lastIndex = 0;
+function tokenize(text: string): Token[] {
+  const tokens: Token[] = [];
+  tokenPattern.lastIndex = 0;
   const end = text.trimEnd().length;
-  while (word.lastIndex < end) {
-    const found = word.exec(text);
-    if (found === null) throw invalid(`Invalid filter: ${text.slice(0, 200)}`);
-    const [whole, quoted] = found;
-    words.push(
+  while (tokenPattern.lastIndex < end) {
+    const match = tokenPattern.exec(text);
+    if (match === null) throw invalid(`Invalid filter: ${text.slice(0, 200)}`);
+    const [whole, quoted] = match;
+    tokens.push(
       quoted === undefined
         ? { text: whole.trim(), quoted: false }
         : { text: quoted.slice(1, -1).replace(/\\(.)/g, '$1'), quoted: true },
     );
   }
-  return words;
+  return tokens;
 }
 
-function valueIn({ text, quoted }: Word): unknown {
+function valueIn({ text, quoted }: Token): unknown {
   if (quoted) return text;
   if (/^(none|null)$/i.test(text)) return null;
   if (/^(true|false)$/i.test(text)) return text.toLowerCase() === 'true';

@@ -57,16 +57,16 @@ export function keptValue(
     if (typeof value !== 'boolean') throw refuse('expected bool');
     return value ? 1 : 0;
   }
-  const kept = attribute.type === 'uuid' ? uuidOf(String(value)) : timeOf(value, nowUs);
-  if (kept === undefined)
+  const stored = attribute.type === 'uuid' ? uuidOf(String(value)) : timeOf(value, nowUs);
+  if (stored === undefined)
     throw refuse(
       attribute.type === 'uuid' ? 'badly formed hexadecimal UUID string' : 'expected a timestamp',
     );
-  return kept;
+  return stored;
 }
 
-export function shownValue({ type }: Attribute, kept: KeptValue | undefined): unknown {
-  if (kept === undefined || kept === null) return null;
-  if (type === 'bool') return kept === 1;
-  return type === 'datetime' ? resourceTime(Number(kept)) : kept;
+export function shownValue({ type }: Attribute, stored: KeptValue | undefined): unknown {
+  if (stored === undefined || stored === null) return null;
+  if (type === 'bool') return stored === 1;
+  return type === 'datetime' ? resourceTime(Number(stored)) : stored;
 }

@@ -24,11 +24,11 @@ function deviation(values: readonly number[]): number | undefined {
 /** Between the two nearest where no value stands exactly there. */
 export function quantile(values: readonly number[], share: number): number | undefined {
   const sorted = Float64Array.from(values).sort();
-  const place = (sorted.length - 1) * share;
-  const below = sorted[Math.floor(place)];
-  const above = sorted[Math.ceil(place)];
+  const index = (sorted.length - 1) * share;
+  const below = sorted[Math.floor(index)];
+  const above = sorted[Math.ceil(index)];
   if (below === undefined || above === undefined) return undefined;
-  const beyond = place - Math.floor(place);
+  const beyond = index - Math.floor(index);
   return beyond === 0 ? below : below * (1 - beyond) + above * beyond;
 }
 

@@ -29,8 +29,8 @@ const pointsMax = 1_000_000_000;
 /** Makes a failure of what is wrong, and where in the list. */
 type Refuse = (why: string, ...at: readonly string[]) => Error;
 
-export function periodsOf(given: readonly GivenPeriod[], refuse: Refuse): Period[] {
-  const periods = given.map((one, at) => periodOf(one, String(at), refuse));
+export function periodsOf(input: readonly GivenPeriod[], refuse: Refuse): Period[] {
+  const periods = input.map((one, at) => periodOf(one, String(at), refuse));
   const double = periods.find(
     ({ granularityUs }, at) =>
       periods.findIndex((other) => other.granularityUs === granularityUs) !== at,
@@ -42,10 +42,10 @@ export function periodsOf(given: readonly GivenPeriod[], refuse: Refuse): Period
   return periods;
 }
 
-function periodOf(given: GivenPeriod, at: string, refuse: Refuse): Period {
+function periodOf(input: GivenPeriod, at: string, refuse: Refuse): Period {
   const span = (name: 'granularity' | 'timespan') => {
-    if (given[name] === undefined || given[name] === null) return undefined;
-    const us = timespanOf(given[name]);
+    if (input[name] === undefined || input[name] === null) return undefined;
+    const us = timespanOf(input[name]);
     if (us === undefined) throw refuse('Unable to parse timespan', at, name);
     if (us <= 0) throw refuse('Timespan must be positive', at, name);
     return us;
@@ -53,7 +53,7 @@ function periodOf(given: GivenPeriod, at: string, refuse: Refuse): Period {
   const granularity = span('granularity');
   const timespan = span('timespan');
   const points =
-    given.points === undefined || given.points === null ? undefined : Number(given.points);
+    input.points === undefined || input.points === null ? undefined : Number(input.points);
   if (points !== undefined && !(Number.isInteger(points) && points >= 1 && points <= pointsMax))
     throw refuse('value must be at least 1', at, 'points');
   if (granularity === undefined) {

@@ -77,8 +77,8 @@ async function periodsOf(
       series: await readSeries(reader, { place, wanted, range, pointsMax, nowUs }),
     }));
     for (const { ref, series } of await Promise.all(read))
-      for (const [place, period] of periods.entries()) {
-        const { times = [], values = [] } = series[place] ?? {};
+      for (const [index, period] of periods.entries()) {
+        const { times = [], values = [] } = series[index] ?? {};
         const known = period.times.size;
         for (const time of times) period.times.add(time);
         chargeCells((period.times.size - known) * (sources.length + timeCells), reader.budget);
@@ -120,7 +120,7 @@ function bySource(
 ): Tree {
   const answer: Tree = Object.create(null);
   for (const grid of grids)
-    for (const [place, { source }] of grid.columns.entries()) {
+    for (const [index, { source }] of grid.columns.entries()) {
       const { path = [], ref: [, method] = ['', ''] } = sources[source] ?? {};
       let inner = answer;
       for (const key of path) {
@@ -128,7 +128,7 @@ function bySource(
         inner = inner[key] as Tree;
       }
       const known = (inner[method] ?? []) as Row[];
-      for (const row of rows(grid, place)) known.push(row);
+      for (const row of rows(grid, index)) known.push(row);
       inner[method] = known;
     }
   return answer;

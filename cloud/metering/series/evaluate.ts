@@ -104,8 +104,8 @@ const unary: Readonly<Record<string, (value: number) => number>> = {
   negative: (value: number) => -value,
 };
 
-function call(given: string, operands: readonly Result[]): Result {
-  const name = Object.hasOwn(sameAs, given) ? (sameAs[given] ?? given) : given;
+function call(input: string, operands: readonly Result[]): Result {
+  const name = Object.hasOwn(sameAs, input) ? (sameAs[input] ?? input) : input;
   const [first = 0, second = 0, third] = operands;
   if (name.startsWith('rateofchange')) return changes(first, name === 'rateofchangesec');
   const one = unary[name];
@@ -242,7 +242,7 @@ function longer(grid: Grid, method: string, spanUs: number): Grid {
     times,
     columns: grid.columns.map((column, at) => {
       const known = new Map(
-        series[at]?.times.map((time, place) => [time, series[at]?.values[place]]),
+        series[at]?.times.map((time, index) => [time, series[at]?.values[index]]),
       );
       return { ...column, values: times.map((time) => known.get(time) ?? Number.NaN) };
     }),

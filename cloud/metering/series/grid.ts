@@ -61,12 +61,12 @@ export interface Period {
 
 export function gridOf({ granularityUs, sources, times: all }: Period, fill: Fill): Grid {
   const times = Array.from(Float64Array.from(all).sort());
-  const placeOf = new Map(times.map((time, at) => [time, at]));
+  const indexOf = new Map(times.map((time, at) => [time, at]));
   const nothing = fill.kind === 'value' ? fill.value : Number.NaN;
-  const columns = sources.map(({ ref, times: own, values: given }, source) => {
+  const columns = sources.map(({ ref, times: own, values: input }, source) => {
     const values = new Array<number>(times.length).fill(nothing);
     for (const [at, time] of own.entries())
-      values[placeOf.get(time) ?? 0] = given[at] ?? Number.NaN;
+      values[indexOf.get(time) ?? 0] = input[at] ?? Number.NaN;
     for (const way of ways[fill.kind] ?? []) carry(values, way);
     return { source, ref, values };
   });

@@ -43,8 +43,8 @@ export const acrossMethods: ReadonlySet<string> = new Set([
 const nodesMax = 1_000;
 const windowMax = 100_000;
 
-export function parseOperations(given: unknown): Node {
-  const tree = typeof given === 'string' ? listsOf(given) : given;
+export function parseOperations(input: unknown): Node {
+  const tree = typeof input === 'string' ? listsOf(input) : input;
   let count = 0;
   const one = (value: unknown): Node => {
     if (++count > nodesMax) throw refused(`more than ${nodesMax} operations`);
@@ -66,10 +66,10 @@ const unreadable = (why: string) =>
   });
 
 function number(value: unknown): Node {
-  const found = typeof value === 'number' || typeof value === 'string' ? Number(value) : Number.NaN;
-  if (value === '' || Number.isNaN(found))
+  const parsed = typeof value === 'number' || typeof value === 'string' ? Number(value) : Number.NaN;
+  if (value === '' || Number.isNaN(parsed))
     throw refused(`'${String(value).slice(0, 64)}' is not a number`);
-  return { kind: 'number', value: found };
+  return { kind: 'number', value: parsed };
 }
 
 function operation(list: readonly unknown[], one: (value: unknown) => Node): Node {
@@ -119,18 +119,18 @@ const depthMax = 32;
 function listsOf(text: string): unknown {
   const open: unknown[][] = [];
   let whole: unknown;
-  for (const word of text.match(/[()]|[^\s()]+/g) ?? []) {
+  for (const token of text.match(/[()]|[^\s()]+/g) ?? []) {
     if (whole !== undefined) throw unreadable('unexpected text after the closing parenthesis');
-    if (word === '(') {
+    if (token === '(') {
       if (open.length >= depthMax) throw unreadable('the expression is nested too deeply');
       open.push([]);
-    } else if (word === ')') {
+    } else if (token === ')') {
       const done = open.pop();
       if (done === undefined) throw unreadable('unmatched closing parenthesis');
       if (open.length === 0) whole = done;
       else open.at(-1)?.push(done);
     } else if (open.length === 0) throw unreadable('the expression must begin with a parenthesis');
-    else open.at(-1)?.push(word.replace(/^(["'])(.*)\1$/, '$2'));
+    else open.at(-1)?.push(token.replace(/^(["'])(.*)\1$/, '$2'));
   }
   if (whole === undefined) throw unreadable('missing closing parenthesis');
   return whole;
@@ -138,12 +138,12 @@ function listsOf(text: string): unknown {
 
 /** All that are named, each once. */
 export function refsIn(node: Node): MetricRef[] {
-  const found = new Map<string, MetricRef>();
-  const look = (one: Node): void => {
-    if (one.kind === 'metric') for (const ref of one.refs) found.set(ref.join('\0'), ref);
-    else if (one.kind === 'call') one.of.forEach(look);
-    else if (one.kind !== 'number') look(one.of);
+  const refs = new Map<string, MetricRef>();
+  const visit = (one: Node): void => {
+    if (one.kind === 'metric') for (const ref of one.refs) refs.set(ref.join('\0'), ref);
+    else if (one.kind === 'call') one.of.forEach(visit);
+    else if (one.kind !== 'number') visit(one.of);
   };
-  look(node);
-  return [...found.values()];
+  visit(node);
+  return [...refs.values()];
 }

@@ -92,21 +92,21 @@ interface Part {
 }
 
 function partOf(
-  wanted: WantedSeries,
+  spec: WantedSeries,
   { fromUs, toUs }: Range,
   newestUs: number,
   resampling: Resampling | undefined,
 ): Part {
-  const { granularityUs, points, method } = wanted;
+  const { granularityUs, points, method } = spec;
   const periods = every(granularityUs);
   const oldestUs = points === null ? 0 : periods(newestUs) - granularityUs * (points - 1);
-  const askedUs =
+  const requestedUs =
     fromUs === undefined ? 0 : Math.min(periods(fromUs), resampling?.periods(fromUs) ?? fromUs);
-  const firstUs = Math.max(0, oldestUs, periods(askedUs));
+  const firstUs = Math.max(0, oldestUs, periods(requestedUs));
   // Differences need the measure before the first one.
   const marginUs = method.startsWith('rate:') ? Math.max(granularityUs, hourUs) : 0;
   return {
-    wanted,
+    wanted: spec,
     oldestUs: firstUs,
     aggregator: new Aggregator(method, periods),
     readFromUs: Math.max(0, firstUs - marginUs),

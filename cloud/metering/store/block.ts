@@ -113,18 +113,18 @@ export function packedBlock(block: Block, originUs: number): Block {
 export function pointsIn(
   block: Block,
   originUs: number,
-  wanted?: ReadonlySet<number>,
+  selected?: ReadonlySet<number>,
   budget?: Budget,
 ): Map<number, Points> {
-  const found = new Map<number, { times: number[]; values: Value[] }>();
+  const bySeries = new Map<number, { times: number[]; values: Value[] }>();
   const of = (series: number) => {
-    const known = found.get(series) ?? { times: [], values: [] };
-    found.set(series, known);
+    const known = bySeries.get(series) ?? { times: [], values: [] };
+    bySeries.set(series, known);
     return known;
   };
   if (block.packed.length > 0)
-    for (const [series, points] of unpacked(block.packed, originUs, { wanted, budget }))
-      found.set(series, points);
+    for (const [series, points] of unpacked(block.packed, originUs, { wanted: selected, budget }))
+      bySeries.set(series, points);
   budget?.charge(block.loose.length / 8);
   const loose = new ByteReader(block.loose);
   let timeUs = originUs;
@@ -133,12 +133,12 @@ export function pointsIn(
     if (mark % 2 === 0) timeUs = originUs + loose.whole();
     const value = loose.double();
     const series = Math.floor(mark / 2);
-    if (wanted?.has(series) === false) continue;
+    if (selected?.has(series) === false) continue;
     const { times, values } = of(series);
     times.push(timeUs);
     values.push(value);
   }
-  return new Map([...found].map(([series, points]) => [series, inOrder(points)]));
+  return new Map([...bySeries].map(([series, points]) => [series, inOrder(points)]));
 }
 
 function unpacked(
@@ -163,11 +163,11 @@ function unpacked(
     budget?.charge(count * costs.point);
     return { series, count, times: readTimes(from, count, originUs) };
   });
-  const found = new Map<number, { times: number[]; values: Value[] }>();
+  const bySeries = new Map<number, { times: number[]; values: Value[] }>();
   for (const { series, count, times } of heads)
     if (times === undefined) skipValues(from, count);
-    else found.set(series, { times, values: readValues(from, count) });
-  return found;
+    else bySeries.set(series, { times, values: readValues(from, count) });
+  return bySeries;
 }
 
 /** By time, and of equal times the last that came. */
@@ -177,6 +177,6 @@ export function inOrder(points: Points): Points {
   if (times.every((time, at) => at === 0 || time > before(at))) return points;
   // Sorting keeps equals in the order in which they came.
   const order = times.map((_, at) => at).sort((a, b) => (times[a] ?? 0) - (times[b] ?? 0));
-  const kept = order.filter((at, place) => times[at] !== times[order[place + 1] ?? -1]);
-  return { times: kept.map((at) => times[at] ?? 0), values: kept.map((at) => values[at] ?? null) };
+  const distinct = order.filter((at, index) => times[at] !== times[order[index + 1] ?? -1]);
+  return { times: distinct.map((at) => times[at] ?? 0), values: distinct.map((at) => values[at] ?? null) };
 }

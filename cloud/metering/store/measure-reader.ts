@@ -76,12 +76,12 @@ export class MeasureReader {
 
   /** Time of the newest measure of a series up to `untilUs`; undefined when there is none. */
   async newest(group: string, series: number, untilUs = timeUsMax): Promise<number | undefined> {
-    const wanted = new Set([series]);
+    const selected = new Set([series]);
     let newest: number | undefined;
     for await (const part of this.names(group, { fromUs: 0, toUs: untilUs + 1 }, true)) {
       // Parts of one day overlap; those of earlier days hold nothing newer.
       if (newest !== undefined && part.day < dayOf(newest)) break;
-      const points = (await this.points(group, part, wanted)).get(series);
+      const points = (await this.points(group, part, selected)).get(series);
       const last = points?.times.findLast((timeUs) => timeUs <= untilUs);
       if (last !== undefined) newest = Math.max(newest ?? last, last);
     }

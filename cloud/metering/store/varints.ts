@@ -29,7 +29,7 @@ export class ByteWriter {
   }
 
   whole(value: number): void {
-    this.room(8);
+    this.reserve(8);
     let rest = value;
     while (rest >= 128) {
       this.bytes[this.at++] = (rest % 128) + 128;
@@ -43,12 +43,12 @@ export class ByteWriter {
   }
 
   double(value: Value): void {
-    this.room(8);
+    this.reserve(8);
     this.at = writeValue(this.bytes, value, this.at);
   }
 
   append(more: Buffer): void {
-    this.room(more.length);
+    this.reserve(more.length);
     this.at += more.copy(this.bytes, this.at);
   }
 
@@ -56,9 +56,9 @@ export class ByteWriter {
     return this.bytes.subarray(0, this.at);
   }
 
-  private room(wanted: number): void {
-    if (this.at + wanted <= this.bytes.length) return;
-    const larger = Buffer.allocUnsafe(Math.max(this.bytes.length * 2, this.at + wanted));
+  private reserve(count: number): void {
+    if (this.at + count <= this.bytes.length) return;
+    const larger = Buffer.allocUnsafe(Math.max(this.bytes.length * 2, this.at + count));
     this.bytes.copy(larger, 0, 0, this.at);
     this.bytes = larger;
   }

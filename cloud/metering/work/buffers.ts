@@ -12,8 +12,8 @@ export class Buffers {
   private readonly shares = new Shares(bytesMax / unitBytes);
 
   /** Until the returned function is called. Less than one unit is not counted. */
-  hold(asking: Asking, bytes: number): () => void {
-    const tenant = tenantOf(callerOf(asking));
+  hold(request: Asking, bytes: number): () => void {
+    const tenant = tenantOf(callerOf(request));
     const units = Math.floor(bytes / unitBytes);
     if (units === 0) return () => {};
     if (this.shares.tryTake(tenant, units)) return () => this.shares.release(tenant, units);
@@ -21,9 +21,9 @@ export class Buffers {
     throw new Failure('busy', 'overloaded', why, { facts: { why }, worded: true });
   }
 
-  reply(asking: Asking, text: string | Uint8Array, type = 'application/json'): ApiReply {
+  reply(request: Asking, text: string | Uint8Array, type = 'application/json'): ApiReply {
     const bytes = typeof text === 'string' ? Buffer.from(text) : text;
-    const release = this.hold(asking, bytes.length);
+    const release = this.hold(request, bytes.length);
     return {
       headers: { 'Content-Type': type, 'Content-Length': String(bytes.length) },
       stream: () => Readable.from(chunksOf(bytes), { objectMode: false }),

@@ -23,19 +23,19 @@ const wordings = {
 export class RequestWork {
   readonly budget: Budget;
   private readonly core: MeteringCore;
-  private readonly asking: Asking;
+  private readonly request: Asking;
   private readonly untilMs: number;
 
   constructor(
     core: MeteringCore,
-    asking: Asking,
+    request: Asking,
     kind: keyof typeof wordings = 'query',
     timeoutMs = Number.POSITIVE_INFINITY,
   ) {
     const { requestValuesMax, requestBytesMax, requestProcessorMs } = core.settings;
-    const factor = kind === 'query' && asking.may('search resource', {}) ? operatorFactor : 1;
+    const factor = kind === 'query' && request.may('search resource', {}) ? operatorFactor : 1;
     this.core = core;
-    this.asking = asking;
+    this.request = request;
     this.untilMs = core.clock.monotonicMs() + timeoutMs;
     this.budget = new Budget({
       ...wordings[kind],
@@ -50,7 +50,7 @@ export class RequestWork {
     input: Input,
     host?: Host & TaskHost<Host>,
   ): Promise<Output> {
-    const options = { project: tenantOf(callerOf(this.asking)), budget: this.budget };
+    const options = { project: tenantOf(callerOf(this.request)), budget: this.budget };
     return runInlineFirst(this.watched, task, input, { ...options, ...(host && { host }) });
   }
 
@@ -61,7 +61,7 @@ export class RequestWork {
       const ending = new AbortController();
       const check = () => {
         const leftMs = this.untilMs - clock.monotonicMs();
-        if (this.asking.hasLeft?.() === true)
+        if (this.request.hasLeft?.() === true)
           ending.abort(new Failure('closed', 'client-left', 'The client has disconnected'));
         else if (leftMs <= 0)
           ending.abort(

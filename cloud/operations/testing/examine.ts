@@ -30,10 +30,10 @@ export interface Exam {
 export async function examineWorkflow(world: () => Promise<ExamWorld>): Promise<Exam> {
   const points = await inWorld(world, async (fresh) => {
     const seen = new Set<string>();
-    const room = await fresh.open((point) => seen.add(point));
-    const id = await fresh.start(room.operations);
-    const ended = await room.operations.outcome(id);
-    await room.close();
+    const subject = await fresh.open((point) => seen.add(point));
+    const id = await fresh.start(subject.operations);
+    const ended = await subject.operations.outcome(id);
+    await subject.close();
     await fresh.check(ended, 'nowhere');
     return [...seen];
   });

@@ -62,8 +62,8 @@ export const sampleWorkflow: Workflow = declareWorkflow({
       retriesMax: 3,
       run: async ({ child, input }) => {
         const { folder } = input;
-        const made = await child({ key: 'only', workflow: 'sample.child', input: { folder } });
-        return hasEnded(made) ? { remember: { child: made.state } } : { againAfterMs: 50 };
+        const started = await child({ key: 'only', workflow: 'sample.child', input: { folder } });
+        return hasEnded(started) ? { remember: { child: started.state } } : { againAfterMs: 50 };
       },
       // The child may have worked before its parent turned back.
       undo: async ({ input }) => {

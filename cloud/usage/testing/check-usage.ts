@@ -1,4 +1,4 @@
-/** Whether what is written down of a kind is what is there: asked at the end of each test of the module that writes it. */
+/** Checks that the open spans of a kind match its resources, at the end of a service's test. */
 import type { State } from '#cloud/state';
 import { listUsage, type PageOfUsed, type UsageKind } from '../index.ts';
 
@@ -9,16 +9,16 @@ export async function checkUsage(state: State, kind: UsageKind, page: PageOfUsed
     toUs: Number.MAX_SAFE_INTEGER,
     limit: 10_000,
   });
-  const told = spans.map(({ resourceId, projectId, facts }) => line(resourceId, projectId, facts));
+  const recorded = spans.map(({ resourceId, projectId, facts }) => line(resourceId, projectId, facts));
   const present: string[] = [];
   for (let after: string | undefined = ''; after !== undefined; ) {
-    const found = await page(state.db, after);
-    present.push(...found.map(({ id, projectId, facts }) => line(id, projectId, facts)));
-    after = found.at(-1)?.id;
+    const resources = await page(state.db, after);
+    present.push(...resources.map(({ id, projectId, facts }) => line(id, projectId, facts)));
+    after = resources.at(-1)?.id;
   }
   const wrong = [
-    ...told.filter((one) => !present.includes(one)).map((one) => `told, but not so: ${one}`),
-    ...present.filter((one) => !told.includes(one)).map((one) => `so, but not told: ${one}`),
+    ...recorded.filter((one) => !present.includes(one)).map((one) => `told, but not so: ${one}`),
+    ...present.filter((one) => !recorded.includes(one)).map((one) => `so, but not told: ${one}`),
   ];
   if (wrong.length > 0) throw new Error(`The usage of ${kind} is wrong:\n${wrong.join('\n')}`);
 }

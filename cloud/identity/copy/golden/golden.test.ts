@@ -1,4 +1,4 @@
-/** A copy of identity as version 1 was first written, with the answers that identity gave at that moment. */
+/** A version 1 identity copy, with the results that identity returned when it was written. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** Which identity providers vouch for a user, and under what name there. */
+/** The `federated` attribute of users: their identities at identity providers. */
 import type { Db, Tx } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
 import type { UserRow } from '../../tables.ts';
@@ -13,8 +13,8 @@ export async function federatedOf(
   db: Db,
   userIds: readonly string[],
 ): Promise<ReadonlyMap<string, FederatedIdentity[]>> {
-  const found = new Map<string, FederatedIdentity[]>();
-  if (userIds.length === 0) return found;
+  const byUser = new Map<string, FederatedIdentity[]>();
+  if (userIds.length === 0) return byUser;
   const rows = await db
     .selectFrom('identity_federated_user')
     .selectAll()
@@ -22,23 +22,23 @@ export async function federatedOf(
     .orderBy('idp_id')
     .execute();
   for (const { user_id: id, idp_id, protocol_id, unique_id } of rows) {
-    const known = found.get(id) ?? [];
+    const known = byUser.get(id) ?? [];
     const same = known.find((one) => one.idp_id === idp_id);
     const protocols = [...(same?.protocols ?? []), { protocol_id, unique_id }];
-    found.set(id, [...known.filter((one) => one !== same), { idp_id, protocols }]);
+    byUser.set(id, [...known.filter((one) => one !== same), { idp_id, protocols }]);
   }
-  return found;
+  return byUser;
 }
 
-/** Replaces what vouches for a user, when a body says so. */
+/** Replaces the user's federated identities, if the request includes them. */
 export async function linkFederated(
   transaction: Tx,
   user: Pick<UserRow, 'id' | 'name'>,
-  given: readonly FederatedIdentity[] | undefined,
+  input: readonly FederatedIdentity[] | undefined,
 ): Promise<void> {
-  if (given === undefined) return;
+  if (input === undefined) return;
   await transaction.deleteFrom('identity_federated_user').where('user_id', '=', user.id).execute();
-  const rows = given.flatMap(({ idp_id, protocols }) =>
+  const rows = input.flatMap(({ idp_id, protocols }) =>
     protocols.map((one) => ({ ...one, idp_id, user_id: user.id, display_name: user.name })),
   );
   const missing = () =>

@@ -1,4 +1,4 @@
-/** Groups of users. */
+/** Routes of groups and their members. */
 import { sql } from 'kysely';
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
@@ -51,28 +51,28 @@ export function groupRoutes(core: IdentityCore, directories: Directories): Route
       },
       view: groupView,
       target: (row) => groupTarget(core.db, row),
-      createTarget: (given, request) => ({
-        target: { group: { domain_id: domainForNew(request, given.domain_id) } },
+      createTarget: (input, request) => ({
+        target: { group: { domain_id: domainForNew(request, input.domain_id) } },
       }),
       listTarget: (request) => ({ target: { domain_id: domainOf(request) } }),
       where: (request) => {
         const confinedTo = domainOf(request);
         return confinedTo === undefined ? [] : [sql<boolean>`domain_id = ${confinedTo}`];
       },
-      fresh: (given, request) => ({
+      fresh: (input, request) => ({
         id: core.newId(),
-        domain_id: domainForNew(request, given.domain_id),
-        name: given.name.trim(),
-        description: given.description ?? '',
-        extra: JSON.stringify(fields.extraOf(given, known)),
+        domain_id: domainForNew(request, input.domain_id),
+        name: input.name.trim(),
+        description: input.description ?? '',
+        extra: JSON.stringify(fields.extraOf(input, known)),
       }),
-      changed: (before, given) => {
-        fields.refuseOtherDomain(before.domain_id, given.domain_id);
+      changed: (before, input) => {
+        fields.refuseOtherDomain(before.domain_id, input.domain_id);
         return {
           ...before,
-          name: given.name?.trim() ?? before.name,
-          description: given.description ?? before.description,
-          extra: fields.mergeExtra(before.extra, fields.extraOf(given, known)),
+          name: input.name?.trim() ?? before.name,
+          description: input.description ?? before.description,
+          extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
         };
       },
       guard: (row, from) => directories.refuseWrite(row.domain_id, from),
@@ -98,7 +98,7 @@ function membershipRoutes(core: IdentityCore, directories: Directories): Route<I
     const user = await users.get(from, parameter(request, 'user_id'));
     return { group_id: group.id, user_id: user.id };
   };
-  const refuseKept = async (request: Request) => {
+  const refuseDirectoryGroup = async (request: Request) => {
     const { domain_id: domainId } = await groups.get(db, parameter(request, 'group_id'));
     await directories.refuseWrite(domainId);
   };
@@ -120,7 +120,7 @@ function membershipRoutes(core: IdentityCore, directories: Directories): Route<I
       policy: 'identity:add_user_to_group',
       target,
       handle: async (request) => {
-        await refuseKept(request);
+        await refuseDirectoryGroup(request);
         await core.change(async (transaction) => {
           await transaction
             .insertInto('identity_membership')
@@ -145,15 +145,15 @@ function membershipRoutes(core: IdentityCore, directories: Directories): Route<I
       policy: 'identity:remove_user_from_group',
       target,
       handle: async (request) => {
-        await refuseKept(request);
+        await refuseDirectoryGroup(request);
         await core.change(async (transaction) => {
           const { group_id, user_id } = await theMembership(request, transaction);
-          const gone = await transaction
+          const deleted = await transaction
             .deleteFrom('identity_membership')
             .where('group_id', '=', group_id)
             .where('user_id', '=', user_id)
             .executeTakeFirst();
-          found(gone.numDeletedRows > 0n ? gone : undefined, 'user in group', user_id);
+          found(deleted.numDeletedRows > 0n ? deleted : undefined, 'user in group', user_id);
         });
         return { status: 204 };
       },

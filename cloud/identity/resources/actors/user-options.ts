@@ -1,4 +1,4 @@
-/** Keystone's user options, and what they mean. */
+/** Keystone's user options. */
 import Type from 'typebox';
 import { closedObject } from '#cloud/api';
 import type { IdentityCore } from '../../core.ts';
@@ -26,7 +26,7 @@ type FlagName = Exclude<keyof Type.Static<typeof userOptions>, 'multi_factor_aut
 export const hasOption = (user: Pick<UserRow, 'options'>, name: FlagName): boolean =>
   parseExtra(user.options)[name] === true;
 
-/** The sets of methods of which one must be complete; none for a user without further factors. */
+/** The MFA rules: a login must complete one of these sets of methods. Empty without MFA. */
 export function factorRulesOf(user: Pick<UserRow, 'options'>): readonly (readonly string[])[] {
   const options = parseExtra(user.options);
   if (options.multi_factor_auth_enabled === false) return [];

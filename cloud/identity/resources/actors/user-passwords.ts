@@ -1,4 +1,4 @@
-/** Passwords of users as rows: setting one, remembering the last ones, and the rules a new one must keep. */
+/** Stored passwords: setting one, the password history, and the rules for new passwords. */
 import { randomUuid } from '#common';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
@@ -16,14 +16,14 @@ export const passwordsOf = (db: Db, userId: string): Promise<PasswordRow[]> =>
     .orderBy('created_at_us', 'desc')
     .execute();
 
-/** Refuses a password that an operator's expression does not match. */
+/** Rejects a password that does not match the configured regular expression. */
 export function refuseWeak(core: IdentityCore, password: string): void {
   const { passwordRegex, passwordRegexDescription } = core.settings;
   if (passwordRegex === '' || new RegExp(`^(?:${passwordRegex})`).test(password)) return;
   throw identityFailure('password-weak', { detail: passwordRegexDescription });
 }
 
-/** What a user may not do to their own password, now or with this new one. */
+/** Enforces the restrictions on self-service password changes. */
 export async function refuseOwnChange(
   core: IdentityCore,
   user: UserRow,
@@ -44,7 +44,7 @@ export async function refuseOwnChange(
   }
 }
 
-/** Puts a new password in force. As many of the old ones are kept as a user may not choose again. */
+/** Retains as many old passwords as the history rule needs. */
 export async function setPassword(
   core: IdentityCore,
   transaction: Tx,
@@ -63,7 +63,7 @@ export async function setPassword(
       id: randomUuid(core.random),
       user_id: user.id,
       hash,
-      // The newest is the one in force, so two in one microsecond must still follow each other.
+      // Times must increase strictly, because the newest password is the one in force.
       created_at_us: Math.max(nowUs, (known[0]?.created_at_us ?? 0) + 1),
       expires_at_us: expiryOf(core, user, chosenBy, nowUs),
       self_service: chosenBy === 'user' ? 1 : 0,

@@ -1,4 +1,4 @@
-/** Users, their passwords, and what they may reach. */
+/** Routes of users, their passwords, groups and projects. */
 import { type RawBuilder, sql } from 'kysely';
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
@@ -37,7 +37,7 @@ export const findUser = (db: Db, id: string) => users.find(db, id);
 export interface NewUser {
   readonly name: string;
   readonly domainId: string;
-  /** Hashed already: hashing takes a tenth of a second, too long for a transaction. */
+  /** Hashed in advance: a tenth of a second is too long for a transaction. */
   readonly passwordHash?: string | undefined;
   readonly defaultProjectId?: string | null | undefined;
   readonly enabled?: boolean | undefined;
@@ -86,7 +86,7 @@ const userView =
     ...(row.default_project_id === null ? {} : { default_project_id: row.default_project_id }),
   });
 
-/** What other tables know of users: when their passwords end, and who vouches for them. */
+/** Adds password expiry and federated identities from other tables. */
 async function enrichUsers(core: IdentityCore, views: readonly View[]): Promise<View[]> {
   const ids = views.map((view) => String(view.id));
   const expiries = await expiriesOf(core.facts, ids);
@@ -179,8 +179,8 @@ export function userRoutes(
       view: userView(core),
       enrich: (views) => enrichUsers(core, views),
       target: (row) => userTarget(core.db, row),
-      createTarget: (given, request) => ({
-        target: { user: { domain_id: domainForNew(request, given.domain_id) } },
+      createTarget: (input, request) => ({
+        target: { user: { domain_id: domainForNew(request, input.domain_id) } },
       }),
       listTarget: (request) => ({ target: { domain_id: domainOf(request) } }),
       where: (request) => [...confinement(request), ...filters(request)],
@@ -189,19 +189,19 @@ export function userRoutes(
         if (domainId !== null) await directories.refresh(domainId);
       },
       guard: (row, from) => directories.refuseWrite(row.domain_id, from),
-      prepare: async (given) => {
-        if (typeof given.password !== 'string') return undefined;
-        refuseWeak(core, given.password);
-        return core.passwords.hash(given.password);
+      prepare: async (input) => {
+        if (typeof input.password !== 'string') return undefined;
+        refuseWeak(core, input.password);
+        return core.passwords.hash(input.password);
       },
-      fresh: (given, request) =>
+      fresh: (input, request) =>
         userRow(core, {
-          ...given,
-          domainId: domainForNew(request, given.domain_id),
-          defaultProjectId: given.default_project_id,
-          extra: fields.extraOf(given, known),
+          ...input,
+          domainId: domainForNew(request, input.domain_id),
+          defaultProjectId: input.default_project_id,
+          extra: fields.extraOf(input, known),
         }),
-      changed: (before, given) => changedUser(core, before, given),
+      changed: (before, input) => changedUser(core, before, input),
       check: async (row, before, transaction) => {
         if (before === undefined) await namedDomain(transaction, row.domain_id);
       },
@@ -211,7 +211,7 @@ export function userRoutes(
         if (before === undefined) return;
         if (given.password === null)
           await transaction.deleteFrom('identity_password').where('user_id', '=', row.id).execute();
-        // Enabling somebody again must not bring old tokens back to life.
+        // Re-enabling a user must not make old tokens valid again.
         if (given.password !== undefined || row.enabled === 0)
           await core.revokeUser(transaction, row.id);
       },
@@ -227,17 +227,17 @@ function confinement(request: Request): RawBuilder<boolean>[] {
   return confinedTo === undefined ? [] : [sql<boolean>`domain_id = ${confinedTo}`];
 }
 
-/** Filters over what other tables know: when the password ends, and who vouches for the user. */
+/** Filters on password expiry and federated identities. */
 function filters(request: Request): RawBuilder<boolean>[] {
-  const found: RawBuilder<boolean>[] = [];
+  const conditions: RawBuilder<boolean>[] = [];
   for (const [name, value] of request.query) {
-    if (name === 'password_expires_at') found.push(expiryFilter(value));
+    if (name === 'password_expires_at') conditions.push(expiryFilter(value));
     if (name === 'idp_id' || name === 'protocol_id' || name === 'unique_id')
-      found.push(
+      conditions.push(
         sql<boolean>`id in (select user_id from identity_federated_user where ${sql.ref(name)} = ${value})`,
       );
   }
-  return found;
+  return conditions;
 }
 
 const comparators = new Map([
@@ -249,7 +249,7 @@ const comparators = new Map([
   ['neq', '<>'],
 ]);
 
-/** `lt:2026-01-31T00:00:00Z`. */
+/** Parses a value such as `lt:2026-01-31T00:00:00Z`. */
 function expiryFilter(value: string): RawBuilder<boolean> {
   const colon = value.indexOf(':');
   const named = comparators.get(value.slice(0, colon));
@@ -261,16 +261,16 @@ function expiryFilter(value: string): RawBuilder<boolean> {
   return sql<boolean>`id in (select user_id from identity_password where expires_at_us ${sql.raw(named ?? '=')} ${us})`;
 }
 
-function changedUser(core: IdentityCore, before: UserRow, given: Static<typeof update>): UserRow {
-  fields.refuseOtherDomain(before.domain_id, given.domain_id);
-  const freed = given.enabled === true;
+function changedUser(core: IdentityCore, before: UserRow, input: Static<typeof update>): UserRow {
+  fields.refuseOtherDomain(before.domain_id, input.domain_id);
+  const freed = input.enabled === true;
   return {
     ...before,
-    name: given.name?.trim() ?? before.name,
-    enabled: fields.changedFlag(given.enabled, before.enabled),
-    default_project_id: fields.changed(given.default_project_id, before.default_project_id),
-    options: mergeOptions(before.options, given.options),
-    extra: fields.mergeExtra(before.extra, fields.extraOf(given, known)),
+    name: input.name?.trim() ?? before.name,
+    enabled: fields.changedFlag(input.enabled, before.enabled),
+    default_project_id: fields.changed(input.default_project_id, before.default_project_id),
+    options: mergeOptions(before.options, input.options),
+    extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
     failed_count: freed ? 0 : before.failed_count,
     failed_at_us: freed ? null : before.failed_at_us,
     last_active_at_us: freed ? core.clock.nowUs() : before.last_active_at_us,
@@ -279,7 +279,7 @@ function changedUser(core: IdentityCore, before: UserRow, given: Static<typeof u
 
 function passwordRoute(core: IdentityCore, authenticator: Authenticator): Route<IdentityCaller> {
   return route.post('/v3/users/:user_id/password', {
-    // The original password is the proof; a user whose password expired has no token.
+    // The old password authenticates, since a user with an expired password has no token.
     policy: 'public',
     body: passwordBody,
     handle: async (request) => {
@@ -345,7 +345,7 @@ function reachRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   ];
 }
 
-/** Lasting memberships, and those that a mapping gave for a while. */
+/** Includes the expiring memberships from mappings. */
 async function groupsOf(core: IdentityCore, userId: string): Promise<View[]> {
   const lasting = await core.db
     .selectFrom('identity_group')

@@ -1,4 +1,4 @@
-/** The catalog: enabled services with their endpoints, as a token's owner sees them. */
+/** The service catalog of a token: enabled services and their endpoints. */
 
 import { sortedRows } from '#cloud/state';
 import type { Db, IdentityCore } from '../../core.ts';
@@ -7,11 +7,11 @@ import type { EndpointRow } from '../../tables.ts';
 import type { View } from '../views.ts';
 import { endpointsOfProject } from './endpoint-filters.ts';
 
-/** The catalog of a token; endpoints that need a project are left out without one, as upstream does. */
+/** As in Keystone, a token without a project omits endpoints whose URL needs one. */
 export async function catalogFor(
   { db, formerNames, catalogOrigin, ownUrls, isCatalogPending }: IdentityCore,
   projectId: string | undefined,
-  askedAt: string,
+  requestUrl: string,
 ): Promise<View[]> {
   const services = await db
     .selectFrom('identity_service')
@@ -21,8 +21,8 @@ export async function catalogFor(
     .orderBy('name')
     .execute();
   const endpoints = localFirst(await visibleEndpoints(db, projectId), formerNames.region);
-  const asked = URL.parse(askedAt);
-  const origin = asked === null ? undefined : await catalogOrigin?.(asked);
+  const requested = URL.parse(requestUrl);
+  const origin = requested === null ? undefined : await catalogOrigin?.(requested);
   const urlOf = ({ url, region_id }: EndpointRow, type: string) => {
     const own = ownUrls.get(type);
     const isLocal = region_id === formerNames.region || region_id === regionId;
@@ -44,7 +44,7 @@ export async function catalogFor(
   }));
 }
 
-/** Clients that name no region take the first endpoint. They, and those that name `RegionOne`, stay in the region that they log in at. */
+/** Clients without a region, or with `RegionOne`, must stay in the region of their login. */
 function localFirst(endpoints: readonly EndpointRow[], region: string): readonly EndpointRow[] {
   if (region === regionId) return endpoints;
   const local = endpoints.filter(({ region_id }) => region_id === region);
@@ -55,7 +55,7 @@ function localFirst(endpoints: readonly EndpointRow[], region: string): readonly
   ];
 }
 
-/** A project that endpoints are chosen for sees those; every other one sees all. */
+/** A project with endpoint filters sees only those endpoints; any other sees all. */
 async function visibleEndpoints(db: Db, projectId: string | undefined): Promise<EndpointRow[]> {
   const enabled = await sortedRows(db, 'identity_endpoint', { enabled: 1 }, ['interface']);
   const chosen = projectId === undefined ? undefined : await endpointsOfProject(db, projectId);
@@ -68,7 +68,7 @@ const pathOf = (url: string): string => url.replace(/^https?:\/\/[^/]*/, '');
 
 const placeholder = /[%$]\((?:project_id|tenant_id)\)s/g;
 
-/** Pure: puts the project into a URL template; nothing when it needs one and there is none. */
+/** Undefined if the template needs a project and there is none. */
 export function fillUrl(template: string, projectId: string | undefined): string | undefined {
   if (projectId !== undefined) return template.replaceAll(placeholder, projectId);
   return template.search(placeholder) < 0 ? template : undefined;

@@ -1,4 +1,4 @@
-/** Endpoints chosen for projects (OS-EP-FILTER): one by one, or by groups that filter them. */
+/** Endpoint filtering (OS-EP-FILTER): associates projects with endpoints and endpoint groups. */
 import { sql } from 'kysely';
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
@@ -16,7 +16,7 @@ import { endpoints, endpointView } from './endpoints.ts';
 const groups = rowsOf('identity_endpoint_group', 'endpoint group');
 const base = '/v3/OS-EP-FILTER';
 
-/** The endpoints chosen for a project; nothing when none are, which means all. */
+/** Undefined if the project has no associations, which means all endpoints. */
 export async function endpointsOfProject(
   db: Db,
   projectId: string,
@@ -27,10 +27,10 @@ export async function endpointsOfProject(
   );
   const grouped = await groupsOfProject(db, projectId);
   if (single.length === 0 && grouped.length === 0) return undefined;
-  const found = new Map(single.map((row) => [row.id, row]));
+  const byId = new Map(single.map((row) => [row.id, row]));
   for (const group of grouped)
-    for (const row of await endpointsOfGroup(db, group)) found.set(row.id, row);
-  return [...found.values()];
+    for (const row of await endpointsOfGroup(db, group)) byId.set(row.id, row);
+  return [...byId.values()];
 }
 
 const groupsOfProject = (db: Db, projectId: string): Promise<EndpointGroupRow[]> =>
@@ -67,26 +67,26 @@ const groupRoutes = (core: IdentityCore) =>
     }),
     listing: { filters: { name: 'text' }, sortKeys: ['id', 'name'], defaultSort: 'name' },
     view: (row) => ({ ...row, filters: JSON.parse(row.filters) }),
-    fresh: (given) => {
-      if (Object.keys(given.filters).length === 0)
+    fresh: (input) => {
+      if (Object.keys(input.filters).length === 0)
         throw identityFailure('schema-invalid', {
           detail: 'filters field is required and cannot be empty',
         });
       return {
         id: core.newId(),
-        name: given.name,
-        description: given.description ?? null,
-        filters: JSON.stringify(given.filters),
+        name: input.name,
+        description: input.description ?? null,
+        filters: JSON.stringify(input.filters),
       };
     },
-    changed: (before, given) => ({
+    changed: (before, input) => ({
       ...before,
-      name: given.name ?? before.name,
-      description: fields.changed(given.description, before.description),
+      name: input.name ?? before.name,
+      description: fields.changed(input.description, before.description),
       filters:
-        given.filters === undefined
+        input.filters === undefined
           ? before.filters
-          : JSON.stringify({ ...fields.parseExtra(before.filters), ...given.filters }),
+          : JSON.stringify({ ...fields.parseExtra(before.filters), ...input.filters }),
     }),
   });
 
@@ -105,11 +105,11 @@ function associationRoutes(
   },
 ): Route<IdentityCaller>[] {
   const { db } = core;
-  const things = of.column === 'endpoint_id' ? endpoints : groups;
+  const table = of.column === 'endpoint_id' ? endpoints : groups;
   const pair = async (request: Request, from: Db) => {
     const id = parameter(request, of.column);
     const projectId = parameter(request, 'project_id');
-    await things.get(from, id);
+    await table.get(from, id);
     await projects.get(from, projectId);
     return { id, projectId };
   };
@@ -150,10 +150,10 @@ function associationRoutes(
       handle: async (request) => {
         await core.change(async (transaction) => {
           const both = await pair(request, transaction);
-          const gone = await sql`delete from ${sql.table(of.table)} where ${where(both)}`.execute(
+          const deleted = await sql`delete from ${sql.table(of.table)} where ${where(both)}`.execute(
             transaction,
           );
-          if (gone.numAffectedRows === 0n) throw missing(request);
+          if (deleted.numAffectedRows === 0n) throw missing(request);
         });
         return { status: 204 };
       },

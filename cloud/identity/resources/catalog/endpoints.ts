@@ -1,4 +1,4 @@
-/** Endpoints: where a service is reached, in a region, for the public or inside. */
+/** Routes of endpoints: the URL of a service for one region and interface. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import type { IdentityCaller } from '../../caller.ts';
@@ -41,23 +41,23 @@ export function endpointRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       defaultSort: 'id',
     },
     view: endpointView,
-    fresh: async (given, _request, transaction) => ({
+    fresh: async (input, _request, transaction) => ({
       id: core.newId(),
-      service_id: given.service_id,
-      interface: given.interface,
-      region_id: (await regionOf(given, transaction)) ?? null,
-      url: given.url,
-      enabled: given.enabled === false ? 0 : 1,
-      extra: JSON.stringify(fields.extraOf(given, known)),
+      service_id: input.service_id,
+      interface: input.interface,
+      region_id: (await regionOf(input, transaction)) ?? null,
+      url: input.url,
+      enabled: input.enabled === false ? 0 : 1,
+      extra: JSON.stringify(fields.extraOf(input, known)),
     }),
-    changed: async (before, given, transaction) => ({
+    changed: async (before, input, transaction) => ({
       ...before,
-      service_id: given.service_id ?? before.service_id,
-      interface: given.interface ?? before.interface,
-      region_id: fields.changed(await regionOf(given, transaction), before.region_id),
-      url: given.url ?? before.url,
-      enabled: fields.changedFlag(given.enabled, before.enabled),
-      extra: fields.mergeExtra(before.extra, fields.extraOf(given, known)),
+      service_id: input.service_id ?? before.service_id,
+      interface: input.interface ?? before.interface,
+      region_id: fields.changed(await regionOf(input, transaction), before.region_id),
+      url: input.url ?? before.url,
+      enabled: fields.changedFlag(input.enabled, before.enabled),
+      extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
     }),
     check: async (row, _before, transaction) => {
       const missing = (attribute: string) =>
@@ -72,14 +72,14 @@ export function endpointRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   });
 }
 
-/** A region named the old way, by `region`, is made when it is not there, as upstream does. */
+/** As in Keystone, the legacy `region` field creates the region if it does not exist. */
 async function regionOf(
-  given: { readonly region?: string | null; readonly region_id?: string | null },
+  input: { readonly region?: string | null; readonly region_id?: string | null },
   transaction: Tx,
 ): Promise<string | null | undefined> {
-  const { region: name } = given;
-  if (given.region_id !== undefined || name === undefined || name === null)
-    return given.region_id === undefined ? name : given.region_id;
+  const { region: name } = input;
+  if (input.region_id !== undefined || name === undefined || name === null)
+    return input.region_id === undefined ? name : input.region_id;
   await transaction
     .insertInto('identity_region')
     .values({ id: name, description: '', parent_region_id: null, extra: '{}' })

@@ -1,4 +1,4 @@
-/** Policies as documents that services may fetch, and which endpoint, service or region each is for (OS-ENDPOINT-POLICY). */
+/** Policy documents, and their associations with endpoints and services (OS-ENDPOINT-POLICY). */
 import { sql } from 'kysely';
 import Type from 'typebox';
 import type { Method, Route } from '#cloud/api';
@@ -24,17 +24,17 @@ const policyView = ({ extra, ...row }: PolicyRow): View => ({
   ...row,
 });
 
-/** The kinds of place a policy can be for, most particular first. */
+/** The kinds of association, most specific first. */
 const kinds = [
   { name: 'endpoint', path: 'endpoints/:endpoint_id' },
   { name: 'region_and_service', path: 'services/:service_id/regions/:region_id' },
   { name: 'service', path: 'services/:service_id' },
 ] as const;
 
-type Place = Omit<PolicyAssociationRow, 'policy_id'>;
+type PolicyScope = Omit<PolicyAssociationRow, 'policy_id'>;
 
-/** The place that a URL names, when all of it is there. */
-async function placeOf(request: Request, db: Db): Promise<Place> {
+/** Fails unless the endpoint, service and region in the URL exist. */
+async function scopeOf(request: Request, db: Db): Promise<PolicyScope> {
   const { endpoint_id: endpointId, service_id: serviceId, region_id: regionId } = request.params;
   if (endpointId !== undefined) await endpoints.get(db, endpointId);
   if (serviceId !== undefined) await services.get(db, serviceId);
@@ -57,17 +57,17 @@ export function policyRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       update: fields.some({ blob: Type.Optional(blob), type: Type.Optional(type) }),
       listing: { filters: { type: 'text' }, sortKeys: ['id', 'type'], defaultSort: 'id' },
       view: policyView,
-      fresh: (given) => ({
+      fresh: (input) => ({
         id: core.newId(),
-        type: given.type,
-        blob: given.blob,
-        extra: JSON.stringify(fields.extraOf(given, known)),
+        type: input.type,
+        blob: input.blob,
+        extra: JSON.stringify(fields.extraOf(input, known)),
       }),
-      changed: (before, given) => ({
+      changed: (before, input) => ({
         ...before,
-        type: given.type ?? before.type,
-        blob: given.blob ?? before.blob,
-        extra: fields.mergeExtra(before.extra, fields.extraOf(given, known)),
+        type: input.type ?? before.type,
+        blob: input.blob ?? before.blob,
+        extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
       }),
     }),
     ...kinds.flatMap((kind) => associationRoutes(core, kind)),
@@ -107,7 +107,7 @@ function associationRoutes(
   const one = (
     method: Method,
     verb: string,
-    handle: (policyId: string, place: Place, request: Request) => Promise<void>,
+    handle: (policyId: string, scope: PolicyScope, request: Request) => Promise<void>,
   ) =>
     route({
       method,
@@ -115,16 +115,16 @@ function associationRoutes(
       policy: `identity:${verb}_policy_association_for_${kind.name}`,
       handle: async (request) => {
         const policy = await policies.get(db, parameter(request, 'policy_id'));
-        await handle(policy.id, await placeOf(request, db), request);
+        await handle(policy.id, await scopeOf(request, db), request);
         return { status: 204 };
       },
     });
   return [
-    one('PUT', 'create', async (policyId, place) => {
+    one('PUT', 'create', async (policyId, scope) => {
       await core.change((transaction) =>
         transaction
           .insertInto('identity_policy_association')
-          .values({ policy_id: policyId, ...place })
+          .values({ policy_id: policyId, ...scope })
           .onConflict((conflict) =>
             conflict.columns(['endpoint_id', 'service_id', 'region_id']).doUpdateSet({
               policy_id: policyId,
@@ -133,38 +133,38 @@ function associationRoutes(
           .execute(),
       );
     }),
-    one('GET', 'check', async (policyId, place) => {
-      if ((await policyAt(db, place)) !== policyId) throw notFound('policy association', policyId);
+    one('GET', 'check', async (policyId, scope) => {
+      if ((await policyAt(db, scope)) !== policyId) throw notFound('policy association', policyId);
     }),
-    one('DELETE', 'delete', async (policyId, place) => {
+    one('DELETE', 'delete', async (policyId, scope) => {
       await core.change((transaction) =>
         transaction
           .deleteFrom('identity_policy_association')
-          .where((where) => where.and({ policy_id: policyId, ...place }))
+          .where((where) => where.and({ policy_id: policyId, ...scope }))
           .execute(),
       );
     }),
   ];
 }
 
-async function policyAt(db: Db, place: Place): Promise<string | undefined> {
+async function policyAt(db: Db, scope: PolicyScope): Promise<string | undefined> {
   const row = await db
     .selectFrom('identity_policy_association')
     .select('policy_id')
-    .where((where) => where.and(place))
+    .where((where) => where.and(scope))
     .executeTakeFirst();
   return row?.policy_id;
 }
 
-/** The endpoint's own, else its service's in its region or a region around that, else its service's. */
+/** The endpoint's policy, else the service's in the nearest region, else the service's. */
 async function policyInForce(db: Db, row: EndpointRow): Promise<string | undefined> {
   const own = await policyAt(db, { endpoint_id: row.id, service_id: '', region_id: '' });
   if (own !== undefined) return own;
   let regionId = row.region_id;
   for (let depth = 0; regionId !== null && depth <= 32; depth++) {
-    const place = { endpoint_id: '', service_id: row.service_id, region_id: regionId };
-    const found = await policyAt(db, place);
-    if (found !== undefined) return found;
+    const scope = { endpoint_id: '', service_id: row.service_id, region_id: regionId };
+    const policyId = await policyAt(db, scope);
+    if (policyId !== undefined) return policyId;
     regionId = (await regions.find(db, regionId))?.parent_region_id ?? null;
   }
   return policyAt(db, { endpoint_id: '', service_id: row.service_id, region_id: '' });

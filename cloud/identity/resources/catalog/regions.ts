@@ -1,4 +1,4 @@
-/** Regions: where endpoints are, nested as operators like. */
+/** Routes of catalog regions, which can be nested. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { findRow } from '#cloud/state';
@@ -27,12 +27,12 @@ const create = Type.Object({ id: Type.Optional(regionId), ...shared });
 const known = ['description', 'parent_region_id'];
 
 export function regionRoutes(core: IdentityCore): Route<IdentityCaller>[] {
-  const fresh = (given: Type.Static<typeof create>): RegionRow => ({
-    // Upstream reads an empty id as none.
-    id: given.id === undefined || given.id === '' ? core.newId() : given.id,
-    description: given.description ?? '',
-    parent_region_id: given.parent_region_id ?? null,
-    extra: JSON.stringify(fields.extraOf(given, known)),
+  const fresh = (input: Type.Static<typeof create>): RegionRow => ({
+    // Keystone treats an empty ID as missing.
+    id: input.id === undefined || input.id === '' ? core.newId() : input.id,
+    description: input.description ?? '',
+    parent_region_id: input.parent_region_id ?? null,
+    extra: JSON.stringify(fields.extraOf(input, known)),
   });
   return [
     ...collectionRoutes(core, {
@@ -44,11 +44,11 @@ export function regionRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       listing: { filters: { parent_region_id: 'text' }, sortKeys: ['id'], defaultSort: 'id' },
       view: regionView,
       fresh,
-      changed: (before, given) => ({
+      changed: (before, input) => ({
         ...before,
-        description: given.description ?? before.description,
-        parent_region_id: fields.changed(given.parent_region_id, before.parent_region_id),
-        extra: fields.mergeExtra(before.extra, fields.extraOf(given, known)),
+        description: input.description ?? before.description,
+        parent_region_id: fields.changed(input.parent_region_id, before.parent_region_id),
+        extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
       }),
       check: async (row, before, transaction) => {
         const { parent_region_id: parentId } = row;
@@ -68,7 +68,7 @@ export function regionRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           throw identityFailure('forbidden', {
             why: `Unable to delete region ${row.id} because there are registered limits for it.`,
           });
-        // Tried here, so that what still needs it can be told apart from a region that is gone.
+        // Deleted here, to distinguish a region that is still in use from a missing one.
         await onForeignKey(
           () => identityFailure('forbidden', { why }),
           () => regions.remove(transaction, row.id),

@@ -1,4 +1,4 @@
-/** Services: what the cloud offers, each with its endpoints. */
+/** Routes of catalog services. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import type { IdentityCaller } from '../../caller.ts';
@@ -36,21 +36,21 @@ export function serviceRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       defaultSort: 'type',
     },
     view: serviceView,
-    fresh: (given) => ({
+    fresh: (input) => ({
       id: core.newId(),
-      type: given.type,
-      name: given.name ?? '',
-      description: given.description ?? null,
-      enabled: given.enabled === false ? 0 : 1,
-      extra: JSON.stringify(fields.extraOf(given, known)),
+      type: input.type,
+      name: input.name ?? '',
+      description: input.description ?? null,
+      enabled: input.enabled === false ? 0 : 1,
+      extra: JSON.stringify(fields.extraOf(input, known)),
     }),
-    changed: (before, given) => ({
+    changed: (before, input) => ({
       ...before,
-      type: given.type ?? before.type,
-      name: given.name ?? before.name,
-      description: fields.changed(given.description, before.description),
-      enabled: fields.changedFlag(given.enabled, before.enabled),
-      extra: fields.mergeExtra(before.extra, fields.extraOf(given, known)),
+      type: input.type ?? before.type,
+      name: input.name ?? before.name,
+      description: fields.changed(input.description, before.description),
+      enabled: fields.changedFlag(input.enabled, before.enabled),
+      extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
     }),
   });
 }

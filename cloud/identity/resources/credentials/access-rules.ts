@@ -1,4 +1,4 @@
-/** Access rules: which requests, to which service, an application credential is good for. */
+/** Access rules, which restrict an application credential to certain requests. */
 
 import type { ApiRequest, Caller, Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
@@ -23,25 +23,25 @@ export interface GivenRule {
 
 const ruleView = ({ id, service, method, path }: AccessRuleRow) => ({ id, service, method, path });
 
-/** Makes of what a body says rules that are there: by id one of the user's own, else the same one or a new one. */
+/** Resolves each rule to one of the user's, by ID or by content, and creates missing ones. */
 export async function ensureRules(
   core: IdentityCore,
   transaction: Tx,
   userId: string,
-  given: readonly GivenRule[],
+  input: readonly GivenRule[],
 ): Promise<AccessRuleRow[]> {
-  const made: AccessRuleRow[] = [];
-  for (const one of given) made.push(await ensureRule(core, transaction, userId, one));
-  return made;
+  const created: AccessRuleRow[] = [];
+  for (const one of input) created.push(await ensureRule(core, transaction, userId, one));
+  return created;
 }
 
 async function ensureRule(
   core: IdentityCore,
   transaction: Tx,
   userId: string,
-  given: GivenRule,
+  input: GivenRule,
 ): Promise<AccessRuleRow> {
-  const { id, service, method, path } = given;
+  const { id, service, method, path } = input;
   if (id !== undefined) {
     const known = await rules.find(transaction, id);
     if (known?.user_id !== userId) throw notFound('access rule', id);
@@ -57,13 +57,13 @@ async function ensureRule(
     .where((where) => where.and({ user_id: userId, service, method, path }))
     .executeTakeFirst();
   if (same !== undefined) return same;
-  const place = await nextPlace(transaction, userId);
-  const row = { id: core.newId(), user_id: userId, service, method, path, place };
+  const position = await nextPosition(transaction, userId);
+  const row = { id: core.newId(), user_id: userId, service, method, path, place: position };
   await rules.insert(transaction, row);
   return row;
 }
 
-async function nextPlace(transaction: Tx, userId: string): Promise<number> {
+async function nextPosition(transaction: Tx, userId: string): Promise<number> {
   const last = await transaction
     .selectFrom('identity_access_rule')
     .select('place')
@@ -100,8 +100,8 @@ export function accessRuleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           .selectAll()
           .where('user_id', '=', parameter(request, 'user_id'));
         for (const name of ['service', 'method', 'path'] as const) {
-          const wanted = request.query.get(name);
-          if (wanted !== null) query = query.where(name, '=', wanted);
+          const filter = request.query.get(name);
+          if (filter !== null) query = query.where(name, '=', filter);
         }
         const ordered = query.orderBy('place').orderBy('id');
         const rows = await ordered.limit(core.settings.listMax).execute();
@@ -133,7 +133,7 @@ export function accessRuleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   ];
 }
 
-/** Taking away a rule that a credential has would leave it with fewer than its owner meant, or with none. */
+/** Deleting a rule in use would silently change what its credential allows. */
 async function refuseUsed(transaction: Tx, rule: AccessRuleRow): Promise<void> {
   const credentials = await transaction
     .selectFrom('identity_application_credential')

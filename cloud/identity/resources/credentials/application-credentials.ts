@@ -1,4 +1,4 @@
-/** Application credentials: a secret that stands for a user in one project, with some of the user's roles there. */
+/** Application credentials: secrets that carry some of a user's roles in one project. */
 
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
@@ -89,7 +89,7 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
       body: createBody,
       target,
       handle: async (request) => {
-        const given = request.body.application_credential;
+        const input = request.body.application_credential;
         const { info } = callerOf(request);
         if (info.scope.kind !== 'project')
           throw identityFailure('schema-invalid', {
@@ -98,25 +98,25 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
           });
         refuseRestricted(request);
         refuseDelegation(request);
-        const roles = given.roles === undefined ? info.roles : chosen(given.roles, info.roles);
-        const secret = given.secret || randomSecret(core.random, 64);
+        const roles = input.roles === undefined ? info.roles : chosen(input.roles, info.roles);
+        const secret = input.secret || randomSecret(core.random, 64);
         const row: ApplicationCredentialRow = {
           id: core.newId(),
           user_id: info.user.id,
           project_id: info.scope.id,
-          name: given.name,
-          description: given.description ?? null,
+          name: input.name,
+          description: input.description ?? null,
           secret_hash: await core.passwords.hash(secret),
-          expires_at_us: expiryOf(core, given.expires_at),
-          unrestricted: given.unrestricted === true ? 1 : 0,
+          expires_at_us: expiryOf(core, input.expires_at),
+          unrestricted: input.unrestricted === true ? 1 : 0,
           role_ids: JSON.stringify(roles.map((role) => role.id)),
           access_rules: null,
         };
-        const made = await core.change(async (transaction) => {
+        const created = await core.change(async (transaction) => {
           const rules =
-            given.access_rules === undefined
+            input.access_rules === undefined
               ? undefined
-              : await ensureRules(core, transaction, row.user_id, given.access_rules);
+              : await ensureRules(core, transaction, row.user_id, input.access_rules);
           const ids = rules && JSON.stringify(rules.map((rule) => rule.id));
           const whole = { ...row, access_rules: ids ?? null };
           await onDuplicate('application_credential', row.name, () =>
@@ -124,7 +124,7 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
           );
           return whole;
         });
-        const shown = await show(request, made);
+        const shown = await show(request, created);
         return { status: 201, body: { application_credential: { ...shown, secret } } };
       },
     }),
@@ -154,7 +154,7 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
   ];
 }
 
-/** Otherwise a leaked credential could make itself immortal. */
+/** Otherwise a leaked credential could create others that outlive it. */
 function refuseRestricted(request: Request): void {
   if (callerOf(request).info.applicationCredential?.unrestricted === false)
     throw identityFailure('forbidden-action', {
@@ -164,10 +164,10 @@ function refuseRestricted(request: Request): void {
 }
 
 function chosen(
-  wanted: readonly { readonly id?: string; readonly name?: string }[],
+  requested: readonly { readonly id?: string; readonly name?: string }[],
   held: readonly RoleRef[],
 ): readonly RoleRef[] {
-  return wanted.map((reference) => {
+  return requested.map((reference) => {
     const role = held.find((other) =>
       reference.id === undefined ? other.name === reference.name : other.id === reference.id,
     );
@@ -180,9 +180,9 @@ function chosen(
   });
 }
 
-function expiryOf(core: IdentityCore, given: string | null | undefined): number | null {
-  if (given === undefined || given === null) return null;
-  const us = parseIsoTime(given);
+function expiryOf(core: IdentityCore, input: string | null | undefined): number | null {
+  if (input === undefined || input === null) return null;
+  const us = parseIsoTime(input);
   if (us === undefined)
     throw identityFailure('schema-invalid', { detail: 'Timestamp not in expected format.' });
   if (us <= core.clock.nowUs())

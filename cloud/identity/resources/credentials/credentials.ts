@@ -1,4 +1,4 @@
-/** Credentials of users: EC2 key pairs (which are the S3 keys), and others as opaque blobs, encrypted at rest. */
+/** User credentials, encrypted at rest: EC2 key pairs (the S3 keys) and opaque blobs. */
 
 import { sql } from 'kysely';
 import Type from 'typebox';
@@ -31,7 +31,7 @@ const alphanumeric = `${upper}abcdefghijklmnopqrstuvwxyz`;
 const pick = (random: Random, from: string, count: number) =>
   Array.from({ length: count }, () => from.charAt(random.below(from.length))).join('');
 
-/** Letters and digits only: a slash or a plus sign in a secret breaks half of the tools that carry it. */
+/** Alphanumeric only, because many tools mishandle `/` and `+` in a secret. */
 export function newKeyPair(random: Random): KeyPair {
   return { accessKey: pick(random, upper, 20), secretKey: pick(random, alphanumeric, 40) };
 }
@@ -63,14 +63,10 @@ export async function insertKeyPair(
   return row;
 }
 
-/** The EC2 credential with this access key, of any user. */
 export const findByAccessKey = (db: Db, accessKey: string): Promise<CredentialRow | undefined> =>
   findRow(db, 'identity_credential', { access_hash: credentialIdOf(accessKey), type: 'ec2' });
 
-/**
- * The application credential a new key must be bound to, when the caller's token comes from one. Without this a
- * credential for reading could make, or read, a key with all roles of its user.
- */
+/** A key is bound to the application credential that created it, so it cannot gain roles. */
 export function delegatorOf(request: Request, projectId: string | null): string | undefined {
   const { info } = callerOf(request);
   refuseRestricted(request);
@@ -137,7 +133,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       policy: 'any-token',
       handle: async (request) => {
         refuseRestricted(request);
-        // Who may not read everybody's sees their own.
+        // A caller without access to all credentials sees only their own.
         const own = sql<boolean>`user_id = ${callerOf(request).userId}`;
         const page = await listRows<CredentialRow>(
           request,
@@ -237,7 +233,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         const row = await core.change(async (transaction) => {
           const before = await theCredential(request, transaction);
           const userId = credential.user_id ?? before.user_id;
-          // Nobody may give a credential to somebody else without being allowed to make one there.
+          // Reassigning a credential requires the right to create one for the new owner.
           if (
             !request.may('identity:create_credential', {
               target: { credential: { user_id: userId } },
@@ -283,7 +279,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   ];
 }
 
-/** An EC2 credential stays one that opens something. */
+/** An update must leave an EC2 credential with a usable key pair. */
 function refuseNoKey(
   before: CredentialRow,
   change: { readonly project_id?: string | null },

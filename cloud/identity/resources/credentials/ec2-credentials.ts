@@ -45,7 +45,7 @@ export function ec2Routes(core: IdentityCore): Route<IdentityCaller>[] {
   const theKey = async (request: Request, from: Db) => {
     const access = parameter(request, 'access');
     const row = await findByAccessKey(from, access);
-    // Somebody else's key is as unknown as none.
+    // Another user's key gives 404.
     const own = row?.user_id === parameter(request, 'user_id') ? row : undefined;
     return found(own, 'credential', access);
   };

@@ -1,4 +1,4 @@
-/** OAuth 1 consumers: programs that may ask users to delegate to them. */
+/** Routes of OAuth 1.0a consumers. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import type { IdentityCaller } from '../../caller.ts';
@@ -39,13 +39,13 @@ export function consumerRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       fresh: () => {
         throw identityFailure('method-not-allowed');
       },
-      changed: (before, given) => {
-        if ('secret' in given)
+      changed: (before, input) => {
+        if ('secret' in input)
           throw identityFailure('schema-invalid', { detail: 'Cannot change consumer secret' });
         return {
           ...before,
-          description: fields.changed(given.description, before.description),
-          extra: fields.mergeExtra(before.extra, fields.extraOf(given, known)),
+          description: fields.changed(input.description, before.description),
+          extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
         };
       },
     }),
@@ -63,7 +63,7 @@ export function consumerRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           extra: JSON.stringify(fields.extraOf(consumer, known)),
         };
         await core.change((transaction) => consumers.insert(transaction, row));
-        // The secret is told this once.
+        // The secret is returned only at creation.
         const view = linked(request, 'OS-OAUTH1/consumers', consumerView(row));
         return { status: 201, body: { consumer: { ...view, secret } } };
       },

@@ -22,7 +22,7 @@ const ask = (path: string, credentials: object, token = admin) =>
   call(cloud, 'POST', path, { token, body: { credentials } });
 
 describe('s3tokens', () => {
-  // From the documentation of signature version 4 in S3: "GET Object", with its published example key.
+  // The "GET Object" example of S3's Signature Version 4 documentation.
   const example = [
     'AWS4-HMAC-SHA256',
     '20130524T000000Z',
@@ -38,7 +38,7 @@ describe('s3tokens', () => {
     expect(signatureOf(Buffer.from(`${example}\nmore`), 'x')).toBeUndefined();
   });
 
-  it('says who signed, without a token to act as that user', async () => {
+  it('identifies the signer without returning a token', async () => {
     for (const text of [example, 'GET\n\n\nTue, 27 Mar 2007 19:36:42 +0000\n/bucket/object']) {
       const token = Buffer.from(text).toString('base64url');
       const signature = signatureOf(Buffer.from(text), keys.secretAccessKey);
@@ -59,7 +59,7 @@ describe('s3tokens', () => {
     expect(unknown.status).toBe(401);
   });
 
-  it('answers services and administrators only', async () => {
+  it('is available only to services and administrators', async () => {
     const credentials = { access: keys.accessKeyId, signature: 'x', token: 'eA==' };
     const tenant = await logIn(cloud, { name: 'ann', password: 'a' });
     for (const path of ['/v3/s3tokens', '/v3/ec2tokens']) {
@@ -118,7 +118,7 @@ describe('ec2tokens', () => {
     expect((await cloud.identity.validateToken(token))?.scope).toMatchObject({ name: 'site' });
   });
 
-  it('takes a signature that covers no header, as the original does', async () => {
+  it('accepts a signature that covers no header, as Keystone does', async () => {
     const scope = '20300101/r1/ec2/aws4_request';
     const params = { Action: 'Test' };
     const digest = createHash('sha256').update('POST\n/\n\n\n\n\nhash').digest('hex');
@@ -148,7 +148,7 @@ describe('ec2tokens', () => {
     expect((await ask('/v3/ec2tokens', { ...request, path: '/other' })).status).toBe(401);
   });
 
-  it('refuses one that was changed, or is old', async () => {
+  it('rejects an altered or expired request', async () => {
     const good = signedRequest();
     for (const changed of [
       { ...good, verb: 'GET' },

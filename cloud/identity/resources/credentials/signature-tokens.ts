@@ -1,6 +1,6 @@
 /**
- * `s3tokens` and `ec2tokens`: a service that received a signed request, but has no secret, asks who signed it.
- * For services and administrators only: whoever may ask could try signatures without end.
+ * `s3tokens` and `ec2tokens`, which verify a request's signature for a service without the secret.
+ * They are limited to services and administrators, since they allow guessing signatures.
  */
 import { createHash, createHmac } from 'node:crypto';
 import Type, { type Static } from 'typebox';
@@ -38,7 +38,7 @@ export function signatureTokenRoutes(
   tokens: Tokens,
   contexts: Contexts,
 ): Route<IdentityCaller>[] {
-  const issueFor = async (key: S3Access | undefined, genuine: boolean, askedAt: string) => {
+  const issueFor = async (key: S3Access | undefined, genuine: boolean, requestUrl: string) => {
     if (key === undefined || !genuine || key.scope.kind !== 'project')
       throw identityFailure('unauthorized');
     const issued = await tokens.issue({
@@ -50,7 +50,7 @@ export function signatureTokenRoutes(
         : { applicationCredentialId: key.applicationCredential.id }),
     });
     if (issued === undefined) throw identityFailure('unauthorized');
-    return { ...issued, view: await tokenView(core, issued.info, askedAt) };
+    return { ...issued, view: await tokenView(core, issued.info, requestUrl) };
   };
   return [
     route.post('/v3/s3tokens', {
@@ -62,7 +62,7 @@ export function signatureTokenRoutes(
         const text = Buffer.from(credentials.token, 'base64');
         const expected = key === undefined ? undefined : signatureOf(text, key.secretKey);
         const genuine = expected !== undefined && sameSecret(credentials.signature, expected);
-        // Without the token itself: the service learns who signed, and cannot act as that user.
+        // The token is omitted, so the service cannot act as the signer.
         return { body: { token: (await issueFor(key, genuine, request.baseUrl)).view } };
       },
     }),
@@ -91,7 +91,7 @@ export function signatureTokenRoutes(
 const hmac = (algorithm: string, key: string | Buffer, text: string | Buffer) =>
   createHmac(algorithm, key).update(text).digest();
 
-/** The signature of an S3 string to sign: version 4 says so in its first line, version 2 does not. */
+/** The first line of the string to sign distinguishes version 4 from version 2. */
 export function signatureOf(text: Buffer, secret: string): string | undefined {
   const whole = text.toString('utf8');
   if (!whole.startsWith('AWS4')) return hmac('sha1', secret, text).toString('base64');
@@ -117,7 +117,7 @@ function isGenuine(credentials: Ec2Credentials, secret: string): boolean {
   });
 }
 
-/** Version 4 by headers or query, version 2 by query. The older two sign no more than a hash of MD5's time, and are refused. */
+/** Version 4 by headers or query, and version 2 by query. The insecure 0 and 1 are rejected. */
 function ec2SignatureOf(credentials: Ec2Credentials, secret: string): string | undefined {
   const { params = {}, headers = {} } = credentials;
   const authorization = headerOf(headers, 'authorization');
@@ -147,7 +147,7 @@ function fourthVersion(
       ? params[`X-Amz-${name}`]
       : new RegExp(`${name}=([^, ]+)`).exec(authorization)?.[1];
   const [, ...scope] = (field('Credential') ?? '').split('/');
-  // Keystone takes a signature of no headers at all, too.
+  // Keystone also accepts a signature that covers no headers.
   const signed = (field('SignedHeaders') ?? '').split(';').filter((name) => name !== '');
   const date = headerOf(headers, 'x-amz-date') ?? params['X-Amz-Date'] ?? '';
   const [day = '', region = '', service = '', end] = scope;
@@ -192,7 +192,7 @@ function canonicalQuery(params: Readonly<Record<string, string>>, without: strin
 
 const ttlUs = 15 * 60 * 1e6;
 
-/** A request that carries its time is good for a quarter of an hour. */
+/** A request with a timestamp is valid for 15 minutes. */
 function refuseOld(core: IdentityCore, credentials: Ec2Credentials): void {
   const { params = {}, headers = {} } = credentials;
   const time = params.Timestamp ?? headerOf(headers, 'x-amz-date') ?? params['X-Amz-Date'];

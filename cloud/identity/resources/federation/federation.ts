@@ -1,4 +1,4 @@
-/** Protocols of identity providers (OS-FEDERATION), and the log-in by one. */
+/** Protocols of identity providers (OS-FEDERATION), and the federated login route. */
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { deleteRows, findRow, insertRows, sortedRows } from '#cloud/state';
@@ -56,19 +56,19 @@ function protocolRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       policy: 'identity:create_protocol',
       body: Type.Object({ protocol: newProtocol }),
       handle: async (request) => {
-        const given = request.body.protocol;
+        const input = request.body.protocol;
         const row = await core.change(async (transaction) => {
           const { id } = await theProvider(request, transaction);
-          const made: ProtocolRow = {
+          const created: ProtocolRow = {
             idp_id: id,
             id: parameter(request, 'protocol_id'),
-            mapping_id: given.mapping_id,
-            remote_id_attribute: given.remote_id_attribute ?? null,
+            mapping_id: input.mapping_id,
+            remote_id_attribute: input.remote_id_attribute ?? null,
           };
-          await onDuplicate('federated_protocol', made.id, () =>
-            insertRows(transaction, 'identity_protocol', made),
+          await onDuplicate('federated_protocol', created.id, () =>
+            insertRows(transaction, 'identity_protocol', created),
           );
-          return made;
+          return created;
         });
         return { status: 201, body: { protocol: show(request, row) } };
       },
@@ -91,14 +91,14 @@ function protocolRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         ),
       }),
       handle: async (request) => {
-        const given = request.body.protocol;
+        const input = request.body.protocol;
         const row = await core.change(async (transaction) => {
           const before = await theProtocol(request, transaction);
           const after = {
             ...before,
-            mapping_id: given.mapping_id ?? before.mapping_id,
+            mapping_id: input.mapping_id ?? before.mapping_id,
             remote_id_attribute: fields.changed(
-              given.remote_id_attribute,
+              input.remote_id_attribute,
               before.remote_id_attribute,
             ),
           };
@@ -131,7 +131,7 @@ function authRoutes(core: IdentityCore, logIns: FederatedLogIns): Route<Identity
     route({
       method,
       path: `${base}/identity_providers/:idp_id/protocols/:protocol_id/auth`,
-      // The provider's token is the proof.
+      // The provider's token authenticates the request.
       policy: 'public',
       handle: async (request) => {
         const bearer = /^Bearer +(\S+)$/i.exec(request.headers.authorization ?? '')?.[1];

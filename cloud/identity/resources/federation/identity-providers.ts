@@ -1,4 +1,4 @@
-/** Identity providers (OS-FEDERATION): who may vouch for users, by which issuers, in which domain. */
+/** Routes of identity providers (OS-FEDERATION), with their issuers and domains. */
 import { sql } from 'kysely';
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
@@ -39,7 +39,7 @@ function providerView(row: ProviderRow): View {
   };
 }
 
-/** A provider's issuers are its own: two that share one could answer for each other's users. */
+/** Providers that shared an issuer could authenticate each other's users. */
 async function refuseSharedIssuers(row: ProviderRow, transaction: Tx): Promise<void> {
   const mine: unknown = JSON.parse(row.remote_ids);
   const others = await providers.list(transaction, sql<boolean>`id <> ${row.id}`);
@@ -53,10 +53,10 @@ async function refuseSharedIssuers(row: ProviderRow, transaction: Tx): Promise<v
 }
 
 export function providerRoutes(core: IdentityCore): Route<IdentityCaller>[] {
-  const place = 'OS-FEDERATION/identity_providers';
+  const basePath = 'OS-FEDERATION/identity_providers';
   const show = (request: Request, row: ProviderRow) => {
-    const view = linked(request, place, providerView(row));
-    const protocols = `${request.baseUrl}/v3/${place}/${row.id}/protocols`;
+    const view = linked(request, basePath, providerView(row));
+    const protocols = `${request.baseUrl}/v3/${basePath}/${row.id}/protocols`;
     return { ...view, links: { ...Object(view.links), protocols } };
   };
   return [
@@ -74,15 +74,15 @@ export function providerRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       fresh: () => {
         throw identityFailure('method-not-allowed');
       },
-      changed: (before, given) => ({
+      changed: (before, input) => ({
         ...before,
-        enabled: fields.changedFlag(given.enabled, before.enabled),
-        description: fields.changed(given.description, before.description),
-        authorization_ttl: fields.changed(given.authorization_ttl, before.authorization_ttl),
+        enabled: fields.changedFlag(input.enabled, before.enabled),
+        description: fields.changed(input.description, before.description),
+        authorization_ttl: fields.changed(input.authorization_ttl, before.authorization_ttl),
         remote_ids:
-          given.remote_ids === undefined
+          input.remote_ids === undefined
             ? before.remote_ids
-            : JSON.stringify(given.remote_ids ?? []),
+            : JSON.stringify(input.remote_ids ?? []),
       }),
       check: (row, _before, transaction) => refuseSharedIssuers(row, transaction),
       removing: removeFederated,
@@ -92,19 +92,19 @@ export function providerRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       body: Type.Object({ identity_provider: newProvider }),
       handle: async (request) => {
         const id = parameter(request, 'idp_id');
-        const given = request.body.identity_provider;
+        const input = request.body.identity_provider;
         const row = await core.change(async (transaction) => {
-          const made: ProviderRow = {
+          const created: ProviderRow = {
             id,
-            domain_id: await domainOfProvider(core, transaction, id, given),
-            description: given.description ?? null,
-            remote_ids: JSON.stringify(given.remote_ids ?? []),
-            enabled: given.enabled === true ? 1 : 0,
-            authorization_ttl: given.authorization_ttl ?? null,
+            domain_id: await domainOfProvider(core, transaction, id, input),
+            description: input.description ?? null,
+            remote_ids: JSON.stringify(input.remote_ids ?? []),
+            enabled: input.enabled === true ? 1 : 0,
+            authorization_ttl: input.authorization_ttl ?? null,
           };
-          await refuseSharedIssuers(made, transaction);
-          await providers.insert(transaction, made);
-          return made;
+          await refuseSharedIssuers(created, transaction);
+          await providers.insert(transaction, created);
+          return created;
         });
         return { status: 201, body: { identity_provider: show(request, row) } };
       },
@@ -112,23 +112,23 @@ export function providerRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   ];
 }
 
-/** The domain whose users they are: the one named, or one of the provider's own. */
+/** The requested domain, or one that is created for the provider. */
 async function domainOfProvider(
   core: IdentityCore,
   transaction: Tx,
   id: string,
-  given: Static<typeof newProvider>,
+  input: Static<typeof newProvider>,
 ): Promise<string> {
-  const named = given.domain_id ?? undefined;
+  const named = input.domain_id ?? undefined;
   if (named !== undefined) return (await domains.get(transaction, named)).id;
-  const made = await insertDomain(core, transaction, {
+  const created = await insertDomain(core, transaction, {
     name: core.newId(),
     description: `Auto generated federated domain for Identity Provider: ${id}`,
   });
-  return made.id;
+  return created.id;
 }
 
-/** With a provider go its users: nobody else can say who they are. */
+/** A provider's users are deleted with it, since they could no longer log in. */
 async function removeFederated(row: ProviderRow, transaction: Tx): Promise<void> {
   const ofProvider = transaction
     .selectFrom('identity_federated_user')

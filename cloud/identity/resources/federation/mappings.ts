@@ -1,4 +1,4 @@
-/** Mappings (OS-FEDERATION): how a provider's claims are read. */
+/** Routes of mappings (OS-FEDERATION). */
 import Type, { type Static } from 'typebox';
 import type { Route } from '#cloud/api';
 import { type IdentityCaller, parameter, route } from '../../caller.ts';
@@ -13,7 +13,7 @@ import { linked, type View } from '../views.ts';
 const mappings = rowsOf('identity_mapping', 'mapping');
 const base = '/v3/OS-FEDERATION';
 
-/** Open, as in Keystone: openstacksdk repeats the `id`, and other clients send back the `links` that they read. */
+/** Allows extra fields, as Keystone does: clients send back `id` and `links`. */
 const newMapping = Type.Object({
   rules: mappingRules,
   schema_version: Type.Optional(Type.Union([Type.Enum(['1.0', '2.0', '3.0', '']), Type.Null()])),
@@ -21,7 +21,7 @@ const newMapping = Type.Object({
 
 const mappingView = (row: MappingRow): View => ({ ...row, rules: JSON.parse(row.rules) });
 
-/** Expressions that do not compile would refuse every login; better said now. */
+/** An invalid regular expression would fail every login, so it is rejected here. */
 function checkMapping({ rules, schema_version: version }: Static<typeof newMapping>): void {
   if (version && version !== '1.0')
     throw identityFailure('not-implemented', { what: 'A mapping schema_version other than 1.0' });
@@ -56,9 +56,9 @@ export function mappingRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       fresh: () => {
         throw identityFailure('method-not-allowed');
       },
-      changed: (before, given) => {
-        checkMapping(given);
-        return { ...before, rules: JSON.stringify(given.rules) };
+      changed: (before, input) => {
+        checkMapping(input);
+        return { ...before, rules: JSON.stringify(input.rules) };
       },
     }),
     route.put(`${base}/mappings/:mapping_id`, {

@@ -1,4 +1,4 @@
-/** Service providers (OS-FEDERATION): other clouds that take this one's users. Listed in tokens, for clients to find. */
+/** Service providers (OS-FEDERATION): other clouds that accept this one's users. */
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
@@ -12,13 +12,13 @@ import { linked, type View } from '../views.ts';
 const rows = rowsOf('identity_service_provider', 'service provider');
 
 export async function enabledServiceProviders(db: Db): Promise<View[]> {
-  const found = await db
+  const rows = await db
     .selectFrom('identity_service_provider')
     .select(['id', 'auth_url', 'sp_url'])
     .where('enabled', '=', 1)
     .orderBy('id')
     .execute();
-  return found;
+  return rows;
 }
 
 const shared = {
@@ -30,13 +30,13 @@ const create = closedObject({ ...shared, auth_url: fields.url, sp_url: fields.ur
 const view = (row: ServiceProviderRow): View => ({ ...row, enabled: row.enabled === 1 });
 
 export function serviceProviderRoutes(core: IdentityCore): Route<IdentityCaller>[] {
-  const fresh = (given: Type.Static<typeof create>, id: string): ServiceProviderRow => ({
+  const fresh = (input: Type.Static<typeof create>, id: string): ServiceProviderRow => ({
     id,
-    auth_url: given.auth_url,
-    sp_url: given.sp_url,
-    description: given.description ?? null,
-    relay_state_prefix: given.relay_state_prefix ?? 'ss:mem:',
-    enabled: given.enabled === true ? 1 : 0,
+    auth_url: input.auth_url,
+    sp_url: input.sp_url,
+    description: input.description ?? null,
+    relay_state_prefix: input.relay_state_prefix ?? 'ss:mem:',
+    enabled: input.enabled === true ? 1 : 0,
   });
   return [
     ...collectionRoutes(core, {
@@ -61,14 +61,14 @@ export function serviceProviderRoutes(core: IdentityCore): Route<IdentityCaller>
         defaultSort: 'id',
       },
       view,
-      fresh: (given) => fresh(given, core.newId()),
-      changed: (before, given) => ({
+      fresh: (input) => fresh(input, core.newId()),
+      changed: (before, input) => ({
         ...before,
-        auth_url: given.auth_url ?? before.auth_url,
-        sp_url: given.sp_url ?? before.sp_url,
-        description: fields.changed(given.description, before.description),
-        relay_state_prefix: given.relay_state_prefix ?? before.relay_state_prefix,
-        enabled: fields.changedFlag(given.enabled, before.enabled),
+        auth_url: input.auth_url ?? before.auth_url,
+        sp_url: input.sp_url ?? before.sp_url,
+        description: fields.changed(input.description, before.description),
+        relay_state_prefix: input.relay_state_prefix ?? before.relay_state_prefix,
+        enabled: fields.changedFlag(input.enabled, before.enabled),
       }),
     }),
     route.put('/v3/OS-FEDERATION/service_providers/:sp_id', {

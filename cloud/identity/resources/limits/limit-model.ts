@@ -1,11 +1,11 @@
-/** The strict two-level model: a project's limit is never above its domain's, whichever of the two is written. */
+/** The strict two-level limit model: a project's limit never exceeds its domain's. */
 
 import { findRow } from '#cloud/state';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
 import type { FullLimit } from '../../tables.ts';
 
-/** Refuses limits that do not fit those above and below them, those of the same request included. */
+/** Checks each limit against its parent and children, including those in the same request. */
 export async function refuseUnfit(
   core: IdentityCore,
   rows: readonly FullLimit[],
@@ -23,7 +23,7 @@ export async function refuseUnfit(
 }
 
 interface Besides {
-  /** What the domain allows: its own limit, or the registered default. */
+  /** The domain's own limit, or the registered default. */
   readonly domain: number | undefined;
   readonly projects: readonly number[];
 }

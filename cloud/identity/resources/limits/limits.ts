@@ -1,4 +1,4 @@
-/** Limits: how much of a service's resource a project or domain may have, of which `registered_limits` are the defaults. */
+/** Unified limits of projects and domains, which override the registered limits. */
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { findRow, findRows, insertRows } from '#cloud/state';
@@ -88,7 +88,7 @@ export function limitRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         body: {
           model: {
             name: core.settings.limitModel,
-            description: modelsSaid[core.settings.limitModel],
+            description: modelDescriptions[core.settings.limitModel],
           },
         },
       }),
@@ -111,17 +111,17 @@ export function limitRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       body: Type.Object({ limits: Type.Array(newLimit, { minItems: 1, maxItems: 1000 }) }),
       handle: async (request) => {
         const rows = await core.change(async (transaction) => {
-          const made: FullLimit[] = [];
-          for (const given of request.body.limits)
-            made.push(await limitFrom(core, given, transaction));
-          await refuseUnfit(core, made, transaction);
-          for (const row of made) {
+          const created: FullLimit[] = [];
+          for (const input of request.body.limits)
+            created.push(await limitFrom(core, input, transaction));
+          await refuseUnfit(core, created, transaction);
+          for (const row of created) {
             const { service_id: _, region_id: __, resource_name: name, ...stored } = row;
             await onDuplicate('limit', name, () =>
               insertRows(transaction, 'identity_limit', stored),
             );
           }
-          return made;
+          return created;
         });
         return { status: 201, body: { limits: rows.map((row) => show(request, row)) } };
       },
@@ -174,17 +174,17 @@ export function limitRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   ];
 }
 
-const modelsSaid = {
+const modelDescriptions = {
   flat: 'Limit enforcement and validation does not take project hierarchy into consideration.',
   strict_two_level: 'This model requires project hierarchy never exceeds a depth of two',
 } as const;
 
-/** A system sees all limits, a domain its own and its projects', a project its own. */
+/** System scope sees all limits, domain scope those within the domain, a project its own. */
 async function visibleTo(request: Request, db: Db): Promise<(targetId: string) => boolean> {
   const { scope } = callerOf(request).info;
   if (scope.kind === 'system') return () => true;
   if (scope.kind === 'project') {
-    // Administrators of the cloud work in a project, here as everywhere.
+    // The cloud's administrators have project-scoped tokens.
     if (request.may('admin_required')) return () => true;
     return (targetId) => targetId === scope.id;
   }
@@ -196,12 +196,12 @@ async function visibleTo(request: Request, db: Db): Promise<(targetId: string) =
 
 async function limitFrom(
   core: IdentityCore,
-  given: Static<typeof newLimit>,
+  input: Static<typeof newLimit>,
   db: Db,
 ): Promise<FullLimit> {
   const refuse = (attribute: string) =>
     identityFailure('schema-invalid', { detail: `Expecting to find valid ${attribute} in limit.` });
-  const { project_id: projectId, domain_id: domainId } = given;
+  const { project_id: projectId, domain_id: domainId } = input;
   const targetId = projectId ?? domainId;
   if (targetId === undefined || (projectId !== undefined && domainId !== undefined))
     throw refuse('project_id or domain_id');
@@ -209,9 +209,9 @@ async function limitFrom(
   if (target === undefined) throw refuse(projectId === undefined ? 'domain_id' : 'project_id');
   if (domainId !== undefined && target.is_domain === 0) throw refuse('domain_id');
   const registered = await findRow(db, 'identity_registered_limit', {
-    service_id: given.service_id,
-    region_id: given.region_id ?? '',
-    resource_name: given.resource_name,
+    service_id: input.service_id,
+    region_id: input.region_id ?? '',
+    resource_name: input.resource_name,
   });
   if (registered === undefined)
     throw identityFailure('forbidden', {
@@ -222,8 +222,8 @@ async function limitFrom(
     registered_limit_id: registered.id,
     target_type: target.is_domain === 1 ? 'domain' : 'project',
     target_id: target.id,
-    description: given.description ?? null,
-    resource_limit: given.resource_limit,
+    description: input.description ?? null,
+    resource_limit: input.resource_limit,
     service_id: registered.service_id,
     region_id: registered.region_id,
     resource_name: registered.resource_name,

@@ -1,4 +1,4 @@
-/** Registered limits: what everybody may have of a resource, unless a limit says otherwise. */
+/** Registered limits: the default limit of each resource. */
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { findRow } from '#cloud/state';
@@ -71,14 +71,14 @@ export function registeredLimitRoutes(core: IdentityCore): Route<IdentityCaller>
         registered_limits: Type.Array(newOne, { minItems: 1, maxItems: 1000 }),
       }),
       handle: async (request) => {
-        const made = request.body.registered_limits.map((given) => rowFrom(core, given));
+        const created = request.body.registered_limits.map((input) => rowFrom(core, input));
         await core.change(async (transaction) => {
-          for (const row of made) {
-            await refuseUnknownPlace(row, transaction);
+          for (const row of created) {
+            await refuseUnknownServiceOrRegion(row, transaction);
             await rows.insert(transaction, row, row.resource_name);
           }
         });
-        const views = made.map((row) => show(request, row));
+        const views = created.map((row) => show(request, row));
         return { status: 201, body: { registered_limits: views } };
       },
     }),
@@ -92,20 +92,20 @@ export function registeredLimitRoutes(core: IdentityCore): Route<IdentityCaller>
       policy: 'identity:update_registered_limit',
       body: Type.Object({ registered_limit: change }),
       handle: async (request) => {
-        const given = request.body.registered_limit;
+        const input = request.body.registered_limit;
         const row = await core.change(async (transaction) => {
           const before = await theRow(request, transaction);
-          refuseOtherId(given, before.id);
+          refuseOtherId(input, before.id);
           await refuseUsed(before, transaction);
           const after = {
             ...before,
-            service_id: given.service_id ?? before.service_id,
-            region_id: given.region_id === undefined ? before.region_id : (given.region_id ?? ''),
-            resource_name: given.resource_name ?? before.resource_name,
-            default_limit: given.default_limit ?? before.default_limit,
-            description: fields.changed(given.description, before.description),
+            service_id: input.service_id ?? before.service_id,
+            region_id: input.region_id === undefined ? before.region_id : (input.region_id ?? ''),
+            resource_name: input.resource_name ?? before.resource_name,
+            default_limit: input.default_limit ?? before.default_limit,
+            description: fields.changed(input.description, before.description),
           };
-          await refuseUnknownPlace(after, transaction);
+          await refuseUnknownServiceOrRegion(after, transaction);
           await rows.update(transaction, after, after.resource_name);
           return after;
         });
@@ -126,16 +126,16 @@ export function registeredLimitRoutes(core: IdentityCore): Route<IdentityCaller>
   ];
 }
 
-const rowFrom = (core: IdentityCore, given: Static<typeof newOne>): RegisteredLimitRow => ({
+const rowFrom = (core: IdentityCore, input: Static<typeof newOne>): RegisteredLimitRow => ({
   id: core.newId(),
-  service_id: given.service_id,
-  region_id: given.region_id ?? '',
-  resource_name: given.resource_name,
-  description: given.description ?? null,
-  default_limit: given.default_limit,
+  service_id: input.service_id,
+  region_id: input.region_id ?? '',
+  resource_name: input.resource_name,
+  description: input.description ?? null,
+  default_limit: input.default_limit,
 });
 
-async function refuseUnknownPlace(row: RegisteredLimitRow, db: Db): Promise<void> {
+async function refuseUnknownServiceOrRegion(row: RegisteredLimitRow, db: Db): Promise<void> {
   const refuse = (attribute: string) =>
     identityFailure('schema-invalid', {
       detail: `Expecting to find valid ${attribute} in registered_limit.`,

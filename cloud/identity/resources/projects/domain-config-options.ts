@@ -1,4 +1,4 @@
-/** The options a domain may set for itself, with upstream's defaults. */
+/** Domain configuration options, with Keystone's defaults. */
 import { identityFailure } from '../../failures.ts';
 
 export type Config = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
@@ -65,7 +65,7 @@ const sensitive: Readonly<Record<string, readonly string[]>> = { ldap: ['passwor
 export const isSensitive = (group: string, option: string): boolean =>
   sensitive[group]?.includes(option) === true;
 
-/** Values that would be taken and do nothing. */
+/** Values that would have no effect. */
 const without: Readonly<Record<string, RegExp>> = {
   query_scope: /^(one|sub)$/,
   alias_dereferencing: /^(default|never)$/,

@@ -1,4 +1,4 @@
-/** Domain configuration in the state: a row an option, encrypted when it is a secret. */
+/** Stored domain configuration: one row per option, encrypted if it is sensitive. */
 
 import { insertRows, sortedRows } from '#cloud/state';
 import type { Db, IdentityCore, Tx } from '../../core.ts';

@@ -1,4 +1,4 @@
-/** Configuration of a domain over the API: which directory its users are in, and how to read it. */
+/** Routes of domain configuration, which selects and configures a domain's LDAP directory. */
 import Type from 'typebox';
 import type { Method, Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
@@ -133,23 +133,23 @@ function authorizeRead(request: Request): void {
   if (!request.may(action)) throw identityFailure('forbidden-action', { action });
 }
 
-/** Of the default domain, the password rules in force. */
+/** The `security_compliance` options, which only the default domain has. */
 function rules(settings: IdentitySettings, domainId: string, option: string | undefined): object {
   if (domainId !== 'default')
     throw refuse(
       'Reading security compliance information for any domain other than the default domain is not allowed or supported.',
     );
-  const said = {
+  const values = {
     password_regex: settings.passwordRegex === '' ? null : settings.passwordRegex,
     password_regex_description:
       settings.passwordRegexDescription === '' ? null : settings.passwordRegexDescription,
   };
-  if (option === undefined) return { security_compliance: said };
-  if (!Object.hasOwn(said, option))
+  if (option === undefined) return { security_compliance: values };
+  if (!Object.hasOwn(values, option))
     throw refuse(
       'Reading security compliance values other than password_regex and password_regex_description is not allowed.',
     );
-  return { [option]: Reflect.get(said, option) };
+  return { [option]: Reflect.get(values, option) };
 }
 
 interface Part {
@@ -158,29 +158,29 @@ interface Part {
   readonly option: string | undefined;
 }
 
-/** All of a configuration, a group of it, or one option; what is not there is a 404. */
+/** Selects the whole configuration, a group or an option; fails with 404 if it is missing. */
 function partOf(config: Config, { domainId, name, option }: Part): object {
   const missing = (what: string) => identityFailure('config-missing', { what, domain: domainId });
   if (name === undefined) {
     if (Object.keys(config).length === 0) throw missing('any options');
     return config;
   }
-  const found = config[name];
+  const group = config[name];
   if (option !== undefined) {
-    if (found === undefined || !Object.hasOwn(found, option))
+    if (group === undefined || !Object.hasOwn(group, option))
       throw missing(`option ${option} in group ${name}`);
-    return { [option]: found[option] };
+    return { [option]: group[option] };
   }
-  if (found === undefined) throw missing(`group ${name}`);
-  return { [name]: found };
+  if (group === undefined) throw missing(`group ${name}`);
+  return { [name]: group };
 }
 
-/** A PATCH of a part names that part and nothing else. */
+/** A PATCH of a group or option may contain only that part. */
 function changesOf(
   { group: name, option }: Readonly<Record<string, string>>,
-  given: Readonly<Record<string, unknown>>,
+  input: Readonly<Record<string, unknown>>,
 ): Config {
-  const keys = Object.keys(given);
+  const keys = Object.keys(input);
   const only = option ?? name;
   if (only !== undefined && (keys.length !== 1 || keys[0] !== only))
     throw refuse(
@@ -188,14 +188,14 @@ function changesOf(
         ? `Trying to update group ${name}, so that, and only that, group must be specified in the config`
         : `Trying to update option ${option} in group ${name}, so that, and only that, option must be specified  in the config`,
     );
-  const groups = option !== undefined && name !== undefined ? { [name]: given } : given;
-  const made: Record<string, Record<string, unknown>> = {};
+  const groups = option !== undefined && name !== undefined ? { [name]: input } : input;
+  const created: Record<string, Record<string, unknown>> = {};
   for (const [key, entry] of Object.entries(groups)) {
     if (typeof entry !== 'object' || entry === null || Array.isArray(entry))
       throw refuse(`group ${key} must be an object`);
-    made[key] = { ...entry };
+    created[key] = { ...entry };
   }
-  return made;
+  return created;
 }
 
 function refuseUnsupported(config: Config): void {
@@ -209,6 +209,6 @@ function refuseUnsupported(config: Config): void {
   }
 }
 
-/** The whole of a domain's configuration, secrets included; nothing when it has none. For the directory's driver. */
+/** Includes secrets, for the LDAP driver. Undefined if the domain has no configuration. */
 export const configOf = (core: IdentityCore, db: Db, domainId: string): Promise<Config> =>
   new ConfigRows(core).read(db, domainId, 'all');

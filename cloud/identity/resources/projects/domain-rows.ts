@@ -1,4 +1,4 @@
-/** Rows of domains: projects that are their own root. */
+/** Rows of domains, which are stored as root projects. */
 
 import { deleteRows, findRows } from '#cloud/state';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
@@ -13,7 +13,7 @@ import { removeProject } from './project-rows.ts';
 
 export const defaultDomainId = 'default';
 
-/** Projects that are none are not domains. */
+/** Finds only rows with `is_domain`. */
 export class DomainRows extends Rows<ProjectRow> {
   override async find(db: Db, id: string): Promise<ProjectRow | undefined> {
     const row = await projects.find(db, id);
@@ -24,7 +24,7 @@ export class DomainRows extends Rows<ProjectRow> {
 export const domains = new DomainRows('identity_project', 'domain');
 export const findDomain = (db: Db, id: string) => domains.find(db, id);
 
-/** The domain that a body names; what it names and is not there is a 404, as upstream has it. */
+/** As in Keystone, an unknown domain in a request body gives 404. */
 export async function namedDomain(db: Db, id: string): Promise<ProjectRow> {
   const row = await domains.find(db, id);
   if (row === undefined) throw notFound('domain', id);
@@ -78,10 +78,10 @@ export function domainView(row: ProjectRow): View {
   };
 }
 
-/** Everything the domain owns goes with it, as upstream does it. */
+/** Deletes everything that the domain owns, as Keystone does. */
 export async function emptyDomain(transaction: Tx, row: ProjectRow): Promise<void> {
   const owned = await findRows(transaction, 'identity_project', { domain_id: row.id });
-  // Children first: a project is removed when nothing is below it any more.
+  // Projects are deleted leaves first.
   let left = owned;
   while (left.length > 0) {
     const parents = new Set(left.map((project) => project.parent_id));

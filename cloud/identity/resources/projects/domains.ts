@@ -1,4 +1,4 @@
-/** Domains: the owners of projects, users and groups. Kept as projects that are their own root. */
+/** Routes of domains, which own projects, users and groups. */
 import { sql } from 'kysely';
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
@@ -45,26 +45,26 @@ export function domainRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       return confinedTo === undefined ? [all] : [all, sql<boolean>`id = ${confinedTo}`];
     },
     keep: (view, request) => Array.isArray(view.tags) && matchesTags(view.tags, request.query),
-    fresh: (given) =>
+    fresh: (input) =>
       domainRow(core, {
-        ...given,
-        id: given.explicit_domain_id,
-        extra: fields.extraOf(given, known),
+        ...input,
+        id: input.explicit_domain_id,
+        extra: fields.extraOf(input, known),
       }),
-    changed: (before, given) => {
-      refuseImmutable(before, given, 'domain');
-      if (before.id === defaultDomainId && given.enabled === false)
+    changed: (before, input) => {
+      refuseImmutable(before, input, 'domain');
+      if (before.id === defaultDomainId && input.enabled === false)
         throw identityFailure('forbidden', {
           why: 'The default domain cannot be disabled. Disable its users or projects instead.',
         });
       return {
         ...before,
-        name: given.name?.trim() ?? before.name,
-        description: given.description ?? before.description,
-        enabled: fields.changedFlag(given.enabled, before.enabled),
-        tags: given.tags === undefined ? before.tags : JSON.stringify(given.tags),
-        options: mergeOptions(before.options, given.options),
-        extra: fields.mergeExtra(before.extra, fields.extraOf(given, known)),
+        name: input.name?.trim() ?? before.name,
+        description: input.description ?? before.description,
+        enabled: fields.changedFlag(input.enabled, before.enabled),
+        tags: input.tags === undefined ? before.tags : JSON.stringify(input.tags),
+        options: mergeOptions(before.options, input.options),
+        extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
       };
     },
     removing: async (row, transaction) => {

@@ -1,4 +1,4 @@
-/** What is above and below a project, as lists or as ids: `parents_as_list`, `subtree_as_ids` and so on. */
+/** A project's ancestors and descendants: `parents_as_list`, `subtree_as_ids` and so on. */
 import { callerOf, type Request } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
@@ -15,7 +15,7 @@ export async function hierarchyOf(
 ): Promise<View> {
   const { query } = request;
   const { db } = core;
-  const wanted = (direction: string) => {
+  const requested = (direction: string) => {
     const list = query.has(`${direction}_as_list`);
     const ids = query.has(`${direction}_as_ids`);
     if (list && ids)
@@ -26,12 +26,12 @@ export async function hierarchyOf(
   };
   const view: View = {};
   const limits = query.has('include_limits');
-  const up = wanted('parents');
+  const up = requested('parents');
   if (up !== undefined) {
     const parents = await lineageOf(db, row.id);
     view.parents = up === 'list' ? await shown(core, request, parents, limits) : idsAbove(parents);
   }
-  const down = wanted('subtree');
+  const down = requested('subtree');
   if (down !== undefined) {
     const below = await descendantsOf(db, [row.id]);
     view.subtree =
@@ -40,7 +40,7 @@ export async function hierarchyOf(
   return view;
 }
 
-/** Lists hold what the caller has a role on. */
+/** Lists include only projects in which the caller has a role. */
 async function shown(
   core: IdentityCore,
   request: Request,

@@ -1,4 +1,4 @@
-/** Rows of projects, and how they are shown. */
+/** Rows and views of projects. */
 import type { PolicyTarget } from '#cloud/api';
 import { findRow } from '#cloud/state';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
@@ -25,7 +25,7 @@ export interface NewProject {
   readonly extra?: Record<string, unknown>;
 }
 
-/** The row of a new project, once its place in the tree is seen to be good. */
+/** Validates a new project's position in the hierarchy, and returns its row. */
 export async function projectRow(
   core: IdentityCore,
   transaction: Tx,
@@ -47,7 +47,7 @@ export async function projectRow(
     throw refuse(
       `cannot create a project in a branch containing a disabled project: ${disabled.id}`,
     );
-  // A domain is the first level of the strict model's two.
+  // The domain is the first of the strict model's two levels.
   const depthMax =
     core.settings.limitModel === 'strict_two_level'
       ? Math.min(2, core.settings.projectDepthMax)
@@ -88,7 +88,7 @@ export function projectView(row: ProjectRow): View {
     domain_id: row.domain_id,
     description: row.description,
     enabled: row.enabled === 1,
-    // The root of a domain's tree is the domain itself, which upstream names as parent too.
+    // As in Keystone, the parent of a top-level project is its domain.
     parent_id: row.parent_id,
     is_domain: row.is_domain === 1,
     tags: tagsOf(row),
@@ -99,18 +99,18 @@ export const tagsOf = (row: ProjectRow): string[] => {
   const tags: unknown = JSON.parse(row.tags);
   return Array.isArray(tags) ? tags.filter((tag) => typeof tag === 'string') : [];
 };
-/** A domain acts as a project too; it is its own domain then. */
+/** A domain that acts as a project is its own domain. */
 export const projectTarget = (row: ProjectRow | undefined): PolicyTarget => ({
   target: { project: row && { id: row.id, domain_id: row.domain_id ?? row.id } },
 });
 
-/** `tags`, `tags-any`, `not-tags`, `not-tags-any`: upstream's four ways to filter by tags. */
+/** Keystone's filters `tags`, `tags-any`, `not-tags` and `not-tags-any`. */
 export function matchesTags(tags: readonly string[], query: URLSearchParams): boolean {
-  const wanted = (name: string) => query.get(name)?.split(',');
-  const all = wanted('tags');
-  const any = wanted('tags-any');
-  const notAll = wanted('not-tags');
-  const notAny = wanted('not-tags-any');
+  const requested = (name: string) => query.get(name)?.split(',');
+  const all = requested('tags');
+  const any = requested('tags-any');
+  const notAll = requested('not-tags');
+  const notAny = requested('not-tags-any');
   const has = (tag: string) => tags.includes(tag);
   if (all?.every(has) === false || any?.some(has) === false) return false;
   return notAll?.every(has) !== true && notAny?.some(has) !== true;
@@ -121,7 +121,7 @@ export async function removeProject(transaction: Tx, row: ProjectRow): Promise<v
   await projects.remove(transaction, row.id);
 }
 
-/** What hangs on a project goes before it; with children it stays. */
+/** Deletes a project's dependent rows; fails if it has child projects. */
 export async function clearProject(transaction: Tx, row: ProjectRow): Promise<void> {
   const child = await findRow(transaction, 'identity_project', { parent_id: row.id }, ['id']);
   if (child !== undefined)

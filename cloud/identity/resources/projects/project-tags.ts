@@ -1,4 +1,4 @@
-/** Tags of projects. */
+/** Routes of project tags. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';

@@ -1,4 +1,4 @@
-/** Projects: nested below a domain. */
+/** Routes of projects, which form a hierarchy within a domain. */
 import { sql } from 'kysely';
 import Type from 'typebox';
 import Value from 'typebox/value';
@@ -16,7 +16,7 @@ import { domainRow, emptyDomain } from './domain-rows.ts';
 import { hierarchyOf } from './project-hierarchy.ts';
 import { clearProject, matchesTags, projectRow, projects, projectView } from './project-rows.ts';
 
-/** Domain managers may not change a domain, or remove a project in which a more privileged user has a role. */
+/** Managers may not change a domain, or remove a project with a more privileged user. */
 async function changeTarget(
   db: Db,
   row: ProjectRow | undefined,
@@ -61,8 +61,8 @@ export function projectRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     },
     view: projectView,
     target: (row, request) => changeTarget(core.db, row, request),
-    createTarget: (given, request) => ({
-      target: { project: { domain_id: domainForNew(request, given.domain_id) } },
+    createTarget: (input, request) => ({
+      target: { project: { domain_id: domainForNew(request, input.domain_id) } },
     }),
     listTarget: (request) => ({ target: { domain_id: domainOf(request) } }),
     where: (request) => {
@@ -72,34 +72,34 @@ export function projectRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       return confinedTo === undefined ? [kind] : [kind, sql<boolean>`domain_id = ${confinedTo}`];
     },
     keep: (view, request) => Array.isArray(view.tags) && matchesTags(view.tags, request.query),
-    fresh: async (given, request, transaction) => {
-      const extra = fields.extraOf(given, known);
-      if (given.is_domain === true) return actingAsDomain(core, given, request, extra);
-      const parent = await projects.find(transaction, given.parent_id ?? '');
+    fresh: async (input, request, transaction) => {
+      const extra = fields.extraOf(input, known);
+      if (input.is_domain === true) return actingAsDomain(core, input, request, extra);
+      const parent = await projects.find(transaction, input.parent_id ?? '');
       const domainId =
-        given.domain_id ??
+        input.domain_id ??
         (parent?.is_domain === 1 ? parent.id : parent?.domain_id) ??
         domainForNew(request, undefined);
       return projectRow(core, transaction, {
-        ...given,
+        ...input,
         domainId,
-        parentId: given.parent_id ?? undefined,
+        parentId: input.parent_id ?? undefined,
         extra,
       });
     },
-    changed: async (before, given, transaction) => {
+    changed: async (before, input, transaction) => {
       const what = before.is_domain === 1 ? 'domain' : 'project';
-      refuseImmutable(before, given, what);
-      refuseMove(before, given);
-      if (given.enabled !== undefined) await refuseSplit(before, given.enabled, transaction);
+      refuseImmutable(before, input, what);
+      refuseMove(before, input);
+      if (input.enabled !== undefined) await refuseSplit(before, input.enabled, transaction);
       return {
         ...before,
-        name: given.name?.trim() ?? before.name,
-        description: given.description ?? before.description,
-        enabled: fields.changedFlag(given.enabled, before.enabled),
-        tags: given.tags === undefined ? before.tags : JSON.stringify(given.tags),
-        options: mergeOptions(before.options, given.options),
-        extra: fields.mergeExtra(before.extra, fields.extraOf(given, known)),
+        name: input.name?.trim() ?? before.name,
+        description: input.description ?? before.description,
+        enabled: fields.changedFlag(input.enabled, before.enabled),
+        tags: input.tags === undefined ? before.tags : JSON.stringify(input.tags),
+        options: mergeOptions(before.options, input.options),
+        extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
       };
     },
     removing: async (row, transaction) => {
@@ -116,33 +116,33 @@ export function projectRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   });
 }
 
-/** A root project that acts as a domain: upstream's other way to make one, for who may make domains. */
+/** Creating a project with `is_domain` creates a domain, and needs the right to do so. */
 function actingAsDomain(
   core: IdentityCore,
-  given: Type.Static<typeof create>,
+  input: Type.Static<typeof create>,
   request: Request,
   extra: Record<string, unknown>,
 ): ProjectRow {
   if (!request.may('identity:create_domain'))
     throw identityFailure('forbidden-action', { action: 'identity:create_project' });
-  if ((given.parent_id ?? null) !== null || (given.domain_id ?? null) !== null)
+  if ((input.parent_id ?? null) !== null || (input.domain_id ?? null) !== null)
     throw identityFailure('schema-invalid', {
       detail: 'only root projects are allowed to act as domains.',
     });
-  return domainRow(core, { ...given, extra });
+  return domainRow(core, { ...input, extra });
 }
 
-function refuseMove(before: ProjectRow, given: Type.Static<typeof update>): void {
+function refuseMove(before: ProjectRow, input: Type.Static<typeof update>): void {
   const refuse = (detail: string) => identityFailure('schema-invalid', { detail });
-  if (given.parent_id !== undefined && given.parent_id !== before.parent_id)
+  if (input.parent_id !== undefined && input.parent_id !== before.parent_id)
     throw identityFailure('forbidden', { why: 'Update of `parent_id` is not allowed.' });
-  if (given.domain_id !== undefined && given.domain_id !== before.domain_id)
+  if (input.domain_id !== undefined && input.domain_id !== before.domain_id)
     throw refuse('Cannot change Domain ID');
-  if (given.is_domain !== undefined && given.is_domain !== (before.is_domain === 1))
+  if (input.is_domain !== undefined && input.is_domain !== (before.is_domain === 1))
     throw refuse('Update of `is_domain` is not allowed.');
 }
 
-/** Nothing is enabled below what is not: children are disabled first, and parents enabled first. */
+/** An enabled project cannot have a disabled parent. */
 async function refuseSplit(before: ProjectRow, enabled: boolean, db: Db): Promise<void> {
   if (enabled === (before.enabled === 1) || before.is_domain === 1) return;
   const others = enabled ? await lineageOf(db, before.id) : await descendantsOf(db, [before.id]);
@@ -154,9 +154,9 @@ async function refuseSplit(before: ProjectRow, enabled: boolean, db: Db): Promis
   });
 }
 
-/** What is made without naming a domain belongs to the caller's: of the token's scope, or of the user. */
-export function domainForNew(request: Request, asked: string | null | undefined): string {
-  if (asked !== undefined && asked !== null) return asked;
+/** Defaults to the domain of the token's scope, or else to the user's. */
+export function domainForNew(request: Request, requested: string | null | undefined): string {
+  if (requested !== undefined && requested !== null) return requested;
   const { info } = callerOf(request);
   if (info.scope.kind === 'domain') return info.scope.id;
   if (info.scope.kind === 'project') return info.scope.domain.id;

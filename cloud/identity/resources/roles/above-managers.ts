@@ -1,6 +1,6 @@
 /**
- * Who stands above the managers of a domain. A manager hands out manager, member and reader; whoever changes the password of a user,
- * or the members of a group, has their roles too. So what holds more is the administrators' matter, wherever it lives.
+ * Protects users and groups with roles that a domain manager cannot grant. Changing a user's
+ * password or a group's members would give the manager those roles.
  */
 
 import type { PolicyTarget } from '#cloud/api';
@@ -20,7 +20,6 @@ async function areAbove(db: Db, assignments: readonly AssignmentRow[]): Promise<
   return roles.some((role) => rolesAbove.has(role.name));
 }
 
-/** What rules see of a user that is changed. */
 export async function userTarget(db: Db, row: UserRow | undefined): Promise<PolicyTarget> {
   if (row === undefined) return { target: {} };
   const above = await areAbove(db, await assignmentsOfUser(factsIn(db), row.id));
@@ -37,7 +36,7 @@ export async function groupTarget(db: Db, row: GroupRow | undefined) {
   return { target: { group: { id: row.id, domain_id: row.domain_id, above_managers: above } } };
 }
 
-/** Whether ending a project would take a role from somebody that a manager may not take; a domain is always above its managers. */
+/** Whether removing the project would revoke a protected role. Always true for a domain. */
 export async function endsRolesAbove(db: Db, row: ProjectRow): Promise<boolean> {
   const assignments = await findRows(db, 'identity_assignment', {
     target_type: 'project',

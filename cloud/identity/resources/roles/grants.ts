@@ -1,4 +1,4 @@
-/** Role assignments one by one: a user or group, on a project, a domain or the system, inherited or not. */
+/** Routes that grant, check and revoke roles of users and groups on projects, domains or system. */
 import type { Method, Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
@@ -98,11 +98,11 @@ function routesOfKind(core: IdentityCore, kind: GrantKind): Route<IdentityCaller
     }),
     one('DELETE', 'revoke', async (grant, roleId) => {
       await core.change(async (transaction) => {
-        const gone = await transaction
+        const deleted = await transaction
           .deleteFrom('identity_assignment')
           .where((where) => where.and({ ...grant, role_id: roleId }))
           .executeTakeFirst();
-        if (gone.numDeletedRows === 0n) throw assignmentMissing(grant, roleId);
+        if (deleted.numDeletedRows === 0n) throw assignmentMissing(grant, roleId);
       });
     }),
   ];
@@ -149,7 +149,7 @@ async function theGrant(db: Db, request: Request, kind: GrantKind): Promise<Gran
   };
 }
 
-/** A role of a domain is for the projects of that domain. On a domain it may be given anywhere, and counts in what it implies. */
+/** A domain-specific role can be granted on any domain, but only on its own domain's projects. */
 async function refuseForeignRole(db: Db, grant: Grant, roleId: string): Promise<void> {
   const role = await findRole(db, roleId);
   if (role === undefined || role.domain_id === '') return;

@@ -1,4 +1,4 @@
-/** Which roles imply which others. */
+/** Routes of implied roles (role inference rules). */
 import type { Route } from '#cloud/api';
 import { deleteRows } from '#cloud/state';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
@@ -34,7 +34,7 @@ const impliedBy = (db: Db, priorId: string): Promise<RoleRow[]> =>
     .orderBy('identity_role.name')
     .execute();
 
-/** Both roles, and that the one implies the other. */
+/** Fails unless both roles and the inference rule exist. */
 async function thePair(request: Request, db: Db): Promise<Pair> {
   const pair = await theRoles(request, db);
   const rows = await impliedBy(db, pair.prior.id);
@@ -99,7 +99,7 @@ export function impliedRoleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       policy: 'identity:get_implied_role',
       handle: async (request) => {
         const pair = await thePair(request, db);
-        // Upstream's one HEAD that answers otherwise than its GET.
+        // The only Keystone route whose HEAD status differs from its GET status.
         return request.method === 'HEAD' ? { status: 204 } : inference(request, pair);
       },
     }),

@@ -1,4 +1,4 @@
-/** Listing role assignments, as they were made or as they take effect. */
+/** Lists direct or effective role assignments. */
 
 import type { Route } from '#cloud/api';
 import { findRows } from '#cloud/state';
@@ -12,7 +12,7 @@ import type { AssignmentRow } from '../../tables.ts';
 import { findProject } from '../projects/project-rows.ts';
 import type { View } from '../views.ts';
 
-/** An assignment on its way to being shown; `links` say where it comes from. */
+/** An assignment being expanded; its links record its origin. */
 interface Effect extends AssignmentRow {
   readonly assignedTo?: AssignmentRow;
   readonly membershipOf?: string;
@@ -34,7 +34,7 @@ export function roleAssignmentRoutes(core: IdentityCore): Route<IdentityCaller>[
   ];
 }
 
-/** A tree listing is for the administrators of its root; every other one for readers of the cloud or the domain. */
+/** A subtree listing needs an administrator of its root; others a system or domain reader. */
 async function authorize(core: IdentityCore, request: Request): Promise<void> {
   const projectId = request.query.get('scope.project.id');
   const tree = isTrue(request, 'include_subtree');
@@ -94,14 +94,14 @@ async function effectsFor(core: IdentityCore, request: Request): Promise<Effect[
   );
 }
 
-/** Only what is inherited to projects, or with another word, as upstream has it, only what is not. */
-function isInherited(row: Effect, wanted: string | null): boolean {
-  if (wanted === null) return true;
+/** As in Keystone, `projects` selects inherited assignments, and other values direct ones. */
+function isInherited(row: Effect, filter: string | null): boolean {
+  if (filter === null) return true;
   const inherited = row.inherited === 1 || row.assignedTo?.inherited === 1;
-  return inherited === (wanted === 'projects');
+  return inherited === (filter === 'projects');
 }
 
-/** An assignment has one actor and one target, and taking effect it is of a user and where it counts. */
+/** Rejects filter combinations that no assignment can match. */
 function refuseContradictions(query: URLSearchParams, effective: boolean): void {
   const refuse = (detail: string) => identityFailure('schema-invalid', { detail });
   const both = (one: string, other: string) =>
@@ -120,8 +120,8 @@ function refuseContradictions(query: URLSearchParams, effective: boolean): void 
     );
 }
 
-const matches = (wanted: string | null, value: string | undefined) =>
-  wanted === null || wanted === value;
+const matches = (filter: string | null, value: string | undefined) =>
+  filter === null || filter === value;
 
 async function projectsOfDomain(core: IdentityCore, domainId: string | undefined) {
   if (domainId === undefined) return undefined;
@@ -175,13 +175,13 @@ async function implied(core: IdentityCore, effects: readonly Effect[]): Promise<
       expansions.get(effect.role_id) ?? (await expandImplied(factsIn(core.db), [effect.role_id]));
     expansions.set(effect.role_id, roles);
     for (const role of roles) {
-      const made =
+      const effectOfRole =
         role.id === effect.role_id
           ? effect
           : { ...effect, role_id: role.id, priorRoleId: effect.role_id };
-      const key = JSON.stringify([made.actor_id, made.target_type, made.target_id, role.id]);
-      // The direct assignment explains itself better than the implied one.
-      if (!result.has(key) || made.priorRoleId === undefined) result.set(key, made);
+      const key = JSON.stringify([effectOfRole.actor_id, effectOfRole.target_type, effectOfRole.target_id, role.id]);
+      // A direct assignment takes precedence over an implied one.
+      if (!result.has(key) || effectOfRole.priorRoleId === undefined) result.set(key, effectOfRole);
     }
   }
   return [...result.values()];

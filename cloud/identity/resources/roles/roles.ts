@@ -1,4 +1,4 @@
-/** Roles. */
+/** Routes of roles. */
 import { sql } from 'kysely';
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
@@ -79,28 +79,28 @@ export function roleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       target: { role: row && { domain_id: row.domain_id === '' ? undefined : row.domain_id } },
     }),
     where: (request) => {
-      // Roles of domains are listed only when asked for by domain.
+      // Domain-specific roles are listed only with a `domain_id` filter.
       const domainId = request.query.get('domain_id');
       if (domainId === null || domainId === '') return [sql<boolean>`domain_id = ''`];
       if (!request.may('identity:list_domain_roles', { target: { domain_id: domainId } }))
         throw identityFailure('forbidden-action', { action: 'identity:list_domain_roles' });
       return [];
     },
-    fresh: (given) =>
+    fresh: (input) =>
       roleRow(core, {
-        ...given,
-        domainId: given.domain_id ?? '',
-        extra: fields.extraOf(given, known),
+        ...input,
+        domainId: input.domain_id ?? '',
+        extra: fields.extraOf(input, known),
       }),
-    changed: (before, given) => {
-      refuseImmutable(before, given, 'role');
-      fields.refuseOtherDomain(before.domain_id, given.domain_id);
+    changed: (before, input) => {
+      refuseImmutable(before, input, 'role');
+      fields.refuseOtherDomain(before.domain_id, input.domain_id);
       return {
         ...before,
-        name: given.name?.trim() ?? before.name,
-        description: fields.changed(given.description, before.description),
-        options: mergeOptions(before.options, given.options),
-        extra: fields.mergeExtra(before.extra, fields.extraOf(given, known)),
+        name: input.name?.trim() ?? before.name,
+        description: fields.changed(input.description, before.description),
+        options: mergeOptions(before.options, input.options),
+        extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
       };
     },
     check: async (row, before, transaction) => {

@@ -1,13 +1,13 @@
-/** Trusts as rows. */
+/** Rows of trusts. */
 import type { Db, IdentityCore } from '../../core.ts';
 import { rowsOf } from '../rows.ts';
 
 export const trusts = rowsOf('identity_trust', 'trust');
 
-/** Takes one use of a trust that counts them; false when none is left. */
+/** Decrements `remaining_uses`; returns false if none is left. */
 export async function consumeTrust(core: IdentityCore, id: string): Promise<boolean> {
   if (!core.formerNames.isJoined) return countUse(core.db, id);
-  // Limited uses are counted at identity's home, or each region would grant them all.
+  // Uses are counted in the home region, or each region would grant them all.
   const trust = await core.db
     .selectFrom('identity_trust')
     .select('remaining_uses')

@@ -1,4 +1,4 @@
-/** What a trust may say: its fields, and that what is handed on is never more than what was given. */
+/** The schema of a trust, and the limits on redelegation. */
 
 import Type, { type Static } from 'typebox';
 import { parseIsoTime } from '#common';
@@ -35,7 +35,7 @@ export const forbid = (why: string) => identityFailure('forbidden', { why });
 
 type Terms = Pick<TrustRow, 'expires_at_us' | 'remaining_uses' | 'redelegation_count'>;
 
-/** How long, how often and how far a new trust goes. */
+/** Validates a new trust's expiry, uses and redelegation depth. */
 export async function termsOf(
   core: IdentityCore,
   trust: Given,
@@ -44,22 +44,22 @@ export async function termsOf(
   db: Db,
 ): Promise<Terms> {
   const max = core.settings.redelegationsMax;
-  const asked = trust.redelegation_count ?? undefined;
-  const redelegatable = trust.allow_redelegation === true && asked !== 0;
+  const requested = trust.redelegation_count ?? undefined;
+  const redelegatable = trust.allow_redelegation === true && requested !== 0;
   const uses = trust.remaining_uses ?? null;
-  if (redelegatable && asked !== undefined && asked > max)
-    throw forbid(`Requested redelegation depth of ${asked} is greater than allowed ${max}`);
+  if (redelegatable && requested !== undefined && requested > max)
+    throw forbid(`Requested redelegation depth of ${requested} is greater than allowed ${max}`);
   if (redelegatable && uses !== null)
     throw identityFailure('schema-invalid', {
       detail: 'remaining_uses must not be set if redelegation is allowed',
     });
   const expiresUs = expiryOf(core, trust.expires_at);
   if (parent === undefined) {
-    const count = redelegatable ? (asked ?? max) : 0;
+    const count = redelegatable ? (requested ?? max) : 0;
     return { expires_at_us: expiresUs, remaining_uses: uses, redelegation_count: count };
   }
   const left = parent.redelegation_count - 1;
-  if (redelegatable && asked !== undefined && asked !== left)
+  if (redelegatable && requested !== undefined && requested !== left)
     throw forbid(
       'Modifying "redelegation_count" upon redelegation is forbidden. Omitting this parameter is advised.',
     );
@@ -97,7 +97,7 @@ interface Beyond {
   readonly max: number;
 }
 
-/** What is handed on is never more than what was given: not longer, not wider, not deeper, not more as oneself. */
+/** A redelegated trust cannot exceed its parent's expiry, roles, depth or impersonation. */
 function refuseBeyond(above: Fact<'trust'>, { trust, expiresUs, roleIds, max }: Beyond): void {
   const depth = above.redelegation_count;
   if (depth <= 0 || depth > max)
@@ -108,8 +108,8 @@ function refuseBeyond(above: Fact<'trust'>, { trust, expiresUs, roleIds, max }: 
     );
   if (expiresUs !== null && above.expires_at_us !== null && above.expires_at_us < expiresUs)
     throw forbid('Requested expiration time is more than redelegated trust can provide');
-  const given = roleIdsOf(above);
-  if (!roleIds.every((id) => given.includes(id)))
+  const parentRoleIds = roleIdsOf(above);
+  if (!roleIds.every((id) => parentRoleIds.includes(id)))
     throw forbid('Some of requested roles are not in redelegated trust');
   if (above.impersonation === 0 && trust.impersonation)
     throw forbid(

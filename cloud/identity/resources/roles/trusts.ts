@@ -1,4 +1,4 @@
-/** Trusts (OS-TRUST): a user lets another act in a project, with some roles, as oneself or not, for a while, so often. */
+/** Trusts (OS-TRUST): a trustor delegates roles in a project to a trustee. */
 
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
@@ -22,7 +22,7 @@ import { forbid, type Given, given, termsOf } from './trust-terms.ts';
 const known = Object.keys(given.properties);
 const forbidAction = (action: string) => identityFailure('forbidden-action', { action });
 
-/** Without its roles, which lists leave out. */
+/** Omits the roles, as listings do. */
 function trustView(row: TrustRow): View {
   return {
     ...fields.parseExtra(row.extra),
@@ -46,7 +46,7 @@ const targetOf = (trust: Pick<TrustRow, 'trustor_user_id' | 'trustee_user_id'> |
 export function trustRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   const { db } = core;
   const path = '/v3/OS-TRUST/trusts';
-  // Upstream answers 404 before it looks at who asks; ids are not to be guessed.
+  // Keystone returns 404 before it checks the policy; trust IDs cannot be guessed.
   const target = async (request: Request) => targetOf(await theTrust(core, request));
   const full = async (request: Request, row: TrustRow) => {
     const held = await rolesOf(request, row, db);
@@ -70,9 +70,9 @@ export function trustRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         let rows = db.selectFrom('identity_trust').selectAll();
         if (trustor !== null) rows = rows.where('trustor_user_id', '=', trustor);
         if (trustee !== null) rows = rows.where('trustee_user_id', '=', trustee);
-        const found = await rows.orderBy('id').limit(core.settings.listMax).execute();
+        const listed = await rows.orderBy('id').limit(core.settings.listMax).execute();
         const nowUs = core.clock.nowUs();
-        const views = found
+        const views = listed
           .filter((row) => isThere(row, nowUs))
           .map((row) => linked(request, 'OS-TRUST/trusts', trustView(row)));
         return listReply(request, 'trusts', views);
@@ -85,9 +85,9 @@ export function trustRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       handle: async (request) => {
         refuseLimited(request);
         const row = await core.change(async (transaction) => {
-          const made = await newTrust(core, request, request.body.trust, transaction);
-          await trusts.insert(transaction, made);
-          return made;
+          const created = await newTrust(core, request, request.body.trust, transaction);
+          await trusts.insert(transaction, created);
+          return created;
         });
         return { status: 201, body: { trust: await full(request, row) } };
       },
@@ -105,7 +105,7 @@ export function trustRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       target,
       handle: async (request) => {
         refuseLimited(request);
-        // Those it was handed on to go with it, by their foreign key.
+        // A foreign key deletes the redelegated trusts too.
         await core.change(async (transaction) =>
           trusts.remove(transaction, parameter(request, 'trust_id')),
         );
@@ -135,7 +135,7 @@ export function trustRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   ];
 }
 
-/** A trust that is over, or used up, is one that is not there. */
+/** An expired or used-up trust counts as missing. */
 const isThere = (row: TrustRow, nowUs: number): boolean =>
   (row.expires_at_us === null || row.expires_at_us > nowUs) && row.remaining_uses !== 0;
 
@@ -156,17 +156,17 @@ async function rolesOf(request: Request, trust: TrustRow, db: Db): Promise<View[
 }
 
 function authorizeList(request: Request, trustor: string | null, trustee: string | null): void {
-  const asked =
+  const requested =
     trustor !== null
       ? 'list_trusts_for_trustor'
       : trustee !== null
         ? 'list_trusts_for_trustee'
         : 'list_trusts';
   const target = { target: { trust: { trustor_user_id: trustor, trustee_user_id: trustee } } };
-  if (!request.may(`identity:${asked}`, target)) throw forbidAction(`identity:${asked}`);
+  if (!request.may(`identity:${requested}`, target)) throw forbidAction(`identity:${requested}`);
 }
 
-/** What is for less than its user must not hand on all of it; a trust itself may be, if it says so. */
+/** A restricted token cannot create trusts, except by an allowed redelegation. */
 function refuseLimited(request: Request): void {
   const { info } = callerOf(request);
   if (info.applicationCredential !== undefined || isStandIn(info))
@@ -202,18 +202,18 @@ async function newTrust(
   };
 }
 
-/** The trust this one is handed on from, when the caller's own token is of one. */
+/** The parent of a redelegation, if the caller's token is trust-scoped. */
 async function parentOf(request: Request, db: Db): Promise<TrustRow | undefined> {
   const { trust } = callerOf(request).info;
   return trust === undefined ? undefined : trusts.get(db, trust.id);
 }
 
 async function namedRoles(
-  wanted: readonly { readonly id?: string; readonly name?: string }[],
+  requested: readonly { readonly id?: string; readonly name?: string }[],
   db: Db,
 ): Promise<string[]> {
   const ids: string[] = [];
-  for (const { id, name } of wanted) {
+  for (const { id, name } of requested) {
     if (id !== undefined) {
       ids.push(id);
       continue;
@@ -225,16 +225,16 @@ async function namedRoles(
   return [...new Set(ids)];
 }
 
-interface Wish {
+interface TrustSpec {
   readonly trust: Given;
   readonly parent: TrustRow | undefined;
   readonly projectId: string | null;
   readonly roleIds: readonly string[];
 }
 
-/** Nobody gives what they do not hold: the first trustor of the line must have every role. */
-async function refuseUnheld(core: IdentityCore, wish: Wish, db: Db): Promise<void> {
-  const { trust, parent, projectId, roleIds } = wish;
+/** The original trustor of the chain must hold every delegated role. */
+async function refuseUnheld(core: IdentityCore, spec: TrustSpec, db: Db): Promise<void> {
+  const { trust, parent, projectId, roleIds } = spec;
   if (projectId === null) {
     if (roleIds.length > 0) throw notFound('role', roleIds[0] ?? '');
     return;

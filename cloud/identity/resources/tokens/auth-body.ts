@@ -1,4 +1,4 @@
-/** What a login sends: proofs of identity, and the scope it wants. */
+/** The body of a login: authentication methods and the requested scope. */
 import Type, { type Static } from 'typebox';
 import type { Proof, WantedScope } from '../../authenticate/authenticator.ts';
 import { identityFailure } from '../../failures.ts';
@@ -46,15 +46,15 @@ export const authBody = Type.Object({
   auth: Type.Object({ identity, scope: Type.Optional(scope) }),
 });
 
-/** The proofs a login brings: every method it names must have its part. */
-export function proofsOf(given: Static<typeof identity>): Proof[] {
+/** Every listed method must have its section in the body. */
+export function proofsOf(input: Static<typeof identity>): Proof[] {
   const missing = (method: string) =>
     identityFailure('schema-invalid', { detail: `Expecting to find ${method} in identity.` });
-  return [...new Set(given.methods)].map((method): Proof => {
+  return [...new Set(input.methods)].map((method): Proof => {
     switch (method) {
       case 'password': {
-        if (given.password === undefined) throw missing(method);
-        const { password, ...user } = given.password.user;
+        if (input.password === undefined) throw missing(method);
+        const { password, ...user } = input.password.user;
         if (user.id === undefined && user.name === undefined)
           throw identityFailure('schema-invalid', {
             detail: 'Invalid input for field identity/password/user: id or name must be present.',
@@ -62,8 +62,8 @@ export function proofsOf(given: Static<typeof identity>): Proof[] {
         return { method, user, password };
       }
       case 'totp': {
-        if (given.totp === undefined) throw missing(method);
-        const { passcode, ...user } = given.totp.user;
+        if (input.totp === undefined) throw missing(method);
+        const { passcode, ...user } = input.totp.user;
         if (user.id === undefined && user.name === undefined)
           throw identityFailure('schema-invalid', {
             detail: 'Invalid input for field identity/totp/user: id or name must be present.',
@@ -71,11 +71,11 @@ export function proofsOf(given: Static<typeof identity>): Proof[] {
         return { method, user, passcode };
       }
       case 'token':
-        if (given.token === undefined) throw missing(method);
-        return { method, token: given.token.id };
+        if (input.token === undefined) throw missing(method);
+        return { method, token: input.token.id };
       case 'application_credential': {
-        if (given.application_credential === undefined) throw missing(method);
-        const { secret, user, ...credential } = given.application_credential;
+        if (input.application_credential === undefined) throw missing(method);
+        const { secret, user, ...credential } = input.application_credential;
         return { method, credential, user, secret };
       }
       default:
@@ -84,35 +84,35 @@ export function proofsOf(given: Static<typeof identity>): Proof[] {
   });
 }
 
-export function scopeOf(given: Static<typeof scope> | undefined): WantedScope {
-  if (given === undefined) return { kind: 'default' };
-  if (typeof given === 'string') {
-    if (given === 'unscoped') return { kind: 'unscoped' };
+export function scopeOf(input: Static<typeof scope> | undefined): WantedScope {
+  if (input === undefined) return { kind: 'default' };
+  if (typeof input === 'string') {
+    if (input === 'unscoped') return { kind: 'unscoped' };
     throw identityFailure('schema-invalid', {
       detail:
         'Invalid scope. Use "unscoped", or an object that names a project, domain, trust or the system.',
     });
   }
-  const parts = Object.keys(given);
+  const parts = Object.keys(input);
   if (parts.length > 1)
     throw identityFailure('schema-invalid', {
       detail: 'Authentication cannot be scoped to several targets.',
     });
-  if (given.project !== undefined)
-    return { kind: 'project', project: named(given.project, 'project') };
-  if (given.domain !== undefined) return { kind: 'domain', domain: named(given.domain, 'domain') };
-  const trust = given['OS-TRUST:trust'];
+  if (input.project !== undefined)
+    return { kind: 'project', project: named(input.project, 'project') };
+  if (input.domain !== undefined) return { kind: 'domain', domain: named(input.domain, 'domain') };
+  const trust = input['OS-TRUST:trust'];
   if (trust?.id !== undefined) return { kind: 'trust', trustId: trust.id };
-  if (given.system?.all === true) return { kind: 'system' };
-  if (given.unscoped !== undefined) return { kind: 'unscoped' };
+  if (input.system?.all === true) return { kind: 'system' };
+  if (input.unscoped !== undefined) return { kind: 'unscoped' };
   throw identityFailure('schema-invalid', { detail: 'Expecting to find a target in scope.' });
 }
 
 function named<R extends { readonly id?: string; readonly name?: string }>(
-  given: R,
+  input: R,
   what: string,
 ): R {
-  if (given.id !== undefined || given.name !== undefined) return given;
+  if (input.id !== undefined || input.name !== undefined) return input;
   throw identityFailure('schema-invalid', {
     detail: `Invalid input for field scope/${what}: id or name must be present.`,
   });

@@ -1,4 +1,4 @@
-/** OAuth 2.0 client credentials (OS-OAUTH2, RFC 6749 §4.4): an application credential as client id and secret. */
+/** The client credentials grant (OS-OAUTH2, RFC 6749 §4.4), backed by application credentials. */
 
 import type { ApiReply, Route } from '#cloud/api';
 import { isFailure } from '#common';
@@ -8,7 +8,7 @@ import type { IdentityCore } from '../../core.ts';
 
 const type = 'application/x-www-form-urlencoded';
 
-/** Errors in the words of RFC 6749 §5.2. */
+/** The error format of RFC 6749 §5.2. */
 const refusal = (status: number, error: string, why: string): ApiReply => ({
   status,
   body: { error, error_description: why },
@@ -24,7 +24,7 @@ export function oauth2Routes(
 ): Route<IdentityCaller>[] {
   return [
     route.post('/v3/OS-OAUTH2/token', {
-      // The client's secret is the proof.
+      // The client secret authenticates the request.
       policy: 'public',
       body: 'stream',
       bodyBytesMax: 16_384,
@@ -56,7 +56,7 @@ interface Client {
   readonly secret: string;
 }
 
-/** HTTP's basic authentication, its parts percent-encoded as RFC 6749 §2.3.1 says. */
+/** HTTP Basic authentication, with percent-encoded parts (RFC 6749 §2.3.1). */
 function clientOf(header: string | undefined): Client | undefined {
   const encoded = /^Basic +([A-Za-z0-9+/=]+)$/i.exec(header ?? '')?.[1];
   if (encoded === undefined) return undefined;

@@ -1,4 +1,4 @@
-/** A token as the API shows it. */
+/** The response body of a token. */
 
 import { isoMicros } from '#common';
 import type { IdentityCore } from '../../core.ts';
@@ -16,8 +16,8 @@ const domainView = (ref: DomainRef) => ({ id: ref.id, name: ref.name });
 export async function tokenView(
   core: IdentityCore,
   info: TokenInfo,
-  /** Where the client asked; undefined leaves the catalog out. */
-  askedAt: string | undefined,
+  /** Undefined omits the catalog. */
+  requestUrl: string | undefined,
 ): Promise<View> {
   const { scope: at } = info;
   const providers = await enabledServiceProviders(core.db);
@@ -29,8 +29,8 @@ export async function tokenView(
     issued_at: isoMicros(info.issuedAtUs),
     ...scopeView(info),
     ...(at.kind === 'unscoped' ? {} : { roles: info.roles }),
-    ...(at.kind !== 'unscoped' && askedAt !== undefined
-      ? { catalog: await catalogFor(core, projectIdOf(info), askedAt) }
+    ...(at.kind !== 'unscoped' && requestUrl !== undefined
+      ? { catalog: await catalogFor(core, projectIdOf(info), requestUrl) }
       : {}),
     ...(providers.length === 0 ? {} : { service_providers: providers }),
     ...delegationView(info),

@@ -25,7 +25,7 @@ const refused = {
 };
 
 describe('POST /v3/auth/tokens', () => {
-  it('answers in the form of the reference', async () => {
+  it('responds in the format of the API reference', async () => {
     const answer = await post(authBody({ ...ann, scope: inProject('site') }));
     expect(answer.status).toBe(201);
     expect(answer.headers.vary).toBe('X-Auth-Token');
@@ -50,7 +50,7 @@ describe('POST /v3/auth/tokens', () => {
     expect(answer.text).not.toContain('sesame');
   });
 
-  it('knows every scope', async () => {
+  it('supports every scope', async () => {
     const { username: name, password } = cloud.admin;
     const log = (scope: unknown) => post(authBody({ name, password, scope }));
     expect((await log('unscoped')).body).not.toHaveProperty('token.project');
@@ -60,14 +60,14 @@ describe('POST /v3/auth/tokens', () => {
     expect(domain.body).toHaveProperty('token.domain.name', 'Default');
     expect(domain.text).not.toContain('/v1/AUTH_');
     expect((await log({ domain: { name: 'Default' } })).status).toBe(201);
-    // Nothing said: the default project.
+    // Without a scope, the default project is used.
     expect((await log(undefined)).body).toHaveProperty('token.project.name', 'admin');
     const projectId = textAt(await log(inProject('demo')), 'token.project.id');
     const byId = await log({ project: { id: projectId } });
     expect(byId.body).toHaveProperty('token.project.name', 'demo');
   });
 
-  it('refuses every wrong log-in with the same words', async () => {
+  it('rejects every failed login with the same message', async () => {
     const wrong = [
       authBody({ ...ann, password: 'wrong' }),
       authBody({ ...ann, password: '' }),
@@ -95,14 +95,14 @@ describe('POST /v3/auth/tokens', () => {
     }
   });
 
-  it('finds no token where there is none, as upstream does', async () => {
+  it('returns 404 for an invalid token as the credential, as Keystone does', async () => {
     const body = { auth: { identity: { methods: ['token'], token: { id: 'x.y.z' } } } };
     const answer = await post(body);
     expect(answer.status).toBe(404);
     expect(textAt(answer, 'error.message')).toBe('Could not find token.');
   });
 
-  it('says what is wrong with a body that is no log-in', async () => {
+  it('explains what is wrong with a malformed body', async () => {
     const identity = authBody(ann).auth.identity;
     for (const [body, message] of [
       [{}, "'auth' is a required property"],
@@ -133,7 +133,7 @@ describe('POST /v3/auth/tokens', () => {
     expect(trust.status).toBe(401);
   });
 
-  it('makes a token from a token, which lives no longer and names its chain', async () => {
+  it('exchanges a token for one with no later expiry and the same audit chain', async () => {
     const first = await post(authBody({ ...ann, scope: 'unscoped' }));
     const token = String(first.headers['x-subject-token']);
     const second = await post({
@@ -149,7 +149,7 @@ describe('POST /v3/auth/tokens', () => {
       auth: { identity: { methods: ['token'], token: { id: token } }, scope: inProject('demo') },
     });
     expect(foreign.status).toBe(401);
-    // Two proofs of two users are none.
+    // Credentials of two different users are rejected.
     const mixed = await post({
       auth: {
         identity: {
@@ -164,7 +164,7 @@ describe('POST /v3/auth/tokens', () => {
 });
 
 describe('GET and HEAD /v3/auth/tokens', () => {
-  it('show a token to its owner, to administrators and to services, and to nobody else', async () => {
+  it('show a token only to its owner, administrators and services', async () => {
     const token = await logIn(cloud, ann);
     for (const asker of [token, admin]) {
       const answer = await validate(asker, token);
@@ -184,7 +184,7 @@ describe('GET and HEAD /v3/auth/tokens', () => {
     expect((await validate(rob, token)).status).toBe(403);
   });
 
-  it('answer 401 to a bad asker and 404 to a bad subject', async () => {
+  it('return 401 for a bad auth token, and 404 for a bad subject token', async () => {
     expect((await validate('rubbish', admin)).body).toEqual(refused);
     const noToken = await call(cloud, 'GET', '/v3/auth/tokens', {
       headers: { 'x-subject-token': admin },
@@ -196,7 +196,7 @@ describe('GET and HEAD /v3/auth/tokens', () => {
 });
 
 describe('DELETE /v3/auth/tokens', () => {
-  it('ends one token at once and no other', async () => {
+  it('revokes only that token, immediately', async () => {
     const token = await logIn(cloud, ann);
     const other = await logIn(cloud, ann);
     const rob = await logIn(cloud, { name: 'rob', password: 'r' });
@@ -213,7 +213,7 @@ describe('DELETE /v3/auth/tokens', () => {
   });
 });
 
-describe('what a token reaches', () => {
+describe('GET /v3/auth', () => {
   it('lists projects, domains, system and catalog', async () => {
     const token = await logIn(cloud, ann);
     const projects = await call(cloud, 'GET', '/v3/auth/projects', { token });
@@ -231,17 +231,17 @@ describe('what a token reaches', () => {
 });
 
 describe('application credentials', () => {
-  it('stand for their user with some of the roles, and for no more', async () => {
+  it('act as their user, limited to their roles', async () => {
     const token = await logIn(cloud, ann);
     const userId = textAt(await validate(token, token), 'token.user.id');
     const path = `/v3/users/${userId}/application_credentials`;
-    const made = await call(cloud, 'POST', path, {
+    const created = await call(cloud, 'POST', path, {
       token,
       body: { application_credential: { name: 'ci', roles: [{ name: 'reader' }] } },
     });
-    expect(made.status).toBe(201);
-    const id = textAt(made, 'application_credential.id');
-    const secret = textAt(made, 'application_credential.secret');
+    expect(created.status).toBe(201);
+    const id = textAt(created, 'application_credential.id');
+    const secret = textAt(created, 'application_credential.secret');
     const log = (credential: object, scope?: unknown) =>
       post({
         auth: {
@@ -283,7 +283,7 @@ describe('application credentials', () => {
       token,
       body: { application_credential: { name: 'x', access_rules: [{ path: '/' }] } },
     });
-    // A rule says which service, which method and which path.
+    // An access rule needs a service, a method and a path.
     expect(ruled.status).toBe(400);
   });
 });

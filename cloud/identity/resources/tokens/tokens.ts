@@ -1,4 +1,4 @@
-/** Tokens over HTTP: issue, validate, revoke; and what a token gives access to. */
+/** Routes that issue, validate and revoke tokens, and list a token's available scopes. */
 
 import type { ApiReply, Route } from '#cloud/api';
 import { findRow } from '#cloud/state';
@@ -30,7 +30,7 @@ export function tokenRoutes(
     const graceS = expired ? core.settings.allowExpiredS : 0;
     const info = await tokens.validate(subjectToken(request), graceS);
     if (info === undefined) throw identityFailure('token-missing');
-    // A service that knows nothing of access rules would grant what they forbid.
+    // A service without support for access rules would grant what they forbid.
     const rules = info.applicationCredential?.accessRules;
     if (rules !== undefined && !knowsAccessRules(request)) throw identityFailure('token-missing');
     return info;
@@ -140,7 +140,7 @@ function groupsBeside(core: IdentityCore, request: Request): ActorsBeside {
 const knowsAccessRules = (request: Request): boolean =>
   Number.parseFloat(String(request.headers['openstack-identity-access-rules'] ?? '0')) >= 1;
 
-/** The first factor was right: what it is good for, and what is missing. */
+/** Keystone's auth receipt response: the completed methods and the required ones. */
 async function receiptReply(core: IdentityCore, result: Receipted): Promise<ApiReply> {
   const { receipt, user, required } = result;
   const domain = await findRow(core.db, 'identity_project', { id: user.domain_id }, ['id', 'name']);
