@@ -54,9 +54,10 @@ export class Gate {
 
   /** Enters only where there is space now. */
   tryEnter(weight = 1): boolean {
-    const hasRoom = this.waiters.length === 0 && this.inFlight + weight <= this.options.inFlightMax;
-    if (hasRoom) this.inFlight += weight;
-    return hasRoom;
+    const hasCapacity =
+      this.waiters.length === 0 && this.inFlight + weight <= this.options.inFlightMax;
+    if (hasCapacity) this.inFlight += weight;
+    return hasCapacity;
   }
 
   leave(weight = 1): void {

@@ -31,9 +31,9 @@ export function diskContract(
       const pieces = ['a', 'b'].map((letter) => Buffer.alloc(directBlockBytes, letter));
       const written = await file.writeDirect(pieces, directBlockBytes);
       const whole = Buffer.concat(pieces);
-      const found = Buffer.alloc(written);
-      expect(await file.read(found, directBlockBytes)).toBe(written);
-      expect(found.equals(whole.subarray(0, written))).toBe(true);
+      const actual = Buffer.alloc(written);
+      expect(await file.read(actual, directBlockBytes)).toBe(written);
+      expect(actual.equals(whole.subarray(0, written))).toBe(true);
       expect(await file.writeDirect([Buffer.from('odd')], 0)).toBe(0);
       await file.close();
     });

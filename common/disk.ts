@@ -415,10 +415,10 @@ export const systemDisk: Disk = {
 
   identify(path) {
     try {
-      const found = fs.statSync(path);
+      const stats = fs.statSync(path);
       // Big integers cost more, and few file systems need them.
-      const isExact = Number.isSafeInteger(found.dev) && Number.isSafeInteger(found.ino);
-      const { dev, ino } = isExact ? found : fs.statSync(path, { bigint: true });
+      const isExact = Number.isSafeInteger(stats.dev) && Number.isSafeInteger(stats.ino);
+      const { dev, ino } = isExact ? stats : fs.statSync(path, { bigint: true });
       return `${dev}:${ino}`;
     } catch (error) {
       if (['ENOENT', 'ENOTDIR'].includes(systemCodeOf(error) ?? '')) return undefined;

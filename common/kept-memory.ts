@@ -41,7 +41,7 @@ const nameFile = 'memory';
 const holderFile = 'holder';
 /** A process that was killed may take a moment to let go. */
 const patienceMs = 5_000;
-const lookMs = 50;
+const pollMs = 50;
 
 /** Undefined, and a warning, where this system has no such memory. */
 export async function openKeptMemory(options: KeptMemoryOptions): Promise<KeptMemory | undefined> {
@@ -63,22 +63,22 @@ export async function openKeptMemory(options: KeptMemoryOptions): Promise<KeptMe
 /** The folder that the file on disk names; another one when that belongs to a living process, or to the folder that this one is a copy of. */
 async function ownFolder(
   options: KeptMemoryOptions,
-  place: string,
+  root: string,
   mapping: Mapping,
 ): Promise<Held> {
   const { disk, folder, random, clock, log } = options;
   await disk.makeDirectory(folder);
   const known = await nameIn(disk, folder);
-  if (known !== undefined && !isOfAnotherFolder(joinPath(place, known), known, folder)) {
-    const path = joinPath(place, known);
+  if (known !== undefined && !isOfAnotherFolder(joinPath(root, known), known, folder)) {
+    const path = joinPath(root, known);
     fs.mkdirSync(path, { recursive: true, mode: 0o700 });
-    const polling = { clock, everyMs: lookMs, limitMs: patienceMs };
+    const polling = { clock, everyMs: pollMs, limitMs: patienceMs };
     const holder = await pollUntil(polling, () => hold(path, folder, mapping));
     if (holder !== undefined) return { path, holder };
     log.warn({ path }, 'another process holds the shared memory of this data folder');
   }
   const name = `${prefix}${randomHex(random, 16)}`;
-  const path = joinPath(place, name);
+  const path = joinPath(root, name);
   fs.mkdirSync(path, { mode: 0o700 });
   const holder = hold(path, folder, mapping);
   if (holder === undefined) {
@@ -132,10 +132,10 @@ function hold(path: string, folder: string, mapping: Mapping): number | undefine
 }
 
 /** Otherwise the shared memory of deleted or superseded folders would stay until a reboot. */
-function removeOrphans(place: string, mapping: Mapping, log: Logger): void {
-  for (const name of fs.readdirSync(place).filter((one) => one.startsWith(prefix)))
+function removeOrphans(root: string, mapping: Mapping, log: Logger): void {
+  for (const name of fs.readdirSync(root).filter((one) => one.startsWith(prefix)))
     try {
-      removeOrphan(joinPath(place, name), name, mapping);
+      removeOrphan(joinPath(root, name), name, mapping);
     } catch (error) {
       // One that is being made or removed, or something else of that name: everybody may write there.
       if (systemCodeOf(error) === undefined) throw error;
@@ -144,8 +144,8 @@ function removeOrphans(place: string, mapping: Mapping, log: Logger): void {
 }
 
 function removeOrphan(path: string, name: string, mapping: Mapping): void {
-  const found = fs.lstatSync(path);
-  if (!found.isDirectory() || found.uid !== userInfo().uid) return;
+  const stats = fs.lstatSync(path);
+  if (!stats.isDirectory() || stats.uid !== userInfo().uid) return;
   const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
   const file = fs.openSync(joinPath(path, holderFile), O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
   try {

@@ -28,7 +28,7 @@ interface Loan {
 const loans = new WeakMap<Buffer, Loan>();
 
 /** Below this, memory is not worth keeping. */
-const keptBytesMin = 65_536;
+const pooledBytesMin = 65_536;
 /** Below this, letting memory go costs more than it saves. */
 const foreignBytesMin = 4096;
 
@@ -56,7 +56,7 @@ export class LentBuffers implements Lender {
 
   /** Memory of at least so many bytes, with anything in it. */
   take(bytes: number): Buffer {
-    if (bytes < keptBytesMin) return Buffer.allocUnsafeSlow(bytes);
+    if (bytes < pooledBytesMin) return Buffer.allocUnsafeSlow(bytes);
     const size = sizeFor(bytes);
     return this.reuse(size) ?? Buffer.allocUnsafeSlow(size);
   }
@@ -64,16 +64,16 @@ export class LentBuffers implements Lender {
   /** The view of it that is handed out, and may be given back. */
   lend(memory: Buffer, start: number, end: number): Buffer {
     const view = memory.subarray(start, end);
-    if (memory.length >= keptBytesMin) loans.set(view, { lender: this, memory, views: 1 });
+    if (memory.length >= pooledBytesMin) loans.set(view, { lender: this, memory, views: 1 });
     return view;
   }
 
   /** What was taken, when it was not lent and nobody can write to it any more. What there is no space for is let go. */
   keep(memory: Buffer): void {
     const size = memory.length;
-    if (size < keptBytesMin) return;
+    if (size < pooledBytesMin) return;
     assert(!this.free.get(size)?.includes(memory), 'memory returns to its pool once');
-    if (this.freeBytes + size > this.freeBytesMax) this.makeRoom(size);
+    if (this.freeBytes + size > this.freeBytesMax) this.evictFor(size);
     if (this.freeBytes + size > this.freeBytesMax) {
       letGo(memory);
       return;
@@ -97,7 +97,7 @@ export class LentBuffers implements Lender {
   }
 
   /** What is asked for now is worth more space than what was asked for once. */
-  private makeRoom(size: number): void {
+  private evictFor(size: number): void {
     for (const [other, unused] of this.free) {
       if (other === size) continue;
       while (unused.length > 0 && this.freeBytes + size > this.freeBytesMax) {
@@ -181,5 +181,5 @@ function letGo(memory: Buffer): void {
 
 /** Few sizes, so that what one read leaves fits the next; near enough, because a view that is kept keeps all of it. */
 function sizeFor(bytes: number): number {
-  return Math.ceil(bytes / keptBytesMin) * keptBytesMin;
+  return Math.ceil(bytes / pooledBytesMin) * pooledBytesMin;
 }

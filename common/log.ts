@@ -23,7 +23,7 @@ export interface LogOptions {
 }
 
 const fileBytesMaxDefault = 64 * 1024 * 1024;
-const lookEveryMs = 1_000;
+const checkEveryMs = 1_000;
 
 export function createLogger(options: LogOptions): Logger {
   const redact = { paths: secretPaths, censor: '[cut]' };
@@ -43,12 +43,12 @@ function boundedFile(file: string, bytesMax: number) {
   const stat = () => fs.statSync(file, { throwIfNoEntry: false });
   let known = stat();
   let bytes = known?.size ?? 0;
-  let lookedMs = systemClock.monotonicMs();
+  let checkedMs = systemClock.monotonicMs();
   into.on('ready', () => {
     known = stat();
   });
-  const look = () => {
-    lookedMs = systemClock.monotonicMs();
+  const check = () => {
+    checkedMs = systemClock.monotonicMs();
     const now = stat();
     // There is nothing to rotate before the file is open.
     if (known === undefined) return;
@@ -75,7 +75,7 @@ function boundedFile(file: string, bytesMax: number) {
   };
   return {
     write: (line: string) => {
-      if (bytes >= bytesMax || systemClock.monotonicMs() - lookedMs > lookEveryMs) look();
+      if (bytes >= bytesMax || systemClock.monotonicMs() - checkedMs > checkEveryMs) check();
       bytes += Buffer.byteLength(line);
       into.write(line);
     },

@@ -59,8 +59,8 @@ class Content {
 
 /** A file's bytes apart from its name: what is on the platter, and what was done since the last sync. */
 class Inode {
-  private static made = 0;
-  readonly id = String(++Inode.made);
+  private static created = 0;
+  readonly id = String(++Inode.created);
   private durable = new Content();
   private current = new Content();
   private changes: Change[] = [];
@@ -137,8 +137,9 @@ function tornLength(change: Change & { kind: 'write' }, random: Random): number 
   const sectors =
     Math.ceil((change.position + change.bytes.length) / sectorBytes) -
     Math.floor(change.position / sectorBytes);
-  const kept = random.below(sectors + 1);
-  const end = (Math.floor(change.position / sectorBytes) + kept) * sectorBytes - change.position;
+  const surviving = random.below(sectors + 1);
+  const end =
+    (Math.floor(change.position / sectorBytes) + surviving) * sectorBytes - change.position;
   return Math.max(0, Math.min(change.bytes.length, end));
 }
 
@@ -163,9 +164,9 @@ export class MemoryDisk implements Disk {
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
     this.check('open', path);
-    const found = this.names.get(path);
+    const entry = this.names.get(path);
     if (mode === 'create') {
-      if (found !== undefined) {
+      if (entry !== undefined) {
         const message = 'The file already exists. Move it or use another path';
         throw new Failure('conflict', 'file-exists', message, { facts: { path } });
       }
@@ -174,8 +175,8 @@ export class MemoryDisk implements Disk {
       this.names.set(path, inode);
       return this.fileOf(path, inode);
     }
-    if (found === undefined || found === 'directory') throw missing(path);
-    return this.fileOf(path, found);
+    if (entry === undefined || entry === 'directory') throw missing(path);
+    return this.fileOf(path, entry);
   }
 
   private fileOf(path: string, inode: Inode): DiskFile {
@@ -245,8 +246,8 @@ export class MemoryDisk implements Disk {
   }
 
   identify(path: string): string | undefined {
-    const found = this.names.get(path);
-    return found instanceof Inode ? found.id : found;
+    const entry = this.names.get(path);
+    return entry instanceof Inode ? entry.id : entry;
   }
 
   async makeDirectory(path: string): Promise<void> {
@@ -315,11 +316,13 @@ export class MemoryDisk implements Disk {
     for (const name of [...names].sort()) {
       const durable = this.durableNames.get(name);
       const current = this.names.get(name);
-      const kept = durable === current || random.below(2) === 0 ? durable : current;
-      if (kept === undefined) continue;
+      const surviving = durable === current || random.below(2) === 0 ? durable : current;
+      if (surviving === undefined) continue;
       const survivor =
-        kept === 'directory' ? kept : (survivors.get(kept) ?? kept.afterCrash(random));
-      if (kept !== 'directory' && survivor !== 'directory') survivors.set(kept, survivor);
+        surviving === 'directory'
+          ? surviving
+          : (survivors.get(surviving) ?? surviving.afterCrash(random));
+      if (surviving !== 'directory' && survivor !== 'directory') survivors.set(surviving, survivor);
       after.names.set(name, survivor);
     }
     after.durableNames = new Map(after.names);

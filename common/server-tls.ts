@@ -40,12 +40,12 @@ export class ServerTls {
   replace(pair: KeyAndCertificate): void {
     for (const server of this.servers) server.setSecureContext({ ...pair, minVersion });
     this.inUse = pair;
-    for (const hear of this.followers) hear(pair);
+    for (const listener of this.followers) listener(pair);
   }
 
   /** Hears whatever takes the place of the pair in use; returns how to end that. */
-  follow(hear: (pair: KeyAndCertificate) => void): () => void {
-    this.followers.add(hear);
-    return () => this.followers.delete(hear);
+  follow(listener: (pair: KeyAndCertificate) => void): () => void {
+    this.followers.add(listener);
+    return () => this.followers.delete(listener);
   }
 }

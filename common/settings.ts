@@ -63,8 +63,8 @@ export function parseSettings<R extends Readonly<Record<string, SettingsDeclarat
   document: unknown,
 ): { readonly [K in keyof R]: SettingsOf<R[K]> } {
   const problems: string[] = [];
-  const given = asRecord(document, 'the settings document', problems);
-  for (const name of Object.keys(given)) {
+  const input = asRecord(document, 'the settings document', problems);
+  for (const name of Object.keys(input)) {
     if (!Object.hasOwn(sections, name))
       problems.push(`${name}: there is no such section${suggest(name, Object.keys(sections))}`);
   }
@@ -73,7 +73,7 @@ export function parseSettings<R extends Readonly<Record<string, SettingsDeclarat
     parsed[section] = parseSection(
       section,
       declaration,
-      asRecord(given[section] ?? {}, section, problems),
+      asRecord(input[section] ?? {}, section, problems),
       problems,
     );
   }
@@ -97,11 +97,11 @@ function asRecord(value: unknown, name: string, problems: string[]): Record<stri
 function parseSection<D extends SettingsDeclaration>(
   section: string,
   declaration: D,
-  given: Record<string, unknown>,
+  input: Record<string, unknown>,
   problems: string[],
 ): SettingsOf<D> {
   const aliases = Object.values(declaration).map(({ formerly }) => formerly);
-  for (const name of Object.keys(given)) {
+  for (const name of Object.keys(input)) {
     if (!Object.hasOwn(declaration, name) && !aliases.includes(name)) {
       problems.push(
         `${section}.${name}: there is no such setting${suggest(name, Object.keys(declaration))}`,
@@ -111,13 +111,13 @@ function parseSection<D extends SettingsDeclaration>(
   const values: Record<string, unknown> = {};
   for (const [name, setting] of Object.entries(declaration)) {
     const [key, alias] = [name, setting.formerly].filter(
-      (candidate) => candidate !== undefined && Object.hasOwn(given, candidate),
+      (candidate) => candidate !== undefined && Object.hasOwn(input, candidate),
     );
-    const value = key === undefined ? setting.default : meant(name, setting, given[key]);
+    const value = key === undefined ? setting.default : meant(name, setting, input[key]);
     const problem = problemOf(setting, value);
     if (problem !== undefined)
       problems.push(`${section}.${key ?? name}: ${problem}, got ${JSON.stringify(value)}`);
-    else if (alias !== undefined && meant(name, setting, given[alias]) !== value)
+    else if (alias !== undefined && meant(name, setting, input[alias]) !== value)
       problems.push(
         `${section}.${alias}: this is the former name of ${section}.${name}, and the two values differ. Remove one of them`,
       );

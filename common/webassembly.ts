@@ -32,9 +32,9 @@ export function loadWasm(
 ): (name: string) => WasmFunction {
   const { exports } = new WebAssembly.Instance(new WebAssembly.Module(bytes), { env: { memory } });
   return (name) => {
-    const found = exports[name];
-    assert(typeof found === 'function', `the module exports ${name}`);
-    return found as WasmFunction;
+    const exported = exports[name];
+    assert(typeof exported === 'function', `the module exports ${name}`);
+    return exported as WasmFunction;
   };
 }
 

@@ -131,9 +131,9 @@ export class IscsiTargets {
     const password = hash('sha512', `chap/${exportName}`, 'base64')
       .replace(/[^1-9a-z]/gi, '')
       .slice(0, 16);
-    const wanted = `${password} ${sizeBytes} ${readOnly}`;
+    const configuration = `${password} ${sizeBytes} ${readOnly}`;
     await this.locks.within('', () => this.start());
-    if (target.served !== wanted || !file.isOpen) {
+    if (target.served !== configuration || !file.isOpen) {
       await this.disconnect(target);
       await this.tgt.reset(name);
       await file.open({ socketPath: join(this.runtime, 'nbd.sock'), exportName, readOnly });
@@ -143,7 +143,7 @@ export class IscsiTargets {
         readOnly,
         serial: volume.replaceAll('-', ''),
       });
-      target.served = wanted;
+      target.served = configuration;
     }
     return { port: portal.port, iqn: name.iqn, lun, username: name.username, password };
   }

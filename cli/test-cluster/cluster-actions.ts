@@ -29,10 +29,10 @@ export async function up(folder: string, options: UpOptions): Promise<void> {
   const { members, regions, only, roundTripMs } = options;
   if (roundTripMs !== undefined && regions === undefined)
     throw new Failure('invalid', 'bad-arguments', '--round-trip-ms needs --regions');
-  const found = MemberCluster.find(folder);
-  if ((found ?? members ?? regions ?? only) === undefined) return upNodes(folder, options);
-  for (const { machine } of found?.members ?? []) await found?.start(machine.name);
-  const cluster = found ?? (await createMembers(folder, options));
+  const existing = MemberCluster.find(folder);
+  if ((existing ?? members ?? regions ?? only) === undefined) return upNodes(folder, options);
+  for (const { machine } of existing?.members ?? []) await existing?.start(machine.name);
+  const cluster = existing ?? (await createMembers(folder, options));
   const machines = cluster.members.map(({ machine, region, data }) => ({
     name: machine.name,
     address: machine.address,
@@ -77,7 +77,7 @@ async function upNodes(folder: string, options: UpOptions): Promise<void> {
 const readSettings = ({ settings: file }: UpOptions): unknown =>
   file === undefined
     ? undefined
-    : readYamlFile(file, { code: 'bad-settings', read: (found) => found });
+    : readYamlFile(file, { code: 'bad-settings', read: (cluster) => cluster });
 
 export const start = (folder: string, name: string): Promise<void> =>
   MemberCluster.find(folder)?.start(name) ??

@@ -84,10 +84,11 @@ const isNotThere = (error: unknown): boolean =>
   ['ENOENT', 'ENXIO', 'ENODEV'].includes(String((error as NodeJS.ErrnoException).code));
 
 /** A process that has just ended may hold its files for a moment yet. */
-async function unmount(place: string): Promise<void> {
+async function unmount(mountPoint: string): Promise<void> {
   const polling = { clock: systemClock, everyMs: 100, limitMs: unmountMsMax };
-  const isUnmounted = () => tryToolSync(['umount', place], { timeoutMs: Infinity }).status === 0;
-  if (!(await pollUntil(polling, isUnmounted))) run('umount', place);
+  const isUnmounted = () =>
+    tryToolSync(['umount', mountPoint], { timeoutMs: Infinity }).status === 0;
+  if (!(await pollUntil(polling, isUnmounted))) run('umount', mountPoint);
 }
 
 /** What the disk is to the kernel: `loop3`. */

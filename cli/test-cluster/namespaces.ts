@@ -14,11 +14,11 @@ export interface Namespaces {
   readonly network: string;
 }
 
-const hostPlace = 1;
+const hostOctet = 1;
 
 export const bridgeOf = ({ tag }: Namespaces): string => `pcb-${tag}`;
 export const namespaceOf = ({ tag }: Namespaces, name: string): string => `pc-${tag}-${name}`;
-export const addressAt = ({ network }: Namespaces, place: number): string => `${network}.${place}`;
+export const addressAt = ({ network }: Namespaces, octet: number): string => `${network}.${octet}`;
 
 /**
  * The way to machines of a network that nothing on this machine uses. Its second name is the claim: of several clusters that are made at once, one gets each network.
@@ -34,7 +34,7 @@ export function claimNetwork(tag: string): Namespaces {
     const { status, stderr } = run(claim);
     if (status !== 0 && stderr.includes('exists')) continue;
     const these = { tag, network: `10.213.${third}` };
-    ip('addr', 'add', `${addressAt(these, hostPlace)}/24`, 'dev', bridge);
+    ip('addr', 'add', `${addressAt(these, hostOctet)}/24`, 'dev', bridge);
     ip('link', 'set', bridge, 'up');
     return these;
   }
@@ -47,17 +47,17 @@ export function claimNetwork(tag: string): Namespaces {
 }
 
 /** `place` is the last number of its address; 1 is this machine. */
-export function makeNamespace(these: Namespaces, name: string, place: number): void {
+export function makeNamespace(these: Namespaces, name: string, octet: number): void {
   const namespace = namespaceOf(these, name);
   const inside = ['-n', namespace];
-  const wire = `pc${these.tag}${place}`;
+  const wire = `pc${these.tag}${octet}`;
   ip('netns', 'add', namespace);
   ip('link', 'add', wire, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', namespace);
   ip('link', 'set', wire, 'master', bridgeOf(these), 'up');
   ip(...inside, 'link', 'set', 'lo', 'up');
-  ip(...inside, 'addr', 'add', `${addressAt(these, place)}/24`, 'dev', 'eth0');
+  ip(...inside, 'addr', 'add', `${addressAt(these, octet)}/24`, 'dev', 'eth0');
   ip(...inside, 'link', 'set', 'eth0', 'up');
-  ip(...inside, 'route', 'add', 'default', 'via', addressAt(these, hostPlace));
+  ip(...inside, 'route', 'add', 'default', 'via', addressAt(these, hostOctet));
 }
 
 export function removeNamespaces(these: Namespaces, names: readonly string[]): void {

@@ -55,7 +55,7 @@ type ClusterFile = Static<typeof ClusterFile>;
 
 const storagePort = 8090;
 const frontPort = 8080;
-const firstPlace = 10;
+const firstOctet = 10;
 /** Of one that fails it is known at once; on a busy host others take their time. */
 const startMsMax = 300_000;
 const stopMsMax = 30_000;
@@ -82,7 +82,7 @@ async function writeCluster(options: TestClusterOptions, these: Namespaces): Pro
       name: `z${zone}n${(at % options.nodes) + 1}`,
       zone,
       devices: options.devices,
-      host: addressAt(these, firstPlace + at),
+      host: addressAt(these, firstOctet + at),
       port: storagePort,
     };
   });
@@ -101,13 +101,13 @@ async function writeCluster(options: TestClusterOptions, these: Namespaces): Pro
       const disks = Array.from({ length: options.devices }, (_, one) =>
         deviceName(at * options.devices + one),
       );
-      const place =
+      const location =
         machine === undefined
           ? { address: front.host }
           : { address: machine.host, zone: machine.zone };
       return {
         name,
-        ...place,
+        ...location,
         namespace: namespaceOf(these, name),
         roles: [...roles],
         config: file,
@@ -214,14 +214,14 @@ export async function startAll(folder: string): Promise<void> {
 }
 
 /** One storage machine after the other, each when the cluster can do without it; the API node last. */
-export async function restartAll(folder: string, say: (line: string) => void): Promise<void> {
+export async function restartAll(folder: string, report: (line: string) => void): Promise<void> {
   const { machines } = readCluster(folder);
   const front = dataOf(folder, { name: 'front' });
   for (const machine of machines) {
     if (machine.name !== 'front') await untilSpared(front, machine.name);
     await stopMachine(folder, machine);
     await startMachine(folder, machine);
-    say(`${machine.name} was restarted`);
+    report(`${machine.name} was restarted`);
   }
 }
 

@@ -50,8 +50,8 @@ export function crcContract(
       const [cut, sum] = [random.below(length + 1), new Uint32Array(2)];
       crc64.crc64(data.subarray(0, cut), sum);
       crc64.crc64(data.subarray(cut), sum);
-      const found = Buffer.from(sum.buffer).reverse().toString('hex');
-      expect(found, `${length}`).toBe(other.init().update(data).digest('hex'));
+      const actual = Buffer.from(sum.buffer).reverse().toString('hex');
+      expect(actual, `${length}`).toBe(other.init().update(data).digest('hex'));
     }
   });
 }

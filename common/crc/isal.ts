@@ -35,8 +35,8 @@ export function findIsal(file = 'libisal.so.2'): IsalCrcs {
       crc64(data, sum) {
         const before = (BigInt(sum[1] ?? 0) << 32n) | BigInt(sum[0] ?? 0);
         // koffi returns a number where that is exact.
-        const found = rocksoft(before, data, data.length);
-        const after = typeof found === 'bigint' ? found : BigInt(Number(found));
+        const crc = rocksoft(before, data, data.length);
+        const after = typeof crc === 'bigint' ? crc : BigInt(Number(crc));
         sum[0] = Number(after & 0xffffffffn);
         sum[1] = Number(after >> 32n);
       },

@@ -7,7 +7,7 @@ import { readYamlFile } from './yaml-file.ts';
 
 const othersBits = 0o077;
 
-interface Wanted<S extends TSchema> {
+interface SecretFileSpec<S extends TSchema> {
   readonly schema: S;
   /** Of the failure. */
   readonly code: string;
@@ -18,7 +18,7 @@ interface Wanted<S extends TSchema> {
 /** Nothing when there is no such file; one that others may read is refused. */
 export function readSecretFile<const S extends TSchema>(
   path: string,
-  { schema, code, expected }: Wanted<S>,
+  { schema, code, expected }: SecretFileSpec<S>,
 ): Static<S> | undefined {
   if (!fs.existsSync(path)) return undefined;
   const refused = (why: string) => new Failure('invalid', code, why);

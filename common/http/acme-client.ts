@@ -162,13 +162,13 @@ export class AcmeClient {
     });
   }
 
-  private async poll(url: string, waiting: string, wanted: string): Promise<Response> {
+  private async poll(url: string, waiting: string, expected: string): Promise<Response> {
     const { clock, signal } = this.parts;
     const endMs = clock.monotonicMs() + pollingMsMax;
     for (;;) {
       const response = await this.post(url);
       const { status } = parsed(Status, response);
-      if (status === wanted) return response;
+      if (status === expected) return response;
       if (status !== waiting && status !== 'processing')
         throw refused(detailIn(response) ?? `${url} has the status ${status}`);
       const delayMs = Math.max(response.retryAfterMs ?? 0, pollMs);

@@ -38,14 +38,14 @@ function advanceLanes(lanes: readonly Lane[], bytes: number): void {
   const advance = lanes.length === 1 ? one : several;
   const unread = lanes.map((lane) => lane.peek(bytes).toReversed());
   for (const [at, { state }] of lanes.entries())
-    for (const [word, value] of state.entries()) words[placeOf(at, word)] = value;
+    for (const [word, value] of state.entries()) words[indexOf(at, word)] = value;
   for (let left = bytes; left > 0; left -= laneBytes) {
     const now = Math.min(left, laneBytes);
     for (const [at, pieces] of unread.entries()) move(pieces, data, dataAt + at * laneStride, now);
     advance(now);
   }
   for (const [at, { state }] of lanes.entries())
-    for (const word of state.keys()) state[word] = words[placeOf(at, word)] ?? 0;
+    for (const word of state.keys()) state[word] = words[indexOf(at, word)] ?? 0;
 }
 
 /** Copies bytes from a stack of pieces, and takes them off it. */
@@ -60,7 +60,7 @@ function move(pieces: Uint8Array[], target: Uint8Array, at: number, bytes: numbe
 }
 
 /** Vectors hold the same word of four lanes. */
-function placeOf(lane: number, word: number): number {
+function indexOf(lane: number, word: number): number {
   const vector = Math.floor(lane / lanesInVector) * 4 + word;
   return vector * lanesInVector + (lane % lanesInVector);
 }

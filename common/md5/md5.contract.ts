@@ -67,14 +67,14 @@ export function md5Contract(code: Md5Code): void {
           };
           for (const { body, piece, memory } of steps) {
             const at = body % bodies.length;
-            const given = give(at, piece);
+            const chunk = give(at, piece);
             if (memory === 'released') {
               lent += 1;
-              sums[at]?.release(given);
+              sums[at]?.release(chunk);
             }
             if (memory !== 'reused') continue;
             sums[at]?.settle();
-            given.fill(0);
+            chunk.fill(0);
           }
           for (const at of bodies.keys()) give(at, 1_100_000);
           expect(sums.map((sum) => sum.digest())).toEqual(bodies.map((body) => hash('md5', body)));

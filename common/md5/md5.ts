@@ -111,15 +111,15 @@ export class Md5 implements Lane {
   }
 
   peek(bytes: number): Buffer[] {
-    const found: Buffer[] = [];
+    const chunks: Buffer[] = [];
     for (let at = this.next, from = this.offset, left = bytes; left > 0; at++, from = 0) {
       const piece = this.pieces[at] ?? nothing;
-      assert(from < piece.length, isGone);
+      assert(from < piece.length, releasedEarly);
       const part = from === 0 && piece.length <= left ? piece : piece.subarray(from, from + left);
-      found.push(part);
+      chunks.push(part);
       left -= part.length;
     }
-    return found;
+    return chunks;
   }
 
   private get code(): Md5Code {
@@ -141,7 +141,7 @@ export class Md5 implements Lane {
   private consume(bytes: number): void {
     for (let left = bytes; left > 0; ) {
       const piece = this.pieces[this.next] ?? nothing;
-      assert(this.offset < piece.length, isGone);
+      assert(this.offset < piece.length, releasedEarly);
       const taken = Math.min(left, piece.length - this.offset);
       left -= taken;
       this.offset += taken;
@@ -176,7 +176,7 @@ export class Md5 implements Lane {
   private leaveAlone(): void {
     this.alone = createHash('md5');
     for (const piece of this.pieces) {
-      assert(piece.length > 0, isGone);
+      assert(piece.length > 0, releasedEarly);
       this.alone.update(piece);
     }
     this.drop();
@@ -184,7 +184,7 @@ export class Md5 implements Lane {
 }
 
 const nothing = Buffer.alloc(0);
-const isGone = 'a buffer was released before it was hashed';
+const releasedEarly = 'a buffer was released before it was hashed';
 
 /** This one first. */
 function companyOf(one: Md5, lanesMax: number): readonly Md5[] {

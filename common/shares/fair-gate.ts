@@ -92,14 +92,14 @@ export class FairGate {
   }
 
   private neediest(): string | undefined {
-    let found: string | undefined;
+    let next: string | undefined;
     let fewest = Number.POSITIVE_INFINITY;
     for (const tenant of this.queues.keys()) {
       const held = this.shares.heldBy(tenant);
       if (held === 0) return tenant;
-      if (held < fewest) [found, fewest] = [tenant, held];
+      if (held < fewest) [next, fewest] = [tenant, held];
     }
-    return found;
+    return next;
   }
 
   /** Refuses the newest waiter of the longest queue, unless that would make the queue of `tenant` the longest. */

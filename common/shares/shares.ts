@@ -7,7 +7,7 @@
  */
 
 /** The places of a pool that no single tenant can take. A pool of fewer than four places has none. */
-export const reserveOf = (placesMax: number): number => Math.floor(placesMax / 4);
+export const reserveOf = (slotsMax: number): number => Math.floor(slotsMax / 4);
 
 export interface PoolUse {
   readonly placesMax: number;
@@ -29,8 +29,8 @@ export class Shares {
   private readonly held = new Map<string, number>();
   private total = 0;
 
-  constructor(placesMax: number) {
-    this.placesMax = placesMax;
+  constructor(slotsMax: number) {
+    this.placesMax = slotsMax;
   }
 
   get inUse(): number {

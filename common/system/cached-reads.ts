@@ -27,9 +27,9 @@ function load(): Read {
   const piece = koffi.pointer(koffi.struct({ base: 'void *', length: 'size_t' }));
   const parameters = ['int', piece, 'int', 'int64_t', 'int'];
   const preadv2 = koffi.load(null).func('preadv2', 'intptr_t', parameters);
-  const lacksPages = loadCachestat(koffi);
+  const hasMissingPages = loadCachestat(koffi);
   return (file, base, position) =>
-    lacksPages(file, position, base.length)
+    hasMissingPages(file, position, base.length)
       ? 0
       : Number(preadv2(file, { base, length: base.length }, 1, position, withoutWaiting));
 }

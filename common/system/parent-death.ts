@@ -3,7 +3,7 @@ import { findKoffi } from './koffi.ts';
 
 const setParentDeathSignal = 1;
 const sigkill = 9;
-const lookMs = 100;
+const pollMs = 100;
 
 /** The processes that this one starts are not affected. */
 export function dieWithParent(parent: number): void {
@@ -11,7 +11,7 @@ export function dieWithParent(parent: number): void {
     if (process.ppid !== parent) process.kill(process.pid, 'SIGKILL');
   };
   const prctl = findKoffi()?.load(null).func('int prctl(int, long, long, long, long)');
-  if (prctl?.(setParentDeathSignal, sigkill, 0, 0, 0) !== 0) setInterval(check, lookMs).unref();
+  if (prctl?.(setParentDeathSignal, sigkill, 0, 0, 0) !== 0) setInterval(check, pollMs).unref();
   // It may have ended already.
   check();
 }

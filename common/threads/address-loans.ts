@@ -20,16 +20,16 @@ const pageBytes = 4096;
 export class AddressLoans {
   private readonly koffi: Koffi;
   private readonly self: number;
-  private readonly tellLender: (loan: AddressLoan) => void;
+  private readonly notifyLender: (loan: AddressLoan) => void;
   private readonly held = new InFlightMap<number, Buffer>();
   private readonly collected: FinalizationRegistry<AddressLoan>;
   private lastId = 0;
 
-  constructor(koffi: Koffi, self: number, tellLender: (loan: AddressLoan) => void) {
+  constructor(koffi: Koffi, self: number, notifyLender: (loan: AddressLoan) => void) {
     this.koffi = koffi;
     this.self = self;
-    this.tellLender = tellLender;
-    this.collected = new FinalizationRegistry(tellLender);
+    this.notifyLender = notifyLender;
+    this.collected = new FinalizationRegistry(notifyLender);
   }
 
   /** Nobody may change the buffer, except its pool after `giveBack`. */
@@ -52,7 +52,7 @@ export class AddressLoans {
     const keep = () => {
       memory.transfer(0);
       this.collected.unregister(loan);
-      this.tellLender(loan);
+      this.notifyLender(loan);
     };
     return lendFor({ keep }, Buffer.from(memory), 0, bytes);
   }

@@ -23,7 +23,7 @@ const tags = {
   object: 11,
 } as const;
 
-const keptBytes = 256 * 1024;
+const retainedBytes = 256 * 1024;
 /** Below this, a loop is faster than a call into Node. */
 const shortChars = 64;
 const newKey = 255;
@@ -39,7 +39,7 @@ export class MessageEncoder {
   private readonly keys: string[] = [];
 
   encode(value: unknown): void {
-    if (this.bytes.length > keptBytes) this.bytes = Buffer.alloc(0);
+    if (this.bytes.length > retainedBytes) this.bytes = Buffer.alloc(0);
     this.length = 0;
     for (const list of [this.attached, this.copied, this.keys])
       if (list.length > 0) list.length = 0;

@@ -20,10 +20,10 @@ export interface ThreadTransport {
 /** It should give back the buffers in its arguments. Those in its result must not change, and are given back once they are sent. */
 type Handler = (...values: never[]) => unknown;
 
-const [asked, answered, failed] = [0, 1, 2] as const;
+const [requested, answered, failed] = [0, 1, 2] as const;
 
 type Message =
-  | [kind: typeof asked, id: number, values: never[], name: string, from: number]
+  | [kind: typeof requested, id: number, values: never[], name: string, from: number]
   | [kind: typeof answered, id: number, result: unknown]
   | [kind: typeof failed, id: number, error: DescribedError];
 
@@ -52,7 +52,7 @@ export class ThreadCalls {
     const call = Promise.withResolvers<unknown>();
     this.lastId = (this.lastId + 1) & 0x3fff_ffff;
     try {
-      this.encoder.encode([asked, this.lastId, values, name, this.self]);
+      this.encoder.encode([requested, this.lastId, values, name, this.self]);
       this.transport.send(thread, this.encoder, false);
       this.waiting.set(this.lastId, call);
     } catch (error) {
@@ -79,7 +79,7 @@ export class ThreadCalls {
 
   private receive(message: Message): void {
     const id = message[1];
-    if (message[0] === asked) {
+    if (message[0] === requested) {
       void this.answer(message[4], id, message[3], message[2]);
       return;
     }

@@ -8,20 +8,20 @@ const hourUs = 60 * minuteUs;
 
 /** Microseconds since 1970, in UTC unless the text names a zone; undefined when it is no such time. */
 export function parseIsoTime(text: string): number | undefined {
-  const found = iso.exec(text.trim().replace(/^(\d{4})(\d{2})(\d{2})(?=[T ]|$)/, '$1-$2-$3'));
-  if (found === null) return undefined;
-  const [, year, month = '01', day = '01', hour = '00', minute = '00', second = '00'] = found;
+  const match = iso.exec(text.trim().replace(/^(\d{4})(\d{2})(\d{2})(?=[T ]|$)/, '$1-$2-$3'));
+  if (match === null) return undefined;
+  const [, year, month = '01', day = '01', hour = '00', minute = '00', second = '00'] = match;
   const ms = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
   // `2015-02-31` would become the third of March.
   if (Number.isNaN(ms) || new Date(ms).getUTCDate() !== Number(day)) return undefined;
-  const fraction = Number((found[7] ?? '').slice(0, 6).padEnd(6, '0'));
-  return ms * 1_000 + fraction - zoneUs(found[8]);
+  const fraction = Number((match[7] ?? '').slice(0, 6).padEnd(6, '0'));
+  return ms * 1_000 + fraction - zoneUs(match[8]);
 }
 
 function zoneUs(zone: string | undefined): number {
-  const found = /^([+-])(\d{2}):?(\d{2})?$/.exec(zone ?? '');
-  if (found === null) return 0;
-  const [, sign, hours, minutes = '0'] = found;
+  const match = /^([+-])(\d{2}):?(\d{2})?$/.exec(zone ?? '');
+  if (match === null) return 0;
+  const [, sign, hours, minutes = '0'] = match;
   return (sign === '-' ? -1 : 1) * (Number(hours) * hourUs + Number(minutes) * minuteUs);
 }
 

@@ -78,10 +78,12 @@ export function corruptLineFile(path: string): Failure {
 function checkHeader(start: Buffer, path: string): void {
   if (start.length < fileHeaderBytes || !start.subarray(0, magic.length).equals(magic))
     throw corruptLineFile(path);
-  const found = start.readUInt32LE(magic.length);
-  if (found === version) return;
+  const fileVersion = start.readUInt32LE(magic.length);
+  if (fileVersion === version) return;
   const message = 'A work file has an unknown version and was discarded. Upgrade this node';
-  throw new Failure('corrupt', 'line-file-version', message, { facts: { path, version: found } });
+  throw new Failure('corrupt', 'line-file-version', message, {
+    facts: { path, version: fileVersion },
+  });
 }
 
 async function readAt(

@@ -45,8 +45,8 @@ export async function openDriverSet(
   }
 
   function named({ driver = qemuDriver.name }: GuestSpec): Promise<Hypervisor> {
-    const found = offered.find(({ facts }) => facts.name === driver);
-    if (found !== undefined) return load(found);
+    const match = offered.find(({ facts }) => facts.name === driver);
+    if (match !== undefined) return load(match);
     throw new Failure(
       'conflict',
       'driver-missing',

@@ -215,9 +215,9 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
 
     test('who watches hears of a guest that ends by itself', async () => {
       const { id } = await world.spec(1);
-      const heard = new Promise<GuestState>((resolve) => driver.watch(resolve));
+      const reported = new Promise<GuestState>((resolve) => driver.watch(resolve));
       await world.kill(id);
-      expect(await heard).toEqual({ id, power: 'off' });
+      expect(await reported).toEqual({ id, power: 'off' });
       expect(await driver.power(id)).toBe('off');
     });
 

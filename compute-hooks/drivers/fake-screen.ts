@@ -57,17 +57,17 @@ export function fakeScreen(name: string): Duplex {
   let unread = Buffer.alloc(0);
   let pressed = 0;
   let shown = -1;
-  let isAsked = false;
+  let isRequested = false;
   const show = (): void => {
-    if (!isAsked || shown === pressed) return;
+    if (!isRequested || shown === pressed) return;
     screen.push(update(colours[pressed % colours.length] ?? ''));
     shown = pressed;
-    isAsked = false;
+    isRequested = false;
   };
-  const hear = (message: Buffer): void => {
+  const receive = (message: Buffer): void => {
     if (message[0] === keyEvent && message[1] === 1) pressed++;
     if (message[0] === updateRequest) {
-      isAsked = true;
+      isRequested = true;
       const isIncremental = message[1] === 1;
       if (!isIncremental) shown = -1;
     }
@@ -81,7 +81,7 @@ export function fakeScreen(name: string): Duplex {
     if (length === undefined || unread.length < length) return false;
     const message = unread.subarray(0, length);
     unread = unread.subarray(length);
-    if (greeting === undefined) hear(message);
+    if (greeting === undefined) receive(message);
     else screen.push(greetings.shift()?.[1]);
     return true;
   };

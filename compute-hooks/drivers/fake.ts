@@ -14,7 +14,7 @@ import type {
 } from './driver.ts';
 import { fakeScreen } from './fake-screen.ts';
 
-interface Kept {
+interface FakeGuest {
   /** Disk → the one that it is being copied to. */
   readonly mirrors: Map<string, GuestSpec['disks'][number]>;
   frozen?: boolean;
@@ -38,7 +38,7 @@ const bootLines = ({ name, memoryMib, vcpus }: GuestSpec) =>
 
 export class FakeHypervisor implements Hypervisor {
   private readonly options: FakeOptions;
-  readonly guests = new Map<string, Kept>();
+  readonly guests = new Map<string, FakeGuest>();
   private readonly gone = new Set<string>();
   private readonly listeners = new Set<(state: GuestState) => void>();
   /** The next calls of this name fail so. */
@@ -94,9 +94,9 @@ export class FakeHypervisor implements Hypervisor {
     });
   }
 
-  private the(id: string): Kept {
-    const kept = this.guests.get(id);
-    if (kept !== undefined && kept.power !== 'off') return kept;
+  private the(id: string): FakeGuest {
+    const guest = this.guests.get(id);
+    if (guest !== undefined && guest.power !== 'off') return guest;
     throw new Failure('conflict', 'guest-off', 'The server is not running. Start it first', {
       facts: { id },
     });
@@ -104,15 +104,15 @@ export class FakeHypervisor implements Hypervisor {
 
   async stop(id: string): Promise<void> {
     await this.step('stop');
-    const kept = this.guests.get(id);
-    if (kept !== undefined) kept.power = 'off';
+    const guest = this.guests.get(id);
+    if (guest !== undefined) guest.power = 'off';
   }
 
   async askReboot(id: string): Promise<void> {
     await this.step('askReboot');
-    const kept = this.the(id);
-    kept.power = 'running';
-    kept.console += bootLines(kept.spec);
+    const guest = this.the(id);
+    guest.power = 'running';
+    guest.console += bootLines(guest.spec);
   }
 
   async pause(id: string): Promise<void> {
@@ -128,8 +128,8 @@ export class FakeHypervisor implements Hypervisor {
 
   async suspend(id: string): Promise<void> {
     await this.step('suspend');
-    const kept = this.guests.get(id);
-    if (kept?.suspended) return;
+    const guest = this.guests.get(id);
+    if (guest?.suspended) return;
     const running = this.the(id);
     running.power = 'off';
     running.suspended = true;
@@ -137,15 +137,15 @@ export class FakeHypervisor implements Hypervisor {
 
   async wake(spec: GuestSpec): Promise<void> {
     await this.step('wake');
-    const kept = this.guests.get(spec.id);
-    if (kept === undefined || (kept.power === 'off' && !kept.suspended))
+    const guest = this.guests.get(spec.id);
+    if (guest === undefined || (guest.power === 'off' && !guest.suspended))
       throw new Failure(
         'missing',
         'memory-missing',
         'The saved memory of the suspended server is missing on its host. Hard reboot the server',
       );
-    kept.power = 'running';
-    kept.suspended = false;
+    guest.power = 'running';
+    guest.suspended = false;
   }
 
   async places(id: string): Promise<Places> {
@@ -176,11 +176,11 @@ export class FakeHypervisor implements Hypervisor {
 
   async send(id: string, to: Duplex, { signal, progress }: Sending): Promise<void> {
     signal.throwIfAborted();
-    const kept = this.the(id);
+    const guest = this.the(id);
     await this.step('send');
     progress({ totalBytes: 1, doneBytes: 1, leftBytes: 0 });
     to.end('memory');
-    kept.power = 'paused';
+    guest.power = 'paused';
     this.gone.add(id);
   }
 
@@ -196,16 +196,16 @@ export class FakeHypervisor implements Hypervisor {
 
   async plugDisk(id: string, disk: GuestSpec['disks'][number]): Promise<void> {
     await this.step('plugDisk');
-    const kept = this.the(id);
-    const others = kept.spec.disks.filter((one) => one.id !== disk.id);
-    kept.spec = { ...kept.spec, disks: [...others, disk] };
+    const guest = this.the(id);
+    const others = guest.spec.disks.filter((one) => one.id !== disk.id);
+    guest.spec = { ...guest.spec, disks: [...others, disk] };
   }
 
   async unplugDisk(id: string, diskId: string): Promise<void> {
     await this.step('unplugDisk');
-    const kept = this.guests.get(id);
-    if (kept !== undefined)
-      kept.spec = { ...kept.spec, disks: kept.spec.disks.filter((one) => one.id !== diskId) };
+    const guest = this.guests.get(id);
+    if (guest !== undefined)
+      guest.spec = { ...guest.spec, disks: guest.spec.disks.filter((one) => one.id !== diskId) };
   }
 
   async resizeDisk(): Promise<void> {
@@ -218,24 +218,24 @@ export class FakeHypervisor implements Hypervisor {
     { signal, progress }: Sending,
   ): Promise<void> {
     signal.throwIfAborted();
-    const kept = this.the(id);
+    const guest = this.the(id);
     await this.step('mirrorDisk');
     progress({ totalBytes: 1, doneBytes: 1, leftBytes: 0 });
-    kept.mirrors.set(other.id, other);
+    guest.mirrors.set(other.id, other);
   }
 
   async pivotDisk(id: string, other: GuestSpec['disks'][number]): Promise<void> {
     await this.step('pivotDisk');
-    const kept = this.the(id);
-    if (kept.spec.disks.some((one) => one.id === other.id && one.serial === other.serial)) return;
-    if (!kept.mirrors.delete(other.id))
+    const guest = this.the(id);
+    if (guest.spec.disks.some((one) => one.id === other.id && one.serial === other.serial)) return;
+    if (!guest.mirrors.delete(other.id))
       throw new Failure(
         'conflict',
         'no-mirror',
         'The copy of the volume is no longer running. Start the volume swap again',
       );
-    const disks = kept.spec.disks.map((one) => (one.id === other.id ? other : one));
-    kept.spec = { ...kept.spec, disks };
+    const disks = guest.spec.disks.map((one) => (one.id === other.id ? other : one));
+    guest.spec = { ...guest.spec, disks };
   }
 
   async unmirrorDisk(id: string, diskId: string): Promise<void> {
@@ -245,16 +245,16 @@ export class FakeHypervisor implements Hypervisor {
 
   async plugPort(id: string, port: GuestSpec['ports'][number]): Promise<void> {
     await this.step('plugPort');
-    const kept = this.the(id);
-    const others = kept.spec.ports.filter((one) => one.id !== port.id);
-    kept.spec = { ...kept.spec, ports: [...others, port] };
+    const guest = this.the(id);
+    const others = guest.spec.ports.filter((one) => one.id !== port.id);
+    guest.spec = { ...guest.spec, ports: [...others, port] };
   }
 
   async unplugPort(id: string, portId: string): Promise<void> {
     await this.step('unplugPort');
-    const kept = this.guests.get(id);
-    if (kept !== undefined)
-      kept.spec = { ...kept.spec, ports: kept.spec.ports.filter((one) => one.id !== portId) };
+    const guest = this.guests.get(id);
+    if (guest !== undefined)
+      guest.spec = { ...guest.spec, ports: guest.spec.ports.filter((one) => one.id !== portId) };
   }
 
   async consoleLog(id: string, bytesMax: number): Promise<Buffer> {
@@ -294,9 +294,9 @@ export class FakeHypervisor implements Hypervisor {
   }
 
   async setPassword(id: string, user: string): Promise<void> {
-    const kept = this.the(id);
+    const guest = this.the(id);
     await this.step('setPassword');
-    kept.console += `password of ${user} changed\n`;
+    guest.console += `password of ${user} changed\n`;
   }
 
   async freeze(id: string): Promise<boolean> {
@@ -307,8 +307,8 @@ export class FakeHypervisor implements Hypervisor {
 
   async thaw(id: string): Promise<void> {
     await this.step('thaw');
-    const kept = this.guests.get(id);
-    if (kept !== undefined) kept.frozen = false;
+    const guest = this.guests.get(id);
+    if (guest !== undefined) guest.frozen = false;
   }
 
   async interrupt(id: string): Promise<void> {

@@ -70,7 +70,7 @@ export interface BackendOptions {
 const superviseMs = 1_000;
 const syncMs = 30_000;
 /** What stands in the way on this machine may go away by itself: another cloud, say. */
-const againMs = 10_000;
+const retryMs = 10_000;
 
 const chassisColumns = ['name', 'hostname', 'external_ids', 'other_config'];
 
@@ -138,7 +138,7 @@ export class Backend {
       clock,
       log,
       everyMs: superviseMs,
-      looked: (started) => this.looked(started),
+      looked: (started) => this.onChecked(started),
       failed: (error) =>
         log.error(
           { err: error },
@@ -217,7 +217,7 @@ export class Backend {
       this.starting = undefined;
       this.settle(error);
       if (isFailure(error, 'conflict') || (this.members && isFailure(error, 'unreachable')))
-        this.retry = this.options.clock.after(againMs, () => void this.startIfNeeded());
+        this.retry = this.options.clock.after(retryMs, () => void this.startIfNeeded());
       throw error;
     });
     return this.starting;
@@ -273,7 +273,7 @@ export class Backend {
         core.nowUs(),
       );
     this.problem = undefined;
-    const others = { ensure: () => this.reachAgain() };
+    const others = { ensure: () => this.reconnect() };
     for (const part of [
       this.members ?? this.central,
       others,
@@ -315,9 +315,9 @@ export class Backend {
   }
 
   /** What stood in the way there may be gone. */
-  private async reachAgain(): Promise<readonly string[]> {
+  private async reconnect(): Promise<readonly string[]> {
     const nowMs = this.options.clock.monotonicMs();
-    if (nowMs - this.reachedAtMs < againMs) return [];
+    if (nowMs - this.reachedAtMs < retryMs) return [];
     this.reachedAtMs = nowMs;
     for (const end of this.others()) if (end.problem !== undefined) await this.reach(end);
     await this.remote(this.options.cluster?.self)?.readSilent();
@@ -368,7 +368,7 @@ export class Backend {
   }
 
   /** After each look at the central part or at a host of this process. */
-  private looked(started: readonly string[]): void {
+  private onChecked(started: readonly string[]): void {
     const { log, clock } = this.options;
     const repaired = this.repairedHere > this.repairedBefore;
     this.repairedBefore = this.repairedHere;
@@ -398,18 +398,18 @@ export class Backend {
 
   /** By host; one that does not answer is asked the next time. */
   async crossings(): Promise<ReadonlyMap<string, readonly Crossing[]>> {
-    const found = new Map<string, readonly Crossing[]>();
-    if (this.northbound?.synced !== true) return found;
+    const byHost = new Map<string, readonly Crossing[]>();
+    if (this.northbound?.synced !== true) return byHost;
     for (const [name, end] of this.ends)
       try {
-        found.set(name, await end.crossings());
+        byHost.set(name, await end.crossings());
       } catch (error) {
         this.options.log.debug(
           { host: name },
           `failed to read a host's traffic counters: ${messageOf(error)}`,
         );
       }
-    return found;
+    return byHost;
   }
 
   /** By host name. A local switch that has not started yet is listed with the datapath that it will get. */

@@ -47,10 +47,15 @@ export async function run(
   const env = { ...toolEnvironment, ...options.env };
   const { stdout, stderr, failure } = await launcher({ command, env, timeoutMs, outputBytesMax });
   if (failure === undefined) return stdout;
-  const said = stderr.trim().split('\n').slice(-3).join(' ');
-  throw new Failure('unreachable', 'network-tool-failed', `${program} failed: ${said || failure}`, {
-    facts: { program, arguments: args.join(' ').slice(0, 300) },
-  });
+  const stderrTail = stderr.trim().split('\n').slice(-3).join(' ');
+  throw new Failure(
+    'unreachable',
+    'network-tool-failed',
+    `${program} failed: ${stderrTail || failure}`,
+    {
+      facts: { program, arguments: args.join(' ').slice(0, 300) },
+    },
+  );
 }
 
 /** Whether a command succeeds: for looking whether something is there. */

@@ -47,7 +47,7 @@ export interface HostEnd extends Pick<HostNetwork, 'plug' | 'unplug' | 'plugged'
   /** Starts what does not run; returns the names of what it started. */
   ensure(): Promise<readonly string[]>;
   /** Makes it so; may be repeated. */
-  arrange(wanted: Arrangement): Promise<void>;
+  arrange(desired: Arrangement): Promise<void>;
   /** What went to the outside by this host, and came from there. */
   crossings(): Promise<readonly Crossing[]>;
   /** Whether all of its daemons run. */
@@ -116,7 +116,7 @@ export class LocalHost implements HostEnd {
 
   async ensure(): Promise<string[]> {
     try {
-      const started = await this.look();
+      const started = await this.check();
       this.problem = undefined;
       return started;
     } catch (error) {
@@ -125,7 +125,7 @@ export class LocalHost implements HostEnd {
     }
   }
 
-  private async look(): Promise<string[]> {
+  private async check(): Promise<string[]> {
     const started = await this.host.ensure();
     // Before the first port is plugged in by this process: what an earlier one was about to plug in when it was killed.
     if (!this.swept) await removeStrayTaps(this.host);
@@ -161,9 +161,9 @@ export class LocalHost implements HostEnd {
   }
 
   /** One after the other; what is wanted while one runs is asked for again at the next look. */
-  async arrange(wanted: Arrangement): Promise<void> {
+  async arrange(desired: Arrangement): Promise<void> {
     if (this.arranging !== undefined) return await this.arranging;
-    this.arranging = this.make(wanted).finally(() => {
+    this.arranging = this.make(desired).finally(() => {
       this.arranging = undefined;
     });
     await this.arranging;

@@ -30,7 +30,7 @@ export interface MetadataAsker {
 export type MetadataHandler = (
   request: http.IncomingMessage,
   response: http.ServerResponse,
-  asker: MetadataAsker,
+  client: MetadataAsker,
 ) => void;
 
 /** What one network needs for it. */
@@ -59,26 +59,30 @@ export class MetadataPlaces {
   }
 
   /** Makes these places and no others; may be repeated. */
-  async ensure(places: readonly MetadataPlace[]): Promise<void> {
-    const wanted = new Set(places.map((place) => place.network.id));
+  async ensure(endpoints: readonly MetadataPlace[]): Promise<void> {
+    const desired = new Set(endpoints.map((endpoint) => endpoint.network.id));
     if (!this.swept)
       await removeMetadataNamespaces(
         this.parts.host,
-        [...wanted].map((id) => this.namespaceOf(id)),
+        [...desired].map((id) => this.namespaceOf(id)),
       );
     this.swept = true;
-    for (const id of this.open.keys()) if (!wanted.has(id)) await this.remove(id);
-    for (const place of places) {
-      const stamp = JSON.stringify([place.port.id, place.port.fixed_ips, place.network.mtu]);
-      const held = this.open.get(place.network.id);
+    for (const id of this.open.keys()) if (!desired.has(id)) await this.remove(id);
+    for (const endpoint of endpoints) {
+      const stamp = JSON.stringify([
+        endpoint.port.id,
+        endpoint.port.fixed_ips,
+        endpoint.network.mtu,
+      ]);
+      const held = this.open.get(endpoint.network.id);
       if (held?.stamp === stamp) continue;
       try {
-        await this.place(place);
-        const server = held?.server ?? (await this.listen(place.network.id));
-        this.open.set(place.network.id, { server, stamp });
+        await this.place(endpoint);
+        const server = held?.server ?? (await this.listen(endpoint.network.id));
+        this.open.set(endpoint.network.id, { server, stamp });
       } catch (error) {
         this.parts.log.warn(
-          { err: error, network: place.network.id },
+          { err: error, network: endpoint.network.id },
           `failed to set up a network's metadata service: ${messageOf(error)}`,
         );
       }

@@ -13,12 +13,12 @@ export interface Overlay {
 }
 
 export function overlaysOf(model: Model): Overlay[] {
-  const found: Overlay[] = [];
+  const overlays: Overlay[] = [];
   for (const network of model.network.values()) {
     const { 'provider:network_type': type, 'provider:segmentation_id': id } = network;
-    if ((type === 'gre' || type === 'vxlan') && id !== null) found.push({ type, id });
+    if ((type === 'gre' || type === 'vxlan') && id !== null) overlays.push({ type, id });
   }
-  return found.sort((one, other) => one.id - other.id || (one.type < other.type ? -1 : 1));
+  return overlays.sort((one, other) => one.id - other.id || (one.type < other.type ? -1 : 1));
 }
 
 const prefixOf = (host: HostSwitch) => `p${host.options.tag.slice(-4)}`;
@@ -33,13 +33,13 @@ export async function ensureOverlays(
   overlays: readonly Overlay[],
   peers: readonly string[],
 ): Promise<void> {
-  const wanted = new Map(overlays.map((overlay) => [bridgeOf(host, overlay), overlay]));
+  const desired = new Map(overlays.map((overlay) => [bridgeOf(host, overlay), overlay]));
   const present = (await host.configure(['list-br'])).split('\n');
   const pattern = new RegExp(`^${prefixOf(host)}[gv][0-9a-z]+$`);
   for (const bridge of present)
-    if (pattern.test(bridge) && !wanted.has(bridge))
+    if (pattern.test(bridge) && !desired.has(bridge))
       await host.configure(['--if-exists', 'del-br', bridge]);
-  for (const [bridge, overlay] of wanted) {
+  for (const [bridge, overlay] of desired) {
     const ports = present.includes(bridge) ? await host.configure(['list-ports', bridge]) : '';
     const surplus = ports
       .split('\n')
@@ -62,7 +62,7 @@ export async function ensureOverlays(
     );
   }
   await host.map(
-    new Map([...wanted].map(([bridge, { type, id }]) => [overlayName(type, id), bridge])),
+    new Map([...desired].map(([bridge, { type, id }]) => [overlayName(type, id), bridge])),
   );
 }
 

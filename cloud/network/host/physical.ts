@@ -44,13 +44,13 @@ export const physicalBridges = (host: HostSwitch): [string, string][] =>
 
 /** Makes these and no others; may be repeated. */
 export async function ensurePhysical(host: HostSwitch): Promise<void> {
-  const wanted = new Map(physicalBridges(host));
+  const desired = new Map(physicalBridges(host));
   const pattern = new RegExp(`^pp[0-9a-f]{4}${tagOf(host)}$`);
   const present = (await host.configure(['list-br']))
     .split('\n')
     .filter((one) => pattern.test(one));
   for (const bridge of present)
-    if (![...wanted.values()].includes(bridge)) await host.configure(['del-br', bridge]);
+    if (![...desired.values()].includes(bridge)) await host.configure(['del-br', bridge]);
   for (const { name, bridge: outside } of host.options.physical ?? []) {
     const bridge = nameOf(host, 'pp', name);
     const wire = wireOf(host, name, outside);

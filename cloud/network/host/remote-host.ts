@@ -51,8 +51,8 @@ export class RemoteHost implements HostEnd {
   async ensure(): Promise<readonly string[]> {
     try {
       const gateway = await this.gateway?.();
-      const wanted = gateway === undefined ? {} : { gateway };
-      const started = readCall(Started, await this.asking.call('network-ensure', wanted));
+      const request = gateway === undefined ? {} : { gateway };
+      const started = readCall(Started, await this.asking.call('network-ensure', request));
       this.isStarted = true;
       this.problem = undefined;
       return started;
@@ -64,7 +64,7 @@ export class RemoteHost implements HostEnd {
 
   async arrange({ overlays, peers, places, guarded, outside }: Arrangement): Promise<void> {
     if (!this.isStarted) return;
-    const wanted = {
+    const request = {
       overlays,
       peers,
       guarded,
@@ -80,16 +80,16 @@ export class RemoteHost implements HostEnd {
         subnets: subnets.map(({ id, cidr }) => ({ id, cidr })),
       })),
     };
-    const stamp = JSON.stringify(wanted);
+    const stamp = JSON.stringify(request);
     if (stamp === this.arranged) return;
-    await this.asking.call('network-arrange', wanted);
+    await this.asking.call('network-arrange', request);
     this.arranged = stamp;
   }
 
   async plug(...[port, owner]: Parameters<HostNetwork['plug']>): Promise<Plugged> {
     if (!this.isStarted) await this.ensure();
     const { id, macAddress, mtu, deviceId, kind, nic } = port;
-    const wanted = {
+    const request = {
       id,
       macAddress,
       mtu,
@@ -98,7 +98,7 @@ export class RemoteHost implements HostEnd {
       nic,
       ...(owner === undefined ? {} : { owner }),
     };
-    return readCall(PluggedShape, await this.asking.call('network-plug', wanted));
+    return readCall(PluggedShape, await this.asking.call('network-plug', request));
   }
 
   async unplug(portId: string): Promise<void> {

@@ -32,12 +32,12 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
   const { clock, log } = parts;
   const host = new LocalHost({
     ...parts,
-    handler: () => (request, response, asker) =>
+    handler: () => (request, response, client) =>
       parts.answer(
-        { networkId: asker.networkId, address: asker.address },
+        { networkId: client.networkId, address: client.address },
         request,
         response,
-        asker,
+        client,
       ),
     // Known where the ports are; here nobody but the place is told.
     whoIs: async (networkId, address) => ({
@@ -88,8 +88,8 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
         return started;
       },
       'network-arrange': (args) => {
-        const { outside = nobody, ...wanted } = readCall(Arranged, args);
-        arranged = { ...wanted, outside };
+        const { outside = nobody, ...desired } = readCall(Arranged, args);
+        arranged = { ...desired, outside };
         return arrange();
       },
       'network-plug': (args) => {

@@ -33,7 +33,7 @@ export interface SouthAccessParts {
 export class SouthAccess {
   private readonly parts: SouthAccessParts;
   private readonly issued = new Map<string, Promise<CertificateAndKey>>();
-  private authority: Promise<CertificateAndKey> | undefined;
+  private ca: Promise<CertificateAndKey> | undefined;
 
   constructor(parts: SouthAccessParts) {
     this.parts = parts;
@@ -60,13 +60,13 @@ export class SouthAccess {
   /** Certificates, before the server is started; and again while it runs, when one is about to end. */
   async prepare(): Promise<void> {
     await this.authorityOf();
-    await this.kept(files.server, () => this.issue('southbound'));
+    await this.loadOrCreate(files.server, () => this.issue('southbound'));
   }
 
   private async issue(name: string): Promise<CertificateAndKey> {
     const { clock, random } = this.parts;
-    const authority = await this.authorityOf();
-    return issueCertificate({ authority, name, clock, random, validDays: certificateDays });
+    const ca = await this.authorityOf();
+    return issueCertificate({ authority: ca, name, clock, random, validDays: certificateDays });
   }
 
   private isLasting({ certificate }: CertificateAndKey): boolean {
@@ -75,10 +75,10 @@ export class SouthAccess {
   }
 
   /** Replaces the CA with that of the other members. */
-  adopt(authority: CertificateAndKey): void {
+  adopt(ca: CertificateAndKey): void {
     fs.rmSync(this.path(files.server, 'pem'), { force: true });
-    this.write(files.authority, authority);
-    this.authority = Promise.resolve(authority);
+    this.write(files.authority, ca);
+    this.ca = Promise.resolve(ca);
     this.issued.clear();
   }
 
@@ -89,13 +89,13 @@ export class SouthAccess {
 
   authorityOf(): Promise<CertificateAndKey> {
     const { clock, random } = this.parts;
-    this.authority ??= this.kept(files.authority, () =>
+    this.ca ??= this.loadOrCreate(files.authority, () =>
       createAuthority({ cluster: 'southbound', clock, random }),
     );
-    return this.authority;
+    return this.ca;
   }
 
-  private async kept(
+  private async loadOrCreate(
     name: string,
     make: () => Promise<CertificateAndKey>,
   ): Promise<CertificateAndKey> {
@@ -107,15 +107,15 @@ export class SouthAccess {
       };
       if (name === files.authority || this.isLasting(there)) return there;
     }
-    const made = await make();
-    this.write(name, made);
-    return made;
+    const created = await make();
+    this.write(name, created);
+    return created;
   }
 
   /** A connection to the database as this chassis. */
   async connect(chassis: string): Promise<TLSSocket> {
     await this.prepare();
-    const authority = await this.authorityOf();
+    const ca = await this.authorityOf();
     const before = this.issued.get(chassis);
     const pending =
       before !== undefined && this.isLasting(await before) ? before : this.issue(chassis);
@@ -127,7 +127,7 @@ export class SouthAccess {
       port,
       cert: certificate,
       key,
-      ca: authority.certificate,
+      ca: ca.certificate,
       // The CA signs no other server, so the name needs no check.
       checkServerIdentity: () => undefined,
     });
@@ -143,7 +143,7 @@ export class SouthAccess {
     const { clock } = this.parts;
     const port = await pollUntil({ clock, everyMs: 50, limitMs: bindMs }, async () => {
       const bound = await this.boundPort();
-      if (bound === undefined) await this.ask();
+      if (bound === undefined) await this.requestListener();
       return bound;
     });
     if (port !== undefined) return port;
@@ -157,8 +157,14 @@ export class SouthAccess {
   private async boundPort(): Promise<number | undefined> {
     const raft = ifThere(() => fs.readFileSync(join(this.parts.folder, 'raft.json'), 'utf8'));
     if (raft === undefined) {
-      const said = await this.control('--if-exists', 'get', 'Connection', '.', 'status:bound_port');
-      return Number(said.replaceAll('"', '')) || undefined;
+      const output = await this.control(
+        '--if-exists',
+        'get',
+        'Connection',
+        '.',
+        'status:bound_port',
+      );
+      return Number(output.replaceAll('"', '')) || undefined;
     }
     // A clustered server does not publish the port. Its other listeners have no role, and must never be chosen.
     const { voters } = readCall(RaftPlan, JSON.parse(raft));
@@ -174,7 +180,7 @@ export class SouthAccess {
       .find((port) => !fixed.includes(port));
   }
 
-  private async ask(): Promise<void> {
+  private async requestListener(): Promise<void> {
     const present = await this.control('--bare', '--columns=_uuid', 'list', 'Connection');
     if (present !== '') return;
     await this.control(
@@ -186,7 +192,7 @@ export class SouthAccess {
 
   private async control(...args: string[]): Promise<string> {
     const at = `--db=unix:${this.parts.socket}`;
-    const said = await run('ovn-sbctl', [at, '--no-leader-only', '--timeout=5', ...args]);
-    return said.trim();
+    const output = await run('ovn-sbctl', [at, '--no-leader-only', '--timeout=5', ...args]);
+    return output.trim();
   }
 }

@@ -25,7 +25,7 @@ export class Supervision {
   private readonly failing = new Set<Supervised>();
   private readonly parts: SupervisionParts;
   private readonly timers = new Map<Supervised, Timer>();
-  private readonly looks = new Set<Promise<void>>();
+  private readonly checks = new Set<Promise<void>>();
   private isClosed = false;
 
   constructor(parts: SupervisionParts) {
@@ -36,16 +36,16 @@ export class Supervision {
     if (this.isClosed) return;
     const { clock } = this.parts;
     const timer = clock.after(everyMs, () => {
-      const look = this.look(part).finally(() => {
-        this.looks.delete(look);
+      const check = this.check(part).finally(() => {
+        this.checks.delete(check);
         this.watch(part, everyMs);
       });
-      this.looks.add(look);
+      this.checks.add(check);
     });
     this.timers.set(part, timer);
   }
 
-  private async look(part: Supervised): Promise<void> {
+  private async check(part: Supervised): Promise<void> {
     const work = { name: this.parts.work ?? 'network daemon supervision', remedy };
     try {
       this.parts.looked(await part.ensure());
@@ -62,6 +62,6 @@ export class Supervision {
   async close(): Promise<void> {
     this.isClosed = true;
     for (const timer of this.timers.values()) timer.cancel();
-    await Promise.all(this.looks);
+    await Promise.all(this.checks);
   }
 }

@@ -222,8 +222,8 @@ export class HostSwitch {
     const { folder } = this.options;
     const feature = ['dpif/set-dp-features', this.names.integration, 'ct_zero_snat', 'false'];
     await run('ovs-appctl', ['-t', join(folder, 'vswitchd.ctl'), ...feature]);
-    const told = `external_ids:plain-tracker=${this.daemons[1]?.pid}`;
-    await this.configure(['set', 'Bridge', this.names.integration, told]);
+    const marker = `external_ids:plain-tracker=${this.daemons[1]?.pid}`;
+    await this.configure(['set', 'Bridge', this.names.integration, marker]);
   }
 
   /** Another one when flows and overlays may have been lost. */

@@ -9,7 +9,7 @@ import { Value } from 'typebox/value';
 import { run } from './commands.ts';
 import type { HostSwitch } from './switch.ts';
 
-const lookMs = 10_000;
+const checkEveryMs = 10_000;
 /** Longer than a switch remembers what it did with an idle flow: it learns from frames that are new to it. */
 const announceMs = 30_000;
 
@@ -19,9 +19,9 @@ const Neighbours = Type.Array(
 
 export class TunnelAddress {
   private readonly host: HostSwitch;
-  private lookedAtMs = Number.NEGATIVE_INFINITY;
-  private saidAtMs = Number.NEGATIVE_INFINITY;
-  private saidMac = '';
+  private checkedAtMs = Number.NEGATIVE_INFINITY;
+  private announcedAtMs = Number.NEGATIVE_INFINITY;
+  private announcedMac = '';
   /** Others that have not answered at the last look, and for how many looks. */
   private readonly unheard = new Map<string, number>();
 
@@ -38,8 +38,8 @@ export class TunnelAddress {
   async look(peers: readonly string[]): Promise<void> {
     const { uplink, options } = this.host;
     const nowMs = options.clock.monotonicMs();
-    if (uplink === undefined || nowMs - this.lookedAtMs < lookMs) return;
-    this.lookedAtMs = nowMs;
+    if (uplink === undefined || nowMs - this.checkedAtMs < checkEveryMs) return;
+    this.checkedAtMs = nowMs;
     await this.host.keepNic();
     const isOwnSwitch = this.host.datapath === 'netdev';
     const device = isOwnSwitch ? this.host.names.uplink : uplink.device;
@@ -50,12 +50,12 @@ export class TunnelAddress {
   private async announce(bridge: string, address: string, nowMs: number): Promise<void> {
     const known = await this.host.configure(['get', 'Interface', bridge, 'mac_in_use']);
     const mac = known.replaceAll(/[":\s]/g, '');
-    if (mac === this.saidMac && nowMs - this.saidAtMs < announceMs) return;
+    if (mac === this.announcedMac && nowMs - this.announcedAtMs < announceMs) return;
     const { folder } = this.host.options;
     const frame = `in_port=LOCAL,packet=${announcement(mac, address)},actions=NORMAL`;
     await run('ovs-ofctl', ['packet-out', `unix:${folder}/${bridge}.mgmt`, frame]);
-    this.saidMac = mac;
-    this.saidAtMs = nowMs;
+    this.announcedMac = mac;
+    this.announcedAtMs = nowMs;
   }
 
   /** Looks at what the kernel heard since the last time, and has it ask again. */

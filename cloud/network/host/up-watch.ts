@@ -19,8 +19,8 @@ export class UpWatch {
     for (const row of rows.values()) if (row.up === true) now.add(String(row.name));
     const before = this.held;
     this.held = now;
-    for (const portId of now) if (!before.has(portId)) this.tell({ portId, up: true });
-    for (const portId of before) if (!now.has(portId)) this.tell({ portId, up: false });
+    for (const portId of now) if (!before.has(portId)) this.notify({ portId, up: true });
+    for (const portId of before) if (!now.has(portId)) this.notify({ portId, up: false });
   }
 
   watch(listener: (event: UpEvent) => void): () => void {
@@ -28,7 +28,7 @@ export class UpWatch {
     return () => this.listeners.delete(listener);
   }
 
-  private tell(event: UpEvent): void {
+  private notify(event: UpEvent): void {
     for (const listener of this.listeners) listener(event);
   }
 }

@@ -4,13 +4,13 @@ import { attach } from './host-network.ts';
 import type { AttachedPort, HostSwitch } from './switch.ts';
 
 /** `look` is called every second. */
-const looksBetween = 5;
+const checksBetween = 5;
 
 type Row = readonly (string | readonly ['map', readonly (readonly [string, string])[]])[];
 
 export class SwitchUpkeep {
   private readonly host: HostSwitch;
-  private looks = 0;
+  private checks = 0;
   private seeded = false;
 
   constructor(host: HostSwitch) {
@@ -19,7 +19,7 @@ export class SwitchUpkeep {
 
   /** Returns the number of repairs. */
   async look(): Promise<number> {
-    if (this.looks++ % looksBetween !== 0) return 0;
+    if (this.checks++ % checksBetween !== 0) return 0;
     const rules = await this.host.restoreFirewall();
     // What is there by now: the rest may come while the switch answers.
     const { told } = this.host;

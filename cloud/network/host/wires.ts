@@ -52,9 +52,9 @@ export async function addNic(bridge: string, card: string): Promise<void> {
       `The NIC ${card} does not exist on this machine: correct network.tunnelNic`,
     );
   const shown: unknown = JSON.parse(await run('ip', ['-json', 'address', 'show', 'dev', card]));
-  const [found] = Value.Check(Shown, shown) ? shown : [];
-  if (found?.master === bridge) return;
-  const own = found?.addr_info.find(({ scope }) => scope === 'global');
+  const [link] = Value.Check(Shown, shown) ? shown : [];
+  if (link?.master === bridge) return;
+  const own = link?.addr_info.find(({ scope }) => scope === 'global');
   if (own !== undefined)
     throw new Failure(
       'conflict',

@@ -21,7 +21,7 @@ export interface NodeSummary {
 export interface BareMetalNodes {
   list(nodeId?: string): Promise<readonly NodeSummary[]>;
   /** Writes the image unless that was done for this root disk. Returns whether it is done. */
-  deploy(wanted: {
+  deploy(request: {
     readonly nodeId: string;
     readonly serverId: string;
     readonly name: string;

@@ -82,7 +82,7 @@ export class Containers extends PartialDriver implements Hypervisor {
 
   async power(id: string): Promise<GuestPower> {
     const container = this.container(id);
-    if (this.rebooting.has(id) || wantsReboot(container)) return 'running';
+    if (this.rebooting.has(id) || isRebootRequested(container)) return 'running';
     if (this.findRunning(container) === undefined) return 'off';
     return isPaused(container) ? 'paused' : 'running';
   }
@@ -297,7 +297,7 @@ export class Containers extends PartialDriver implements Hypervisor {
     // The controller ignores the report while the operation that started the container is still at work.
     const ageMs = (clock.nowUs() - (findStarted(container)?.atUs ?? 0)) / 1_000;
     if (ageMs >= 0 && ageMs < settleMs) return;
-    const spec = wantsReboot(container) ? findSpec(container) : undefined;
+    const spec = isRebootRequested(container) ? findSpec(container) : undefined;
     if (spec !== undefined) {
       this.rebooting.add(id);
       return await this.boot(container, spec).finally(() => this.rebooting.delete(id));
@@ -307,7 +307,7 @@ export class Containers extends PartialDriver implements Hypervisor {
   }
 }
 
-function wantsReboot(container: Container): boolean {
+function isRebootRequested(container: Container): boolean {
   const status = ifThere(() => fs.readFileSync(container.path('exits', container.name), 'utf8'));
   const started = status === rebootStatus ? findStarted(container) : undefined;
   return started !== undefined && started.stopSignal === undefined;

@@ -38,15 +38,15 @@ const hvm = { $arch: 'x86_64', '#text': 'hvm' };
 export const diskElement = (
   type: DomainType,
   disk: GuestDisk,
-  place: { path: string; letter: string | undefined },
+  location: { path: string; letter: string | undefined },
 ) => ({
   $type: 'block',
-  source: { $dev: place.path },
+  source: { $dev: location.path },
   ...(disk.readOnly && { readonly: '' }),
   ...(type === 'xen'
     ? {
         driver: { $name: 'phy', $type: 'raw' },
-        target: { $dev: `xvd${place.letter}`, $bus: 'xen' },
+        target: { $dev: `xvd${location.letter}`, $bus: 'xen' },
       }
     : {
         driver: {
@@ -56,7 +56,7 @@ export const diskElement = (
           $discard: 'unmap',
           $error_policy: 'stop',
         },
-        target: { $dev: `vd${place.letter}`, $bus: 'virtio' },
+        target: { $dev: `vd${location.letter}`, $bus: 'virtio' },
         serial: disk.serial.slice(0, 20),
       }),
 });

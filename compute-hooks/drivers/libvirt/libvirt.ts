@@ -128,13 +128,13 @@ export abstract class Libvirt<Options extends LibvirtOptions>
 
   async stop(id: string, { graceMs }: { readonly graceMs: number }): Promise<void> {
     const polling = { clock: this.options.clock, everyMs: 1_000, limitMs: graceMs };
-    if (graceMs > 0 && (await this.power(id)) === 'running' && (await this.askShutdown(id)))
+    if (graceMs > 0 && (await this.power(id)) === 'running' && (await this.requestShutdown(id)))
       await pollUntil(polling, async () => (await this.power(id)) === 'off');
     await this.locks.within(id, () => this.powerOff(id));
   }
 
   /** Xen and ESXi refuse it for a guest without their tools. */
-  private async askShutdown(id: string): Promise<boolean> {
+  private async requestShutdown(id: string): Promise<boolean> {
     try {
       await this.virsh('shutdown', id);
       return true;

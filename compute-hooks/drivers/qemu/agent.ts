@@ -148,9 +148,9 @@ class Agent {
       const answers = answersOf(socket);
       const id = Math.floor(clock.monotonicMs());
       socket.write(Buffer.of(mark));
-      say(socket, 'guest-sync-delimited', { id });
+      send(socket, 'guest-sync-delimited', { id });
       while ((await nextOf(answers)).return !== id);
-      say(socket, command, input);
+      send(socket, command, input);
       const answer = await nextOf(answers);
       if (answer.error === undefined) return answer.return;
       throw new Failure(
@@ -170,7 +170,7 @@ interface Answer {
   readonly error?: { readonly desc?: string };
 }
 
-const say = (socket: Socket, execute: string, input: object) =>
+const send = (socket: Socket, execute: string, input: object) =>
   socket.write(`${JSON.stringify({ execute, arguments: input })}\n`);
 
 async function nextOf(answers: AsyncGenerator<Answer>): Promise<Answer> {

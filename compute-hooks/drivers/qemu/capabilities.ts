@@ -61,7 +61,7 @@ function checkSettings({ cpuMode, cpuModels, cpuModelExtraFlags }: CpuSettings):
 async function withQemu<T>(
   { program, accelerator, clock }: Probe,
   cpu: string,
-  ask: (monitor: Monitor) => Promise<T>,
+  query: (monitor: Monitor) => Promise<T>,
 ): Promise<T> {
   const options = `-machine q35,accel=${accelerator} -m 16M -S -nodefaults -no-user-config -display none -qmp stdio`;
   // QEMU ignores the end of its input, and would outlive a killed parent.
@@ -83,7 +83,7 @@ async function withQemu<T>(
   const stream = Duplex.from({ readable: child.stdout, writable: child.stdin });
   const closed = new Promise((resolve) => child.once('close', resolve));
   try {
-    return await ask(await Monitor.over(stream, clock));
+    return await query(await Monitor.over(stream, clock));
   } catch (error) {
     if (!isFailure(error, 'closed')) throw error;
     await closed;

@@ -58,7 +58,7 @@ export interface Launch {
 
 export function launch({ guestId, folder, enter, command, disks, accelerator }: Launch) {
   if (enter.length > 0) ensureTunAccess();
-  const said = fs.openSync(join(folder, files.said), 'w', 0o600);
+  const output = fs.openSync(join(folder, files.said), 'w', 0o600);
   const console = fs.openSync(join(folder, files.console), 'a', 0o600);
   const sockets = fs.openSync(disks[0] === undefined ? folder : dirname(disks[0].socketPath), 'r');
   try {
@@ -70,10 +70,10 @@ export function launch({ guestId, folder, enter, command, disks, accelerator }: 
       cwd: folder,
       env: environment,
       // In the order of `handed`.
-      stdio: ['ignore', said, said, console, sockets],
+      stdio: ['ignore', output, output, console, sockets],
     });
   } finally {
-    for (const file of [said, console, sockets]) fs.closeSync(file);
+    for (const file of [output, console, sockets]) fs.closeSync(file);
   }
 }
 
@@ -90,8 +90,8 @@ function dropping(user: number, accelerator: Launch['accelerator']): string[] {
 export async function connectToGuest(path: string, net: Net): Promise<Socket> {
   const handle = fs.openSync(path, pathOnly | fs.constants.O_NOFOLLOW);
   try {
-    const found = fs.fstatSync(handle);
-    if (!found.isSocket() || found.uid !== fs.statSync(dirname(path)).uid)
+    const stats = fs.fstatSync(handle);
+    if (!stats.isSocket() || stats.uid !== fs.statSync(dirname(path)).uid)
       throw new Failure(
         'denied',
         'not-the-guests',

@@ -5,7 +5,7 @@
 import { type Clock, isFailure } from '#common';
 import type { Monitor } from './monitor.ts';
 
-const againMs = 10_000;
+const retryMs = 10_000;
 
 /** Lets the guest try again, as often as it is stopped by its disks, until the monitor's connection ends. */
 export function resumeAfterNoSpace(
@@ -16,7 +16,7 @@ export function resumeAfterNoSpace(
   const tryLater = () => {
     if (isWaiting) return;
     isWaiting = true;
-    clock.after(againMs, () => {
+    clock.after(retryMs, () => {
       isWaiting = false;
       tryNow().catch((error: unknown) => {
         if (!isFailure(error) || error.kind === 'bug') throw error;

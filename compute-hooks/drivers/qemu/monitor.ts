@@ -39,7 +39,7 @@ export class Monitor {
     this.ended = new Promise((resolve) => {
       socket.on('close', () => {
         this.over = true;
-        for (const one of this.waiting.values()) one.reject(gone());
+        for (const one of this.waiting.values()) one.reject(exitedFailure());
         this.waiting.clear();
         resolve();
       });
@@ -62,7 +62,7 @@ export class Monitor {
   }
 
   async run(command: string, input: object = {}): Promise<unknown> {
-    if (this.over) throw gone();
+    if (this.over) throw exitedFailure();
     const id = this.next++;
     const deadline = this.clock.after(answerMs, () => {
       this.waiting
@@ -100,10 +100,10 @@ export class Monitor {
     const lines = this.text.split('\n');
     this.text = lines.pop() ?? '';
     if (this.text.length > lineBytesMax) this.socket.destroy();
-    for (const line of lines) if (line.trim() !== '') this.hear(line);
+    for (const line of lines) if (line.trim() !== '') this.receive(line);
   }
 
-  private hear(line: string): void {
+  private receive(line: string): void {
     let message: Record<string, unknown>;
     try {
       message = JSON.parse(line) as Record<string, unknown>;
@@ -131,7 +131,7 @@ async function reach(path: string, net: Net): Promise<Socket> {
   try {
     return await connectToGuest(path, net);
   } catch (error) {
-    throw systemCodeOf(error) === undefined ? error : gone();
+    throw systemCodeOf(error) === undefined ? error : exitedFailure();
   }
 }
 
@@ -141,7 +141,7 @@ function refusalOf(error: { class?: string; desc?: string }): Failure {
   return new Failure(kind, code, `QEMU: ${error.desc ?? 'refused'}`);
 }
 
-const gone = () =>
+const exitedFailure = () =>
   new Failure(
     'closed',
     'guest-gone',

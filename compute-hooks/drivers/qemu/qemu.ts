@@ -207,7 +207,7 @@ export class Qemu implements Hypervisor {
         throw new Failure(
           'conflict',
           'guest-failed',
-          `QEMU exited: ${this.lastWords(id)}. Correct the cause on the compute host and retry`,
+          `QEMU exited: ${this.outputTail(id)}. Correct the cause on the compute host and retry`,
         );
       }
       return (await this.find(id)) !== undefined && 'connected';
@@ -302,11 +302,11 @@ export class Qemu implements Hypervisor {
 
   async suspend(id: string, signal: AbortSignal): Promise<void> {
     const monitor = await this.find(id);
-    const kept = this.path(id, files.memory);
+    const memoryFile = this.path(id, files.memory);
     if (monitor !== undefined) {
       fs.writeFileSync(this.path(id, files.places), JSON.stringify(await this.places(id)));
-      await saveMemory(monitor, kept, this.options, signal);
-    } else if (!fs.existsSync(kept))
+      await saveMemory(monitor, memoryFile, this.options, signal);
+    } else if (!fs.existsSync(memoryFile))
       throw new Failure('conflict', 'guest-off', 'The server is not running. Start it first', {
         facts: { id },
       });
@@ -314,24 +314,24 @@ export class Qemu implements Hypervisor {
   }
 
   async wake(spec: GuestSpec, signal: AbortSignal): Promise<void> {
-    const kept = this.path(spec.id, files.memory);
+    const memoryFile = this.path(spec.id, files.memory);
     if ((await this.power(spec.id)) === 'off') {
-      if (!fs.existsSync(kept))
+      if (!fs.existsSync(memoryFile))
         throw new Failure(
           'missing',
           'memory-missing',
           'The saved memory of the suspended server is missing on its host. Hard reboot the server',
         );
-      const places = this.keptPlaces(spec.id);
+      const places = this.storedLayout(spec.id);
       await this.launch({ ...spec, places }, signal, ['-incoming', 'defer']);
-      await serveMemory(await this.get(spec.id), kept, this.options, signal);
+      await serveMemory(await this.get(spec.id), memoryFile, this.options, signal);
     }
     await this.resume(spec.id);
-    fs.rmSync(kept, { force: true });
+    fs.rmSync(memoryFile, { force: true });
   }
 
   /** The virtual hardware of the guest when it was suspended. */
-  private keptPlaces(id: string): Places {
+  private storedLayout(id: string): Places {
     const path = this.path(id, files.places);
     return fs.existsSync(path) ? (JSON.parse(fs.readFileSync(path, 'utf8')) as Places) : {};
   }
@@ -357,12 +357,12 @@ export class Qemu implements Hypervisor {
       throw new Failure(
         'conflict',
         'memory-refused',
-        `QEMU exited: ${this.lastWords(id)}. Correct the cause on the compute host and retry`,
+        `QEMU exited: ${this.outputTail(id)}. Correct the cause on the compute host and retry`,
       );
     }
   }
 
-  private lastWords(id: string): string {
+  private outputTail(id: string): string {
     const path = this.path(id, files.said);
     return fs.existsSync(path) ? fs.readFileSync(path, 'utf8').trim().slice(-500) : '';
   }

@@ -46,7 +46,7 @@ export function outsidersOf(model: Model, distributesFloatingIps = false): Outsi
 
 export class OutsideCounter {
   private readonly host: HostSwitch;
-  private wanted = nobody;
+  private desired = nobody;
   /** What the bridges have; undefined while nobody knows. */
   private written: Flows | undefined;
 
@@ -54,30 +54,30 @@ export class OutsideCounter {
     this.host = host;
   }
 
-  async ensure(wanted: Outsiders): Promise<void> {
-    if (JSON.stringify(wanted) === JSON.stringify(this.wanted)) return;
-    await this.apply(wanted);
-    this.wanted = wanted;
+  async ensure(desired: Outsiders): Promise<void> {
+    if (JSON.stringify(desired) === JSON.stringify(this.desired)) return;
+    await this.apply(desired);
+    this.desired = desired;
   }
 
   /** A switch that was restarted has none of them. */
   async renew(): Promise<void> {
     this.written = undefined;
-    if (this.wanted.macs.length > 0) await this.apply(this.wanted);
+    if (this.desired.macs.length > 0) await this.apply(this.desired);
   }
 
   async read(): Promise<readonly Crossing[]> {
-    if (this.wanted.macs.length === 0) return [];
-    const found = new Map<string, { incomingBytes: number; outgoingBytes: number }>();
+    if (this.desired.macs.length === 0) return [];
+    const counters = new Map<string, { incomingBytes: number; outgoingBytes: number }>();
     for (const bridge of this.bridges) {
       const text = await run('ovs-ofctl', ['--no-names', 'dump-flows', bridge]);
       for (const [, bytes, , end, who = ''] of text.matchAll(countingFlow)) {
-        const sum = found.get(who) ?? { incomingBytes: 0, outgoingBytes: 0 };
-        found.set(who, sum);
+        const sum = counters.get(who) ?? { incomingBytes: 0, outgoingBytes: 0 };
+        counters.set(who, sum);
         sum[end === 'src' ? 'outgoingBytes' : 'incomingBytes'] += Number(bytes);
       }
     }
-    return [...found].map(([who, sums]) => ({ who, ...sums }));
+    return [...counters].map(([who, sums]) => ({ who, ...sums }));
   }
 
   private get bridges(): readonly string[] {
@@ -88,9 +88,9 @@ export class OutsideCounter {
   }
 
   /** Flows that stay keep their counts. There are thousands where there are many addresses, so only what is different is told. */
-  private async apply(wanted: Outsiders): Promise<void> {
+  private async apply(desired: Outsiders): Promise<void> {
     const file = join(this.host.options.folder, 'outside.flows');
-    const flows = flowsOf(wanted);
+    const flows = flowsOf(desired);
     const before = this.written;
     const [command, lines] =
       before === undefined
@@ -112,10 +112,10 @@ const flowText = ([match, actions]: readonly [string, string]) => `${match},acti
 
 /** As lines of a file that adds and deletes. */
 export function changesOf(before: Flows, after: Flows): readonly string[] {
-  const gone = [...before.keys()].filter((match) => !after.has(match));
+  const removed = [...before.keys()].filter((match) => !after.has(match));
   const fresh = [...after].filter(([match, actions]) => before.get(match) !== actions);
   return [
-    ...gone.map((match) => `delete_strict ${match}`),
+    ...removed.map((match) => `delete_strict ${match}`),
     ...fresh.map((flow) => `add ${flowText(flow)}`),
   ];
 }

@@ -12,13 +12,13 @@ import type { HostSwitch } from '../switch.ts';
 /** Marks our flows. */
 const cookie = '0x70696c';
 /** Looks come every second. */
-const looksAfterStart = 10;
-const looksBetween = 30;
+const checksAfterStart = 10;
+const checksBetween = 30;
 
 export class RouterGuard {
   private readonly host: HostSwitch;
-  private wanted: readonly string[] | undefined;
-  private looks = 0;
+  private desired: readonly string[] | undefined;
+  private checks = 0;
   private unsettled = 0;
 
   constructor(host: HostSwitch) {
@@ -27,17 +27,17 @@ export class RouterGuard {
 
   /** These are no routers; whoever else was none before is not looked at any more. */
   async ensure(macs: readonly string[]): Promise<void> {
-    if (this.wanted?.join() === macs.join()) return;
+    if (this.desired?.join() === macs.join()) return;
     await this.apply(macs);
-    this.wanted = macs;
+    this.desired = macs;
   }
 
   async look(started: boolean): Promise<void> {
-    if (started) this.unsettled = looksAfterStart;
-    this.looks++;
-    const due = this.unsettled > 0 || this.looks % looksBetween === 0;
+    if (started) this.unsettled = checksAfterStart;
+    this.checks++;
+    const due = this.unsettled > 0 || this.checks % checksBetween === 0;
     if (this.unsettled > 0) this.unsettled--;
-    if (due && this.wanted !== undefined) await this.apply(this.wanted);
+    if (due && this.desired !== undefined) await this.apply(this.desired);
   }
 
   private async apply(macs: readonly string[]): Promise<void> {

@@ -69,7 +69,9 @@ export class ConfinedDaemon {
     files: 'config' | 'candidate',
     command: readonly string[],
   ): Promise<string> {
-    const confinement = this.confinement(kind, files).filter((word) => word !== '--as-pid-1');
+    const confinement = this.confinement(kind, files).filter(
+      (argument) => argument !== '--as-pid-1',
+    );
     return this.enter(kind, ['bwrap', '--die-with-parent', ...confinement, ...command]);
   }
 
@@ -105,7 +107,7 @@ export class ConfinedDaemon {
     files: string,
   ): string[] {
     const { folder } = this;
-    const kept = ['-all', ...capabilities.map((name) => `+${name}`)].join(',');
+    const allowed = ['-all', ...capabilities.map((name) => `+${name}`)].join(',');
     return [
       ['--as-pid-1', '--unshare-pid', '--unshare-ipc'],
       ['--dir', '/etc', '--proc', '/proc', '--dev', '/dev'],
@@ -117,7 +119,12 @@ export class ConfinedDaemon {
       ['--dir', '/var', '--symlink', runFolder, '/var/run', '--chdir', '/'],
       ['prlimit', `--fsize=${fileBytesMax}`, `--nproc=${threadsMax}`, '--core=0'],
       ['setpriv', `--reuid=${folder.uid}`, `--regid=${folder.uid}`, '--clear-groups'],
-      [`--inh-caps=${kept}`, `--ambient-caps=${kept}`, `--bounding-set=${kept}`, '--no-new-privs'],
+      [
+        `--inh-caps=${allowed}`,
+        `--ambient-caps=${allowed}`,
+        `--bounding-set=${allowed}`,
+        '--no-new-privs',
+      ],
     ].flat();
   }
 }

@@ -73,16 +73,16 @@ export class FunctionEngine {
 export async function removeOthers(
   host: HostSwitch,
   root: string,
-  kept: ReadonlySet<string>,
+  retained: ReadonlySet<string>,
 ): Promise<void> {
-  if (host.isSwitching) await detachOthers(host, kept);
+  if (host.isSwitching) await detachOthers(host, retained);
   if (ifThere(() => isPrivate(root)) !== true) return;
   for (const id of fs.readdirSync(root)) {
-    if (kept.has(id)) continue;
+    if (retained.has(id)) continue;
     const [folder, namespace] = [new InstanceFolder(root, id), namespaceOf(host, id)];
     await new ConfinedDaemon(folder, namespace, host.options.clock).stop();
     await removeNamespace(namespace);
     fs.rmSync(folder.path(), { recursive: true });
   }
-  if (kept.size === 0) fs.rmdirSync(root);
+  if (retained.size === 0) fs.rmdirSync(root);
 }

@@ -52,17 +52,21 @@ export class Instance {
   private running: Promise<void> | undefined;
   private isClosed = false;
 
-  constructor(parts: InstanceParts, wanted: Assignment) {
+  constructor(parts: InstanceParts, desired: Assignment) {
     const { host, root, log } = parts;
     this.parts = parts;
-    this.wanted = wanted;
-    this.folder = new InstanceFolder(root, wanted.id);
-    this.daemon = new ConfinedDaemon(this.folder, namespaceOf(host, wanted.id), host.options.clock);
-    this.outbox = new Outbox(host.options.clock, log.child({ function: wanted.kind }));
+    this.wanted = desired;
+    this.folder = new InstanceFolder(root, desired.id);
+    this.daemon = new ConfinedDaemon(
+      this.folder,
+      namespaceOf(host, desired.id),
+      host.options.clock,
+    );
+    this.outbox = new Outbox(host.options.clock, log.child({ function: desired.kind }));
   }
 
-  assign(wanted: Assignment): void {
-    this.wanted = wanted;
+  assign(desired: Assignment): void {
+    this.wanted = desired;
     if (this.running === undefined) this.schedule(0, true);
   }
 
@@ -94,18 +98,18 @@ export class Instance {
   }
 
   /** Returns the pause before the next one. */
-  private async pass(wanted: Assignment): Promise<number> {
+  private async pass(desired: Assignment): Promise<number> {
     try {
       if (this.refusal === undefined || this.nowMs > this.refusal.retryAtMs)
-        await this.prepare(wanted).catch((error: unknown) => this.refuse(error));
+        await this.prepare(desired).catch((error: unknown) => this.refuse(error));
       const state = await this.serve();
       this.failingSinceMs = undefined;
-      this.report(wanted, { state });
+      this.report(desired, { state });
       return this.loaded?.kind.observeMs ?? 1_000;
     } catch (error) {
       this.failingSinceMs ??= this.nowMs;
       const isStarting = this.nowMs - this.failingSinceMs < startMs;
-      this.report(wanted, isStarting ? {} : { error: messageOf(error).slice(0, 1_000) });
+      this.report(desired, isStarting ? {} : { error: messageOf(error).slice(0, 1_000) });
       return isStarting ? startingPauseMs : retryMs;
     }
   }
@@ -116,7 +120,7 @@ export class Instance {
     this.refusal = { reason: messageOf(error).slice(0, 1_000), retryAtMs };
   }
 
-  private report({ id, digest }: Assignment, found: Pick<Report, 'state' | 'error'>): void {
+  private report({ id, digest }: Assignment, outcome: Pick<Report, 'state' | 'error'>): void {
     const { applied } = this.progress;
     const isServing = applied !== undefined && applied.pid === this.daemon.pid;
     this.outbox.put({
@@ -125,26 +129,26 @@ export class Instance {
       assigned: digest,
       applied: isServing ? applied.assignment.digest : '',
       restarts: this.daemon.restarts,
-      ...found,
+      ...outcome,
       ...(this.refusal && { error: this.refusal.reason }),
       ...(this.installing !== undefined && { waitsFor: `installing ${this.installing}` }),
     });
   }
 
-  private async prepare(wanted: Assignment): Promise<void> {
+  private async prepare(desired: Assignment): Promise<void> {
     this.refusal = undefined;
-    const { kind } = this.loaded ?? (await this.load(wanted.kind));
+    const { kind } = this.loaded ?? (await this.load(desired.kind));
     const { written, applied } = this.progress;
-    if (written?.digest === wanted.digest || !this.hasPrograms(kind)) return;
-    const files = kind.files(readCall(kind.spec, wanted.spec), wanted.ports);
-    await this.link(kind, wanted);
+    if (written?.digest === desired.digest || !this.hasPrograms(kind)) return;
+    const files = kind.files(readCall(kind.spec, desired.spec), desired.ports);
+    await this.link(kind, desired);
     if (kind.check !== undefined) {
       this.folder.write('candidate', files);
       try {
         await this.daemon.exec(kind, 'candidate', kind.check);
       } catch (error) {
-        const said = messageOf(error).replace(/^nsenter failed: /, '');
-        const message = `${kind.check[0]} refuses the configuration: ${said}`;
+        const output = messageOf(error).replace(/^nsenter failed: /, '');
+        const message = `${kind.check[0]} refuses the configuration: ${output}`;
         throw new Failure('invalid', 'function-refused', message, { cause: error });
       } finally {
         this.folder.write('candidate', {});
@@ -154,7 +158,7 @@ export class Instance {
     // A daemon that is just starting may have read either version.
     if (written !== undefined && (applied === undefined || applied.pid !== this.daemon.pid))
       await this.daemon.stop();
-    this.save({ written: wanted });
+    this.save({ written: desired });
   }
 
   private async load(name: string): Promise<{ kind: FunctionKind }> {
@@ -205,8 +209,8 @@ export class Instance {
     await this.daemon.ensure(kind);
     const { pid } = this.daemon;
     if (pid === undefined) {
-      const said = this.folder.read('log').trim().split('\n').slice(-2).join(' ');
-      throw new Failure('unreachable', 'daemon-exits', `The daemon keeps exiting: ${said}`);
+      const logTail = this.folder.read('log').trim().split('\n').slice(-2).join(' ');
+      throw new Failure('unreachable', 'daemon-exits', `The daemon keeps exiting: ${logTail}`);
     }
     const before = applied?.pid === pid ? applied.assignment : undefined;
     if (before?.digest !== written.digest) {

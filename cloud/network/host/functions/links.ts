@@ -97,8 +97,8 @@ function portCommands(port: FunctionPort, before: readonly FunctionPort[]): stri
 }
 
 /** The switch's database also remembers instances from before a reboot. */
-export async function detachOthers(host: HostSwitch, kept: ReadonlySet<string>): Promise<void> {
-  const prefixes = new Set([...kept].map(prefixOf));
+export async function detachOthers(host: HostSwitch, retained: ReadonlySet<string>): Promise<void> {
+  const prefixes = new Set([...retained].map(prefixOf));
   const names = await host.configure(['--bare', '--columns=name', 'list', 'Port']);
   for (const [name, prefix = ''] of names.matchAll(/^(pf[0-9a-f]{8})[0-9a-f]{5}$/gm))
     if (!prefixes.has(prefix)) await detach(host, name);

@@ -72,7 +72,7 @@ export class RaftCluster {
     if (clock.monotonicMs() < this.nextPassMs) return;
     const { wakes } = this;
     const members = await this.parts.members();
-    const states = await this.survey(members);
+    const states = await this.readStates(members);
     if (!states.has(self)) return;
     const plans = [...states.values()].flatMap(({ plan }) => plan ?? []);
     const newest = plans.sort(compareGenerations).at(-1);
@@ -105,7 +105,7 @@ export class RaftCluster {
       this.nextPassMs = clock.monotonicMs() + settledPassMs;
   }
 
-  private async survey(members: readonly Voter[]): Promise<States> {
+  private async readStates(members: readonly Voter[]): Promise<States> {
     const states = new Map<string, RaftState>();
     const connected = members.filter(({ name }) => this.parts.session(name) !== undefined);
     await Promise.all(
@@ -157,9 +157,9 @@ export class RaftCluster {
   /** Returns whether the member needs nothing more. */
   private async update(
     name: string,
-    found: { state: RaftState; plan: RaftPlan; current: States; hasLeaders: boolean },
+    details: { state: RaftState; plan: RaftPlan; current: States; hasLeaders: boolean },
   ): Promise<boolean> {
-    const { state, plan, current, hasLeaders } = found;
+    const { state, plan, current, hasLeaders } = details;
     const nowMs = this.parts.clock.monotonicMs();
     const isOutside = plan.voters.some((voter) => voter.name === name) && !isConnected(state);
     const sinceMs = isOutside && hasLeaders ? (this.outsideSinceMs.get(name) ?? nowMs) : nowMs;

@@ -55,9 +55,9 @@ export function openMemberNetwork(parts: MemberNetworkParts): NetworkHost {
     calls: {
       ...host.calls,
       'network-ensure': async (args, call) => {
-        const wanted = readCall(Ensure, args).gateway;
-        if (wanted !== undefined) parts.checkRange(wanted);
-        gateway = wanted;
+        const requested = readCall(Ensure, args).gateway;
+        if (requested !== undefined) parts.checkRange(requested);
+        gateway = requested;
         return await host.calls['network-ensure']?.({}, call);
       },
       'ovn-state': () => inTurn(() => raft.state()),
@@ -66,7 +66,7 @@ export function openMemberNetwork(parts: MemberNetworkParts): NetworkHost {
         const change = readCall(RaftChange, args);
         await parts.prepare();
         await inTurn(() => raft.apply(change));
-        if (change.create || change.join) await forgetRaftIndex(folder, clock);
+        if (change.create || change.join) await resetRaftIndex(folder, clock);
       },
       'ovn-kick': (args) => {
         const { database, server } = readCall(Kick, args);
@@ -84,7 +84,7 @@ export function openMemberNetwork(parts: MemberNetworkParts): NetworkHost {
 }
 
 /** ovn-controller would reject a rebuilt cluster as stale, because its log is shorter. */
-async function forgetRaftIndex(folder: string, clock: Clock): Promise<void> {
+async function resetRaftIndex(folder: string, clock: Clock): Promise<void> {
   const { pid } = new Daemon(
     { name: 'controller', program: 'ovn-controller', folder, args: [] },
     clock,

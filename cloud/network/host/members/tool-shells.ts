@@ -9,7 +9,7 @@ const idleMax = 2;
 /** The exit status of `timeout`. */
 const timedOut = 124;
 
-const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
+const quoted = (argument: string): string => `'${argument.replaceAll("'", `'\\''`)}'`;
 
 export class ToolShells {
   private readonly idle = new Set<Shell>();

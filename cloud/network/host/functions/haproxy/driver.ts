@@ -43,12 +43,12 @@ export class ProxyDriver implements FunctionDriver<ProxySpec> {
     return { state, events: this.traffic.splice(0) };
   }
 
-  private ask(command: string): Promise<string> {
+  private query(command: string): Promise<string> {
     return this.sandbox.ask(adminSocket, `${command}\n`);
   }
 
   private async runs(spec: ProxySpec): Promise<boolean> {
-    return (await this.ask('show info')).includes(digestOf(spec));
+    return (await this.query('show info')).includes(digestOf(spec));
   }
 
   private async reload(spec: ProxySpec, before: ProxySpec): Promise<void> {
@@ -70,7 +70,7 @@ export class ProxyDriver implements FunctionDriver<ProxySpec> {
     const earlier = serversOf(before);
     const unchanged = [...serversOf(spec)].filter((line) => earlier.has(line));
     const names = new Set(unchanged.map((line) => line.split(' ')[0]));
-    const [version, , ...rows] = (await this.ask('show servers state')).split('\n');
+    const [version, , ...rows] = (await this.query('show servers state')).split('\n');
     const failed = rows.filter((row) => {
       const [, , , name, , operationalState] = row.split(' ');
       return operationalState === '0' && names.has(name);
@@ -91,7 +91,7 @@ export class ProxyDriver implements FunctionDriver<ProxySpec> {
 
   private async sample(): Promise<ProxyState> {
     // 5: frontends and servers.
-    const rows = parseStatistics(await this.ask('show stat -1 5 -1'));
+    const rows = parseStatistics(await this.query('show stat -1 5 -1'));
     const frontends = rows.filter(({ svname }) => svname === 'FRONTEND');
     for (const row of frontends) {
       const last = (this.counted ?? frontends).find(({ pxname }) => pxname === row.pxname);

@@ -8,7 +8,7 @@ import { type Detection, severities } from './shapes.ts';
 export const eveFile = 'eve.json';
 
 const readBytesMax = 256 * 1024;
-const keptBytesMax = 1024 * 1024;
+const retainedBytesMax = 1024 * 1024;
 const backlogBytesMax = 32 * 1024 * 1024;
 /** A token bucket for each signature keeps a flood out of the journal, without hiding other signatures. */
 const burstMax = 30;
@@ -32,7 +32,7 @@ export class EveLog {
   private async readFrom(file: FileHandle): Promise<Detection[]> {
     const { size } = await file.stat();
     if (size < this.offset) this.offset = 0;
-    if ((size === this.offset && size > keptBytesMax) || size > backlogBytesMax) {
+    if ((size === this.offset && size > retainedBytesMax) || size > backlogBytesMax) {
       await file.truncate(0);
       this.offset = 0;
       return [];

@@ -26,8 +26,8 @@ export class PortMirror {
     const { host, clock, monitorDevice } = this.sandbox;
     const { ports, mirrors } = await this.read();
     const selected = (except: string): string[] => {
-      const wanted = sources.filter(({ direction }) => direction !== except);
-      return [...new Set(wanted.flatMap(({ portId }) => ports.get(tapOf(portId)) ?? []))].sort();
+      const matching = sources.filter(({ direction }) => direction !== except);
+      return [...new Set(matching.flatMap(({ portId }) => ports.get(tapOf(portId)) ?? []))].sort();
     };
     const output = ports.get(monitorDevice);
     const [sent, received] = [selected('IN').join(' '), selected('OUT').join(' ')];

@@ -58,18 +58,18 @@ class IpsecDriver implements FunctionDriver<IpsecSpec> {
   /** Unchanged tunnels stay up. */
   async apply({ tunnels }: IpsecSpec, before: IpsecSpec | undefined): Promise<void> {
     if (before === undefined) this.histories.clear();
-    const loaded = listOf((await this.ask({ name: 'get-conns' })).conns);
-    const wanted = new Map(tunnels.map((tunnel) => [nameOf(tunnel), tunnel]));
-    for (const name of loaded.filter((one) => !wanted.has(one))) {
+    const loaded = listOf((await this.call({ name: 'get-conns' })).conns);
+    const desired = new Map(tunnels.map((tunnel) => [nameOf(tunnel), tunnel]));
+    for (const name of loaded.filter((one) => !desired.has(one))) {
       await this.demand('unload-shared', { id: name });
       // It fails if the tunnel is down.
-      await this.ask({ name: 'terminate', message: { ike: name, force: 'yes', timeout: '-1' } });
+      await this.call({ name: 'terminate', message: { ike: name, force: 'yes', timeout: '-1' } });
       await this.demand('unload-conn', { name });
       this.histories.delete(name);
     }
     await this.route(tunnels);
     const [localAddress = ''] = this.sandbox.ports()[0]?.addresses[0]?.split('/') ?? [];
-    for (const [name, tunnel] of wanted) {
+    for (const [name, tunnel] of desired) {
       if (loaded.includes(name)) continue;
       const key = { id: name, type: 'IKE', data: tunnel.psk, owners: [tunnel.peerId] };
       await this.demand('load-shared', key);
@@ -93,7 +93,7 @@ class IpsecDriver implements FunctionDriver<IpsecSpec> {
 
   async observe({ tunnels }: IpsecSpec): Promise<Observation> {
     const listed: Section[] = [];
-    await this.ask({ name: 'list-sas', event: 'list-sa', onEvent: (one) => listed.push(one) });
+    await this.call({ name: 'list-sas', event: 'list-sa', onEvent: (one) => listed.push(one) });
     const reasons = new Map(reasonsIn(await this.takeLog()));
     const state: Static<typeof IpsecState> = {};
     const events = [];
@@ -139,7 +139,7 @@ class IpsecDriver implements FunctionDriver<IpsecSpec> {
     history.wasSilent = silent !== undefined;
     if (silent !== undefined && wasSilent && mayProbe && tunnel.dpdIntervalS > 0) {
       history.probedAtMs = nowMs;
-      await this.ask({ name: 'rekey', message: { 'child-id': String(silent.uniqueid) } });
+      await this.call({ name: 'rekey', message: { 'child-id': String(silent.uniqueid) } });
     }
     if (missing.length > 0) delete history.probedAtMs;
     return missing.length === 0;
@@ -158,12 +158,12 @@ class IpsecDriver implements FunctionDriver<IpsecSpec> {
     }
   }
 
-  private async ask(asked: Command): Promise<Section> {
-    return await command(await this.sandbox.connect('charon.vici'), asked);
+  private async call(request: Command): Promise<Section> {
+    return await command(await this.sandbox.connect('charon.vici'), request);
   }
 
   private async demand(name: string, message: Section): Promise<void> {
-    const { success, errmsg } = await this.ask({ name, message });
+    const { success, errmsg } = await this.call({ name, message });
     if (success !== 'yes')
       throw new Failure('invalid', 'charon-refused', `strongSwan refused ${name}: ${errmsg}`);
   }

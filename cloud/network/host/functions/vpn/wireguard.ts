@@ -29,7 +29,7 @@ async function apply(sandbox: Sandbox, spec: WireguardSpec, isNew: boolean): Pro
   const revoked = Object.keys(await readPeers(sandbox)).filter(
     (key) => !peers.some(({ publicKey }) => publicKey === key),
   );
-  await ask(sandbox, [
+  await query(sandbox, [
     'set=1',
     ...(isNew ? [`private_key=${hexOf(privateKey)}`, `listen_port=${wireguardPort}`] : []),
     ...revoked.flatMap((key) => [`public_key=${hexOf(key)}`, 'remove=true']),
@@ -45,7 +45,7 @@ async function apply(sandbox: Sandbox, spec: WireguardSpec, isNew: boolean): Pro
 }
 
 async function readPeers(sandbox: Sandbox): Promise<Static<typeof WireguardState>> {
-  const [, ...peers] = (await ask(sandbox, ['get=1'])).split(/^public_key=/m);
+  const [, ...peers] = (await query(sandbox, ['get=1'])).split(/^public_key=/m);
   return Object.fromEntries(
     peers.map((text) => {
       const field = (name: string): number =>
@@ -57,7 +57,7 @@ async function readPeers(sandbox: Sandbox): Promise<Static<typeof WireguardState
   );
 }
 
-async function ask(sandbox: Sandbox, lines: readonly string[]): Promise<string> {
+async function query(sandbox: Sandbox, lines: readonly string[]): Promise<string> {
   const reply = await sandbox.ask(`wireguard/${tunnel}.sock`, `${lines.join('\n')}\n\n`);
   const [, errno] = /^errno=(-?\d+)$/m.exec(reply) ?? [];
   if (errno === '0') return reply;
