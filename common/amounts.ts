@@ -1,6 +1,6 @@
-/** Amounts as people write them, with units. */
+/** Parses and formats sizes and durations with units. */
 
-/** Bytes of `256MiB`, `1G`, `512` … (powers of 1,024; K, KB and KiB mean the same); undefined when it is no size. */
+/** Parses `256MiB`, `1G` or `512`. K, KB and KiB all mean 1,024. Undefined if invalid. */
 export function parseBytes(text: string): number | undefined {
   const match = /^(\d+(?:\.\d+)?)\s*([KMGTP]?)(?:i?B)?$/i.exec(text.trim());
   if (match === null) return undefined;
@@ -24,7 +24,7 @@ const durations: Readonly<Record<string, number>> = {
   d: 86_400_000,
 };
 
-/** Milliseconds of `250ms`, `90s`, `5 min`, `1.5h`, `2d`; undefined when it is no such time. */
+/** Parses `250ms`, `90s`, `5 min`, `1.5h` or `2d` into milliseconds. Undefined if invalid. */
 export function parseDuration(text: string): number | undefined {
   const match = /^(\d+(?:\.\d+)?)\s*(ms|s|min|h|d)$/.exec(text.trim());
   const ms = Number(match?.[1]) * (durations[match?.[2] ?? ''] ?? 1);
@@ -38,7 +38,7 @@ export function writeDuration(ms: number): string {
   return ms === 0 ? '0' : `${ms / length}${unit}`;
 }
 
-/** `1.5 MiB` and the like. */
+/** Rounded, as in `1.5 MiB`. */
 export function renderBytes(count: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
   let value = count;

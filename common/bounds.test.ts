@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import { Gate, KeyedLocks } from './bounds.ts';
 
-test('a gate admits in order, by weight, and turns away what would wait too long', async () => {
+test('a gate admits callers in order and by weight, and refuses them when its queue is full', async () => {
   const gate = new Gate({ name: 'uploads', inFlightMax: 3, waitingMax: 2 });
   const admitted: string[] = [];
   await gate.enter(2);
   const heavy = gate.enter(2).then(() => admitted.push('heavy'));
   const light = gate.enter().then(() => admitted.push('light'));
   await expect(gate.enter()).rejects.toMatchObject({ kind: 'busy', code: 'too-many-waiting' });
-  // One unit is free, but the heavy one came first: nobody overtakes it.
+  // One unit is free, but the heavy caller came first and is not overtaken.
   expect(admitted).toEqual([]);
   gate.leave(2);
   await Promise.all([heavy, light]);
@@ -16,7 +16,7 @@ test('a gate admits in order, by weight, and turns away what would wait too long
   expect(gate.inUse).toBe(3);
 });
 
-test('what is heavier than the gate enters alone', async () => {
+test("a caller heavier than the gate's capacity is admitted alone", async () => {
   const gate = new Gate({ name: 'uploads', inFlightMax: 2, waitingMax: 1 });
   await gate.enter(100);
   expect(gate.inUse).toBe(2);

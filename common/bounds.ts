@@ -3,9 +3,9 @@ import { Failure } from './failure.ts';
 
 export interface GateOptions {
   readonly name: string;
-  /** Holders at once (or units, when `enter` is called with a weight). */
+  /** The maximum number of holders, or of units if `enter` is called with a weight. */
   readonly inFlightMax: number;
-  /** Callers that may wait behind them. */
+  /** The maximum length of the queue. */
   readonly waitingMax: number;
 }
 
@@ -14,7 +14,7 @@ interface Waiter {
   readonly admit: () => void;
 }
 
-/** A first-in-first-out counting gate. */
+/** A first-in-first-out counting semaphore. */
 export class Gate {
   private readonly options: GateOptions;
   private inFlight = 0;
@@ -32,7 +32,7 @@ export class Gate {
     return this.waiters.length;
   }
 
-  /** Waits for space; throws `busy` when too many wait already. Every `enter` needs one `leave` of the same weight. */
+  /** Throws `busy` if the queue is full. Each `enter` needs a `leave` of the same weight. */
   enter(weight = 1): Promise<void> {
     const units = Math.min(weight, this.options.inFlightMax);
     if (this.waiters.length === 0 && this.inFlight + units <= this.options.inFlightMax) {
@@ -52,7 +52,7 @@ export class Gate {
     });
   }
 
-  /** Enters only where there is space now. */
+  /** Enters only if that needs no waiting. */
   tryEnter(weight = 1): boolean {
     const hasCapacity =
       this.waiters.length === 0 && this.inFlight + weight <= this.options.inFlightMax;
@@ -71,7 +71,6 @@ export class Gate {
     }
   }
 
-  /** Runs `work` inside the gate. */
   async within<T>(work: () => Promise<T>, weight = 1): Promise<T> {
     await this.enter(weight);
     try {
@@ -82,7 +81,7 @@ export class Gate {
   }
 }
 
-/** A mutex per key, within one process. Work starts synchronously if its key is free, otherwise in order of arrival. */
+/** A FIFO mutex per key, in one process. Work starts synchronously if its key is free. */
 export class KeyedLocks {
   private readonly tails = new Map<string, Promise<unknown>>();
   private readonly waitingMax: number;

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { systemClock, VirtualClock } from './clock.ts';
 
 describe('VirtualClock', () => {
-  test('fires timers in order of time, then of creation, and stands still between', async () => {
+  test('fires timers in order of time, then of creation, and does not move by itself', async () => {
     const clock = new VirtualClock();
     const fired: string[] = [];
     clock.after(20, () => fired.push('late'));
@@ -18,7 +18,7 @@ describe('VirtualClock', () => {
     expect(fired).toEqual(['first', 'second', 'late']);
   });
 
-  test('lets a chain of sleepers run within one advance', async () => {
+  test('runs consecutive sleeps within one advance', async () => {
     const clock = new VirtualClock();
     let laps = 0;
     const sleeper = async () => {
@@ -35,7 +35,7 @@ describe.each([
   ['virtual', new VirtualClock()],
   ['system', systemClock],
 ] as const)('sleep on the %s clock', (_name, clock) => {
-  test('is called off by its signal', async () => {
+  test('is canceled by its signal', async () => {
     const stop = new AbortController();
     const sleeping = clock.sleep(60_000, stop.signal);
     stop.abort();

@@ -1,4 +1,4 @@
-/** Time as a component: the system's clock, or a virtual one that a test or simulation moves by hand. */
+/** The clock interface, with the system clock and a virtual one for tests and simulations. */
 import { Failure } from './failure.ts';
 
 export interface Timer {
@@ -36,7 +36,7 @@ function sleepOn(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<v
 }
 
 export const systemClock: Clock = {
-  // performance.timeOrigin + now() would not follow a clock that an administrator corrects, so Date it is.
+  // Unlike `performance`, `Date` follows an administrator's correction of the clock.
   nowUs: () => Date.now() * 1000,
   monotonicMs: () => performance.now(),
   after(delayMs, run) {
@@ -67,16 +67,16 @@ export const systemClock: Clock = {
 interface Pending {
   readonly atMs: number;
   readonly order: number;
-  /** Undefined once it was called off. */
+  /** Undefined once the timer is canceled. */
   run: (() => void) | undefined;
 }
 
-/** A clock that stands still until it is moved; timers fire in order of time, then of creation. */
+/** Moves only when it is advanced. Timers fire in order of time, then of creation. */
 export class VirtualClock implements Clock {
   private elapsedMs = 0;
   private readonly originUs: number;
   private order = 0;
-  /** A heap, the next one first. */
+  /** A min-heap. */
   private readonly pending: Pending[] = [];
 
   constructor(originUs = 1_700_000_000_000_000) {

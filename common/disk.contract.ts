@@ -1,4 +1,4 @@
-/** What every Disk promises; the real one and the one in memory pass the same. */
+/** The contract tests of `Disk`, for both the real and the in-memory implementation. */
 import { describe, expect, test } from 'vitest';
 import { type Disk, directBlockBytes, joinPath, readWhole, replaceWhole } from './disk.ts';
 import { alignedPool } from './memory/aligned-pool.ts';
@@ -8,7 +8,7 @@ export function diskContract(
   make: () => Promise<{ disk: Disk; folder: string }>,
 ): void {
   describe(`${name} disk`, () => {
-    test('writes pieces, reads them back, also beyond the end', async () => {
+    test('writes chunks and reads them back, also past the end of the file', async () => {
       const { disk, folder } = await make();
       const file = await disk.open(joinPath(folder, 'a'), 'create');
       await file.write([Buffer.from('hello '), Buffer.from(''), Buffer.from('world')], 3);
@@ -25,7 +25,7 @@ export function diskContract(
       await expect(file.write([Buffer.from('x')], 0)).rejects.toMatchObject({ kind: 'closed' });
     });
 
-    test('writes past the page cache as far as it can, and says how far', async () => {
+    test('a direct write returns the number of bytes that it could write', async () => {
       const { disk, folder } = await make();
       const file = await disk.open(joinPath(folder, 'direct'), 'create');
       const pieces = ['a', 'b'].map((letter) => Buffer.alloc(directBlockBytes, letter));
@@ -38,7 +38,7 @@ export function diskContract(
       await file.close();
     });
 
-    test('reads past the page cache what was written either way, aligned or not', async () => {
+    test('a direct read returns buffered and direct writes, aligned or not', async () => {
       const { disk, folder } = await make();
       const file = await disk.open(joinPath(folder, 'both'), 'create');
       const memory = alignedPool.take(3 * directBlockBytes).fill('d');
@@ -52,7 +52,7 @@ export function diskContract(
       await file.close();
     });
 
-    test('keeps a synced write, and reads of it what is at hand', async () => {
+    test('a synced write can be read back, also through readCached', async () => {
       const { disk, folder } = await make();
       const file = await disk.open(joinPath(folder, 'synced'), 'create');
       await file.writeSynced([Buffer.from('hello '), Buffer.from('world')], 2);
@@ -66,7 +66,7 @@ export function diskContract(
       await expect(file.writeSynced([target], 0)).rejects.toMatchObject({ kind: 'closed' });
     });
 
-    test('says what is missing and what exists', async () => {
+    test('reports missing and existing files with the right failure', async () => {
       const { disk, folder } = await make();
       await expect(disk.open(joinPath(folder, 'none'), 'write')).rejects.toMatchObject({
         kind: 'missing',

@@ -30,7 +30,7 @@ test('what was just written is read from the page cache', async () => {
   await file.close();
 });
 
-test('the name of a folder that another process may have made is durable all the same', async () => {
+test('makeDirectory syncs the entry of a directory that already exists', async () => {
   const path = join(scratch, 'one', 'two', 'three');
   const synced = vi.spyOn(systemDisk, 'syncDirectory');
   const during = async (): Promise<string[]> => {
@@ -40,7 +40,7 @@ test('the name of a folder that another process may have made is durable all the
   };
   expect(await during()).toEqual([expect.anything(), '', '/one', '/one/two']);
   expect(await during()).toEqual(['/one/two']);
-  // It was ended between making `two` and making its name durable.
+  // Simulates a process that died between creating `two` and syncing its entry.
   fs.rmdirSync(path);
   expect(await during()).toEqual(['/one', '/one/two']);
   synced.mockRestore();
@@ -49,7 +49,7 @@ test('the name of a folder that another process may have made is durable all the
     code: 'file-exists',
   });
 });
-test('a sync waits for the disk itself, be it of a file or of a directory', async () => {
+test('syncing a file or a directory issues the system call', async () => {
   const file = await systemDisk.open(join(scratch, 'synced'), 'create');
   const handle = await fs.promises.open(scratch, 'r');
   await handle.close();
@@ -63,13 +63,13 @@ test('a sync waits for the disk itself, be it of a file or of a directory', asyn
   for (const spy of [ofFile, ofDirectory]) spy.mockRestore();
   await file.close();
 });
-test('a synced write goes through a descriptor that waits for the disk', async () => {
+test('writeSynced uses a descriptor with synchronous writes', async () => {
   const path = join(scratch, 'synced-write');
   const file = await systemDisk.open(path, 'create');
   const isSynced = (): boolean =>
     fs.readdirSync('/proc/self/fd').some((descriptor) => {
       const link = `/proc/self/fd/${descriptor}`;
-      // That of the listing itself is gone.
+      // The descriptor that listed the folder is closed by now.
       if (!fs.existsSync(link) || fs.readlinkSync(link) !== fs.realpathSync(path)) return false;
       const [, flags = ''] =
         /flags:\s+(\d+)/.exec(fs.readFileSync(`/proc/self/fdinfo/${descriptor}`, 'utf8')) ?? [];
@@ -87,8 +87,8 @@ diskContract('memory', async () => {
   return { disk, folder: '/d' };
 });
 
-describe('a crash of the disk in memory', () => {
-  test('keeps a synced write, which makes no write before it safe', async () => {
+describe('a crash of MemoryDisk', () => {
+  test('keeps a synced write, but not necessarily earlier writes', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 20; seed++) {
       const disk = new MemoryDisk();
@@ -103,7 +103,7 @@ describe('a crash of the disk in memory', () => {
     expect([...seen].sort()).toEqual(['\0\0bb', 'aabb']);
   });
 
-  test('keeps what was synced, and each later write whole, torn at a sector, or not at all', async () => {
+  test('keeps synced data, and keeps, tears or loses each later write', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 200; seed++) {
       const disk = new MemoryDisk();
@@ -139,7 +139,7 @@ describe('a crash of the disk in memory', () => {
     expect([...seen]).toEqual(expect.arrayContaining(['aa-', 'ab-', 'ba\0', 'aab', 'bbb']));
   });
 
-  test('may forget a name that was not synced in its directory', async () => {
+  test('may lose a file whose directory was not synced', async () => {
     const outcomes = new Set<boolean>();
     for (let seed = 0; seed < 50; seed++) {
       const disk = new MemoryDisk();
@@ -151,7 +151,7 @@ describe('a crash of the disk in memory', () => {
     expect(outcomes).toEqual(new Set([true, false]));
   });
 
-  test('fails as it is told to', async () => {
+  test('injects the configured faults', async () => {
     const disk = new MemoryDisk();
     await disk.makeDirectory('/d');
     disk.faults.capacityBytes = 1000;

@@ -1,6 +1,6 @@
 /**
- * The disk as a component. Only this file creates, flushes, renames and removes; everything that promises
- * durability says so here: bytes are safe after `DiskFile.sync` or `writeSynced`, names after `Disk.syncDirectory`.
+ * The disk interface and its real implementation. Data is durable after `DiskFile.sync` or
+ * `writeSynced`, and directory entries after `Disk.syncDirectory`.
  */
 
 import * as fs from 'node:fs';
@@ -20,19 +20,20 @@ export type OpenMode =
   /** The file must not exist; reading and writing. */
   | 'create';
 
-/** What `DiskFile.writeDirect` is given begins and ends at multiples of it, in memory and in the file. */
+/** The alignment of direct I/O, both in memory and in the file. */
 export const directBlockBytes = 4096;
 
-/** An open file. Offsets and sizes in bytes. Concurrent calls are allowed; overlapping writes are not ordered. */
+/** An open file. Concurrent calls are allowed, but overlapping writes are not ordered. */
 export interface DiskFile {
   readonly path: string;
   /** Writes all chunks one after another from `position`. */
   write(chunks: readonly Uint8Array[], position: number): Promise<void>;
-  /** The same, and after it these bytes survive a power loss; of other writes it says nothing. It costs one call of a thread where `write` and `sync` cost two. */
+  /** Makes these bytes durable, and no others. It takes one thread pool call instead of two. */
   writeSynced(chunks: readonly Uint8Array[], position: number): Promise<void>;
   /**
-   * The same past the page cache. Returns how many bytes were written; the others are left to `write`: all of them where the file
-   * system does not do that, or the memory is not aligned. With `isSynced` those that were written are safe, as by `writeSynced`.
+   * Bypasses the page cache, and returns the number of bytes written. The caller must `write` the
+   * rest, which is everything without direct I/O or alignment. With `isSynced` the written bytes
+   * are durable.
    */
   writeDirect(
     chunks: readonly Uint8Array[],
@@ -40,13 +41,13 @@ export interface DiskFile {
     how?: { readonly isSynced: boolean },
   ): Promise<number>;
   /**
-   * Fills `target` from `position`; returns the bytes read, fewer only at the end of the file. With `isDirect` it reads past the page cache
-   * where the file system and the alignment allow it.
+   * Fills `target` from `position`; returns the bytes read, fewer only at the end of the file. With
+   * `isDirect` it reads past the page cache where the file system and the alignment allow it.
    */
   read(target: Uint8Array, position: number, how?: { readonly isDirect: boolean }): Promise<number>;
-  /** The same, blocking: three times cheaper when the bytes are in the page cache, a stall when they are not. */
+  /** A blocking read: three times cheaper for cached bytes, and a stall for others. */
   readNow(target: Uint8Array, position: number): number;
-  /** The same as far as the bytes are in the page cache, which may be not at all: it never waits for the disk. */
+  /** Reads only what is in the page cache, possibly nothing. It never waits for the disk. */
   readCached(target: Uint8Array, position: number): number;
   /** fdatasync: after it, every write that had returned survives a power loss. */
   sync(): Promise<void>;
@@ -68,16 +69,19 @@ export interface DiskSpace {
 export interface Disk {
   open(path: string, mode: OpenMode): Promise<DiskFile>;
   exists(path: string): Promise<boolean>;
-  /** Which file or directory a path names now; undefined when there is none. While a file is open, no other has its value. Blocks for one `stat`, which needs no disk while the file is open. */
+  /**
+   * The identity of the file at a path, or undefined. It is unique while the file is open. Blocks
+   * for one `stat`, which needs no disk access while the file is open.
+   */
   identify(path: string): string | undefined;
-  /** Creates the directory and its parents; existing ones are fine. */
+  /** Creates the parents too, and succeeds if the directory exists. */
   makeDirectory(path: string): Promise<void>;
-  /** The entries of a directory, by name; `missing` when there is none. */
+  /** Sorted by name. Fails `missing` if the directory does not exist. */
   list(path: string): Promise<DiskEntry[]>;
   rename(from: string, to: string): Promise<void>;
-  /** Removes a file; a missing one is fine. */
+  /** Succeeds if the file does not exist. */
   remove(path: string): Promise<void>;
-  /** Removes a directory with all that is in it; a missing one is fine. */
+  /** Removes a directory recursively, and succeeds if it does not exist. */
   removeTree(path: string): Promise<void>;
   /** Makes creations, renames and removals in this directory survive a power loss. */
   syncDirectory(path: string): Promise<void>;
@@ -101,7 +105,7 @@ export async function readWhole(disk: Disk, path: string, bytesMax: number): Pro
   }
 }
 
-/** Replaces a small file so that after a crash either the old or the new content is there, never a mixture. */
+/** Replaces a small file atomically: a crash leaves either the old or the new content. */
 export async function replaceWhole(disk: Disk, path: string, content: Uint8Array): Promise<void> {
   const draft = `${path}.new`;
   await disk.remove(draft);
@@ -116,7 +120,7 @@ export async function replaceWhole(disk: Disk, path: string, content: Uint8Array
   await disk.syncDirectory(dirname(path));
 }
 
-/** Turns an operating system error into a Failure whose kind says what to do. */
+/** Translates an operating system error into a `Failure` of the matching kind. */
 export function diskFailure(error: unknown, path: string): Failure {
   if (error instanceof Failure) return error;
   const systemCode = systemCodeOf(error);
@@ -185,13 +189,13 @@ async function guarded<T>(path: string, work: () => Promise<T>): Promise<T> {
 const { O_DIRECT, O_DSYNC, O_RDONLY, O_WRONLY } = fs.constants;
 const isLinux = O_DIRECT !== undefined;
 
-/** Returns how many bytes the system took. */
+/** Returns the number of bytes written. */
 type WriteSome = (pieces: readonly Uint8Array[], position: number) => Promise<number>;
 
 class SystemFile implements DiskFile {
   readonly path: string;
   private readonly handle: FileHandle;
-  /** By their flags. */
+  /** By open flags. */
   private readonly reopened = new Map<number, ReopenedFile>();
 
   constructor(path: string, handle: FileHandle) {
@@ -240,7 +244,7 @@ class SystemFile implements DiskFile {
       let pending = chunks;
       let at = position;
       while (pending.length > 0) {
-        // The kernel takes at most IOV_MAX (1,024) pieces a call, and may take fewer bytes than offered.
+        // A call takes at most IOV_MAX (1,024) buffers, and may write fewer bytes than given.
         const taken = await some(pending.slice(0, 1024), at);
         at += taken;
         pending = withoutFirst(pending, taken);
@@ -261,7 +265,7 @@ class SystemFile implements DiskFile {
     let pending: readonly Uint8Array[] = chunks;
     let written = 0;
     try {
-      // What follows a piece that ends within a block cannot be written this way.
+      // After a partial block, the rest is no longer aligned.
       while (pending.length > 0 && written % directBlockBytes === 0) {
         const taken = await writev(direct, pending.slice(0, 1024), position + written);
         if (taken === 0) break;
@@ -357,7 +361,7 @@ class SystemFile implements DiskFile {
   }
 }
 
-/** What a file system says that writes through the page cache only, or wants other blocks. */
+/** The errors of a file system without direct I/O, or with another block size. */
 const refusedDirect = ['EINVAL', 'ENOTSUP', 'EOPNOTSUPP'];
 
 function read(file: number, target: Uint8Array, position: number): Promise<number> {
@@ -432,11 +436,11 @@ export const systemDisk: Disk = {
       let there = dirname(path);
       for (; !(await systemDisk.exists(there)); there = dirname(there)) lacking.unshift(there);
       if (await systemDisk.exists(path)) there = path;
-      // A process that made it may have ended before its name was durable. Who may not open its parent made nothing there.
+      // Its creator may have died before the sync. An unreadable parent holds nothing of ours.
       await systemDisk.syncDirectory(dirname(there)).catch((error: unknown) => {
         if (!isFailure(error, 'denied')) throw error;
       });
-      // Each level is named durably before the next, so that only the last can be such a one.
+      // Each level is synced before the next, so only the last can have an unsynced entry.
       for (const level of lacking) {
         const isNew = await promises.mkdir(level, { recursive: true, mode: 0o700 });
         if (isNew !== undefined) await systemDisk.syncDirectory(dirname(level));
@@ -474,5 +478,5 @@ export const systemDisk: Disk = {
     }),
 };
 
-/** Joins path parts; here so that modules need no path library for the one thing they do with paths. */
+/** Exported so that modules need not import `node:path`. */
 export const joinPath: (...parts: string[]) => string = join;

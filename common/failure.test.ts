@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { Failure, isFailure, messageOf, systemCodeOf } from './failure.ts';
 
 describe('Failure', () => {
-  test('its message ends in facts, without the unknown ones', () => {
+  test('appends its facts to the message, except undefined ones', () => {
     const failure = new Failure('busy', 'disk-full', 'The disk is full', {
       facts: { path: '/d', free: 0, why: undefined },
     });
@@ -16,7 +16,7 @@ describe('Failure', () => {
     expect(isFailure(new Error('no'))).toBe(false);
   });
 
-  test('a system code is found behind wrappings', () => {
+  test('systemCodeOf finds the code in nested causes', () => {
     const cause = Object.assign(new Error('ENOSPC: no space'), { code: 'ENOSPC' });
     expect(systemCodeOf(new Failure('busy', 'disk-full', 'Full', { cause }))).toBe('ENOSPC');
     expect(systemCodeOf(new Error('plain'))).toBeUndefined();

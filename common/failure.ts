@@ -1,9 +1,9 @@
-/** The one error class of the project: an expected failure, and what its receiver should do about it. */
+/** `Failure`, the class of all expected errors, and assertions. */
 
 /**
- * What a caller does on meeting a failure. Closed on purpose:
- * `invalid` `denied` `missing` `conflict`: change the request · `busy`: wait · `unreachable`: try elsewhere ·
- * `corrupt`: repair from another copy · `closed`: stop · `bug`: report.
+ * The kind determines the caller's reaction: change the request (`invalid`, `denied`, `missing`,
+ * `conflict`), wait (`busy`), try elsewhere (`unreachable`), repair from another copy (`corrupt`),
+ * stop (`closed`) or report (`bug`).
  */
 export type FailureKind =
   | 'invalid'
@@ -16,23 +16,23 @@ export type FailureKind =
   | 'closed'
   | 'bug';
 
-/** Facts are printed as `key=value` behind the message; never put a secret in one. */
+/** Appended to the message as `key=value`. Never put a secret in one. */
 export type Facts = Readonly<Record<string, string | number | boolean | undefined>>;
 
 export interface FailureOptions {
   readonly facts?: Facts;
-  /** The message says the facts already, as those of API tables do. */
+  /** The message already contains the facts, so they are not appended. */
   readonly worded?: boolean;
   readonly cause?: unknown;
 }
 
-/** `code` is a stable kebab-case word that a dialect's table renders; `message` is for people. */
+/** `code` is a stable kebab-case name, which each protocol maps to its own error. */
 export class Failure extends Error {
   override readonly name = 'Failure';
   readonly kind: FailureKind;
   readonly code: string;
   readonly facts: Facts;
-  // Not seen by loggers, which print the message already.
+  // Private, so that loggers do not print the message twice.
   readonly #sentence: string;
 
   constructor(kind: FailureKind, code: string, message: string, options: FailureOptions = {}) {
@@ -46,7 +46,7 @@ export class Failure extends Error {
     this.facts = options.facts ?? {};
   }
 
-  /** The message without its facts: for those who are shown the facts elsewhere. */
+  /** The message without the appended facts. */
   get sentence(): string {
     return this.#sentence;
   }
@@ -58,7 +58,7 @@ function renderFacts(facts: Facts | undefined): string {
   return known.map(([key, value]) => ` ${key}=${value}`).join('');
 }
 
-/** Checks an invariant, in production too: continuing after a bug could lose data. Not for validating input. */
+/** Checks an invariant, also in production, where continuing could lose data. Not for input. */
 export function assert(condition: boolean, invariant: string): asserts condition {
   if (!condition)
     throw new Failure(
@@ -68,17 +68,15 @@ export function assert(condition: boolean, invariant: string): asserts condition
     );
 }
 
-/** True for a Failure, optionally of one kind. */
 export function isFailure(error: unknown, kind?: FailureKind): error is Failure {
   return error instanceof Failure && (kind === undefined || error.kind === kind);
 }
 
-/** The sentence to show for anything thrown. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** The operating system's error code (`ENOSPC`, `EADDRINUSE` …) of anything thrown, causes included. */
+/** The system error code (`ENOSPC`, `EADDRINUSE` …) of an error or of one of its causes. */
 export function systemCodeOf(error: unknown): string | undefined {
   for (let at = error, depth = 0; at instanceof Error && depth < 8; at = at.cause, depth++) {
     if ('code' in at && typeof at.code === 'string' && /^E[A-Z0-9]+$/.test(at.code)) return at.code;

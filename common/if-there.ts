@@ -1,6 +1,6 @@
 import { systemCodeOf } from './failure.ts';
 
-/** What `look` finds; undefined when the file is not there. Asking first and looking then fails when somebody removes it in between. */
+/** Returns undefined if `read` fails with ENOENT. Checking first would race with a removal. */
 export function ifThere<T>(read: () => T): T | undefined {
   try {
     return read();

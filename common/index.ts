@@ -1,4 +1,4 @@
-/** The seams and small tools that know nothing of storage or clouds. */
+/** The interfaces and utilities that all modules share. */
 export * from './amounts.ts';
 export * from './bounds.ts';
 export * from './clock.ts';

@@ -31,7 +31,7 @@ async function open(name = 'data'): Promise<KeptMemory> {
   return memory;
 }
 
-test('what was written is there for who opens the folder next, and gone with the folder', async () => {
+test('memory survives for the next process that opens the folder, and is removed with the folder', async () => {
   const first = await open();
   first.make('one', 8192)?.write('kept', 5000);
   first.close();
@@ -49,11 +49,11 @@ test('what was written is there for who opens the folder next, and gone with the
   other.close();
 });
 
-test('what others put beside it is in nobody’s way', async () => {
+test('unrelated files in the tmpfs directory are ignored', async () => {
   fs.writeFileSync(join(place, 'pileus-file'), '');
   fs.symlinkSync('/', join(place, 'pileus-link'));
   fs.mkdirSync(join(place, 'pileus-pipe'));
-  // To open a pipe waits for its other end.
+  // Opening a FIFO would block until it has a writer.
   execFileSync('mkfifo', [join(place, 'pileus-pipe/holder')]);
   fs.mkdirSync(join(place, 'pileus-empty'));
   const memory = await open();
@@ -61,7 +61,7 @@ test('what others put beside it is in nobody’s way', async () => {
   expect(fs.existsSync('/etc')).toBe(true);
 });
 
-test('a place that is taken away is told, and what was mapped goes on', async () => {
+test('removal of the tmpfs directory is reported, and mapped memory stays usable', async () => {
   const memory = await open();
   const mapped = memory.make('one', 4096);
   for (const name of fs.readdirSync(place)) fs.rmSync(join(place, name), { recursive: true });
@@ -72,7 +72,7 @@ test('a place that is taken away is told, and what was mapped goes on', async ()
   memory.close();
 });
 
-test('a copy of the folder gets memory of its own, and a renamed or linked folder keeps what it had', async () => {
+test('a copied folder gets its own memory, and a renamed or linked folder keeps its memory', async () => {
   const original = await open();
   original.make('original', 4096);
   original.close();

@@ -11,39 +11,39 @@ import { loadMapping, type Mapping } from './system/mapping.ts';
 import { pollUntil } from './time/poll.ts';
 
 export interface KeptMemory {
-  /** The place was taken away while this process runs: nothing more is kept, and what was is not found. */
+  /** The tmpfs directory was removed at run time, so nothing survives a crash any more. */
   readonly isLost: boolean;
-  /** New memory under a name that is free, all zeros; undefined when there is no space for it. */
+  /** Creates zeroed memory under an unused name; undefined if there is no space. */
   make(name: string, bytes: number): Buffer | undefined;
-  /** Nobody finds it any more; who has it may go on using it. A name that is not there is fine. */
+  /** Unlinks the name, if it exists. Existing mappings stay usable. */
   remove(name: string): void;
-  /** The names of all that is there, whichever process made it. */
+  /** All names, including those that other processes created. */
   list(): string[];
-  /** Copies what is under the name to `target`, from `position` on; returns how many bytes there were. */
+  /** Copies from `position` into `target`, and returns the number of bytes. */
   read(name: string, target: Uint8Array, position: number): number;
-  /** Lets the place go when nothing is left in it. */
+  /** Removes the tmpfs directory if it is empty. */
   close(): void;
 }
 
 export interface KeptMemoryOptions {
   readonly disk: Disk;
-  /** A folder on disk of the same owner: it says where the memory is, and memory whose folder is gone is removed. */
+  /** The folder on disk that names the memory. Memory whose folder is gone is removed. */
   readonly folder: string;
   readonly random: Random;
   readonly clock: Clock;
   readonly log: Logger;
-  /** The memory file system. */
+  /** The mount point of the tmpfs. */
   readonly place?: string;
 }
 
 const prefix = 'pileus-';
 const nameFile = 'memory';
 const holderFile = 'holder';
-/** A process that was killed may take a moment to let go. */
+/** A killed process may hold its lock for a moment. */
 const patienceMs = 5_000;
 const pollMs = 50;
 
-/** Undefined, and a warning, where this system has no such memory. */
+/** Logs a warning and returns undefined if the system has no such memory. */
 export async function openKeptMemory(options: KeptMemoryOptions): Promise<KeptMemory | undefined> {
   const { place = '/dev/shm', log } = options;
   try {
@@ -60,7 +60,10 @@ export async function openKeptMemory(options: KeptMemoryOptions): Promise<KeptMe
   }
 }
 
-/** The folder that the file on disk names; another one when that belongs to a living process, or to the folder that this one is a copy of. */
+/**
+ * Locks the directory that the folder names. Creates a new one if that belongs to a running
+ * process, or to the original of a copied folder.
+ */
 async function ownFolder(
   options: KeptMemoryOptions,
   root: string,
@@ -89,7 +92,7 @@ async function ownFolder(
   return { path, holder };
 }
 
-/** Its last holder was another folder, which still names it. A folder that was renamed is not there any more, and keeps its memory. */
+/** True if another folder still names it. A renamed folder is gone, so it keeps its memory. */
 function isOfAnotherFolder(path: string, name: string, folder: string): boolean {
   try {
     const holder = fs.readFileSync(joinPath(path, holderFile), 'utf8');
@@ -115,11 +118,11 @@ async function nameIn(disk: Disk, folder: string): Promise<string | undefined> {
 
 interface Held {
   readonly path: string;
-  /** The open file that says so. */
+  /** The descriptor that holds the lock. */
   readonly holder: number;
 }
 
-/** Says whose memory this is, for as long as the file is open; undefined when another process does. */
+/** Locks the memory while the returned file is open; undefined if another process has it. */
 function hold(path: string, folder: string, mapping: Mapping): number | undefined {
   const file = fs.openSync(joinPath(path, holderFile), 'a+', 0o600);
   if (!mapping.lock(file)) {
@@ -137,7 +140,7 @@ function removeOrphans(root: string, mapping: Mapping, log: Logger): void {
     try {
       removeOrphan(joinPath(root, name), name, mapping);
     } catch (error) {
-      // One that is being made or removed, or something else of that name: everybody may write there.
+      // The entry is being created or removed, or is not ours: any user can write there.
       if (systemCodeOf(error) === undefined) throw error;
       log.debug({ err: error, name }, 'skipped the cleanup of shared memory');
     }
@@ -166,7 +169,7 @@ function nameNow(folder: string): string | undefined {
   }
 }
 
-/** What a memory file system says when it is full. */
+/** The errors of a full tmpfs. */
 const fullCodes = ['ENOSPC', 'EDQUOT', 'ENOMEM'];
 
 class MappedFiles implements KeptMemory {
@@ -184,7 +187,7 @@ class MappedFiles implements KeptMemory {
     try {
       file = fs.openSync(joinPath(this.own.path, name), 'wx+', 0o600);
     } catch (error) {
-      // A log-out takes an ordinary user's memory away, where systemd is told so (RemoveIPC).
+      // With RemoveIPC, systemd deletes an ordinary user's shared memory at logout.
       const code = systemCodeOf(error);
       if (code === undefined) throw error;
       this.isLost ||= !fullCodes.includes(code);

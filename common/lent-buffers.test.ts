@@ -9,7 +9,7 @@ function lendFilled(buffers: LentBuffers, bytes: number, fill: number): Buffer {
   return buffers.lend(memory, 0, bytes);
 }
 
-test('memory is lent again only after its view was given back', () => {
+test('memory is reused only after its view was returned', () => {
   const buffers = new LentBuffers(1024 * kib);
   const first = lendFilled(buffers, 100 * kib, 1);
   const second = lendFilled(buffers, 100 * kib, 2);
@@ -20,7 +20,7 @@ test('memory is lent again only after its view was given back', () => {
   expect(second.every((byte) => byte === 2)).toBe(true);
 });
 
-test('a view gives back once, and a part of it never', () => {
+test('a view returns its memory once, and a subarray never does', () => {
   const buffers = new LentBuffers(1024 * kib);
   const view = lendFilled(buffers, 64 * kib, 1);
   giveBack(view.subarray(0));
@@ -33,7 +33,7 @@ test('a view gives back once, and a part of it never', () => {
   expect(again[0]?.buffer).not.toBe(again[1]?.buffer);
 });
 
-test('memory of a size that is not asked for any more makes room', () => {
+test('buffers of a size that is no longer requested are evicted', () => {
   const buffers = new LentBuffers(1024 * kib);
   const old = Array.from({ length: 3 }, () => lendFilled(buffers, 320 * kib, 1));
   for (const view of old) giveBack(view);
@@ -43,7 +43,7 @@ test('memory of a size that is not asked for any more makes room', () => {
   expect(buffers.take(512 * kib).buffer).toBe(views[1]?.buffer);
 });
 
-test('small memory and what exceeds the bound are not kept', () => {
+test('small buffers and buffers beyond the limit are not pooled', () => {
   const buffers = new LentBuffers(200 * kib);
   const views = [1, 2, 3].map((fill) => lendFilled(buffers, 128 * kib, fill));
   for (const view of views) giveBack(view);
@@ -54,7 +54,7 @@ test('small memory and what exceeds the bound are not kept', () => {
   expect(buffers.unusedBytes).toBe(128 * kib);
 });
 
-test('memory of others is let go when it is given back, unless something else is stored in it', () => {
+test('foreign memory is freed on return, unless it is shared with other buffers', () => {
   const received = lendForeign(Buffer.alloc(64 * kib, 1));
   giveBack(received);
   expect(received.length).toBe(0);
@@ -65,7 +65,7 @@ test('memory of others is let go when it is given back, unless something else is
   expect(shared.every((byte) => byte === 1)).toBe(true);
 });
 
-test('parts that took the place of the whole give it back when the last one comes', () => {
+test('memory returns to the pool when the last of its parts does', () => {
   const whole = lendForeign(Buffer.alloc(64 * kib, 1));
   const parts = [whole.subarray(10, 20), whole.subarray(30, 60_000)];
   lendParts(whole, parts);

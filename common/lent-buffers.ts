@@ -1,35 +1,37 @@
 /**
- * A buffer pool for large bodies. V8 marks the whole heap after every 64 MiB of new buffers, which costs more than handling the bodies.
+ * A buffer pool for large bodies. V8 marks the whole heap after every 64 MiB of new buffers, which
+ * costs more than handling the bodies.
  *
  * 1. A producer takes memory, fills it, and lends a view of it, which is an ordinary Buffer.
- * 2. The last consumer returns that exact view. This is optional: a view that is never returned is garbage-collected.
+ * 2. The last consumer returns that exact view. This is optional: a view that is never returned is
+ *    garbage-collected.
  *
- * Invariant: memory has one loan at a time. It returns once, through the lent view or through all of its parts (`lendParts`).
- * Returning any other buffer, including a `subarray`, has no effect.
+ * Invariant: memory has one loan at a time. It returns once, through the lent view or through all
+ * of its parts (`lendParts`). Returning any other buffer, including a `subarray`, has no effect.
  */
 
 import { Buffer } from 'node:buffer';
 import { assert } from './failure.ts';
 import { shrinkWhenIdle } from './work/idle-caches.ts';
 
-/** To whom memory comes back. */
+/** Receives memory when its loan ends. */
 export interface Lender {
   keep(memory: Buffer): void;
 }
 
 interface Loan {
-  /** Undefined: the memory is let go. */
+  /** If undefined, the memory is freed. */
   readonly lender: Lender | undefined;
   readonly memory: Buffer;
-  /** Views that have not come back. */
+  /** The number of outstanding views. */
   views: number;
 }
 
 const loans = new WeakMap<Buffer, Loan>();
 
-/** Below this, memory is not worth keeping. */
+/** Smaller buffers are not worth pooling. */
 const pooledBytesMin = 65_536;
-/** Below this, letting memory go costs more than it saves. */
+/** Below this size, freeing memory early costs more than it saves. */
 const foreignBytesMin = 4096;
 
 export class LentBuffers implements Lender {
@@ -54,21 +56,21 @@ export class LentBuffers implements Lender {
     return this.freeBytes;
   }
 
-  /** Memory of at least so many bytes, with anything in it. */
+  /** Returns uninitialized memory of at least `bytes`. */
   take(bytes: number): Buffer {
     if (bytes < pooledBytesMin) return Buffer.allocUnsafeSlow(bytes);
     const size = sizeFor(bytes);
     return this.reuse(size) ?? Buffer.allocUnsafeSlow(size);
   }
 
-  /** The view of it that is handed out, and may be given back. */
+  /** Returns the view that consumers get and later pass to `giveBack`. */
   lend(memory: Buffer, start: number, end: number): Buffer {
     const view = memory.subarray(start, end);
     if (memory.length >= pooledBytesMin) loans.set(view, { lender: this, memory, views: 1 });
     return view;
   }
 
-  /** What was taken, when it was not lent and nobody can write to it any more. What there is no space for is let go. */
+  /** Returns memory that has no loan and no writer to the pool, or frees it if that is full. */
   keep(memory: Buffer): void {
     const size = memory.length;
     if (size < pooledBytesMin) return;
@@ -84,7 +86,7 @@ export class LentBuffers implements Lender {
     this.freeBytes += size;
   }
 
-  /** A size that was asked for becomes the one that is forgotten last. */
+  /** Marks the size as most recently used. */
   private reuse(size: number): Buffer | undefined {
     const same = this.free.get(size);
     if (same === undefined) return undefined;
@@ -96,7 +98,7 @@ export class LentBuffers implements Lender {
     return memory;
   }
 
-  /** What is asked for now is worth more space than what was asked for once. */
+  /** Evicts the least recently used sizes. */
   private evictFor(size: number): void {
     for (const [other, unused] of this.free) {
       if (other === size) continue;
@@ -112,8 +114,8 @@ export class LentBuffers implements Lender {
 }
 
 /**
- * Memory that somebody else made, for instance Node for what a socket received: lent as it is, let go when it is given back.
- * Nothing is lent that shares its memory with other buffers, or that somebody lends already.
+ * Lends memory from elsewhere, such as a socket read, and frees it on return. Memory that is shared
+ * with other buffers or is already lent stays as it is.
  */
 export function lendForeign(memory: Buffer): Buffer {
   const isWhole = memory.length === memory.buffer.byteLength;
@@ -122,14 +124,17 @@ export function lendForeign(memory: Buffer): Buffer {
   return memory;
 }
 
-/** A view of memory that came from elsewhere, and goes back there. */
+/** Lends a view of memory that returns to `lender`. */
 export function lendFor(lender: Lender, memory: Buffer, start: number, end: number): Buffer {
   const view = memory.subarray(start, end);
   loans.set(view, { lender, memory, views: 1 });
   return view;
 }
 
-/** Another view of the same loan, for a second holder. The memory returns when all views have. Of memory that is not lent, a plain `subarray`. */
+/**
+ * Another view of the same loan, for a second holder. The memory returns when all views have. Of
+ * memory that is not lent, a plain `subarray`.
+ */
 export function shareLoan(view: Buffer, start = 0, end = view.length): Buffer {
   const shared = view.subarray(start, end);
   const loan = loans.get(view);
@@ -143,12 +148,12 @@ export function isLent(view: Buffer): boolean {
   return loans.has(view);
 }
 
-/** For a holder that cannot tell when it is done: a copy if the view is lent, otherwise the view itself. */
+/** For a holder that never returns it: copies the view if it is lent. */
 export function unlent(view: Buffer): Buffer {
   return loans.has(view) ? Buffer.from(view) : view;
 }
 
-/** From now on nobody looks at `whole` itself, only at these parts of it; when all are given back, so is the whole. */
+/** Replaces the loan of `whole` with loans of its parts. `whole` must not be used again. */
 export function lendParts(whole: Buffer, parts: readonly Buffer[]): void {
   const loan = loans.get(whole);
   if (loan === undefined || parts.includes(whole)) return;
@@ -158,7 +163,7 @@ export function lendParts(whole: Buffer, parts: readonly Buffer[]): void {
   returned(loan);
 }
 
-/** Says that nobody looks at this buffer any more; it must not be touched after. */
+/** Ends the loan. The view must not be used afterwards. */
 export function giveBack(view: Buffer): void {
   const loan = loans.get(view);
   if (loan === undefined) return;
@@ -174,12 +179,12 @@ function returned(loan: Loan): void {
   else letGo(loan.memory);
 }
 
-/** Takes the memory away from all its views, which are empty after. */
+/** Detaches the memory, which empties all its views. */
 function letGo(memory: Buffer): void {
   if (memory.buffer instanceof ArrayBuffer) memory.buffer.transfer(0);
 }
 
-/** Few sizes, so that what one read leaves fits the next; near enough, because a view that is kept keeps all of it. */
+/** Few size classes make reuse likely. They are close, because a view pins its whole buffer. */
 function sizeFor(bytes: number): number {
   return Math.ceil(bytes / pooledBytesMin) * pooledBytesMin;
 }

@@ -1,4 +1,4 @@
-/** Structured logging: one pino logger, handed down as a component; children carry the module's name. */
+/** Structured logging with pino. Each module gets a child logger with its name. */
 import * as fs from 'node:fs';
 import { type Logger as PinoLogger, pino } from 'pino';
 import { systemClock } from './clock.ts';
@@ -9,7 +9,7 @@ export type Logger = PinoLogger;
 export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'silent'] as const;
 export type LogLevel = (typeof logLevels)[number];
 
-// Anything under these names is cut out wherever it turns up in a record, one level deep and in headers.
+// These fields are redacted at the top level, one level deep, and in headers.
 const secretPaths = ['password', 'secret', 'secretKey', 'token', 'key', 'authorization'].flatMap(
   (name) => [name, `*.${name}`, `headers["x-auth-${name}"]`],
 );
@@ -18,7 +18,7 @@ export interface LogOptions {
   readonly level: LogLevel;
   /** A file path, or undefined for standard output. */
   readonly file?: string;
-  /** At so many bytes the file becomes `FILE.1`, in the place of the one before: the log never takes more than twice that. */
+  /** At this size the file replaces `FILE.1`, so the log takes at most twice as much. */
   readonly fileBytesMax?: number;
 }
 
@@ -67,7 +67,7 @@ function boundedFile(file: string, bytesMax: number) {
       fs.renameSync(file, `${file}.1`);
       reopen();
     } catch (error) {
-      // Nobody who logs a line can do anything about the folder: the file grows on, which is tried again later.
+      // The caller cannot handle this error. The file keeps growing, and rotation is retried.
       into.write(
         `${JSON.stringify({ level: 40, msg: `log rotation failed: ${messageOf(error)}` })}\n`,
       );
@@ -84,5 +84,5 @@ function boundedFile(file: string, bytesMax: number) {
   };
 }
 
-/** A logger that says nothing, for tests. */
+/** For tests. */
 export const silentLogger: Logger = pino({ level: 'silent' });

@@ -1,7 +1,7 @@
 /**
- * A disk in memory that forgets as real ones do. `crash` gives the disk as it may look after a power loss:
- * what was synced is there; each later write may be there, torn at a sector, or lost, in any combination;
- * of a direct write any of the sectors may be there; each name that was not synced in its directory may be there or not.
+ * An in-memory disk that simulates power loss. After `crash`, synced data is intact. Each later
+ * write is kept, torn at a sector or lost, independently of the others. Any sectors of a direct
+ * write may survive. Each unsynced directory entry is kept or lost.
  */
 import { dirname } from 'node:path';
 import {
@@ -57,14 +57,14 @@ class Content {
   }
 }
 
-/** A file's bytes apart from its name: what is on the platter, and what was done since the last sync. */
+/** A file's content: the durable bytes, and the changes since the last sync. */
 class Inode {
   private static created = 0;
   readonly id = String(++Inode.created);
   private durable = new Content();
   private current = new Content();
   private changes: Change[] = [];
-  /** Those of them that were synced by themselves. */
+  /** The changes that were synced individually. */
   private safe = new WeakSet<Change>();
 
   get length(): number {
@@ -83,13 +83,13 @@ class Inode {
     return got;
   }
 
-  /** Costs what was written since the last time, however long the file is. */
+  /** The cost depends on the changes since the last sync, not on the file's size. */
   sync(): void {
     for (const change of this.changes) this.durable.apply(change);
     this.changes = [];
   }
 
-  /** This one alone: what was done before it may still be lost. */
+  /** Earlier changes may still be lost. */
   syncOne(change: Change): void {
     if (this.changes.length === 1 && this.changes[0] === change) this.sync();
     else this.safe.add(change);
@@ -120,7 +120,7 @@ class Inode {
     return survivor;
   }
 
-  /** The file may have grown or not. Where it has, the sectors that were lost read as zeroes, like an unwritten extent. */
+  /** The file may have grown. Lost sectors in the new part read as zeros, as in an extent. */
   private applySomeSectors({ position, bytes }: Change & { kind: 'write' }, random: Random): void {
     const size = Math.max(this.length, random.below(2) === 0 ? 0 : position + bytes.length);
     this.apply({ kind: 'truncate', size });
@@ -143,15 +143,15 @@ function tornLength(change: Change & { kind: 'write' }, random: Random): number 
   return Math.max(0, Math.min(change.bytes.length, end));
 }
 
-/** Injected faults; change them at any time. */
+/** Injected faults, which may be changed at any time. */
 export interface DiskFaults {
   /** Called before every operation; throw to make it fail. */
   before?: (operation: string, path: string) => void;
-  /** Waited for before the bytes of a file become safe. */
+  /** Awaited before a file's data becomes durable. */
   syncing?: () => Promise<void>;
   /** Bytes the disk holds at most; beyond it writes fail with `disk-full`. */
   capacityBytes?: number;
-  /** As a file system without direct I/O. */
+  /** Simulates a file system without direct I/O. */
   refusesDirect?: boolean;
 }
 
@@ -194,7 +194,7 @@ export class MemoryDisk implements Disk {
       use('write');
       const bytes = Buffer.concat(chunks);
       const lacking = this.lacking(position + bytes.length - inode.length);
-      // As much as there is space for is written.
+      // Writes the part that fits.
       const fitting = bytes.subarray(0, Math.max(0, bytes.length - lacking));
       const change = { kind: 'write', position, bytes: fitting, isDirect } as const;
       if (fitting.length > 0 || lacking === 0) inode.apply(change);
@@ -212,7 +212,7 @@ export class MemoryDisk implements Disk {
     return {
       path,
       readNow,
-      // Half of it, so that both ways are gone.
+      // Reads only half, so that callers exercise their fallback too.
       readCached: (target, position) => readNow(target.subarray(0, target.length >> 1), position),
       read: async (target, position) => readNow(target, position),
       write: async (chunks, position) => void write(chunks, position),
@@ -308,7 +308,7 @@ export class MemoryDisk implements Disk {
     return { totalBytes, freeBytes: Math.max(0, totalBytes - this.usedBytes()) };
   }
 
-  /** The disk as it may be found after a power loss now. Open files of this one are dead with it. */
+  /** Returns the disk after a power loss. Files that are open on this one become unusable. */
   crash(random: Random): MemoryDisk {
     const after = new MemoryDisk();
     const survivors = new Map<Inode, Inode>();
@@ -329,7 +329,7 @@ export class MemoryDisk implements Disk {
     return after;
   }
 
-  /** The disk as the next process finds it when this one was killed now. */
+  /** Returns the disk as the next process would find it after this one was killed. */
   survivors(): MemoryDisk {
     const after = new MemoryDisk();
     const copies = new Map<Inode, Inode>();
@@ -352,7 +352,7 @@ export class MemoryDisk implements Disk {
     return total;
   }
 
-  /** Of so many bytes more, those that the disk has no space for. */
+  /** How many bytes of this growth exceed the capacity. */
   private lacking(growth: number): number {
     const { capacityBytes } = this.faults;
     if (capacityBytes === undefined || growth <= 0) return 0;

@@ -1,10 +1,9 @@
-/** A test double of shared memory. `survivors` is the state that the next process would find after a kill. */
+/** A test double of shared memory. `survivors` is the state after the process is killed. */
 import type { KeptMemory } from './kept-memory.ts';
 
 export class MemoryKept implements KeptMemory {
   isLost = false;
   private readonly there = new Map<string, Buffer>();
-  /** Beyond it there is no space. */
   bytesMax = Number.POSITIVE_INFINITY;
 
   get bytes(): number {

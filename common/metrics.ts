@@ -1,4 +1,4 @@
-/** Metrics in the Prometheus text format; each module declares its own on the registry it is handed. */
+/** Prometheus metrics. Each module declares its own on the registry that it is given. */
 import {
   AggregatorRegistry,
   Counter,
@@ -30,7 +30,7 @@ class AliasingRegistry extends Registry {
   }
 }
 
-/** A fresh registry; with `process: true` also the process's own CPU, memory and event-loop figures. */
+/** With `process`, the registry includes the process's CPU, memory and event loop metrics. */
 export function createMetrics(
   options: { readonly process: boolean; readonly processPrefix?: string } = { process: false },
 ): Metrics {
@@ -40,7 +40,7 @@ export function createMetrics(
   return registry;
 }
 
-/** Seconds from 100 µs to 30 s: one set of buckets for every request duration, so that they can be added up. */
+/** From 100 µs to 30 s. All request durations use these buckets, so they can be added. */
 export const durationBuckets = [
   0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
   30,
@@ -51,7 +51,7 @@ export async function metricsAsText(metrics: Metrics): Promise<string> {
   return JSON.stringify(await metrics.getMetricsAsJSON());
 }
 
-/** Adds up the lines that have the same name and labels, unless their metric names another aggregator. */
+/** Sums series with the same name and labels, unless the metric has another aggregator. */
 export async function mergeMetrics(own: Metrics, others: readonly string[]): Promise<Metrics> {
   const all = [await own.getMetricsAsJSON(), ...others.map((text): object[] => JSON.parse(text))];
   return AggregatorRegistry.aggregate(

@@ -1,9 +1,9 @@
-/** The network as a component: where servers listen and clients connect. */
+/** The network interface, through which servers listen and clients connect. */
 import * as fs from 'node:fs';
 import * as nodeNet from 'node:net';
 import { Failure, systemCodeOf } from './failure.ts';
 
-/** A TCP host and port, or the path of a unix socket. `isShared`: the other workers of this process listen there too. */
+/** A TCP address or a unix socket. With `isShared`, all worker threads listen there. */
 export type Address =
   | { readonly host: string; readonly port: number; readonly isShared?: boolean }
   | { readonly path: string };
@@ -53,7 +53,7 @@ export function noteListener(server: nodeNet.Server, address: Address): void {
   server.once('close', () => listeners.get(key) === server && listeners.delete(key));
 }
 
-/** Gives the listener at `address` the connections to the same port of `host` too. Returns how to end that, and those connections. */
+/** Also accepts connections on the same port of `host`. The result closes both it and them. */
 export async function acceptAlsoAt(
   address: Exclude<Address, { readonly path: string }>,
   host: string,
@@ -77,7 +77,10 @@ export async function acceptAlsoAt(
 
 const ownerOnly = 0o600;
 
-/** Listens on a unix socket that only this user can connect to. Deletes a stale socket file, so the caller must have exclusive use of the folder. */
+/**
+ * Listens on a unix socket that only this user can connect to. Deletes a stale socket file, so the
+ * caller must have exclusive use of the folder.
+ */
 export async function listenPrivately(server: nodeNet.Server, path: string): Promise<void> {
   fs.rmSync(path, { force: true });
   await systemNet.listen(server, { path });
@@ -99,7 +102,7 @@ export function listenFailure(error: unknown, address: Address): Failure {
   return new Failure('unreachable', 'cannot-listen', message, options);
 }
 
-/** Fails with `address-in-use` unless the address is free now; to say so before anything is started. */
+/** Fails with `address-in-use`, so that a conflict is reported before anything starts. */
 export async function ensureFree(net: Net, address: Address): Promise<void> {
   // A client that is already polling the port must not keep the probe from closing.
   const probe = nodeNet.createServer((socket) => socket.resetAndDestroy());
@@ -108,15 +111,16 @@ export async function ensureFree(net: Net, address: Address): Promise<void> {
 }
 
 export interface Onread {
-  /** Where the next bytes are to be put. */
+  /** Returns the buffer for the next read. */
   readonly buffer: () => Buffer;
-  /** So many bytes came into what `buffer` gave; false stops reading. */
+  /** `count` bytes were read into the buffer. Returning false stops reading. */
   readonly callback: (count: number, buffer: Uint8Array) => boolean;
 }
 
 /**
- * An accepted connection (of a server with `pauseOnConnect`) as a socket that reads into its receiver's buffers, which Node
- * offers for outgoing sockets only: a new socket takes over the handle. It saves an allocation of 64 KiB for every read.
+ * An accepted connection (of a server with `pauseOnConnect`) as a socket that reads into its
+ * receiver's buffers, which Node offers for outgoing sockets only: a new socket takes over the
+ * handle. It saves an allocation of 64 KiB for every read.
  */
 export function receiveInto(accepted: nodeNet.Socket, onread: Onread): nodeNet.Socket {
   const handle: unknown = Reflect.get(accepted, '_handle');

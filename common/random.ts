@@ -1,4 +1,4 @@
-/** Randomness as a component: the system's generator for keys and ids, a seeded one for replayable tests. */
+/** Randomness: the system's generator for keys and IDs, and a seeded one for tests. */
 import { randomBytes } from 'node:crypto';
 
 export interface Random {
@@ -9,7 +9,6 @@ export interface Random {
   unit(): number;
 }
 
-/** `bytes` random bytes as lower-case hexadecimal. */
 export function randomHex(random: Random, bytes: number): string {
   if (random !== systemRandom || bytes > pooledBytesMax) return random.bytes(bytes).toString('hex');
   // Every request takes two ids, so these are read from the pool without a copy.
@@ -17,7 +16,7 @@ export function randomHex(random: Random, bytes: number): string {
   return pool.toString('hex', start, start + bytes);
 }
 
-/** In base64url, for a person to pass to a command. It never starts with a hyphen, which would read as an option. */
+/** In base64url. It never starts with a hyphen, which a command would read as an option. */
 export function randomSecret(random: Random, bytes: number): string {
   return random.bytes(bytes).toString('base64url').replace(/^-/, '_');
 }
@@ -43,7 +42,7 @@ const pooledBytesMax = poolBytes / 4;
 let pool = Buffer.alloc(0);
 let poolUsed = 0;
 
-// One call to the kernel per few hundred ids: a 16-byte randomBytes costs more than the rest of an id.
+// One system call serves hundreds of IDs. A 16-byte `randomBytes` would dominate the cost.
 function reserve(count: number): number {
   if (poolUsed + count > pool.length) {
     pool = randomBytes(poolBytes);
@@ -65,7 +64,7 @@ export const systemRandom: Random = {
   unit: () => fromPool(6).readUIntBE(0, 6) / 2 ** 48,
 };
 
-/** A small fast generator (Tommy Ettinger's mulberry32); the same seed gives the same sequence everywhere. Not for secrets. */
+/** Tommy Ettinger's mulberry32, with the same sequence on all machines. Not for secrets. */
 export function seededRandom(seed: number): Random {
   let state = seed >>> 0;
   const next = (): number => {

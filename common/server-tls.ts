@@ -1,4 +1,4 @@
-/** TLS of listeners whose certificate may be replaced while they listen: open connections keep the one that they began with. */
+/** TLS for listeners whose certificate can be replaced. Open connections keep the old one. */
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import * as https from 'node:https';
 
@@ -43,7 +43,7 @@ export class ServerTls {
     for (const listener of this.followers) listener(pair);
   }
 
-  /** Hears whatever takes the place of the pair in use; returns how to end that. */
+  /** Calls `listener` with each new certificate. The returned function unsubscribes. */
   follow(listener: (pair: KeyAndCertificate) => void): () => void {
     this.followers.add(listener);
     return () => this.followers.delete(listener);

@@ -30,11 +30,10 @@ function defaultOf(name: string, setting: Setting): string {
   return `\`${text}\``;
 }
 
-/** In a table a bar ends its cell, in code as well. */
+/** A vertical bar ends a table cell, even inside code. */
 const cell = (text: string) => text.replaceAll('|', '\\|');
 
 interface Row {
-  /** As it stands in the table. */
   readonly label: string;
   readonly name: string;
   readonly setting: Setting;
@@ -62,7 +61,7 @@ replicator:
 
 A change takes effect at the next start. An alias is a setting's name in an earlier release: it is still accepted, and \`pileus settings show\` prints both names.`;
 
-/** Markdown: a table of the settings that operators touch first, and one a section for the others. */
+/** Markdown: a table of the most common settings, then one table per section. */
 export function renderSettingsReference(
   sections: Readonly<Record<string, SettingsDeclaration>>,
   first: readonly string[] = [],

@@ -15,7 +15,7 @@ const rooms = {
   }),
 };
 
-test('defaults fill what is not said, and the values are frozen', () => {
+test('omitted settings get their defaults, and the values are frozen', () => {
   const settings = parseSettings(rooms, { proxy: { mode: 'slow' } });
   expect(settings).toEqual({
     storage: { reserveBytes: 10, verify: true },
@@ -25,7 +25,7 @@ test('defaults fill what is not said, and the values are frozen', () => {
   expect(defaultsOf(rooms.storage)).toEqual({ reserveBytes: 10, verify: true });
 });
 
-test('everything wrong is said at once, with what was probably meant', () => {
+test('all errors are reported together, with suggestions', () => {
   const document = {
     storage: { reserveByte: 1, reserveBytes: 1.5, verify: 'ja' },
     proxi: {},
@@ -37,14 +37,14 @@ test('everything wrong is said at once, with what was probably meant', () => {
   expect(() => parseSettings(rooms, [])).toThrowError(/expected a section/);
 });
 
-test('the reference has every setting once, those to begin with first', () => {
+test('the reference lists every setting once, the common ones first', () => {
   const page = renderSettingsReference(rooms, ['proxy.mode']);
   expect(page).toContain('| `reserveBytes` | `10` | 0 … 100 | Kept free. |');
   expect(page.indexOf('`proxy.mode`')).toBeLessThan(page.indexOf('`reserveBytes`'));
   expect(page.match(/^\| `/gm)).toHaveLength(5);
 });
 
-test('amounts are written as they are read', () => {
+test('amounts are formatted in the syntax that the parser accepts', () => {
   for (const value of [0, 1, 1023, 1024, 1536, 5_368_709_122, 2 ** 30, 3 * 2 ** 40, 2 ** 50])
     expect(parseBytes(writeBytes(value)), writeBytes(value)).toBe(value);
   for (const value of [1, 999, 1_000, 90_000, 5_400_000, 86_400_000, 31 * 86_400_000])
@@ -52,7 +52,7 @@ test('amounts are written as they are read', () => {
   expect([writeBytes(2 ** 28), writeDuration(90_000)]).toEqual(['256MiB', '90s']);
 });
 
-test('an example says what a pattern cannot', () => {
+test('the error for a pattern shows an example', () => {
   const range = { type: 'text', default: '10.0.0.0/8', pattern: /^[\d./]+$/ } as const;
   const network = declareSettings({ range: { ...range, example: '10.0.0.0/8', about: 'Where.' } });
   expect(() => parseSettings({ network }, { network: { range: 'x' } })).toThrow(
@@ -61,7 +61,7 @@ test('an example says what a pattern cannot', () => {
   expect(renderSettingsReference({ network })).toContain('| text like `10.0.0.0/8` |');
 });
 
-test('switches are taken in the words of older YAML', () => {
+test('booleans accept the words of YAML 1.1', () => {
   const room = declareSettings({ tls: { type: 'switch', default: false, about: 'x' } });
   const parse = (tls: unknown) => parseSettings({ room }, { room: { tls } }).room.tls;
   expect(['yes', 'On', true].map(parse)).toEqual([true, true, true]);
@@ -69,7 +69,7 @@ test('switches are taken in the words of older YAML', () => {
   for (const wrong of ['ja', 'true ', '', 1]) expect(() => parse(wrong)).toThrow('true or false');
 });
 
-test('sizes, times and lists are taken as people write them', () => {
+test('sizes, durations and lists accept their usual notations', () => {
   const any = { type: 'integer', default: 0, min: 0, max: 2 ** 40, about: 'x' } as const;
   const ports = { type: 'text', default: '', pattern: /^[\w.,]*$/, about: 'x' } as const;
   const room = declareSettings({

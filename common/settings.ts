@@ -1,4 +1,4 @@
-/** Each module declares its settings. One document is parsed into frozen values at startup, and all its errors are reported together. */
+/** Declares settings, and parses a document into frozen values with all errors reported. */
 import { parseBytes, parseDuration } from './amounts.ts';
 import { Failure } from './failure.ts';
 
@@ -20,7 +20,7 @@ export interface TextSetting extends SettingBase {
   readonly type: 'text';
   readonly default: string;
   readonly pattern?: RegExp;
-  /** For people, in place of the pattern; the default when left out. */
+  /** Shown in errors instead of the pattern. The default value is shown if it is absent. */
   readonly example?: string;
 }
 export interface ChoiceSetting extends SettingBase {
@@ -34,7 +34,7 @@ export interface SwitchSetting extends SettingBase {
 }
 export type Setting = IntegerSetting | NumberSetting | TextSetting | ChoiceSetting | SwitchSetting;
 
-/** A module's settings: names end in their unit (`timeoutMs`, `sizeBytes`) or limit (`inFlightMax`). */
+/** Names end in their unit (`timeoutMs`, `sizeBytes`) or limit (`inFlightMax`). */
 export type SettingsDeclaration = Readonly<Record<string, Setting>>;
 
 type ValueOf<S extends Setting> = S extends { type: 'integer' | 'number' }
@@ -52,12 +52,12 @@ export function declareSettings<const D extends SettingsDeclaration>(declaration
   return declaration;
 }
 
-/** The declared defaults as frozen values: what a module runs with when nobody says otherwise. */
+/** The declared defaults, as frozen values. */
 export function defaultsOf<D extends SettingsDeclaration>(declaration: D): SettingsOf<D> {
   return parseSection('', declaration, {}, []);
 }
 
-/** Parses `{section: {name: value}}` against the modules' declarations; throws one `invalid` Failure naming every problem. */
+/** Parses `{section: {name: value}}`. Throws one `invalid` failure that names every problem. */
 export function parseSettings<R extends Readonly<Record<string, SettingsDeclaration>>>(
   sections: R,
   document: unknown,
@@ -149,7 +149,7 @@ export function amountOf(name: string): 'bytes' | 'duration' | 'number' {
 
 const parsers = { bytes: parseBytes, duration: parseDuration, number: () => undefined };
 
-/** Older YAML has these for switches, and many files still do. */
+/** The booleans of YAML 1.1, which many files still use. */
 const switchWords = new Map([
   ['yes', true],
   ['on', true],
@@ -157,7 +157,10 @@ const switchWords = new Map([
   ['off', false],
 ]);
 
-/** What people write for a value: `yes` for true, sizes and times with units, and for a text of several parts a list, a number or blanks behind commas. */
+/**
+ * Normalizes common notations: `yes` for true, sizes and durations with units, and a list, a number
+ * or blanks after commas for a comma-separated text.
+ */
 function meant(name: string, setting: Setting, value: unknown): unknown {
   if (setting.type === 'integer' && typeof value === 'string')
     return parsers[amountOf(name)](value) ?? value;
@@ -168,7 +171,7 @@ function meant(name: string, setting: Setting, value: unknown): unknown {
   const text = Array.isArray(value) && value.every(isPart) ? value.join(',') : value;
   if (!isPart(text)) return value;
   const written = String(text);
-  // Blanks are right in some texts: they go where the text is refused with them.
+  // Blanks are removed only if the text is invalid with them.
   return setting.pattern?.test(written) === false ? written.replaceAll(/,\s+/g, ',') : written;
 }
 
@@ -204,7 +207,7 @@ function inRange(setting: { readonly min: number; readonly max: number }, value:
   return typeof value === 'number' && value >= setting.min && value <= setting.max;
 }
 
-/** ` (did you mean …?)` when one known name is a slip away. */
+/** Returns ` (did you mean …?)` if a known name is within a small edit distance. */
 export function suggest(name: string, known: readonly string[]): string {
   // Names come from requests too, and the distance costs the product of the lengths.
   const isComparable = (other: string) =>
@@ -215,7 +218,7 @@ export function suggest(name: string, known: readonly string[]): string {
   return near === undefined ? '' : ` (did you mean ${near}?)`;
 }
 
-/** Edit distance (Levenshtein), good enough for names. */
+/** The Levenshtein distance. */
 function differences(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, at) => at);
   for (let i = 1; i <= a.length; i++) {

@@ -5,8 +5,9 @@ export const packSnappy = (bytes: Buffer): Buffer =>
   createRequire(import.meta.url)('snappyjs').compress(bytes);
 
 /**
- * Returns undefined for invalid or oversized input. The decoder of snappyjs 0.7 cannot take untrusted input: it pads a truncated block with zeros, and loops
- * forever on a literal whose length overflows.
+ * Returns undefined for invalid or oversized input. The decoder of snappyjs 0.7 cannot take
+ * untrusted input: it pads a truncated block with zeros, and loops forever on a literal whose
+ * length overflows.
  */
 export function unpackSnappy(packed: Buffer, bytesMax: number): Buffer | undefined {
   const { value: length, end } = varintAt(packed, 0);
@@ -23,7 +24,7 @@ export function unpackSnappy(packed: Buffer, bytesMax: number): Buffer | undefin
       at += element.length;
     } else {
       if (element.distance > written) return undefined;
-      // It may reach into what it writes itself.
+      // The source of a copy may overlap its destination.
       for (let i = written; i < written + element.length; i++)
         target[i] = target[i - element.distance] ?? 0;
     }
@@ -34,7 +35,7 @@ export function unpackSnappy(packed: Buffer, bytesMax: number): Buffer | undefin
 
 interface Element {
   readonly length: number;
-  /** How far back to copy from; 0 for bytes that follow. */
+  /** How far back to copy from; 0 for a literal. */
   readonly distance: number;
   readonly end: number;
 }
@@ -61,7 +62,7 @@ function numberAt(packed: Buffer, at: number, bytes: number): number {
   return at + bytes > packed.length ? Infinity : packed.readUIntLE(at, bytes);
 }
 
-/** LevelDB's and Snappy's numbers of seven bits a byte, least significant first. */
+/** A varint as in LevelDB and Snappy: seven bits per byte, least significant first. */
 export function varintAt(bytes: Buffer, at: number): { value: number; end: number } {
   let value = 0;
   let scale = 1;

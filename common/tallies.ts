@@ -1,4 +1,4 @@
-/** Cheap counters and histograms for hot paths: plain numbers that are converted to metrics at each scrape. */
+/** Cheap counters and histograms for hot paths, converted to metrics at each scrape. */
 import type { Counter, Histogram } from 'prom-client';
 import type { Metrics } from './metrics.ts';
 
@@ -16,7 +16,7 @@ export interface TallyOptions {
   readonly registry: Metrics;
 }
 
-/** One line of a counter or gauge. */
+/** One series of a counter or gauge. */
 export interface Count {
   value: number;
 }
@@ -28,13 +28,13 @@ export class Counts {
     register(registry, { ...described, values: () => [...this.lines.values()] });
   }
 
-  /** The same one for the same labels. */
+  /** Returns the same series for the same labels. */
   line(labels: Labels): Count {
     return lineOf(this.lines, labels, () => ({ labels, value: 0 }));
   }
 }
 
-/** One line of a histogram. */
+/** One series of a histogram. */
 export class Times {
   readonly labels: Labels;
   private readonly bounds: readonly number[];
@@ -50,7 +50,7 @@ export class Times {
   observe(seconds: number): void {
     const { bounds, counts } = this;
     let at = 0;
-    // Most are short, and there are few bounds.
+    // A linear search is fastest: most durations are short, and there are few buckets.
     while (at < bounds.length && seconds > (bounds[at] as number)) at++;
     counts[at] = (counts[at] as number) + 1;
     this.sum += seconds;
@@ -104,7 +104,7 @@ interface Described {
 }
 
 function register(registry: Metrics, { values, ...described }: Described): void {
-  // The registry asks its metrics for nothing else, whatever its types say.
+  // The registry calls only `get`, although its types require more.
   const metric = { ...described, get: async () => ({ ...described, values: values() }) };
   registry.registerMetric(metric as unknown as Counter | Histogram);
 }

@@ -36,7 +36,7 @@ test.each([
   [little('\ufeffa\ud800b'), 'is not valid UTF-16'],
   [Buffer.from('ab\0c'), 'a.yaml contains NUL bytes'],
   [Buffer.alloc(8), 'a.yaml contains NUL bytes'],
-])('what cannot be decoded is refused with its cause (%#)', (bytes, message) => {
+])('undecodable input is refused with the cause (%#)', (bytes, message) => {
   expect(() => decodeText(bytes, 'a.yaml')).toThrow(
     expect.objectContaining({ kind: 'invalid', message: expect.stringContaining(message) }),
   );

@@ -1,18 +1,20 @@
-/** The one decoder of text that users send or save. It returns what they wrote, or says why it cannot; it never substitutes a character. */
+/** Decodes text from users. It fails with the cause, and never substitutes a character. */
 import { isUtf8 } from 'node:buffer';
 import { Failure } from './failure.ts';
 
 export interface TextOptions {
   /**
-   * `keep`, the default, is for formats whose parser deals with line ends (JSON, XML) and for content that is passed on.
-   * `lf` turns CRLF and CR into LF: use it before parsing YAML, whose parser does not end a line at a bare CR.
+   * `keep`, the default, is for formats whose parser deals with line ends (JSON, XML) and for
+   * content that is passed on. `lf` turns CRLF and CR into LF: use it before parsing YAML, whose
+   * parser does not end a line at a bare CR.
    */
   readonly lineEnds?: 'keep' | 'lf';
 }
 
 /**
- * Decodes UTF-8 and UTF-16, with or without a byte order mark, and drops the mark. Single-byte encodings cannot be told
- * apart, so they are refused. `name` begins the message ("settings.yaml", "The request body"), which quotes no content.
+ * Decodes UTF-8 and UTF-16, with or without a byte order mark, and drops the mark. Single-byte
+ * encodings cannot be told apart, so they are refused. `name` begins the message ("settings.yaml",
+ * "The request body"), which quotes no content.
  */
 export function decodeText(bytes: Uint8Array, name: string, options: TextOptions = {}): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -27,8 +29,9 @@ export function decodeText(bytes: Uint8Array, name: string, options: TextOptions
 }
 
 /**
- * Turns CRLF and CR into LF. CR CR LF, which converting CRLF a second time leaves, is one line end. Unicode's line ends (NEL, LS, PS)
- * count in a text that has no other line end before its last character; elsewhere they are content.
+ * Turns CRLF and CR into LF. CR CR LF, which converting CRLF a second time leaves, is one line end.
+ * Unicode's line ends (NEL, LS, PS) count in a text that has no other line end before its last
+ * character; elsewhere they are content.
  */
 export function withLineFeeds(text: string): string {
   const fed = text.replace(/\r\r\n|\r\n?/g, '\n');

@@ -3,17 +3,16 @@
 export class Undo {
   private steps: (() => Promise<void> | void)[] = [];
 
-  /** Registers how to take back what was just done. */
   add(step: () => Promise<void> | void): void {
     this.steps.push(step);
   }
 
-  /** Everything succeeded: forget the steps. */
+  /** Discards the steps after a success. */
   keep(): void {
     this.steps = [];
   }
 
-  /** Takes back, last first; every step runs even when one fails, and the failures come back together. */
+  /** Runs all steps in reverse order, even if some fail, and throws the failures together. */
   async run(): Promise<void> {
     const steps = this.steps.reverse();
     this.steps = [];

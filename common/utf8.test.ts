@@ -13,7 +13,7 @@ test('strings compare as their UTF-8 bytes do', () => {
   expect(compareUtf8('\uffff', '\u{1f600}')).toBeLessThan(0);
 });
 
-test('afterPrefix is above all that starts with the prefix, and below all else that is greater', () => {
+test('afterPrefix is the least upper bound of the strings with a prefix', () => {
   fc.assert(
     fc.property(
       text.filter((value) => value !== ''),

@@ -1,9 +1,9 @@
-/** Ordering of names as their UTF-8 bytes order, which is what the index, Swift and S3 all use. */
+/** Orders names by their UTF-8 bytes, as the index, Swift and S3 do. */
 
 /**
- * Compares two well-formed strings by UTF-8 byte order. JavaScript's own `<` compares UTF-16 units, which
- * puts characters beyond U+FFFF before U+E000–U+FFFF; lifting surrogates above that range repairs it.
- * `from`: so many units are known to be the same.
+ * Compares well-formed strings in UTF-8 byte order. JavaScript's `<` compares UTF-16 units, which
+ * sorts characters beyond U+FFFF before U+E000–U+FFFF, so surrogates are lifted above that range.
+ * The first `from` units are known to be equal.
  */
 export function compareUtf8(a: string, b: string, from = 0): number {
   const shared = Math.min(a.length, b.length);
@@ -20,7 +20,7 @@ function lifted(unit: number): number {
   return unit < 0xe000 ? unit + 0x2000 : unit - 0x800;
 }
 
-/** The smallest string greater than every string that starts with `prefix`; undefined when there is none. */
+/** The smallest string greater than all that start with `prefix`; undefined if none exists. */
 export function afterPrefix(prefix: string): string | undefined {
   const points = Array.from(prefix);
   for (let at = points.length - 1; at >= 0; at--) {

@@ -1,4 +1,4 @@
-/** Encodes and loads WebAssembly modules that are generated at run time, so the repository needs no compiler or binaries. */
+/** Encodes and loads WebAssembly at run time, so the repository needs no binaries. */
 import { strict as assert } from 'node:assert';
 import { Buffer } from 'node:buffer';
 
@@ -7,7 +7,7 @@ export interface WasmMemory {
   grow(pages: number): number;
 }
 
-/** Of the little that is used here; the types of browsers are not in this project. */
+/** Only the parts that are used here, because the project has no DOM types. */
 declare const WebAssembly: {
   readonly Memory: new (size: { readonly initial: number }) => WasmMemory;
   readonly Module: new (bytes: Uint8Array<ArrayBuffer>) => object;
@@ -23,7 +23,7 @@ export function wasmMemory(bytes: number): WasmMemory {
   return new WebAssembly.Memory({ initial: Math.ceil(bytes / wasmPageBytes) });
 }
 
-/** A function of the module: numbers in, nothing out. */
+/** An exported function, which takes numbers and returns nothing. */
 export type WasmFunction = (...values: number[]) => void;
 
 export function loadWasm(
@@ -40,13 +40,13 @@ export function loadWasm(
 
 export interface WrittenFunction {
   readonly name: string;
-  /** How many numbers (i32) it takes. */
+  /** The number of i32 parameters. */
   readonly parameters: number;
   /** With its locals, and the last `end`. */
   readonly body: readonly number[];
 }
 
-/** A module of these functions over the memory of its surroundings. */
+/** Encodes a module of these functions, with imported memory. */
 export function wasmModule(functions: readonly WrittenFunction[]): Uint8Array<ArrayBuffer> {
   const signature = ({ parameters }: WrittenFunction) => [
     ...[0x60, ...unsigned(parameters)],
@@ -80,7 +80,7 @@ export const wasmOp = {
   store: (offset: number) => wasmVector(0x0b, 4, ...unsigned(offset)),
 };
 
-/** An instruction on vectors of sixteen bytes. */
+/** A 128-bit SIMD instruction. */
 export function wasmVector(code: number, ...rest: readonly number[]): number[] {
   return [0xfd, ...unsigned(code), ...rest];
 }
@@ -91,12 +91,12 @@ export function wasmList(items: readonly (readonly number[])[]): number[] {
 
 const noBytes: readonly number[] = [];
 
-/** One after the other. A module has thousands of such pieces, and `flat` takes them number by number. */
+/** Concatenates. A module has thousands of parts, and `flat` is slow. */
 export function joined(parts: readonly (readonly number[])[]): number[] {
   return noBytes.concat(...parts);
 }
 
-/** What is written for each of them. */
+/** Concatenates the code for each item. */
 export function forEach<T>(
   items: readonly T[],
   write: (item: T, at: number) => readonly number[],

@@ -1,4 +1,4 @@
-/** The gateway's iSCSI exports. Nothing is loaded or started until there is one. */
+/** The gateway's iSCSI exports. Nothing is loaded or started before the first export. */
 import * as fs from 'node:fs';
 import { ifThere, type Logger } from '#common';
 import type { NbdServer } from '../nbd/server.ts';

@@ -1,6 +1,7 @@
 /**
- * The iSCSI targets of this machine, one for each exported attachment: initiator → tgtd → `NbdFile` → the gateway.
- * The gateway treats them as remote clients, so every acknowledged write is durable, and deleting the attachment fences its initiators.
+ * The iSCSI targets of this machine, one for each exported attachment: initiator → tgtd → `NbdFile`
+ * → the gateway. The gateway treats them as remote clients, so every acknowledged write is durable,
+ * and deleting the attachment fences its initiators.
  */
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
@@ -29,9 +30,9 @@ interface Target {
   readonly key: string;
   readonly name: TargetName;
   readonly file: NbdFile;
-  /** The credentials and size that tgtd has. */
+  /** The credentials and size that tgtd is configured with. */
   served: string | undefined;
-  /** When it is next compared with its attachment. */
+  /** When the target is next compared with its attachment. */
   dueMs: number;
   isChecking: boolean;
 }
@@ -191,7 +192,7 @@ export class IscsiTargets {
     this.listener = listener;
   }
 
-  /** Also ends what a killed predecessor left, before that can reconnect and repeat an old write. */
+  /** Also kills the daemons of a crashed predecessor, which could repeat an old write. */
   private async stop(): Promise<void> {
     this.listener?.close();
     this.listener = undefined;

@@ -1,4 +1,4 @@
-/** A tgtd of this process's own, which ends with it. */
+/** Runs and configures a private tgtd, which dies with this process. */
 
 import { once } from 'node:events';
 import { createServer, isIPv6 } from 'node:net';
@@ -48,7 +48,10 @@ const remove = `
 ! admin --op show --mode account | grep -q "$username" || admin --op delete --mode account --user "$username"
 `;
 
-/** Direct I/O leaves no cache between the initiator and the gateway. The target admits logins only after it has its account. */
+/**
+ * Direct I/O leaves no cache between the initiator and the gateway. The target admits logins only
+ * after it has its account.
+ */
 const serve = `
 admin --op new --mode logicalunit --tid $tid --lun ${lun} --bstype rdwr --bsoflags direct --backing-store "$path"
 admin --op update --mode logicalunit --tid $tid --lun ${lun} \\
@@ -98,7 +101,7 @@ export class Tgt {
     return this.run(serve, { ...target, ...unit, readOnly: Number(unit.readOnly) });
   }
 
-  /** Ends the target's sessions. Commands that wait for the volume stay until its file fails them. */
+  /** Ends the target's sessions. Commands blocked on the volume stay until its file closes. */
   disconnect(target: TargetName): Promise<void> {
     const script = `exists || exit 0
       state offline --mode target --tid $tid --name state

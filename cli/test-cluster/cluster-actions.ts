@@ -1,4 +1,4 @@
-/** What `pileus cluster …` does, for both kinds of simulated cluster: members, and storage nodes with one API node. */
+/** The actions of `pileus cluster`, for clusters of members and of storage nodes. */
 import * as fs from 'node:fs';
 import { Failure } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';

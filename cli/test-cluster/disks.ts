@@ -1,6 +1,6 @@
 /**
- * Disks of made-up machines: files with a file system of their own, mounted on the folders of devices. One can be full, turn read-only or be taken out
- * without its neighbours or this machine noticing.
+ * Disks of simulated machines: image files, loop-mounted on the device folders. Each can fill up,
+ * turn read-only or be removed without affecting the others or this machine.
  */
 
 import * as fs from 'node:fs';
@@ -11,17 +11,17 @@ import { isMounted, mountsOf } from '#membership/folder/mounts';
 
 const mebibyte = 1024 * 1024;
 const unmountMsMax = 10_000;
-/** What was written last is brought to the disk before the kernel lets go of it. */
+/** The kernel flushes the last writes before it releases the loop device. */
 const heldMsMax = 60_000;
 
 export interface Disk {
-  /** The file that plays the disk. */
+  /** The disk image. */
   readonly file: string;
-  /** Where it is mounted: a device's folder. */
+  /** The mount point, which is a device folder. */
   readonly place: string;
 }
 
-/** Each process of a machine sees mounts as they were when it began, unless they are shared from here: then what is unmounted is so for all. */
+/** Makes the mounts shared, so that an unmount reaches every mount namespace. */
 export function shareMounts(folder: string): void {
   if (isMounted(folder)) return;
   run('mount', '--bind', folder, folder);
@@ -32,29 +32,29 @@ export async function unshareMounts(folder: string): Promise<void> {
   if (isMounted(folder)) await unmount(folder);
 }
 
-/** Sparse: it takes only the space that is written. In the place of another it is another file: what the kernel still writes to the old one stays there. */
+/** Creates a new sparse file, so that late writes to a replaced disk cannot reach it. */
 export function makeDisk({ file, place }: Disk, mebibytes: number): void {
   fs.mkdirSync(place, { recursive: true, mode: 0o700 });
   fs.rmSync(file, { force: true });
   fs.closeSync(fs.openSync(file, 'wx', 0o600));
   fs.truncateSync(file, mebibytes * mebibyte);
-  // Nothing is kept back for root: a full disk is full.
+  // No blocks are reserved for root, so the disk can really fill up.
   run('mkfs.ext4', '-q', '-m', '0', file);
 }
 
-/** As a machine does when it starts: checked, then mounted. A disk that reports an error turns read-only. */
+/** Checks and mounts, as at boot. The file system turns read-only after an error. */
 export function mountDisk({ file, place }: Disk): void {
   if (isMounted(place)) return;
   const checked = tryToolSync(['e2fsck', '-p', file], { timeoutMs: Infinity });
-  // 1: errors were there and are corrected.
+  // Status 1 means that errors were corrected.
   if (checked.status === undefined || checked.status > 1)
     throw new Failure('corrupt', 'disk-damaged', `${file}: ${checked.stdout}`);
   run('mount', '-o', 'loop,errors=remount-ro', file, place);
 }
 
 /**
- * Resolves when the kernel has let go of the disk. That may be later than `umount` says: the namespace of a process that has just ended has mounts of its
- * own, and as long as one is there the file system is written to.
+ * Waits until the kernel releases the image. That can be later than `umount` returns: the mount
+ * namespace of a process that has just exited may still write to the file system.
  */
 export async function unmountDisk({ file, place }: Disk): Promise<void> {
   if (isMounted(place)) await unmount(place);
@@ -64,7 +64,7 @@ export async function unmountDisk({ file, place }: Disk): Promise<void> {
   throw new Failure('busy', 'disk-held', message);
 }
 
-/** Whether a loop device stands on it. */
+/** Whether a loop device is backed by the file. */
 function isHeld(file: string): boolean {
   if (!fs.existsSync(file)) return false;
   const path = fs.realpathSync(file);
@@ -73,7 +73,7 @@ function isHeld(file: string): boolean {
     try {
       return fs.readFileSync(`/sys/block/${name}/loop/backing_file`, 'utf8').trimEnd() === path;
     } catch (error) {
-      // It stands on nothing, or has just been let go.
+      // The loop device is unused, or has just been detached.
       if (isNotThere(error)) return false;
       throw error;
     }
@@ -83,7 +83,7 @@ function isHeld(file: string): boolean {
 const isNotThere = (error: unknown): boolean =>
   ['ENOENT', 'ENXIO', 'ENODEV'].includes(String((error as NodeJS.ErrnoException).code));
 
-/** A process that has just ended may hold its files for a moment yet. */
+/** Retries, because a process that has just exited may still hold files. */
 async function unmount(mountPoint: string): Promise<void> {
   const polling = { clock: systemClock, everyMs: 100, limitMs: unmountMsMax };
   const isUnmounted = () =>
@@ -91,7 +91,7 @@ async function unmount(mountPoint: string): Promise<void> {
   if (!(await pollUntil(polling, isUnmounted))) run('umount', mountPoint);
 }
 
-/** What the disk is to the kernel: `loop3`. */
+/** The kernel's name of the block device, such as `loop3`. */
 export function kernelNameOf({ place }: Disk): string {
   const source = mountsOf().find(([, at]) => at === place)?.[0] ?? '';
   if (source.startsWith('/dev/')) return source.slice('/dev/'.length);

@@ -1,4 +1,4 @@
-/** A simulated cluster of members, formed by the commands that an operator would type on real machines. */
+/** A simulated cluster of members, formed with the commands that an operator would use. */
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';

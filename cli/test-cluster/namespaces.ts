@@ -1,7 +1,4 @@
-/**
- * Machines that are network namespaces of this one, each with an address of its own on a bridge: for trying out what several machines do. The bridge's
- * own address is this machine's way to them.
- */
+/** Simulated machines as network namespaces on a bridge, which this machine is on too. */
 
 import { Failure } from '#common';
 import { installAdvice } from '#common/system/distribution';
@@ -10,7 +7,7 @@ import { type ToolResult, tryToolSync } from '#common/system/tools';
 export interface Namespaces {
   /** Part of every name, so that several clusters can be on one machine. */
   readonly tag: string;
-  /** The first three numbers of all addresses. */
+  /** The first three octets of all addresses. */
   readonly network: string;
 }
 
@@ -21,12 +18,13 @@ export const namespaceOf = ({ tag }: Namespaces, name: string): string => `pc-${
 export const addressAt = ({ network }: Namespaces, octet: number): string => `${network}.${octet}`;
 
 /**
- * The way to machines of a network that nothing on this machine uses. Its second name is the claim: of several clusters that are made at once, one gets each network.
+ * Creates the bridge on an unused subnet. The bridge's alternative name claims the subnet, so
+ * clusters that are created at the same time get different ones.
  */
 export function claimNetwork(tag: string): Namespaces {
   const taken = run(['-o', '-4', 'addr', 'show']).stdout;
   const bridge = bridgeOf({ tag, network: '' });
-  // Without an address of its own, a bridge changes it when a machine leaves.
+  // Without a fixed MAC address, a bridge changes it when a port is removed.
   ip('link', 'add', bridge, 'address', '02:70:63:00:00:01', 'type', 'bridge');
   for (let third = 0; third < 256; third++) {
     if (taken.includes(` 10.213.${third}.`)) continue;
@@ -46,7 +44,7 @@ export function claimNetwork(tag: string): Namespaces {
   );
 }
 
-/** `place` is the last number of its address; 1 is this machine. */
+/** `octet` is the last octet of the address; 1 is this machine. */
 export function makeNamespace(these: Namespaces, name: string, octet: number): void {
   const namespace = namespaceOf(these, name);
   const inside = ['-n', namespace];
@@ -71,7 +69,7 @@ export function ip(...args: string[]): void {
   throw new Failure('denied', 'no-namespaces', `ip ${args.join(' ')}: ${ran.stderr.trim()}`);
 }
 
-/** What is not there need not be removed. */
+/** Succeeds if the object does not exist. */
 export function remove(...args: string[]): void {
   const { status, stderr } = run(args);
   if (status === 0 || /No such file|Cannot find device/.test(stderr)) return;

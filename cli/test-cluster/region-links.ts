@@ -1,6 +1,7 @@
 /**
- * Regions of a simulated cluster: a bridge for each, and between each two a link that vde's `wirefilter` delays.
- * This machine reaches every region without delay. Ports between bridges are isolated, so no frame takes a second hop.
+ * Regions of a simulated cluster: a bridge for each, and between each two a link that vde's
+ * `wirefilter` delays. This machine reaches every region without delay. Ports between bridges are
+ * isolated, so no frame takes a second hop.
  */
 
 import * as fs from 'node:fs';
@@ -35,7 +36,7 @@ export function makeRegions(network: Namespaces, regions: number, roundTripMs: n
   }
 }
 
-/** The filter opens the taps itself: a pipeline with `vde_plug` deadlocks once its pipes are full in both directions. */
+/** wirefilter opens the taps itself: a `vde_plug` pipeline deadlocks when its pipes fill. */
 function startFilter(taps: readonly string[], delayMs: number): void {
   const cwd = fs.mkdtempSync(join(tmpdir(), 'pileus-link-'));
   try {
@@ -70,7 +71,7 @@ function addTap(network: Namespaces, from: number, to: number): string {
   return tap;
 }
 
-/** Linux answers ARP for its addresses on every interface; this machine must answer only at its own bridge. */
+/** Linux answers ARP on every interface, but this machine must do so only on its bridge. */
 function addSilent(name: string, command: readonly string[]): void {
   ip(...command);
   ip('link', 'set', name, 'arp', 'off', 'up');

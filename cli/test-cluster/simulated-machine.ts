@@ -1,6 +1,7 @@
 /**
- * A simulated machine has its own network, host name, `/run` and `/dev/shm`, and loses all four when it is powered off.
- * Its processes are those of its UTS namespace, which one idle process keeps alive.
+ * A simulated machine has its own network, host name, `/run` and `/dev/shm`, and loses all four
+ * when it is powered off. Its processes are those of its UTS namespace, which one idle process
+ * keeps alive.
  */
 
 import { spawn } from 'node:child_process';
@@ -15,7 +16,7 @@ export interface MachinePlan {
   readonly name: string;
   readonly folder: string;
   readonly network: Namespaces;
-  /** The last number of its address. */
+  /** The last octet of its address. */
   readonly place: number;
   readonly bridge: string;
   /** Otherwise it runs until `powerOff`. */
@@ -97,7 +98,7 @@ export class SimulatedMachine {
     fs.rmSync(this.pidFile, { force: true });
   }
 
-  /** Kills its processes. Its kernel state stays, so it still answers ARP and refuses connections. */
+  /** Kills its processes. The machine still answers ARP, and refuses connections. */
   async kill(): Promise<void> {
     this.signal('SIGSTOP');
     const polling = { clock: systemClock, everyMs: 20, limitMs: Infinity };

@@ -1,4 +1,4 @@
-/** A cluster of made-up machines on this one: started and stopped by one command, each machine by itself as well. */
+/** A simulated cluster of storage nodes and one API node: create, start, stop and remove. */
 
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -28,7 +28,7 @@ export interface TestClusterOptions {
   readonly devices: number;
   readonly replicas: number;
   readonly partPower: number;
-  /** Mebibytes of a disk of its own for each device; without it they are folders of this machine's. */
+  /** Gives each device a disk of this size. Otherwise devices are plain folders. */
   readonly diskMib?: number;
   readonly settings?: unknown;
 }
@@ -56,7 +56,7 @@ type ClusterFile = Static<typeof ClusterFile>;
 const storagePort = 8090;
 const frontPort = 8080;
 const firstOctet = 10;
-/** Of one that fails it is known at once; on a busy host others take their time. */
+/** Generous for busy hosts. A process that fails is noticed at once. */
 const startMsMax = 300_000;
 const stopMsMax = 30_000;
 
@@ -155,12 +155,12 @@ export const disksOf = (folder: string, { name, disks = [] }: Machine) =>
   disks.map((disk) => diskOf(resolve(folder), name, disk));
 
 export interface StartHow {
-  /** What runs Pileus, when it is not this process's own program. */
+  /** The command that runs Pileus, if it is not this process's program. */
   readonly program?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Starts a machine's process and waits until it is ready. */
+/** Waits until the machine is ready. */
 export async function startMachine(
   folder: string,
   machine: Machine,
@@ -213,7 +213,7 @@ export async function startAll(folder: string): Promise<void> {
   for (const machine of machines.filter(isFront)) await startMachine(folder, machine);
 }
 
-/** One storage machine after the other, each when the cluster can do without it; the API node last. */
+/** A rolling restart: each storage node once the cluster can spare it, then the API node. */
 export async function restartAll(folder: string, report: (line: string) => void): Promise<void> {
   const { machines } = readCluster(folder);
   const front = dataOf(folder, { name: 'front' });

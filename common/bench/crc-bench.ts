@@ -1,5 +1,5 @@
 /**
- * µs of processor time for the CRCs of 1 MiB in pieces of 64 KiB, by each implementation and by other libraries, in turns.
+ * Measures the CPU time (µs) of each CRC implementation for 1 MiB in 64 KiB chunks.
  *
  *     node common/bench/crc-bench.ts
  */

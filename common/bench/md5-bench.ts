@@ -1,5 +1,5 @@
 /**
- * µs of processor time for the MD5 of 1 MiB, by implementation and by how many bodies are summed at once.
+ * Measures the CPU time (µs) of MD5 for 1 MiB, by implementation and concurrency.
  *
  *     node common/bench/md5-bench.ts
  */

@@ -1,19 +1,19 @@
-/** What an implementation of the CRCs offers, and the test that it must pass before it is used. */
+/** The interface of a CRC implementation, and the self-test that it must pass before use. */
 import { Buffer } from 'node:buffer';
 
 export interface Crc32cCode {
   readonly name: string;
-  /** `before`: the CRC of what came before these bytes. */
+  /** `before` is the CRC of the preceding bytes. */
   crc32c(data: Uint8Array, before: number): number;
 }
 
 export interface Crc64Code {
   readonly name: string;
-  /** Replaces `sum`, the CRC64NVME of what came before these bytes: its low word, then its high word. */
+  /** Updates `sum`, the CRC64NVME of the preceding bytes: low word, then high word. */
   crc64(data: Uint8Array, sum: Uint32Array): void;
 }
 
-/** Lengths that reach the short, the folded and the wide loop of each implementation, with the CRCs of that much of `knownBytes`. */
+/** Lengths that reach the short, folded and wide loops, with the CRCs of `knownBytes`. */
 const known = [
   { length: 9, crc32c: 0x944ed844, crc64: [0x7a0c3dfd, 0x7444b5d6] },
   { length: 100, crc32c: 0xceafeb18, crc64: [0x869f216e, 0xba23508f] },
@@ -21,7 +21,7 @@ const known = [
   { length: 20011, crc32c: 0x042cb3b7, crc64: [0x006e3b04, 0x4f2a9f38] },
 ] as const;
 
-/** At an odd address. */
+/** Deliberately unaligned. */
 function knownBytes(): Buffer {
   const bytes = Buffer.alloc(20_012);
   for (let at = 0; at < bytes.length; at++) bytes[at] = Math.imul(at, 0x9e3779b1) >>> 24;

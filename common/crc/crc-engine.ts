@@ -1,4 +1,4 @@
-/** `crc-module.ts` at work: takes a CRC's register over bytes. */
+/** Computes a CRC with the WebAssembly module of `crc-module.ts`. */
 import { loadWasm, type WasmFunction, wasmMemory } from '../webassembly.ts';
 import { crcModule, dataAt, distanceMax, restAt, tableAt, vectorBytes } from './crc-module.ts';
 
@@ -6,13 +6,14 @@ export interface CrcKind {
   /** Bits reflected, without the highest term. */
   readonly polynomial: bigint;
   /**
-   * A multiple of the polynomial with few terms: how far each is below the highest. They are found as words of low weight in the code that the CRC is. None is
-   * less than a hundred or so, or a load would wait for the store before it.
+   * A sparse multiple of the polynomial, as the distance of each term from the highest. These are
+   * low-weight codewords of the CRC. Distances below about 100 would stall a load on the preceding
+   * store.
    */
   readonly distances: readonly number[];
 }
 
-/** At a time: with what is before it, it stays in the processor's nearest cache. */
+/** The chunk size. A chunk and its predecessor fit into the L1 cache. */
 const pieceBytes = 16_384;
 
 export class CrcEngine {
@@ -57,7 +58,7 @@ export class CrcEngine {
     this.byTable(restAt, restAt + data.length - divided);
   }
 
-  /** The register is added to the first bytes, and is nothing from then on. */
+  /** The register is XORed into the first bytes, and is zero from then on. */
   private take(piece: Uint8Array, divided: number): void {
     const { words } = this;
     this.bytes.set(piece, dataAt);

@@ -1,13 +1,17 @@
 /**
- * Writes the WebAssembly module that computes a CRC (bits reflected, up to 64 of them) with little more than XOR.
+ * Writes the WebAssembly module that computes a CRC (bits reflected, up to 64 of them) with little
+ * more than XOR.
  *
- * A CRC is the remainder of the message divided by a polynomial. Dividing by a multiple of that polynomial first leaves the remainder as it is; and a multiple
- * stays one when each power of x is taken eight times, so that its terms are whole bytes apart. Dividing by a multiple of few terms is cheap: each byte
- * becomes itself XOR the bytes at a few fixed distances before it, sixteen at a time. Only the last bytes, as many as the longest distance, are left to a table.
- * (Sam Russell, "Chorba: a novel CRC32 implementation", 2024.)
+ * A CRC is the remainder of the message divided by a polynomial. Dividing by a multiple of that
+ * polynomial first leaves the remainder as it is; and a multiple stays one when each power of x is
+ * taken eight times, so that its terms are whole bytes apart. Dividing by a multiple of few terms
+ * is cheap: each byte becomes itself XOR the bytes at a few fixed distances before it, sixteen at a
+ * time. Only the last bytes, as many as the longest distance, are left to a table. (Sam Russell,
+ * "Chorba: a novel CRC32 implementation", 2024.)
  *
  * - `divide(from, until)` divides in place.
- * - `rest(from, until)` puts what the division leaves of these bytes at `restAt`, and zeroes in their place.
+ * - `rest(from, until)` puts what the division leaves of these bytes at `restAt`, and zeroes in
+ *   their place.
  * - `byTable(from, until)` takes the register at 0 over these bytes.
  *
  * The first two go on to the next multiple of 16 bytes.
@@ -27,7 +31,7 @@ export const distanceMax = 1024;
 /** 256 values of 64 bits. */
 export const tableAt = 64;
 export const restAt = tableAt + 2048;
-/** Before it are the bytes that were divided last. */
+/** The most recently divided bytes precede it. */
 export const dataAt = restAt + 2 * distanceMax + 64;
 
 const { loop, end, branchIf, get, set, tee, i32, add, lessUnsigned, load, store } = wasmOp;
@@ -40,7 +44,7 @@ export function crcModule(distances: readonly number[]): Uint8Array<ArrayBuffer>
   return wasmModule([divide(distances), rest(distances), byTable()]);
 }
 
-/** Offsets of loads cannot be negative, so `at` and `until` stand `distanceMax` before the bytes. */
+/** Load offsets cannot be negative, so `at` and `until` point `distanceMax` bytes earlier. */
 const stepBack = forEach([at, until], (one) => [
   ...[...get(one), ...i32(distanceMax), ...subtract, ...set(one)],
 ]);

@@ -6,7 +6,7 @@ import { type Random, seededRandom } from '../random.ts';
 import { type Crc32cCode, type Crc64Code, isCrc32cRight, isCrc64Right } from './crc-code.ts';
 
 export const pool = seededRandom(7).bytes(200_000);
-/** Around the longest distances, the least that is divided, and the ends of pieces. */
+/** Around the longest distances, the minimum length for division, and chunk boundaries. */
 export const lengths = [
   0,
   70,
@@ -33,7 +33,7 @@ export function crcContract(
 ): void {
   const random = seededRandom(8);
 
-  test(`CRC32C by ${name} is that of the processor`, () => {
+  test(`CRC32C by ${name} matches the hardware implementation`, () => {
     expect(crc32c && isCrc32cRight(crc32c)).toBe(true);
     for (const length of lengths) {
       const [data, before] = [somewhere(random, length), random.below(2 ** 32)];
@@ -42,7 +42,7 @@ export function crcContract(
   });
 
   if (crc64 === undefined) return;
-  test(`CRC64NVME by ${name} is that of another implementation`, async () => {
+  test(`CRC64NVME by ${name} matches an independent implementation`, async () => {
     expect(isCrc64Right(crc64)).toBe(true);
     const other = await createCRC64('9a6c9329ac4bc9b5');
     for (const length of lengths) {

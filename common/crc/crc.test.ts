@@ -17,7 +17,7 @@ function crc64Of(...pieces: readonly Buffer[]): string {
 }
 
 describe('CRC32C', () => {
-  test('is that of the processor, at all lengths and after any other', () => {
+  test('matches the hardware implementation for all lengths and initial values', () => {
     for (const length of lengths) {
       const [data, before] = [somewhere(random, length), random.below(2 ** 32)];
       expect(crc32c(data), `${length}`).toBe(byInstruction(data));
@@ -33,7 +33,7 @@ describe('CRC64NVME', () => {
     expect(crc64Of(Buffer.alloc(4096, 0xff))).toBe('c0ddba7302eca3ac');
   });
 
-  test('is that of another implementation, however the bytes are cut', async () => {
+  test('matches an independent implementation for any chunking', async () => {
     const other = await createCRC64('9a6c9329ac4bc9b5');
     for (const length of lengths) {
       const data = somewhere(random, length);
@@ -44,7 +44,7 @@ describe('CRC64NVME', () => {
     }
   });
 
-  test('keeps bodies apart that come in turns', () => {
+  test('keeps the state of interleaved streams separate', () => {
     const [one, other] = [new Crc64Nvme(), new Crc64Nvme()];
     for (let at = 0; at < 50_000; at += 5000) {
       one.update(pool.subarray(at, at + 5000));
@@ -57,7 +57,7 @@ describe('CRC64NVME', () => {
 describe('implementations', () => {
   crcContract(portableCrcs.name, { crc32c: portableCrcs, crc64: portableCrcs });
 
-  test('the self-test refuses one that is wrong for long inputs only', () => {
+  test('the self-test rejects an implementation that is wrong only for long inputs', () => {
     const cut = (data: Uint8Array) => data.subarray(0, 4096);
     const name = 'wrong';
     expect(isCrc32cRight({ name, crc32c: (data, before) => crc32c(cut(data), before) })).toBe(
@@ -68,7 +68,7 @@ describe('implementations', () => {
     );
   });
 
-  test('a library that is absent, or lacks the functions, offers nothing', () => {
+  test('a library that is absent or lacks the functions is not used', () => {
     for (const file of ['libisal-absent.so.2', 'libm.so.6'])
       expect(findIsal(file)).toEqual({ crc32c: undefined, crc64: undefined });
   });

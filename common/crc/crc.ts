@@ -1,12 +1,12 @@
-/** CRC32C, which guards what is stored, and CRC64NVME, which S3 gives objects, each by the fastest implementation that passes its self-test. */
+/** CRC32C for stored data and CRC64NVME for S3, each by the fastest implementation. */
 import { Buffer } from 'node:buffer';
 import { crc32c as byInstruction } from '@node-rs/crc32';
 import { implementations } from '../native/implementations.ts';
 
-/** Below this the call costs more than the bytes, and a command that sums nothing longer loads no library. */
+/** Below this size the native call costs more than it saves, and no library is loaded. */
 const chosenBytesMin = 256;
 
-/** Text is taken as UTF-8. `before`: the CRC of what came before these bytes. */
+/** Text is encoded as UTF-8. `before` is the CRC of the preceding bytes. */
 export function crc32c(data: Uint8Array | string, before = 0): number {
   if (typeof data === 'string' || data.length < chosenBytesMin) return byInstruction(data, before);
   return implementations().crc32c.crc32c(data, before);

@@ -1,4 +1,4 @@
-/** The CRCs of the system's ISA-L (Intelligent Storage Acceleration Library), which picks its instructions by the processor. */
+/** CRCs from the system's ISA-L (Intelligent Storage Acceleration Library). */
 import { findKoffi } from '../system/koffi.ts';
 import type { Crc32cCode, Crc64Code } from './crc-code.ts';
 

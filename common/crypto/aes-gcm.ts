@@ -1,4 +1,4 @@
-/** AES-256-GCM. A message is the nonce, the authentication tag and the ciphertext, in that order. */
+/** AES-256-GCM. A message is the nonce, then the authentication tag, then the ciphertext. */
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 
 export const gcmNonceBytes = 12;
@@ -8,7 +8,7 @@ const headerBytes = gcmNonceBytes + gcmTagBytes;
 /** Strings are encoded as UTF-8. */
 type Data = Uint8Array | string;
 
-/** A nonce must never be used twice with one key. `aad` is authenticated, but not part of the message. */
+/** Never reuse a nonce with one key. `aad` is authenticated, but not part of the message. */
 export function encryptGcm(
   key: Uint8Array,
   plaintext: Data,
@@ -19,7 +19,7 @@ export function encryptGcm(
   return Buffer.concat([nonce, cipher.getAuthTag(), ...ciphertext]);
 }
 
-/** Undefined if authentication fails: the key or `aad` is wrong, or the message is altered or truncated. */
+/** Undefined if the key or `aad` is wrong, or the message is altered or truncated. */
 export function decryptGcm(key: Uint8Array, message: Buffer, aad: Data = ''): Buffer | undefined {
   if (message.length < headerBytes) return undefined;
   const decipher = createDecipheriv('aes-256-gcm', key, message.subarray(0, gcmNonceBytes));

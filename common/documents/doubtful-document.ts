@@ -1,4 +1,4 @@
-/** Documents that an earlier version stored and this version would refuse. They still open; `pileus doctor` lists them. */
+/** Stored documents that this version would reject. They open, and `pileus doctor` lists them. */
 
 export interface DoubtfulDocument {
   /** For example `lifecycle configuration of bucket logs`. */
@@ -10,7 +10,8 @@ export interface DoubtfulDocument {
 }
 
 /**
- * Scans the stored documents of one kind, a page at a time. The caller stops iterating when it has enough, and aborts `signal` when time is
- * up: check it between pages. Users' text needs no escaping here.
+ * Scans the stored documents of one kind, a page at a time. The caller stops iterating when it has
+ * enough, and aborts `signal` when time is up: check it between pages. Users' text needs no
+ * escaping here.
  */
 export type DoubtfulSource = (signal: AbortSignal) => AsyncIterable<DoubtfulDocument>;

@@ -9,7 +9,7 @@ test.each([
   `\ufeff${token}`,
   `\u201c${token}\u201d.`,
   token.replace(/.{9}/g, '$&\n  '),
-])('%j is read', (text) => expect(decodeToken(prefix, text)).toEqual(document));
+])('%j is decoded', (text) => expect(decodeToken(prefix, text)).toEqual(document));
 
 test.each(['', token.slice(1), token.slice(0, -3)])('%j is not a token', (text) =>
   expect(decodeToken(prefix, text)).toBeUndefined(),

@@ -3,7 +3,10 @@
 export const encodeToken = (prefix: string, document: object): string =>
   prefix + Buffer.from(JSON.stringify(document)).toString('base64url');
 
-/** Ignores the byte order mark, quotes, spaces and line breaks that a file or a chat adds. Undefined if the text is not such a token. */
+/**
+ * Ignores the byte order mark, quotes, spaces and line breaks that a file or a chat adds. Undefined
+ * if the text is not such a token.
+ */
 export function decodeToken(prefix: string, text: string): unknown {
   const token = text.replace(/[^\w.-]/g, '');
   if (!token.startsWith(prefix)) return undefined;

@@ -1,4 +1,4 @@
-/** For text that users wrote: control characters and invisible ones are shown as escapes, so a terminal does not act on them. */
+/** Escapes control and invisible characters in users' text before a terminal shows it. */
 export function printable(text: string): string {
   return text.replace(
     /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu,

@@ -1,4 +1,4 @@
-/** Files of the data folder that people write secrets into. What is wrong with one is told, and never what stands in it. */
+/** Reads an operator's file of secrets. Errors never quote its content. */
 import * as fs from 'node:fs';
 import type { Static, TSchema } from 'typebox';
 import { Value } from 'typebox/value';
@@ -9,13 +9,13 @@ const othersBits = 0o077;
 
 interface SecretFileSpec<S extends TSchema> {
   readonly schema: S;
-  /** Of the failure. */
+  /** The code of the failure. */
   readonly code: string;
-  /** In words. */
+  /** The expected content, in words. */
   readonly expected: string;
 }
 
-/** Nothing when there is no such file; one that others may read is refused. */
+/** Undefined if the file does not exist. A file that other users can read is refused. */
 export function readSecretFile<const S extends TSchema>(
   path: string,
   { schema, code, expected }: SecretFileSpec<S>,
@@ -27,7 +27,7 @@ export function readSecretFile<const S extends TSchema>(
   const read = (found: unknown): Static<S> => {
     const document = found ?? {};
     if (Value.Check(schema, document)) return document;
-    // What is wrong and where, never the value: it may be a key.
+    // Reports the error and its path, but never the value, which may be a key.
     const [first] = Value.Errors(schema, document);
     throw refused(
       `${path}: expected ${expected}; ${first?.instancePath || '/'} ${explain(first?.message)}`,

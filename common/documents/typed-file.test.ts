@@ -16,7 +16,7 @@ function settings(content: Buffer | string): number {
   return readSettings(folder).cloud.devices;
 }
 
-test('settings are read with any ends of lines, and with a byte order mark', () => {
+test('settings are read with any line endings and with a byte order mark', () => {
   expect(settings(text)).toBe(7);
   expect(settings(text.replaceAll('\n', '\r\n'))).toBe(7);
   expect(settings(text.replaceAll('\n', '\r'))).toBe(7);
@@ -24,7 +24,7 @@ test('settings are read with any ends of lines, and with a byte order mark', () 
   expect(settings(Buffer.from(`\ufeff${text}`, 'utf16le'))).toBe(7);
 });
 
-test('what is not UTF-8, or far too large, is refused by its name', () => {
+test('a file that is not UTF-8 or is too large is refused by name', () => {
   expect(() => settings(Buffer.from(text, 'latin1'))).toThrow('settings.yaml is not UTF-8');
   expect(() => settings(Buffer.alloc(2 ** 21, '#'))).toThrow('is larger than 1 MiB');
   expect(() => settings('cloud: {}\n---\ns3: {}\n')).toThrow('holds several documents');
@@ -33,21 +33,21 @@ test('what is not UTF-8, or far too large, is refused by its name', () => {
   expect(() => readPolicies(policy)).toThrow('policy.yaml is not UTF-8');
 });
 
-test('a refusal names what copying left in the file', () => {
+test('the error names characters that copy and paste left in the file', () => {
   expect(() => settings(`\`\`\`yaml\n${text}\`\`\`\n`)).toThrow('line 1 is a Markdown code fence');
   expect(() => settings(text.replace('  ', '\u00a0\u00a0'))).toThrow('line 3 has a no-break space');
   expect(() => settings(text.replace(': 7', ':\u00a07'))).toThrow('line 3 has a no-break space');
   expect(() => settings(text.replace('  ', '\t'))).toThrow('line 3 is indented with a tab');
 });
 
-test('a missing file and a folder are named', () => {
+test('the error for a missing file or a folder names the path', () => {
   expect(() => readTypedFile(folder.path('policy.yaml').replace('policy', 'none'))).toThrow(
     'none.yaml does not exist',
   );
   expect(() => readTypedFile(folder.root)).toThrow('is a folder');
 });
 
-test('a range of addresses that is none is refused with the name of its setting', () => {
+test('an invalid address range is refused with the name of its setting', () => {
   const range = (text: string) => settings(`network: { externalRange: ${text} }`);
   for (const wrong of ['999.1.1.1/99', '10.0.0/24', '10.0.0.0/31', '10.0.0.0.0/24', '1.2.3./24'])
     expect(() => range(wrong)).toThrow('network.externalRange: expected text like 172.24.4.0/24');

@@ -1,4 +1,4 @@
-/** Files that people write: read as the text they meant, or refused with what to change. Misread, a file would be wrong in silence. */
+/** Reads small text files that people write, and refuses those that could be misread. */
 import * as fs from 'node:fs';
 import { Failure, systemCodeOf } from '../failure.ts';
 import { decodeText } from '../text.ts';
@@ -12,7 +12,7 @@ export const readTypedFile = (path: string): string =>
 export function readSmallFile(path: string): Buffer {
   let bytes: Buffer;
   try {
-    // One byte more than there may be tells what is too large, also where a file has no size.
+    // One extra byte detects an oversized file, even one without a size such as a pipe.
     bytes = readUpTo(path, bytesMax + 1);
   } catch (error) {
     const code = systemCodeOf(error);

@@ -1,4 +1,4 @@
-/** Names the traces that copying from a web page, a chat or a word processor leaves in a document, for the message that refuses it. */
+/** Hints for parse errors, about characters that copy and paste leaves in a document. */
 
 const traces: readonly (readonly [pattern: RegExp, hint: string])[] = [
   [/^ {0,3}(?:```|~~~)[\w -]*$/, 'is a Markdown code fence: remove the fences'],
@@ -11,10 +11,10 @@ const traces: readonly (readonly [pattern: RegExp, hint: string])[] = [
   [/^ *\t[ \t]*[^\s#]/, 'is indented with a tab: use spaces'],
 ];
 
-/** Traces are at the beginning of a line; the bound keeps the patterns fast. */
+/** They occur near the start of a line. The limit keeps the patterns fast. */
 const lineLengthMax = 200;
 
-/** A sentence with a leading space about the first trace in the text, or ''. It quotes no content. */
+/** A sentence with a leading space about the first such character, or ''. Quotes no content. */
 export function typingHint(text: string): string {
   const lines = text.replace(/^\ufeff/, '').split(/\r\n|[\r\n]/);
   for (const [pattern, hint] of traces) {

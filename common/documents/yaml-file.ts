@@ -1,11 +1,11 @@
-/** Reads a YAML file that an operator wrote. Every refusal names the file and, where there is one, the trace that copying left in it. */
+/** Reads an operator's YAML file. Errors name the file and any copy-and-paste damage. */
 import { parse, YAMLParseError } from 'yaml';
 import { Failure, isFailure, messageOf } from '../failure.ts';
 import { readTypedFile } from './typed-file.ts';
 import { typingHint } from './typing-hints.ts';
 
 export interface YamlFile<T> {
-  /** Of the failure for a file that is not YAML. */
+  /** The code of the failure for a file that is not YAML. */
   readonly code: string;
   /** Checks the document, which is null for an empty file. */
   read(document: unknown): T;

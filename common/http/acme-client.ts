@@ -3,9 +3,11 @@
  *
  *  1. `authorize` creates an order and proves control of each name.
  *  2. `finalize` submits the certificate request.
- *  3. `download` waits for the certificate. It needs only the order's URL, so a later process can do it.
+ *  3. `download` waits for the certificate. It needs only the order's URL, so a later process can
+ *     do it.
  *
- * A short `Retry-After` is waited for here. A longer one ends the call, and is passed on as the fact `retryAfterMs`.
+ * A short `Retry-After` is waited for here. A longer one ends the call, and is passed on as the
+ * fact `retryAfterMs`.
  */
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import { calculateJwkThumbprint, exportJWK, FlattenedSign } from 'jose';
@@ -93,7 +95,10 @@ export class AcmeClient {
     this.agent = new Agent({ connect, maxResponseSize: responseBytesMax });
   }
 
-  /** `replaces` identifies the certificate that is being renewed, which exempts the order from rate limits. */
+  /**
+   * `replaces` identifies the certificate that is being renewed, which exempts the order from rate
+   * limits.
+   */
   async authorize(
     names: readonly string[],
     serve: ServeChallenge,

@@ -1,4 +1,4 @@
-/** The client of a request: the peer of its connection, unless a trusted proxy or our other process has named another. */
+/** The client of a request: the connection's peer, or the one that a trusted proxy names. */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 
 export interface HttpClient {
@@ -27,7 +27,7 @@ export function clientOf(request: IncomingMessage): HttpClient {
 
 export const isValidHost = (text: string): boolean => /^[\w.~[\]:-]{1,255}$/.test(text);
 
-/** The scheme and host that the client used; the listener's address when the Host header is invalid. */
+/** The scheme and host that the client used; the listener's address if Host is invalid. */
 export function originOf(request: IncomingMessage): string {
   const { headers, socket } = request;
   const scheme = clientOf(request).secure ? 'https' : 'http';

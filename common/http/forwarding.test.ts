@@ -58,7 +58,7 @@ test.each([204, 200])(
   },
 );
 
-test('the head of a feed arrives before its body, and the receiver notices the client leave', async () => {
+test('the headers of a streamed response arrive before its body, and a disconnect is passed on', async () => {
   const left = Promise.withResolvers<void>();
   const socket = await through((_request, response) => {
     response.once('close', left.resolve).flushHeaders();
@@ -77,7 +77,7 @@ test('a refusal reaches a client that is still sending', async () => {
   expect(String(await once(socket, 'data'))).toMatch(/^HTTP\/1.1 413/);
 });
 
-test('a receiver that goes away before its answer is reported', async () => {
+test('a receiver that disconnects before responding is reported', async () => {
   const socket = await through((request) => request.socket.destroy(), head('GET /'));
   expect(await text(socket)).toMatch(/^HTTP\/1.1 502/);
 });

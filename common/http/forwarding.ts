@@ -1,6 +1,7 @@
 /**
- * Forwards HTTP requests to another process of this program over a unix socket or another stream. Each client connection has its own connection there, so
- * the receiver's limits, and its notice of a client that left, work as if the client had connected to it.
+ * Forwards HTTP requests to another process of this program, over a unix socket or stream. Each
+ * client connection gets its own connection there, so the receiver's limits and its detection of
+ * disconnects work as if the client had connected directly.
  */
 import {
   Agent,
@@ -27,14 +28,14 @@ export class Forwarder {
   private readonly path: string | undefined;
   private readonly agents = new WeakMap<object, Agent>();
 
-  /** The path of a unix socket, or how to open a stream that leads to one. */
+  /** `to` is the path of a unix socket, or opens a stream that leads to one. */
   constructor(to: string | (() => Promise<Duplex>)) {
     this.path = typeof to === 'string' ? to : undefined;
     this.dial =
       typeof to === 'string' ? async () => connect({ path: to, allowHalfOpen: true }) : to;
   }
 
-  /** `onLost` answers a request that got no answer, and that may have taken effect. */
+  /** `onLost` must respond when the receiver did not. The request may have taken effect. */
   request(request: IncomingMessage, response: ServerResponse, onLost: () => void): void {
     const { method, url: path, socket } = request;
     if (socket.destroyed) return;
@@ -97,7 +98,7 @@ export class Forwarder {
   }
 }
 
-/** What either stream brings goes to the other. When one closes, the other is flushed and closed. */
+/** Pipes two streams into each other. When one closes, the other is flushed and closed. */
 export function joinStreams(one: Duplex, other: Duplex): void {
   for (const [from, to] of [
     [one, other],
@@ -110,7 +111,7 @@ export function joinStreams(one: Duplex, other: Duplex): void {
   if (one.destroyed) other.destroy();
 }
 
-/** For the server on the unix socket: `clientOf` gives the sender's client. Requests that are emitted on it by hand are left alone. */
+/** Makes `clientOf` return the original client. Manually emitted requests are unchanged. */
 export function acceptForwarded(server: Server): void {
   const accepted = new WeakSet<object>();
   // The sender closes a connection when the client's closes.
@@ -120,7 +121,7 @@ export function acceptForwarded(server: Server): void {
     accepted.add(socket);
     // On a unix socket an empty write tells a close from a half-close: it fails after a close.
     socket.once('end', () => socket.writable && socket.write(''));
-    // Closing at once would fail the sender's write of a refused body before it has read the refusal.
+    // Closing at once would break the sender's write before it has read the error response.
     socket.destroySoon = () => void socket.end();
   });
   const restoreOrigin = (request: IncomingMessage) => {
@@ -161,7 +162,7 @@ function relay(answer: IncomingMessage, response: ServerResponse): void {
   const headers = withoutHeaders(answer.rawHeaders, notReturned);
   if (answer.headers.connection === 'close') headers.push('connection', 'close');
   response.writeHead(answer.statusCode ?? 502, answer.statusMessage, headers);
-  // A feed's first bytes may come much later. Not `flushHeaders`, which would encode the head's bytes as UTF-8 again.
+  // Sends the headers of a stream early. `flushHeaders` would encode them as UTF-8 again.
   if ('transfer-encoding' in answer.headers) response.write('', 'latin1');
   answer.on('error', () => response.destroy());
   answer.pipe(response);
@@ -169,10 +170,10 @@ function relay(answer: IncomingMessage, response: ServerResponse): void {
 
 export type HttpTarget = Pick<Forwarder, 'request' | 'upgrade'>;
 
-/** The way to the control plane. */
+/** The route to the control plane. */
 export interface HttpRoute {
-  /** If it is known to listen. */
+  /** Undefined unless it is known to be listening. */
   find(): HttpTarget | undefined;
-  /** Waits for it; fails when that takes too long. */
+  /** Waits until it listens, and fails after a time limit. */
   get(hasLeft: () => boolean, request?: IncomingMessage): Promise<HttpTarget>;
 }

@@ -1,4 +1,4 @@
-/** What every public HTTP listener adds to Node's server: the rules of RFC 9112 that Node leaves out, and trusted proxies. */
+/** Adds trusted proxies, and the rules of RFC 9112 that Node omits, to public listeners. */
 import * as http from 'node:http';
 import { Socket } from 'node:net';
 import { Server as TlsServer } from 'node:tls';
@@ -26,7 +26,7 @@ export function createHttpServer(
   return server;
 }
 
-/** Passes on requests one at a time for each connection, with a path as the target, one Host, and a known client. */
+/** Passes on a connection's requests one at a time, with a path, one Host and a client. */
 export function checkRequests(
   listener: http.RequestListener,
   proxies: TrustedProxies | undefined,
@@ -71,7 +71,10 @@ function hostCount(rawHeaders: readonly string[]): number {
   return count;
 }
 
-/** The host of a target in absolute form replaces Host (§3.2.2); false if it is invalid. `URL` would normalise object names. */
+/**
+ * The host of a target in absolute form replaces Host (§3.2.2); false if it is invalid. `URL` would
+ * normalise object names.
+ */
 function toOriginForm(request: http.IncomingMessage): boolean {
   const { url = '/' } = request;
   if (url.startsWith('/')) return true;
@@ -82,7 +85,10 @@ function toOriginForm(request: http.IncomingMessage): boolean {
   return isValidHost(host);
 }
 
-/** A trusted proxy's connection must begin with a PROXY header; its socket then reports the client's address. */
+/**
+ * A trusted proxy's connection must begin with a PROXY header; its socket then reports the client's
+ * address.
+ */
 function acceptProxyProtocol(server: http.Server, proxies: TrustedProxies): void {
   const isTls = server instanceof TlsServer;
   const listeners = server.listeners('connection');

@@ -4,7 +4,10 @@ import type { Dispatcher } from 'undici';
 
 let trusted: SecureContext | undefined;
 
-/** Trusts the machine's CA store as well as Node's bundled CAs. Made at first use: `--use-system-ca` would cost every process 3 MB. */
+/**
+ * Trusts the machine's CA store as well as Node's bundled CAs. Made at first use: `--use-system-ca`
+ * would cost every process 3 MB.
+ */
 export function systemTrust(): { readonly secureContext: SecureContext } {
   trusted ??= createSecureContext({
     ca: [...new Set([...getCACertificates('default'), ...getCACertificates('system')])],

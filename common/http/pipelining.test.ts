@@ -15,7 +15,7 @@ async function connectTo(listener: RequestListener): Promise<Socket> {
 
 const get = (path: string, more = '') => `GET ${path} HTTP/1.1\r\nHost: x\r\n${more}\r\n`;
 
-test('requests of one connection run one after the other, and none behind the last response', async () => {
+test("pipelined requests run in order, and none runs after the connection's last response", async () => {
   const seen: string[] = [];
   const socket = await connectTo(({ url }, response) => {
     seen.push(`begin ${url}`);
@@ -30,7 +30,7 @@ test('requests of one connection run one after the other, and none behind the la
   expect(seen).toEqual(['begin /a', 'end /a', 'begin /b', 'end /b']);
 });
 
-test('as many requests as may wait are all answered', async () => {
+test('the maximum number of pipelined requests is served', async () => {
   let answered = 0;
   const socket = await connectTo((_, response) => response.end(String(++answered)));
   socket.write(get('/').repeat(pipelinedMax) + get('/', 'Connection: close\r\n'));
@@ -38,7 +38,7 @@ test('as many requests as may wait are all answered', async () => {
   expect(answered).toBe(pipelinedMax + 1);
 });
 
-test('one more ends the connection', async () => {
+test('exceeding the pipelining limit closes the connection', async () => {
   let begun = 0;
   const socket = await connectTo(() => void begun++);
   socket.write(get('/').repeat(pipelinedMax + 2));

@@ -1,10 +1,11 @@
 /**
- * Node's HTTP server passes on each request as soon as it is parsed, and keeps only the responses in order. A GET that a client
- * pipelines behind a PUT could then read the old state, which RFC 9112 §9.3.2 forbids.
+ * Node's HTTP server passes on each request as soon as it is parsed, and keeps only the responses
+ * in order. A GET that a client pipelines behind a PUT could then read the old state, which RFC
+ * 9112 §9.3.2 forbids.
  */
 import type { RequestListener } from 'node:http';
 
-/** Node reads on while requests wait, so a client that sends more than this ahead of its responses loses the connection. */
+/** Node keeps reading while requests wait, so a client that exceeds this is disconnected. */
 export const pipelinedMax = 1_024;
 
 const waiting = new WeakMap<object, number>();

@@ -1,4 +1,4 @@
-/** Parses the header of HAProxy's PROXY protocol, versions 1 and 2, with which a TCP load balancer names the client of a connection. */
+/** Parses the header of HAProxy's PROXY protocol, versions 1 and 2. */
 import { isIP, SocketAddress } from 'node:net';
 
 export interface ProxiedClient {
@@ -17,7 +17,7 @@ export interface ProxyHeader {
 
 type Parsed = ProxyHeader | 'incomplete' | 'invalid';
 
-/** Stands for a client whose address the proxy does not give. The proxy's own address could have privileges. */
+/** For a client without an address. The proxy's own address could have privileges. */
 export const unknownAddress = '0.0.0.0';
 const unknownClient: ProxiedClient = {
   address: unknownAddress,
@@ -79,7 +79,10 @@ function addressText(bytes: Buffer): string {
   return new SocketAddress({ address, family: 'ipv6' }).address;
 }
 
-/** Each field is a type, a 16-bit length and a value. The lowest bit of the SSL field's first byte means "client used TLS". */
+/**
+ * Each field is a type, a 16-bit length and a value. The lowest bit of the SSL field's first byte
+ * means "client used TLS".
+ */
 function reportsTls(fields: Buffer): boolean {
   for (let at = 0; at + 3 < fields.length; at += 3 + fields.readUInt16BE(at + 1)) {
     if (fields[at] === sslField && fields.readUInt16BE(at + 1) > 0)

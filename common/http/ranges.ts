@@ -1,11 +1,14 @@
-/** The `Range` header (RFC 9110 §14). Like Swift, the parser accepts blanks anywhere and numbers of any length. */
+/** Parses `Range` (RFC 9110 §14). Like Swift, it accepts any blanks and any number length. */
 
 export interface ByteRange {
   readonly offset: number;
   readonly length: number;
 }
 
-/** The satisfiable ranges, clipped to the body; empty if there are none. Undefined if the header is absent or malformed, and must be ignored. */
+/**
+ * The satisfiable ranges, clipped to the body; empty if there are none. Undefined if the header is
+ * absent or malformed, and must be ignored.
+ */
 export function parseRanges(header: string | undefined, size: number): ByteRange[] | undefined {
   const specs = header?.replaceAll(/\s/g, '').match(/^bytes=(.+)$/i)?.[1];
   if (specs === undefined) return undefined;

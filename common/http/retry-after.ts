@@ -1,4 +1,4 @@
-/** How an HTTP server asks its client to retry later. */
+/** Reads the retry hints of an HTTP response. */
 import { isFailure } from '../failure.ts';
 import { retryDelayMs } from './outgoing.ts';
 
@@ -8,7 +8,10 @@ const delayMsMax = 3_600_000;
 export const isTransientStatus = (status: number): boolean =>
   status === 408 || status === 429 || (status >= 500 && status !== 501);
 
-/** The delay in `Retry-After` (RFC 9110, 10.2.3), at most an hour. A date is measured against the response's own `Date`, which cancels clock skew. */
+/**
+ * The delay in `Retry-After` (RFC 9110, 10.2.3), at most an hour. A date is measured against the
+ * response's own `Date`, which cancels clock skew.
+ */
 export function parseRetryAfterMs(
   headers: Readonly<Record<string, string | string[] | undefined>>,
 ): number | undefined {

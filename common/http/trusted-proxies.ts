@@ -1,6 +1,6 @@
 /**
- * The reverse proxies whose statements about a client are believed. Exactly one kind of header is read: a proxy passes on unchanged
- * the kinds that it does not set, so a client could forge those.
+ * The reverse proxies whose statements about a client are believed. Exactly one kind of header is
+ * read: a proxy passes on unchanged the kinds that it does not set, so a client could forge those.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { BlockList, isIP } from 'node:net';
@@ -13,11 +13,11 @@ export interface ProxyConfig {
   /** IP addresses and CIDR ranges. */
   readonly ranges: readonly string[];
   readonly header: 'x-forwarded' | 'forwarded' | 'proxy-protocol';
-  /** The proxy's ports that speak TLS, for PROXY headers that do not say. */
+  /** The proxy's TLS ports, for PROXY headers without TLS information. */
   readonly tlsPorts: readonly number[];
 }
 
-/** What each proxy on the way says about its peer; the nearest proxy comes last. */
+/** Each proxy's report about its peer. The nearest proxy comes last. */
 type Hops = Readonly<Record<'for' | 'proto' | 'host', readonly string[]>>;
 
 export class TrustedProxies {
@@ -44,14 +44,17 @@ export class TrustedProxies {
     return this.ranges.check(address, familyOf(address));
   }
 
-  /** The client behind `peer`, which is `peer` itself unless that is a trusted proxy. Restores the Host that the client sent. */
+  /**
+   * The client behind `peer`, which is `peer` itself unless that is a trusted proxy. Restores the
+   * Host that the client sent.
+   */
   resolve(request: RequestHeaders, peer: HttpClient): HttpClient {
     const { header } = this.config;
     if (header === 'proxy-protocol' || !this.includes(peer.remoteAddress)) return peer;
     const hops = (header === 'forwarded' ? forwardedHops : xForwardedHops)(request.headers);
     let { remoteAddress } = peer;
     let depth = 0;
-    // Whatever stands left of the first untrusted address was written by the client.
+    // Everything left of the first untrusted address was written by the client.
     for (const node of hops.for.toReversed()) {
       remoteAddress = addressIn(node);
       depth++;
@@ -84,7 +87,10 @@ const xForwardedHops = (headers: IncomingHttpHeaders): Hops => ({
   host: listOf(headers['x-forwarded-host']),
 });
 
-/** RFC 7239. Commas separate even inside quotes: a client's open quote must not swallow what the proxy appended. */
+/**
+ * RFC 7239. Commas separate even inside quotes: a client's open quote must not swallow what the
+ * proxy appended.
+ */
 function forwardedHops(headers: IncomingHttpHeaders): Hops {
   const elements = listOf(headers.forwarded);
   const values = (pair: RegExp): string[] => elements.map((text) => pair.exec(text)?.[1] ?? '');

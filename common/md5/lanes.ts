@@ -1,4 +1,4 @@
-/** `md5-module.ts` at work: takes up to eight bodies as many bytes further, side by side. It needs nothing from the system. */
+/** Portable multi-buffer MD5: hashes up to eight streams in parallel with `md5-module.ts`. */
 import { loadWasm, type WasmFunction, wasmMemory } from '../webassembly.ts';
 import type { Lane, Md5Code } from './md5-code.ts';
 import { dataAt, laneBytes, laneStride, lanesInVector, lanesMax, md5Module } from './md5-module.ts';
@@ -17,7 +17,7 @@ export const portableMd5: Md5Code = {
   advance: advanceLanes,
 };
 
-// Loaded when the first bodies meet: many processes never need it.
+// Loaded at first use, because many processes never need it.
 let machine: Machine | undefined;
 
 function load(): Machine {
@@ -48,7 +48,7 @@ function advanceLanes(lanes: readonly Lane[], bytes: number): void {
     for (const word of state.keys()) state[word] = words[indexOf(at, word)] ?? 0;
 }
 
-/** Copies bytes from a stack of pieces, and takes them off it. */
+/** Copies bytes from a stack of chunks, and consumes them. */
 function move(pieces: Uint8Array[], target: Uint8Array, at: number, bytes: number): void {
   for (let moved = 0, piece = pieces.pop(); piece !== undefined; piece = pieces.pop()) {
     const count = Math.min(piece.length, bytes - moved);

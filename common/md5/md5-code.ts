@@ -1,4 +1,4 @@
-/** What an implementation of multi-buffer MD5 offers, and the test that it must pass before it is used. */
+/** The interface of a multi-buffer MD5, and the self-test that it must pass before use. */
 import { Buffer } from 'node:buffer';
 import { hash } from 'node:crypto';
 
@@ -7,14 +7,14 @@ export const blockBytes = 64;
 export interface Lane {
   /** The words a, b, c and d. */
   readonly state: Int32Array;
-  /** Its next bytes, exactly so many, without consuming them. */
+  /** Returns exactly the next `bytes`, without consuming them. */
   peek(bytes: number): readonly Uint8Array[];
 }
 
 export interface Md5Code {
   readonly name: string;
   readonly lanesMax: number;
-  /** With fewer, each by itself is cheaper. */
+  /** With fewer lanes, hashing each separately is cheaper. */
   readonly lanesMin: number;
   /** A single lane is about as fast as OpenSSL. */
   readonly isFastAlone: boolean;
@@ -25,7 +25,7 @@ export interface Md5Code {
 export const firstState = (): Int32Array =>
   Int32Array.of(0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476);
 
-/** The last block or two: a bit, zeroes, and how many bits there were (RFC 1321, 3.1 and 3.2). */
+/** The last one or two blocks, with the padding and the length (RFC 1321, 3.1 and 3.2). */
 export function endOf(rest: Buffer, size: number): Buffer {
   const length = rest.length + 9 > blockBytes ? 2 * blockBytes : blockBytes;
   const end = Buffer.allocUnsafe(length).fill(0);
@@ -42,7 +42,7 @@ export function hexOf(state: Int32Array): string {
   return sum.toString('hex');
 }
 
-/** Compares one lane, half of them and all with OpenSSL. Each body is cut at another place. */
+/** Compares one lane, half of them and all with OpenSSL, each with different chunking. */
 export function isMd5Right(code: Md5Code): boolean {
   const size = 8 * blockBytes;
   return [1, code.lanesMax / 2, code.lanesMax].every((count) => {

@@ -1,11 +1,15 @@
 /**
- * Writes the WebAssembly module that computes MD5 (RFC 1321) of one, four or eight streams side by side.
+ * Writes the WebAssembly module that computes MD5 (RFC 1321) of one, four or eight streams side by
+ * side.
  *
- * Each step of MD5 waits for the one before, so one stream leaves most of a processor idle. Here a vector holds the same word of four
- * streams, and two vectors are worked on in turns. All 64 steps are written out.
+ * Each step of MD5 waits for the one before, so one stream leaves most of a processor idle. Here a
+ * vector holds the same word of four streams, and two vectors are worked on in turns. All 64 steps
+ * are written out.
  *
- * `advance1`, `advance4` and `advance8` take a number of bytes, a multiple of 64, and go through as many of each stream. Memory, from its beginning: the
- * states, one vector for each of the words a, b, c, d of streams 0 to 3, then the same of 4 to 7; at `dataAt` the data, stream after stream, `laneStride` apart.
+ * `advance1`, `advance4` and `advance8` take a number of bytes, a multiple of 64, and go through as
+ * many of each stream. Memory, from its beginning: the states, one vector for each of the words a,
+ * b, c, d of streams 0 to 3, then the same of 4 to 7; at `dataAt` the data, stream after stream,
+ * `laneStride` apart.
  */
 import {
   forEach,
@@ -19,9 +23,9 @@ import {
 
 export const lanesInVector = 4;
 export const lanesMax = 8;
-/** Of each stream, at a time: all of them together stay in the processor's nearer caches. */
+/** The chunk size of each stream. The chunks of all streams fit into the L2 cache. */
 export const laneBytes = 16_384;
-/** From one stream's data to the next: at a whole power of two all of them would fight for the same lines of the cache. */
+/** A stride of a power of two would map all streams to the same cache sets. */
 export const laneStride = laneBytes + 64;
 export const dataAt = 128;
 const blockBytes = 64;
@@ -48,7 +52,7 @@ interface Step {
   /** Which of the block's sixteen words. */
   readonly word: number;
   readonly turn: number;
-  /** Which of the four words of the state play a, b, c and d. */
+  /** The indexes of the state words that act as a, b, c and d. */
   readonly roles: readonly [number, number, number, number];
 }
 
@@ -60,7 +64,7 @@ const steps: readonly Step[] = constants.map((constant, at) => {
   return { round, constant, word, turn, roles: [role(0), role(1), role(2), role(3)] };
 });
 
-// Parameter and first local of all three: how many bytes, and where in the data.
+// The parameter and first local of all three functions: the length and the offset.
 const length = 0;
 const position = 1;
 
@@ -78,7 +82,7 @@ function advanceOne(): WrittenFunction {
   const not = (local: number) => [...get(local), ...i32(-1), ...xor];
   const mix = (round: number, b: number, c: number, d: number): number[] => {
     if (round === 0) return [...get(c), ...get(d), ...xor, ...get(b), ...and, ...get(d), ...xor];
-    // The two halves have no bit in common, so they can be added, and the one without b is there before b is.
+    // The halves share no bit, so they can be added, and one is computed before b is ready.
     if (round === 1) return [...not(d), ...get(c), ...and, ...get(d), ...get(b), ...and, ...add];
     if (round === 2) return [...get(c), ...get(d), ...xor, ...get(b), ...xor];
     return [...not(d), ...get(b), ...or, ...get(c), ...xor];
@@ -128,7 +132,7 @@ const vector = {
     wasmVector(0x0d, ...words.flatMap((word) => [0, 1, 2, 3].map((byte) => word * 4 + byte))),
 };
 
-/** `sets` vectors in turns, four streams in each. */
+/** Interleaves `sets` vectors of four streams each. */
 function advanceVectors(sets: number): WrittenFunction {
   const all = Array.from({ length: sets }, (_, at) => at);
   const four = [0, 1, 2, 3];
@@ -193,11 +197,11 @@ function mixVectors(round: number, b: number, c: number, d: number): number[] {
 interface Turned {
   readonly from: number;
   readonly to: readonly number[];
-  /** The first of four locals for what is on its way. */
+  /** The first of four temporary locals. */
   readonly loose: number;
 }
 
-/** Four words of each of four streams: one vector a stream comes in, one vector a word goes out. */
+/** Transposes four words of four streams: from one vector per stream to one per word. */
 function loadTurned({ from, to, loose }: Turned): number[] {
   const [first = 0, second = 0, third = 0, fourth = 0] = to;
   const row = (lane: number) => [...get(position), ...load(from + lane * laneStride)];

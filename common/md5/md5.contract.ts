@@ -1,4 +1,4 @@
-/** What every implementation of MD5's block function must do behind `Md5`. */
+/** The contract tests of `Md5`, for each implementation of the block function. */
 import { hash } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -18,7 +18,7 @@ export function bytesOf(seed: number, length: number): Buffer {
   return bytes;
 }
 
-/** Around the ends of a block, of what is worthwhile, of a lane, and of what one body may have waiting. */
+/** Around the sizes of a block, the batching minimum, a lane and a body's queue limit. */
 const length = fc.oneof(
   fc.integer({ min: 0, max: 200 }),
   fc.integer({ min: 8_100, max: 8_300 }),
@@ -30,7 +30,7 @@ const length = fc.oneof(
 interface Step {
   readonly body: number;
   readonly piece: number;
-  /** Its memory is used for something else: after, or as soon as it comes back. */
+  /** Whether the chunk's memory is overwritten: never, after `settle`, or on its return. */
   readonly memory: 'kept' | 'reused' | 'released';
 }
 
@@ -41,7 +41,7 @@ const step: fc.Arbitrary<Step> = fc.record({
 });
 
 export function md5Contract(code: Md5Code): void {
-  test(`${code.name}: bodies of any length, in any pieces and any order, have the sums that they have alone`, () => {
+  test(`${code.name}: interleaved bodies of any length and chunking get their correct digests`, () => {
     fc.assert(
       fc.property(
         fc.array(length, { minLength: 1, maxLength: 20, size: 'max' }),
@@ -85,7 +85,7 @@ export function md5Contract(code: Md5Code): void {
     );
   });
 
-  test(`${code.name}: memory that was taken away too early is noticed`, () => {
+  test(`${code.name}: a chunk that is detached before it is hashed is detected`, () => {
     const sum = new Md5(code);
     const piece = Buffer.alloc(70_000, 1);
     sum.update(piece);
@@ -94,7 +94,7 @@ export function md5Contract(code: Md5Code): void {
     sum.drop();
   });
 
-  test(`${code.name}: a body in thousands of tiny pieces`, () => {
+  test(`${code.name}: hashes a body of thousands of tiny chunks`, () => {
     const body = bytesOf(2, 30_000);
     const sums = Array.from({ length: 3 }, () => new Md5(code));
     for (const [at, sum] of sums.entries())

@@ -1,4 +1,4 @@
-/** The MD5 that is compiled on this machine. Processors without the instructions use the portable one. */
+/** The native MD5. Processors without its instructions use the portable one. */
 // @needs gcc libc6-dev
 import { builtChecksums } from '../testing/built-checksums.ts';
 import { portableMd5 } from './lanes.ts';

@@ -7,7 +7,7 @@ import type { Md5Code } from './md5-code.ts';
 
 md5Contract(portableMd5);
 
-test('a body that nobody wants any more is in nobody’s way', () => {
+test('a dropped body does not affect the digests of others', () => {
   const body = bytesOf(1, 100_000);
   const left = Array.from({ length: 6 }, () => new Md5());
   for (const sum of left) sum.update(Buffer.from(body));
@@ -17,7 +17,7 @@ test('a body that nobody wants any more is in nobody’s way', () => {
   expect(one.digest()).toBe(hash('md5', body));
 });
 
-test('a lone body is hashed early, unless the last one had company', () => {
+test('a single body is hashed early, unless the previous one overlapped with others', () => {
   const widths: number[] = [];
   const code: Md5Code = {
     ...portableMd5,

@@ -2,10 +2,13 @@
  * Streaming multi-buffer MD5: hashing 8 or 16 bodies together costs a half to a seventh as much.
  *
  * 1. `update` queues a chunk until there is a body with enough data for every lane.
- * 2. `settle` and `digest` hash this body's queue immediately, along with those of others, so no caller waits for another.
- * 3. Where a single lane is slower than OpenSSL, a body that starts alone uses that. Its state cannot move to a lane later.
+ * 2. `settle` and `digest` hash this body's queue immediately, along with those of others, so no
+ *    caller waits for another.
+ * 3. Where a single lane is slower than OpenSSL, a body that starts alone uses that. Its state
+ *    cannot move to a lane later.
  *
- * Invariant: a chunk is not modified until `settle` or `release`. Detached memory is detected, but overwritten memory is not.
+ * Invariant: a chunk is not modified until `settle` or `release`. Detached memory is detected, but
+ * overwritten memory is not.
  */
 import { strict as assert } from 'node:assert';
 import { Buffer } from 'node:buffer';
@@ -14,22 +17,22 @@ import { giveBack } from '../lent-buffers.ts';
 import { implementations } from '../native/implementations.ts';
 import { blockBytes, endOf, firstState, hexOf, type Lane, type Md5Code } from './md5-code.ts';
 
-/** Less than this is worth neither a lane nor company. */
+/** Smaller amounts are not worth batching. */
 const worthwhileBytes = 8_192;
-/** What one body may have waiting. */
+/** The limit of one body's queue. */
 const waitingBytesMax = 1_048_576;
 
-/** Of each lane in one call, whose lengths have 32 bits. */
+/** The limit for each lane in one call, because lengths have 32 bits. */
 const advanceBytesMax = 2 ** 30;
-/** Pieces that are done with are forgotten so many at a time. */
+/** Hashed chunks are removed from the queue in batches of this size. */
 const doneMax = 256;
 
-/** The bodies of this thread that have something worthwhile waiting. */
+/** This thread's bodies that have enough queued for a lane. */
 const waiting = new Set<Md5>();
 
-/** Counts the beginnings and the digests of this thread's bodies. */
+/** Counts the starts and the digests of this thread's bodies. */
 let events = 0;
-/** So many during one body's life mean that three or more are in progress. */
+/** This many events during one body mean that three or more bodies are in progress. */
 const crowdedEventsMin = 4;
 let wasCrowded = false;
 
@@ -40,10 +43,10 @@ export class Md5 implements Lane {
   private size = 0;
   private waitingBytes = 0;
   private pieces: Buffer[] = [];
-  /** The first that is not done with, and how far it is. */
+  /** The index of the first chunk that is not fully hashed. */
   private next = 0;
   private offset = 0;
-  /** Pieces that nobody else needs: their memory goes back with their sum. */
+  /** Chunks whose memory returns to its pool once they are hashed. */
   private readonly released = new Set<Buffer>();
   private hasBegun = false;
   private alone: Hash | undefined;
@@ -65,7 +68,7 @@ export class Md5 implements Lane {
     else if (this.waitingBytes > waitingBytesMax) this.settle();
   }
 
-  /** From now on the memory of the pieces may be used for something else. */
+  /** After this call the memory of the chunks may be reused. */
   settle(): void {
     const { lanesMin, lanesMax, isFastAlone } = this.code;
     while (this.waitingBytes >= blockBytes) {
@@ -77,18 +80,18 @@ export class Md5 implements Lane {
     if (this.waitingBytes > 0) this.wait(this.takeRest());
   }
 
-  /** For a moment in which its caller only waits: a body that expects no company has nothing to gain by putting its sum off. */
+  /** Call it while idle: a body that expects no others gains nothing by deferring its hash. */
   settleIfAlone(): void {
     if (!wasCrowded && waiting.size === 1 && waiting.has(this)) this.settle();
   }
 
-  /** Of a piece that came by `update`: its memory goes back to who lent it, now or as soon as it is summed. */
+  /** Returns the memory of a chunk from `update` to its pool, as soon as it is hashed. */
   release(piece: Buffer): void {
     if (this.pieces.includes(piece, this.next)) this.released.add(piece);
     else giveBack(piece);
   }
 
-  /** Hex; nothing can follow. */
+  /** Hexadecimal. No update may follow. */
   digest(): string {
     wasCrowded = events++ - this.eventsBefore >= crowdedEventsMin;
     this.settle();
@@ -99,7 +102,7 @@ export class Md5 implements Lane {
     return hexOf(this.state);
   }
 
-  /** Nobody wants the sum. */
+  /** Abandons the body without a digest. */
   drop(): void {
     for (const piece of this.released) giveBack(piece);
     this.released.clear();
@@ -126,7 +129,7 @@ export class Md5 implements Lane {
     return this.fixedCode ?? implementations().md5;
   }
 
-  /** As far as all of them have whole blocks. */
+  /** Hashes as many whole blocks as all lanes have. */
   private advanceAll(lanes: readonly Md5[]): void {
     let bytes = advanceBytesMax;
     for (const { waitingBytes } of lanes)
@@ -186,7 +189,7 @@ export class Md5 implements Lane {
 const nothing = Buffer.alloc(0);
 const releasedEarly = 'a buffer was released before it was hashed';
 
-/** This one first. */
+/** The bodies to hash together, starting with `one`. */
 function companyOf(one: Md5, lanesMax: number): readonly Md5[] {
   return [one, ...[...waiting].filter((other) => other !== one).slice(0, lanesMax - 1)];
 }

@@ -1,9 +1,11 @@
 /**
- * Reused memory that is aligned for direct I/O. Each thread has one pool of slabs, and a slab is divided into pieces of one size.
- * Pieces are lent as in `lent-buffers.ts`, and contain old data of any tenant until they are overwritten.
+ * Reused memory that is aligned for direct I/O. Each thread has one pool of slabs, and a slab is
+ * divided into pieces of one size. Pieces are lent as in `lent-buffers.ts`, and contain old data of
+ * any tenant until they are overwritten.
  *
- * Invariant: a piece is reused only after `giveBack`. The pool refers to a slab only through its free pieces, so a slab whose
- * pieces are never returned is garbage-collected and stops counting against the limit.
+ * Invariant: a piece is reused only after `giveBack`. The pool refers to a slab only through its
+ * free pieces, so a slab whose pieces are never returned is garbage-collected and stops counting
+ * against the limit.
  */
 import { Buffer } from 'node:buffer';
 import { type Lender, lendFor } from '../lent-buffers.ts';
@@ -41,7 +43,7 @@ const alignedBuffers = new WeakSet<ArrayBufferLike>();
 export class AlignedPool implements IdleCache {
   /** Of all slabs that are in use or waiting for the garbage collector. */
   allocatedBytes = 0;
-  /** For tests: a returned piece is overwritten, so a holder that still reads it gets wrong bytes at once. */
+  /** For tests: overwrites returned pieces, so that a use after return shows at once. */
   poisons = false;
   private readonly bytesMax: number;
   private readonly allocate: AllocateRegion;
@@ -115,7 +117,7 @@ export class AlignedPool implements IdleCache {
     return pieces.pop();
   }
 
-  /** Leaves each size one slab's worth of pieces, or two sizes that alternate would divide the same slab again and again. */
+  /** Leaves each size a slab's worth, or alternating sizes would keep redividing one slab. */
   private reuseSlab(bytes: number): Slab | undefined {
     for (const slab of this.unused) {
       const freeBytes = this.freeOf(slab.pieceBytes).length * slab.pieceBytes;
@@ -131,7 +133,7 @@ export class AlignedPool implements IdleCache {
     const region = this.allocate(bytes, pieceBytes >= hugePieceBytesMin);
     if (region === undefined) return undefined;
     this.allocatedBytes += bytes;
-    // It is not marked as untransferable: Node.js aborts when a thread ends with such an external buffer.
+    // Not marked as untransferable: Node.js would abort when a thread exits with the buffer.
     markAligned(region.buffer);
     this.collected.register(region.buffer, bytes, region);
     return { region, pieceBytes, lentCount: 0, isRetired: false };
@@ -159,7 +161,7 @@ export function markAligned(buffer: ArrayBufferLike): void {
   alignedBuffers.add(buffer);
 }
 
-/** Whether the chunk starts on a block boundary of pooled or marked memory. Its length may be anything. */
+/** Whether the chunk starts on a block boundary of pooled or marked memory. */
 export function isAligned(chunk: Uint8Array): boolean {
   return chunk.byteOffset % pageBytes === 0 && alignedBuffers.has(chunk.buffer);
 }

@@ -1,4 +1,4 @@
-/** Page-aligned memory from the system. It is freed by the garbage collector, so no view can outlive it. */
+/** Page-aligned memory. The garbage collector frees it, so no view can outlive it. */
 import { findKoffi, type Koffi } from '../system/koffi.ts';
 import { wasmMemory } from '../webassembly.ts';
 

@@ -1,8 +1,9 @@
 /**
  * Makes a connected socket read into given memory, instead of a new buffer for each read.
  *
- * Node has this as the `onread` option, but not for accepted sockets, so the same internal fields are set here. Where they are
- * missing, all bytes come through `received`. The socket stays a stream: `pause`, `resume`, `unshift` and its other events work.
+ * Node has this as the `onread` option, but not for accepted sockets, so the same internal fields
+ * are set here. Where they are missing, all bytes come through `received`. The socket stays a
+ * stream: `pause`, `resume`, `unshift` and its other events work.
  */
 import { Buffer } from 'node:buffer';
 import type { Duplex } from 'node:stream';
@@ -11,8 +12,8 @@ export interface SocketReader {
   /** Bytes that were not read into a target. They are valid only during the call. */
   received(bytes: Buffer): void;
   /**
-   * Asked after a read: memory for the next one, not empty. The choice cannot be revoked, so the memory belongs to the socket
-   * until `filled` is called or the socket is destroyed.
+   * Asked after a read: memory for the next one, not empty. The choice cannot be revoked, so the
+   * memory belongs to the socket until `filled` is called or the socket is destroyed.
    */
   target?(): Buffer | undefined;
   /** The last target now starts with this many bytes. May be called while the socket is paused. */
@@ -23,7 +24,10 @@ const scratchBytes = 128 * 1024;
 /** Shared by the sockets of this thread. */
 let sharedScratch: Buffer | undefined;
 
-/** Call it once for a socket. The returned function goes back to `data` events; no target may be outstanding then. */
+/**
+ * Call it once for a socket. The returned function goes back to `data` events; no target may be
+ * outstanding then.
+ */
 export function readInto(socket: Duplex, reader: SocketReader): () => void {
   let isStopped = false;
   const received = (bytes: Buffer): void => reader.received(bytes);

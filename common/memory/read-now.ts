@@ -1,4 +1,7 @@
-/** Reads what a plain socket has received into several targets at once. Call it only from `filled` of `readInto`, when the stream holds no bytes itself. */
+/**
+ * Reads what a plain socket has received into several targets at once. Call it only from `filled`
+ * of `readInto`, when the stream holds no bytes itself.
+ */
 import { readvSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { systemCodeOf } from '../failure.ts';

@@ -1,9 +1,12 @@
 /**
  * Compiles `checksums.c` into a cache folder.
  *
- * 1. The file is named after a hash of the source and the compiler's options, so releases never load each other's.
- * 2. It is written under a temporary name, synced and renamed: concurrent builds and power losses leave a whole file or none.
- * 3. It is code that this process will run, so it is used only from a folder that no other user can write to.
+ * 1. The file is named after a hash of the source and the compiler's options, so releases never
+ *    load each other's.
+ * 2. It is written under a temporary name, synced and renamed: concurrent builds and power losses
+ *    leave a whole file or none.
+ * 3. It is code that this process will run, so it is used only from a folder that no other user can
+ *    write to.
  */
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
@@ -16,7 +19,7 @@ const source = join(import.meta.dirname, 'checksums.c');
 const options = ['-O2', '-shared', '-fPIC'];
 const othersMayWrite = 0o022;
 
-/** Where the library of this source is, or will be. */
+/** The path of the library for this version of the source. */
 export function nativeFileIn(cache: string): string {
   const key = hash('sha256', `${options.join(' ')}\n${fs.readFileSync(source, 'utf8')}`);
   return join(cache, `native-${process.getuid?.()}`, `checksums-${key.slice(0, 16)}.so`);

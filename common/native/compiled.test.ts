@@ -9,16 +9,18 @@ import { builtChecksums, builtChecksumsFile } from '../testing/built-checksums.t
 import { chooseImplementations } from './implementations.ts';
 import { offerNativeChecksums } from './shared-library.ts';
 
-describe('the choice', () => {
-  test('is WebAssembly without the instructions', async () => {
+describe('the choice of checksum implementation', () => {
+  test('is WebAssembly if the CPU lacks the instructions', async () => {
     const noIsal = { crc32c: undefined, crc64: undefined };
     const portable = { crc32c: portableCrcs, crc64nvme: portableCrcs, md5: portableMd5 };
     expect(chooseImplementations(noIsal, await builtChecksums(0))).toEqual(portable);
   });
 
-  test.runIf(process.arch === 'x64')('changes in a running thread, within a sum', async () => {
-    const use = offerNativeChecksums(await builtChecksumsFile());
-    const script = `
+  test.runIf(process.arch === 'x64')(
+    'can change in a running thread, in the middle of a checksum',
+    async () => {
+      const use = offerNativeChecksums(await builtChecksumsFile());
+      const script = `
       import { hash } from 'node:crypto';
       import { once } from 'node:events';
       import { parentPort } from 'node:worker_threads';
@@ -33,12 +35,13 @@ describe('the choice', () => {
       for (const sum of sums) sum.update(body.subarray(50_001));
       const isRight = sums.every((sum) => sum.digest() === hash('md5', body));
       parentPort.postMessage([checksumImplementations().md5, isRight]);`;
-    const thread = new Worker(new URL(`data:text/javascript,${encodeURIComponent(script)}`));
-    expect(await once(thread, 'message')).toEqual(['WebAssembly']);
-    use();
-    thread.postMessage('built');
-    const { md5 = portableMd5 } = await builtChecksums();
-    expect(await once(thread, 'message')).toEqual([[md5.name, true]]);
-    await thread.terminate();
-  });
+      const thread = new Worker(new URL(`data:text/javascript,${encodeURIComponent(script)}`));
+      expect(await once(thread, 'message')).toEqual(['WebAssembly']);
+      use();
+      thread.postMessage('built');
+      const { md5 = portableMd5 } = await builtChecksums();
+      expect(await once(thread, 'message')).toEqual([[md5.name, true]]);
+      await thread.terminate();
+    },
+  );
 });

@@ -1,4 +1,4 @@
-/** Chooses, for each checksum, the fastest implementation that is there and passes its self-test. WebAssembly is always there. */
+/** Chooses the fastest implementation of each checksum that passes its self-test. */
 import { type Crc32cCode, type Crc64Code, isCrc32cRight, isCrc64Right } from '../crc/crc-code.ts';
 import { findIsal, type IsalCrcs } from '../crc/isal.ts';
 import { portableCrcs } from '../crc/portable.ts';
@@ -16,7 +16,10 @@ export interface Implementations {
 let chosen: Implementations | undefined;
 let chosenWith: NativeChecksums | undefined;
 
-/** Those of this thread. They change at most once, when the native library has been built; a sum in progress continues with the new one. */
+/**
+ * Those of this thread. They change at most once, when the native library has been built; a sum in
+ * progress continues with the new one.
+ */
 export function implementations(): Implementations {
   const native = findNativeChecksums();
   if (chosen === undefined || native !== chosenWith) {

@@ -1,4 +1,4 @@
-/** Calls `checksums.c`. Every length that it is given is read from the buffer itself, in the same tick. */
+/** Bindings of `checksums.c`. Each length is read from its buffer, in the same tick. */
 import { strict as assert } from 'node:assert';
 import type { Crc32cCode, Crc64Code } from '../crc/crc-code.ts';
 import { blockBytes, type Md5Code } from '../md5/md5-code.ts';
@@ -15,7 +15,7 @@ export const feature = { clmul: 1, avx2: 2, wideClmul: 4, all: 7 } as const;
 
 const lanesMax = 16;
 
-/** `allowed`: the features that may be used, if the processor has them. Throws if the file cannot be loaded. */
+/** `allowed` limits the CPU features that are used. Throws if the file cannot be loaded. */
 export function loadNativeChecksums(file: string, allowed: number = feature.all): NativeChecksums {
   const library = loadKoffi().load(file);
   const features = Number(library.func('uint32_t pileus_features()')()) & allowed;

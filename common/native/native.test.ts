@@ -23,7 +23,7 @@ function compilerExiting(status: number): string {
   return path;
 }
 
-describe('the build', () => {
+describe('building the native library', () => {
   test('leaves one private file, also when two run at once', async () => {
     const [file, compiler] = [newFile(), compilerExiting(0)];
     expect(isBuilt(file)).toBe(false);
@@ -42,14 +42,14 @@ describe('the build', () => {
   });
 });
 
-describe('the choice', () => {
+describe('the choice of checksum implementation', () => {
   const portable = { crc32c: portableCrcs, crc64nvme: portableCrcs, md5: portableMd5 };
 
   test('is WebAssembly without libraries', () => {
     expect(chooseImplementations(noIsal)).toEqual(portable);
   });
 
-  test('passes over an implementation that fails its self-test', () => {
+  test('skips an implementation that fails its self-test', () => {
     const crcs = { name: 'wrong', crc32c: () => 0, crc64: () => undefined };
     const md5: Md5Code = {
       ...portableMd5,
@@ -58,7 +58,7 @@ describe('the choice', () => {
     expect(chooseImplementations({ crc32c: crcs, crc64: crcs }, { crcs, md5 })).toEqual(portable);
   });
 
-  test('stays when the file is not a library', () => {
+  test('is unchanged if the file is not a library', () => {
     const file = join(scratch, 'text.so');
     fs.writeFileSync(file, 'text');
     const before = checksumImplementations();

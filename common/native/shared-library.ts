@@ -1,4 +1,4 @@
-/** Tells all threads of the process where the native library is, also those that started while it was being built. */
+/** Shares the native library's path with all threads, including those started before its build. */
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 import { loadNativeChecksums, type NativeChecksums } from './native-checksums.ts';
 
@@ -13,7 +13,7 @@ const key = 'pileus.native-checksums';
 let offer = inheritedOffer();
 let loaded: NativeChecksums | undefined;
 
-/** Call it before threads start. The returned function puts the file to use, and throws if it cannot be loaded. */
+/** Call it before threads start. The returned function activates the file, or throws. */
 export function offerNativeChecksums(file: string): () => void {
   const ready = new Int32Array(new SharedArrayBuffer(4));
   offer = { file, ready };
@@ -24,7 +24,7 @@ export function offerNativeChecksums(file: string): () => void {
   };
 }
 
-/** Cheap enough for every call. The process has the file open by then, so loading it in another thread only takes a reference. */
+/** Cheap enough for every call: loading an open library in a thread only takes a reference. */
 export function findNativeChecksums(): NativeChecksums | undefined {
   if (loaded === undefined && offer?.ready[0] === 1) loaded = loadNativeChecksums(offer.file);
   return loaded;

@@ -1,6 +1,7 @@
 /**
- * A semaphore with one queue per tenant. Slots are divided as in `Shares`. A free slot goes to the waiting tenant that holds the fewest, round robin among equals.
- * When the queues are full, the tenant with the longest queue loses its newest waiter.
+ * A semaphore with one queue per tenant. Slots are divided as in `Shares`. A free slot goes to the
+ * waiting tenant that holds the fewest, round robin among equals. When the queues are full, the
+ * tenant with the longest queue loses its newest waiter.
  */
 import type { GateOptions } from '../bounds.ts';
 import { Failure } from '../failure.ts';
@@ -32,8 +33,8 @@ export class FairGate {
   }
 
   /**
-   * Waits for a place. Fails `busy` when the tenant has too many waiters, and `closed` when `signal` aborts first.
-   * Each success needs one `leave` by the same tenant.
+   * Waits for a slot. Fails `busy` if the tenant has too many waiters, and `closed` if `signal`
+   * aborts first. Each success needs one `leave` by the same tenant.
    */
   enter(tenant: string, signal?: AbortSignal): Promise<void> {
     if (signal?.aborted === true) return Promise.reject(this.aborted(signal));
@@ -63,7 +64,7 @@ export class FairGate {
     });
   }
 
-  /** Takes a place only if the tenant need not wait for it. */
+  /** Takes a slot only if that needs no waiting. */
   tryEnter(tenant: string): boolean {
     return !this.queues.has(tenant) && this.shares.tryTake(tenant);
   }
@@ -73,7 +74,7 @@ export class FairGate {
     this.moveToBack(tenant);
     for (let next = this.neediest(); next !== undefined; next = this.neediest()) {
       const waiter = this.queues.get(next)?.[0];
-      // A tenant that holds more places has no space either.
+      // If this tenant is over its share, so are those that hold more slots.
       if (waiter === undefined || !this.shares.tryTake(next)) return;
       this.remove(next, waiter);
       this.moveToBack(next);
@@ -81,7 +82,6 @@ export class FairGate {
     }
   }
 
-  /** Runs `work` inside the gate. */
   async within<T>(tenant: string, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     await this.enter(tenant, signal);
     try {
@@ -102,7 +102,7 @@ export class FairGate {
     return next;
   }
 
-  /** Refuses the newest waiter of the longest queue, unless that would make the queue of `tenant` the longest. */
+  /** Rejects the newest waiter of the longest queue, unless `tenant` would have the longest. */
   private evictFor(tenant: string): boolean {
     let victim: readonly [string, Waiter[]] | undefined;
     let longest = (this.queues.get(tenant)?.length ?? 0) + 1;

@@ -12,7 +12,7 @@ export class Pace {
     this.bytesPerSecond = bytesPerSecond;
   }
 
-  /** Call with what is about to be copied. */
+  /** Call it before copying `bytes`. */
   async wait(bytes: number, signal: AbortSignal): Promise<void> {
     const nowMs = this.clock.monotonicMs();
     const waitMs = this.dueMs - nowMs;

@@ -8,17 +8,17 @@ function takeAll(shares: Shares, tenant: string): number {
 }
 
 describe('shares', () => {
-  test('each tenant that takes all it can leaves places for the next', () => {
+  test('each tenant that takes all it can leaves slots for the next', () => {
     const shares = new Shares(1_024);
     const taken = [...'abcdefghijk'].map((tenant) => takeAll(shares, tenant));
     expect(taken).toEqual([768, 128, 64, 32, 16, 8, 4, 2, 1, 1, 0]);
   });
 
-  test('a pool of fewer than four places has no reserve', () => {
+  test('a pool of fewer than four slots has no reserve', () => {
     expect([1, 2, 3, 4].map((max) => takeAll(new Shares(max), 'a'))).toEqual([1, 2, 3, 3]);
   });
 
-  test('the largest holder cannot take back a place that it returned while others use the reserve', () => {
+  test('the largest holder cannot retake a released slot while others use the reserve', () => {
     const shares = new Shares(16);
     takeAll(shares, 'a');
     takeAll(shares, 'b');
@@ -26,7 +26,7 @@ describe('shares', () => {
     expect([shares.tryTake('a'), shares.tryTake('b')]).toEqual([false, true]);
   });
 
-  test('places can be taken several at a time', () => {
+  test('several slots can be taken at once', () => {
     const shares = new Shares(100);
     expect([shares.tryTake('a', 70), shares.tryTake('a', 10)]).toEqual([true, false]);
     expect([shares.tryTake('b', 31), shares.tryTake('b', 30)]).toEqual([false, true]);
@@ -56,7 +56,7 @@ describe('a fair gate', () => {
     const gate = new FairGate({ name: 'test', inFlightMax: 16, waitingMax: 100 });
     for (const tenant of 'ab') for (let count = 0; count < 40; count++) void gate.enter(tenant);
     for (let count = 0; count < 6; count++) gate.leave('a');
-    // Six each: the six places of the first went to the second, or back to the reserve.
+    // Six each: the first tenant's six slots went to the second, or back to the reserve.
     expect([gate.inUse, gate.waiting]).toEqual([12, 80 - 12 - 6]);
   });
 
@@ -69,7 +69,7 @@ describe('a fair gate', () => {
     expect(codes).toEqual(['a', 'a', 'a', 'too-many-waiting', 'too-many-waiting', 'b']);
   });
 
-  test('an aborted waiter leaves the queue and takes no place', async () => {
+  test('an aborted waiter leaves the queue and takes no slot', async () => {
     const gate = new FairGate({ name: 'test', inFlightMax: 1, waitingMax: 3 });
     const stop = new AbortController();
     await gate.enter('a');

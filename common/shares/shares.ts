@@ -1,29 +1,30 @@
 /**
- * A pool of places that tenants share without a queue.
+ * A pool of slots that tenants share without a queue.
  *
- * A place cannot be taken back from its holder, so fairness needs places that stay free. Any tenant may fill the first three quarters
- * of the pool. The last quarter is the reserve: a tenant gets a place from it only while it holds fewer places than are free.
- * With 1,024 places, tenants that take all they can and return nothing get 768, 128, 64, 32 and so on.
+ * Slots cannot be preempted, so fairness needs some to stay free. Any tenant may fill the first
+ * three quarters. The last quarter is the reserve: a tenant gets a slot from it only while it holds
+ * fewer than are free. Of 1,024 slots, tenants that take all they can and release nothing get 768,
+ * 128, 64, 32 and so on.
  */
 
-/** The places of a pool that no single tenant can take. A pool of fewer than four places has none. */
+/** The slots that no single tenant can take. A pool of fewer than four has none. */
 export const reserveOf = (slotsMax: number): number => Math.floor(slotsMax / 4);
 
 export interface PoolUse {
   readonly placesMax: number;
-  /** Places held by all tenants. */
+  /** Slots held by all tenants. */
   readonly inUse: number;
-  /** Places held by the tenant that asks. */
+  /** Slots held by the requesting tenant. */
   readonly held: number;
 }
 
-/** Whether a tenant may take `count` more places. */
+/** Whether a tenant may take `count` more slots. */
 export function isWithinShare({ placesMax, inUse, held }: PoolUse, count = 1): boolean {
   const left = placesMax - inUse - count;
   return left >= reserveOf(placesMax) || (left >= 0 && held <= left);
 }
 
-/** Counts the places of each tenant. A tenant is any string, usually a project id. */
+/** Counts the slots of each tenant. A tenant is any string, usually a project ID. */
 export class Shares {
   readonly placesMax: number;
   private readonly held = new Map<string, number>();
@@ -46,7 +47,7 @@ export class Shares {
     return isWithinShare({ placesMax, inUse: total, held: this.heldBy(tenant) }, count);
   }
 
-  /** Takes places if the tenant's share allows it. Each success needs one `release` of the same count. */
+  /** Takes slots if the share allows it. Each success needs a `release` of the same count. */
   tryTake(tenant: string, count = 1): boolean {
     if (!this.hasRoomFor(tenant, count)) return false;
     this.held.set(tenant, this.heldBy(tenant) + count);

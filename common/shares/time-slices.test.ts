@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { type Clock, systemClock } from '../clock.ts';
 import { runInSlices, visitInSlices } from './time-slices.ts';
 
-/** A clock that only work moves. */
+/** A clock that advances only through simulated work. */
 function workClock() {
   let nowMs = 0;
   const clock: Clock = { ...systemClock, monotonicMs: () => nowMs };

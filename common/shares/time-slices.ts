@@ -1,13 +1,15 @@
 /**
- * Long loops of requests, such as those of listings, run in one time slice for each turn of the event loop, however many there are. A write needs
- * several turns, so its latency depends on their length.
+ * Long loops of requests, such as those of listings, run in one time slice for each turn of the
+ * event loop, however many there are. A write needs several turns, so its latency depends on their
+ * length.
  *
- * The slice grows with the time that other work took since the last one, so that the loops keep a share of a busy thread. They run in order of arrival:
- * loops that took turns would all end late, and hold their items until then.
+ * The slice grows with the time that other work took since the last one, so that the loops keep a
+ * share of a busy thread. They run in order of arrival: loops that took turns would all end late,
+ * and hold their items until then.
  */
 import type { Clock } from '../clock.ts';
 
-/** Items between two looks at the clock. */
+/** The number of items between two readings of the clock. */
 export const stepItems = 64;
 /** A loop that ends within this time never waits. */
 const freeMs = 0.1;

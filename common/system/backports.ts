@@ -1,4 +1,4 @@
-/** Packages that Debian 12 has only in its backports. apt takes from that suite only what no other suite has. */
+/** Packages that Debian 12 has only in backports. apt takes nothing else from that suite. */
 
 import * as fs from 'node:fs';
 import { runToolSync } from './tools.ts';
@@ -8,7 +8,7 @@ const backported = new Map([['suricata', ['suricata', 'libhtp2']]]);
 const suite = 'bookworm-backports';
 const sourcesFile = '/etc/apt/sources.list.d/pileus-backports.list';
 
-/** The arguments for `apt-get install`. Adds the suite, from the machine's own mirror, if one of the packages needs it. */
+/** Returns the arguments for `apt-get install`, and adds the suite if a package needs it. */
 export function withBackports(names: readonly string[]): readonly string[] {
   if (!names.some((name) => backported.has(name))) return names;
   const list = ['indextargets', '--no-release-info', '--format', '$(RELEASE) $(REPO_URI)'];

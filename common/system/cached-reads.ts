@@ -1,8 +1,8 @@
 /**
- * Reads what the page cache has without waiting for a disk, through koffi, since Node offers neither
- * call. `preadv2` with `RWF_NOWAIT` waits for no page. But for a missing one it may start readahead,
- * which waits for extent metadata and for space in the disk's queue. So `cachestat` (Linux 6.5) is
- * asked first.
+ * Reads what the page cache has without waiting for a disk, through koffi, since Node offers
+ * neither call. `preadv2` with `RWF_NOWAIT` waits for no page. But for a missing one it may start
+ * readahead, which waits for extent metadata and for space in the disk's queue. So `cachestat`
+ * (Linux 6.5) is asked first.
  */
 import { findKoffi, type Koffi } from './koffi.ts';
 
@@ -14,7 +14,7 @@ const cachestatCall = 451;
 
 let read: Read | undefined;
 
-/** Returns how many bytes there were. Whatever keeps it from reading more is left to an ordinary read to meet. */
+/** Returns the number of bytes read. Errors are left for an ordinary read to report. */
 export function readCached(file: number, target: Uint8Array, position: number): number {
   read ??= load();
   return Math.max(0, read(file, target, position));
@@ -34,7 +34,7 @@ function load(): Read {
       : Number(preadv2(file, { base, length: base.length }, 1, position, withoutWaiting));
 }
 
-/** The result is false where the kernel does not tell. */
+/** The check returns false on a kernel without `cachestat`. */
 function loadCachestat(koffi: Koffi): (file: number, position: number, bytes: number) => boolean {
   const libc = koffi.load(null);
   const pageBytes = Number(libc.func('getpagesize', 'int', [])());

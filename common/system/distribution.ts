@@ -1,4 +1,4 @@
-/** What differs between Linux distributions: package names, program paths and the commands that messages recommend. */
+/** Package names, program paths and recommended commands of each Linux distribution. */
 import * as fs from 'node:fs';
 import { ifThere } from '../if-there.ts';
 
@@ -21,7 +21,7 @@ export type Feature =
   | 'checksums';
 
 export interface Family {
-  /** `apt`: Pileus installs missing packages and builds its guest image. `manual`: it only says what to install. */
+  /** With `apt`, Pileus installs packages and builds its guest image. `manual` only advises. */
   readonly installer: 'apt' | 'manual';
   readonly packages: Readonly<Record<Feature, readonly string[]>>;
   /** The system emulator: a name on `systemPath`, or an absolute path. */
@@ -154,7 +154,7 @@ const fedora: Family = {
   trustCa: (file) => `cp ${file} /etc/pki/ca-trust/source/anchors/pileus.crt && update-ca-trust`,
 };
 
-/** Open vSwitch and OVN come from a separate repository, with their versions in the package names. */
+/** Open vSwitch and OVN come from another repository, with versions in the package names. */
 const enterpriseLinux = (enableRepository: string): Family => ({
   ...fedora,
   packages: {
@@ -208,7 +208,7 @@ const unknown: Family = {
   trustCa: (file) => `add ${file} to the system's CA certificates`,
 };
 
-/** By `ID` and `ID_LIKE` of os-release(5). A derivative names its ancestors too, so the most specific comes first. */
+/** By `ID` and `ID_LIKE` of os-release(5), the most specific first. */
 const families: readonly (readonly [string, Family])[] = [
   ['ubuntu', ubuntu],
   ['debian', debian],
@@ -223,7 +223,7 @@ const families: readonly (readonly [string, Family])[] = [
 export function distributionOf(osRelease: string): Distribution {
   const field = (key: string): string =>
     new RegExp(`^${key}=["']?([^"'\\r\\n]*)`, 'm').exec(osRelease)?.[1] ?? '';
-  // RHEL 10 calls itself like CentOS, but has repositories of its own.
+  // RHEL 10 has CentOS in `ID_LIKE`, but its own repositories.
   const ids = field('ID') === 'rhel' ? ['rhel'] : [field('ID'), ...field('ID_LIKE').split(' ')];
   return {
     ...(families.find(([id]) => ids.includes(id))?.[1] ?? unknown),

@@ -7,7 +7,7 @@ const withoutWaiting = 4;
 
 let isRefused: ((file: number) => boolean) | undefined;
 
-/** False only if another open file has the lock: a system without such locks refuses nobody. */
+/** False only if another open file has the lock. True on a system without such locks. */
 export function tryLock(file: number): boolean {
   isRefused ??= load();
   return !isRefused(file);

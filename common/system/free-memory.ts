@@ -1,4 +1,4 @@
-/** Gives the system what the C library's heap has free: `malloc_trim`, which Node does not offer, through koffi. By itself glibc returns only the end of a heap. */
+/** Calls `malloc_trim`, because glibc by itself returns only the end of a heap to the system. */
 import { findKoffi } from './koffi.ts';
 
 export function returnFreeMemory(): void {

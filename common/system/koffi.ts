@@ -25,7 +25,7 @@ export function loadKoffi(): Koffi {
   return createRequire(import.meta.url)('koffi');
 }
 
-/** Undefined where it has no binary, of which the start of volumes warns. */
+/** Undefined if koffi has no binary for this system. The volume service warns about that. */
 export function findKoffi(): Koffi | undefined {
   try {
     return loadKoffi();

@@ -1,10 +1,10 @@
-/** The system calls that mapped memory needs and Node does not offer, through koffi (docs/decisions/0012-shared-memory.md). */
+/** System calls for mapped memory, through koffi (docs/decisions/0012-shared-memory.md). */
 import { markAligned } from '../memory/aligned-pool.ts';
 import { hugePageBytes } from '../memory/aligned-region.ts';
 import { loadKoffi } from './koffi.ts';
 
 export interface Mapping {
-  /** The file's first `bytes`, made for the purpose, as memory that is shared with it; undefined when there is no space. */
+  /** Allocates the file's first `bytes` and maps them shared; undefined if there is no space. */
   map(file: number, bytes: number): Buffer | undefined;
   /** Locks the file for as long as it is open; false when another process has it. */
   lock(file: number): boolean;
@@ -43,7 +43,10 @@ function load(): Mapping {
     munmap(...range),
   );
   let collapsing = Promise.resolve<unknown>(undefined);
-  /** Direct writes pin huge pages much faster. It copies the memory, so one thread does it; if the kernel refuses, the small pages stay. */
+  /**
+   * Direct writes pin huge pages much faster. It copies the memory, so one thread does it; if the
+   * kernel refuses, the small pages stay.
+   */
   const useHugePages = (memory: ArrayBuffer, at: number): void => {
     const bytes = memory.byteLength - (memory.byteLength % hugePageBytes);
     if (bytes === 0) return;

@@ -1,8 +1,10 @@
 /**
- * An NBD export as a regular file, for programs that do not speak NBD: nbdfuse → qemu-storage-daemon → the server.
- * nbdfuse turns fsync into FLUSH and hole punching into TRIM. QEMU reconnects and resends requests. Both outlive this process.
+ * An NBD export as a regular file, for programs that do not speak NBD: nbdfuse →
+ * qemu-storage-daemon → the server. nbdfuse turns fsync into FLUSH and hole punching into TRIM.
+ * QEMU reconnects and resends requests. Both outlive this process.
  *
- * Only child processes may touch the file: this process may be the NBD server, and would wait for itself.
+ * Only child processes may touch the file: this process may be the NBD server, and would wait for
+ * itself.
  */
 
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-/** Opens a file without updates of its access time, which make a cached read wait for the journal. */
+/** Opens files with O_NOATIME: an atime update makes a cached read wait for the journal. */
 import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { systemCodeOf } from '../failure.ts';

@@ -25,9 +25,9 @@ afterEach(() => {
   fs.rmSync(folder, { recursive: true });
 });
 
-test('who waits for packages is told which, and for how long', async () => {
+test('the progress message names the packages and the elapsed time', async () => {
   const goOn = join(folder, 'go-on');
-  // Stands in for Debian's, which takes minutes when others use it.
+  // A stand-in for apt-get that blocks, as it does while another process holds its lock.
   const script = `#!/bin/sh\nuntil [ -e ${goOn} ]; do sleep 0.05; done\n`;
   fs.writeFileSync(join(folder, 'apt-get'), script, { mode: 0o755 });
   const installed = installPackages(['one', 'other']);
@@ -39,7 +39,7 @@ test('who waits for packages is told which, and for how long', async () => {
   expect(comingPackages()).toBeUndefined();
 });
 
-test('two that install at the same time do so one after the other', async () => {
+test('concurrent installations run one after the other', async () => {
   const log = join(folder, 'log');
   const script = `#!/bin/sh\necho begin >>${log}; sleep 0.1; echo end >>${log}\n`;
   fs.writeFileSync(join(folder, 'apt-get'), script, { mode: 0o755 });

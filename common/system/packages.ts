@@ -1,4 +1,4 @@
-/** Installs missing system packages when running as root on Debian or Ubuntu. Otherwise the error says what to install. */
+/** Installs missing packages as root on Debian or Ubuntu, and otherwise names the command. */
 
 import * as fs from 'node:fs';
 import { systemClock } from '../clock.ts';
@@ -29,7 +29,7 @@ export function isInstalled(name: string): boolean {
 const missingAmong = (names: readonly string[]): string[] =>
   names.filter((name) => !isProvided(name) && !isInstalled(name));
 
-/** Makes sure the packages are there; fails with the command to run when it may not install them itself. */
+/** Installs missing packages, or fails with the command to run if it may not. */
 export function ensurePackages(names: readonly string[], why: string): void {
   if (distribution.installer !== 'apt') return;
   const missing = missingAmong(names);
@@ -47,7 +47,7 @@ export function ensurePackages(names: readonly string[], why: string): void {
     step = steps.next(outcomeOf(tryToolSync(step.value, { ...aptTool, timeoutMs: Infinity })));
 }
 
-/** These packages start services of their own names, which the cloud does not use: it runs its own daemons. */
+/** These packages start services of the same name, but the cloud runs its own daemons. */
 const unitsOf = (packages: readonly string[]): string[] =>
   fs.existsSync('/run/systemd/system')
     ? packages.filter((name) =>
@@ -57,12 +57,12 @@ const unitsOf = (packages: readonly string[]): string[] =>
 
 const installMsMax = 600_000;
 
-/** apt waits for the lock of its packages, and not for that of its lists: a second `update` at the same time would fail. */
+/** Serializes installations: a concurrent `apt-get update` fails instead of waiting. */
 let lastInstall: Promise<unknown> = Promise.resolve();
 
 let coming: { readonly names: readonly string[]; readonly sinceMs: number } | undefined;
 
-/** What is being installed beside the cloud just now, for those who wait for it; undefined when nothing is. */
+/** Describes the background installation in progress, if there is one. */
 export function comingPackages(nowMs = systemClock.monotonicMs()): string | undefined {
   if (coming === undefined) return undefined;
   const seconds = Math.round((nowMs - coming.sinceMs) / 1000);
@@ -70,7 +70,7 @@ export function comingPackages(nowMs = systemClock.monotonicMs()): string | unde
   return `installing packages (${time} so far): ${coming.names.join(' ')}`;
 }
 
-/** Installs in the background of a running cloud. Services of packages that were installed before are left alone. */
+/** Installs in the background. Services of packages that were present are left alone. */
 export async function installPackages(
   names: readonly string[],
   signal?: AbortSignal,
@@ -84,7 +84,7 @@ export async function installPackages(
   const mine = { names, sinceMs: systemClock.monotonicMs() };
   coming = mine;
   const installing = lastInstall.then(() => install(names, signal));
-  // Whoever asked for it hears of a failure; the next one begins in any case.
+  // The caller gets the failure, and the next installation starts in any case.
   lastInstall = Promise.allSettled([installing]);
   try {
     await installing;
@@ -93,7 +93,7 @@ export async function installPackages(
   }
 }
 
-/** With them comes ISA-L, for faster checksums from the next start on. `onOptionalFailure` hears if only that could not be installed. */
+/** Also installs ISA-L for faster checksums. Its failure only goes to `onOptionalFailure`. */
 export async function installServerPackages(
   onOptionalFailure: (error: unknown) => void,
   signal?: AbortSignal,

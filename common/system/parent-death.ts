@@ -1,4 +1,4 @@
-/** Ties a process to its parent, so that `kill -9` of the parent leaves nothing behind that holds ports and locks. */
+/** Ties a process to its parent, so that it releases ports and locks if the parent is killed. */
 import { findKoffi } from './koffi.ts';
 
 const setParentDeathSignal = 1;
@@ -12,6 +12,6 @@ export function dieWithParent(parent: number): void {
   };
   const prctl = findKoffi()?.load(null).func('int prctl(int, long, long, long, long)');
   if (prctl?.(setParentDeathSignal, sigkill, 0, 0, 0) !== 0) setInterval(check, pollMs).unref();
-  // It may have ended already.
+  // The parent may have exited already.
   check();
 }

@@ -1,4 +1,7 @@
-/** A further descriptor of an open file, with flags such as `O_DIRECT`. It is opened at first use and closed when idle. Linux only. */
+/**
+ * A further descriptor of an open file, with flags such as `O_DIRECT`. It is opened at first use
+ * and closed when idle. Linux only.
+ */
 import * as fs from 'node:fs';
 import { systemClock, type Timer } from '../clock.ts';
 import { systemCodeOf } from '../failure.ts';
@@ -12,7 +15,7 @@ export class ReopenedFile {
   private readonly original: { readonly fd: number };
   private readonly flags: number;
   private descriptor: number | undefined;
-  /** Invariant: the descriptor stays open while a call uses it, since its number could be given to another file. */
+  /** Invariant: the descriptor stays open while in use, because its number could be reused. */
   private users = 0;
   private fileSystem = 0;
   private wasUsed = false;
@@ -46,14 +49,14 @@ export class ReopenedFile {
     return this.closeIfUnused();
   }
 
-  /** The same file, whatever became of its name. The kernel has its inode, so this waits for no disk. */
+  /** Opens the same inode even after a rename, and does not wait for the disk. */
   private open(): number | undefined {
     if (process.platform !== 'linux') return undefined;
     try {
       this.fileSystem = fs.fstatSync(this.original.fd).dev;
       return fs.openSync(`/proc/self/fd/${this.original.fd}`, this.flags);
     } catch (error) {
-      // The caller falls back to the original descriptor, which reports what is wrong with the file.
+      // The caller falls back to the original descriptor, which reports any real error.
       if (systemCodeOf(error) === undefined) throw error;
       return undefined;
     }

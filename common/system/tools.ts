@@ -9,6 +9,8 @@ export interface ToolOptions {
   /** Adds `env` to the operator's environment, and not to `toolEnvironment`. */
   readonly inheritsEnvironment?: boolean;
   readonly cwd?: string | undefined;
+  /** Runs the tool as this user and group. Needs root. */
+  readonly user?: { readonly uid: number; readonly gid: number } | undefined;
   /** Standard input, which is otherwise empty. */
   readonly input?: string | Uint8Array | undefined;
   /** For each of standard output and standard error. The default is 1 MiB. */
@@ -92,6 +94,8 @@ function spawnOptions(options: ToolOptions) {
   const base = options.inheritsEnvironment ? operatorEnvironment() : toolEnvironment;
   return {
     cwd: options.cwd,
+    uid: options.user?.uid,
+    gid: options.user?.gid,
     env: { ...base, ...options.env },
     timeout: Number.isFinite(timeoutMs) ? Math.ceil(timeoutMs) : 0,
     maxBuffer: outputBytesMax,

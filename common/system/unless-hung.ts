@@ -6,7 +6,7 @@ const waitMsMax = 3000;
 /** For each device folder, how many calls are past their deadline and still hold a thread. */
 const overdue = new Map<string, number>();
 
-/** Undefined when `work` is late, and at once while earlier work on that folder is. */
+/** Undefined if `work` times out, and at once while earlier work on the folder is overdue. */
 export async function unlessHung<T>(
   deviceFolder: string,
   work: () => Promise<T>,

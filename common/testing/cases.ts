@@ -1,4 +1,4 @@
-/** How many cases the randomised tests try: a few in every run, so that all tests stay quick; all of them with `./pileus test --thorough`, before a release. */
+/** The number of cases in randomized tests: few by default, all with `--thorough`. */
 
 const thorough = process.env.PILEUS_TEST_THOROUGH === '1';
 

@@ -22,7 +22,7 @@ class ConnectionPerRequest extends Dispatcher {
   }
 }
 
-/** For the `dispatcher` option of `request`, when a test needs a CA or a socket path. The test's timeout is the only one. */
+/** A `dispatcher` for tests that need a CA or a socket path. It has no timeout of its own. */
 export const connectWith = (connect: Client.Options['connect'] = {}): Dispatcher =>
   new ConnectionPerRequest({
     connect: typeof connect === 'function' ? connect : { timeout: 0, ...connect },

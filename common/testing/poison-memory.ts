@@ -1,4 +1,4 @@
-/** Runs before every test file, so that any use of pooled memory after its return shows as wrong data. */
+/** Runs before every test file, so that a use of returned pool memory shows as wrong data. */
 import { alignedPool } from '../memory/aligned-pool.ts';
 
 alignedPool.poisons = true;

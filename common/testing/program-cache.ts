@@ -17,7 +17,7 @@ export function cacheFolder(name: string): string {
   return folder;
 }
 
-/** Runs `script` once for each package, with `$0` as the package and `$1` as its folder in the cache. */
+/** Runs `script` once per package, with the package as `$0` and its cache folder as `$1`. */
 export async function installOnce(name: string, script: string): Promise<string> {
   const folder = cacheFolder(name);
   const once = `[ -e "$1/complete" ] || { ${script} && touch "$1/complete"; }`;
@@ -27,7 +27,7 @@ export async function installOnce(name: string, script: string): Promise<string>
   return folder;
 }
 
-/** Returns a virtual environment with these packages from PyPI. The test must declare `python3-venv`. */
+/** Returns a virtual environment with these PyPI packages. The test needs `python3-venv`. */
 export function installPythonPackages(
   names: readonly string[],
   { seesSystemPackages = false } = {},

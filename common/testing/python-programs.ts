@@ -1,4 +1,7 @@
-/** Clients written in Python, each read once for a test file: `python-programs.py` says why and how. Every run is a process of its own all the same. */
+/**
+ * Preloads Python clients once per test file; see `python-programs.py`. Each run is still a
+ * separate process.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -9,7 +12,10 @@ const programs: readonly string[] = ['aws', 'openstack', 's3cmd', 'swift'];
 
 const started = new Map<string, Promise<string>>();
 
-/** What to call instead of a command: the same unless it is such a client as Debian has it. Its folder may stand on a search path. */
+/**
+ * Returns a faster wrapper for a Debian Python client, and any other command unchanged. The
+ * wrapper's folder may be put on `PATH`.
+ */
 export async function quickly(command: string): Promise<string> {
   const name = basename(command);
   const path = join('/usr/bin', name);
@@ -28,7 +34,7 @@ async function start(path: string): Promise<string> {
   const child = spawn('/usr/bin/python3', [server, path, join(folder, 'socket')], {
     env: { PATH: '/usr/bin:/bin', LC_ALL: 'C.UTF-8' },
     stdio: ['pipe', 'pipe', 'inherit'],
-    // A group of its own, which it ends as a whole when this process has ended.
+    // It has its own process group, which it kills when this process exits.
     detached: true,
   });
   await once(child.stdout, 'data');

@@ -1,4 +1,4 @@
-/** A TCP relay on loopback that can drop traffic without closing connections, as a dead machine does. */
+/** A loopback TCP relay that can drop traffic without closing, as a dead machine does. */
 import { once } from 'node:events';
 import * as net from 'node:net';
 
@@ -24,7 +24,7 @@ export class TcpRelay {
     return `127.0.0.1:${(this.server.address() as net.AddressInfo).port}`;
   }
 
-  /** Both ends of every open connection hear nothing more. */
+  /** Drops all further traffic of the open connections. */
   silence(): void {
     for (const socket of this.sockets) socket.unpipe().resume();
   }

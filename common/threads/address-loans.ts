@@ -2,10 +2,13 @@
  * Lends large buffers to other threads by their address, without a copy. It needs koffi.
  *
  * 1. The lender holds the buffer under a number, and sends that with its address.
- * 2. The borrower makes a view of the address, with an `ArrayBuffer` of its own, and lends it on as in `lent-buffers.ts`.
- * 3. When the view is given back its `ArrayBuffer` is detached. Then, or when that is garbage-collected, the lender is told.
+ * 2. The borrower makes a view of the address, with an `ArrayBuffer` of its own, and lends it on as
+ *    in `lent-buffers.ts`.
+ * 3. When the view is given back its `ArrayBuffer` is detached. Then, or when that is
+ *    garbage-collected, the lender is told.
  *
- * Invariant: the lender holds the memory for as long as any view of it can be read in another thread.
+ * Invariant: the lender holds the memory for as long as any view of it can be read in another
+ * thread.
  */
 import { Buffer } from 'node:buffer';
 import { giveBack, lendFor, shareLoan } from '../lent-buffers.ts';
@@ -32,7 +35,7 @@ export class AddressLoans {
     this.collected = new FinalizationRegistry(notifyLender);
   }
 
-  /** Nobody may change the buffer, except its pool after `giveBack`. */
+  /** The buffer must not change until its pool has it back. */
   lend(buffer: Buffer): AddressLoan {
     this.held.set(++this.lastId, shareLoan(buffer));
     return [this.self, this.lastId, Number(this.koffi.address(buffer)), buffer.length];

@@ -1,4 +1,4 @@
-/** Errors as plain data, and back. A `Failure` keeps its kind, code and facts; any other error its name and system code. */
+/** Serializes errors. A `Failure` keeps its kind, code and facts; others their name and code. */
 import { type Facts, Failure, type FailureKind, isFailure } from '../failure.ts';
 
 export interface DescribedError {

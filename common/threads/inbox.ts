@@ -1,12 +1,15 @@
 /**
- * One thread's queue of incoming messages, in shared memory. Any thread may write to it without a lock or a system call.
+ * One thread's queue of incoming messages, in shared memory. Any thread may write to it without a
+ * lock or a system call.
  *
- * 1. A writer reserves units by advancing the tail, copies its message there, and then stores the message's length.
- * 2. The reader takes messages in the order of their reservations, and stops at one that has no length yet.
+ * 1. A writer reserves units by advancing the tail, copies its message there, and then stores the
+ *    message's length.
+ * 2. The reader takes messages in the order of their reservations, and stops at one that has no
+ *    length yet.
  * 3. A reader that has found nothing sets `asleep`. The first writer to clear it wakes the reader.
  *
- * Lengths are kept apart from the messages, so that no payload can be taken for one. A message that starts near the end runs on into
- * a spare area instead of wrapping around.
+ * Lengths are kept apart from the messages, so that no payload can be taken for one. A message that
+ * starts near the end runs on into a spare area instead of wrapping around.
  */
 import { Buffer } from 'node:buffer';
 
@@ -73,7 +76,7 @@ export class Inbox {
     return true;
   }
 
-  /** Resolves at the next `wake`; undefined if there is a message already. It does not keep the thread alive. */
+  /** Resolves at the next `wake`; undefined if a message waits. It keeps no thread alive. */
   sleep(): Promise<unknown> | undefined {
     const { words } = this;
     Atomics.store(words, asleepAt, 1);

@@ -1,4 +1,4 @@
-/** Worker threads that are all the same thread, for tests and the simulator. Messages are encoded as between real ones. */
+/** Simulated worker threads within one thread. Messages are encoded as between real ones. */
 import { Buffer } from 'node:buffer';
 import { giveBack } from '../lent-buffers.ts';
 import { MessageDecoder } from './message-codec.ts';

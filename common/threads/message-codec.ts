@@ -1,6 +1,6 @@
 /**
- * Plain data as bytes, between threads of one process. V8's own serializer costs several times as much for a small message, and
- * copies all the memory behind a view.
+ * Plain data as bytes, between threads of one process. V8's own serializer costs several times as
+ * much for a small message, and copies all the memory behind a view.
  */
 import { Buffer } from 'node:buffer';
 import { Failure } from '../failure.ts';
@@ -34,7 +34,7 @@ export class MessageEncoder {
   length = 0;
   /** The buffers that the last message refers to, but does not contain. */
   readonly attached: Buffer[] = [];
-  /** Those that it contains. */
+  /** The buffers that the last message contains. */
   readonly copied: Buffer[] = [];
   private readonly keys: string[] = [];
 

@@ -1,6 +1,7 @@
 /**
- * Carries messages between threads through their inboxes, and lends large buffers by address. Without koffi, and for a message that the inbox
- * does not take, a `MessagePort` transfers copies instead.
+ * Carries messages between threads through their inboxes, and lends large buffers by address.
+ * Without koffi, and for a message that the inbox does not take, a `MessagePort` transfers copies
+ * instead.
  */
 import { Buffer } from 'node:buffer';
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
@@ -25,7 +26,7 @@ type Prefix = readonly AddressLoan[] | number;
 /** A message with its prefix, and then copies of its attached buffers if it has no loans. */
 type Transferred = Uint8Array<ArrayBuffer>[];
 
-/** So many messages are handled before the event loop gets a turn. */
+/** The number of messages that are handled before yielding to the event loop. */
 const batchMax = 256;
 const spareBytesMax = 16 * 1024 * 1024;
 const noLoans: Prefix = [];
@@ -108,7 +109,7 @@ export class SharedTransport implements ThreadTransport {
     for (const inbox of this.unwoken.splice(0)) inbox.wake();
   };
 
-  /** A thread that has just had messages looks again in its next turn, which spares their senders the wake-up. */
+  /** After a message the thread polls once more, which saves senders a wake-up. */
   private readonly poll = (): void => {
     const inbox = this.inboxes[this.self];
     if (inbox === undefined || this.isClosed) return;

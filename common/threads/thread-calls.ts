@@ -1,6 +1,7 @@
 /**
- * Calls between the worker threads of one process. Arguments and results are plain data, and are copied. Calls may overtake each other.
- * A thread never ends alone, so a call has no deadline of its own.
+ * Calls between the worker threads of one process. Arguments and results are plain data, and are
+ * copied. Calls may overtake each other. A thread never ends alone, so a call has no deadline of
+ * its own.
  */
 import { assert, Failure, messageOf } from '../failure.ts';
 import { giveBack } from '../lent-buffers.ts';
@@ -12,12 +13,15 @@ export interface ThreadTransport {
   /** This thread's number; the main thread is 0. */
   readonly self: number;
   readonly count: number;
-  /** Is done with the encoder when it returns. `handsOver`: the attached buffers never change, and are given back. */
+  /** The encoder is free on return. With `handsOver`, attached buffers are given back. */
   send(thread: number, encoder: MessageEncoder, handsOver: boolean): void;
   listen(receive: (message: unknown) => void): void;
 }
 
-/** It should give back the buffers in its arguments. Those in its result must not change, and are given back once they are sent. */
+/**
+ * It should give back the buffers in its arguments. Those in its result must not change, and are
+ * given back once they are sent.
+ */
 type Handler = (...values: never[]) => unknown;
 
 const [requested, answered, failed] = [0, 1, 2] as const;

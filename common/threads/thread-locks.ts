@@ -1,4 +1,4 @@
-/** A mutex per key, for all threads of a process. The key's hash selects the thread that keeps its queue. */
+/** A mutex per key across threads. The key's hash selects the thread that has its queue. */
 import { KeyedLocks } from '../bounds.ts';
 import { crc32c } from '../crc/crc.ts';
 import type { ThreadCalls } from './thread-calls.ts';
@@ -9,7 +9,7 @@ export class ThreadLocks implements Locks {
   private readonly threads: ThreadCalls;
   private readonly name: string;
   private readonly queues: KeyedLocks;
-  /** Of the keys that other threads hold here. */
+  /** The release functions of the keys that other threads hold here. */
   private readonly unlocks = new Map<string, () => void>();
 
   /** Every thread must create the locks of this name. */

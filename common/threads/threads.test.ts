@@ -29,7 +29,7 @@ describe('the codec', () => {
     expect(JSON.stringify(copyOf(value))).toBe(JSON.stringify(value));
   });
 
-  test('refuses what would lose its methods', () => {
+  test('refuses class instances, which would lose their methods', () => {
     expect(() => copyOf([new Map()])).toThrow(/plain data/);
     expect(() => copyOf({ run: () => 1 })).toThrow(/plain data/);
   });

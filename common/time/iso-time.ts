@@ -1,4 +1,4 @@
-/** Times in ISO 8601, read strictly: `Date.parse` takes the 30th of February, guesses at other text, and assumes the local zone. */
+/** Strict ISO 8601 times. `Date.parse` accepts February 30, and assumes the local zone. */
 
 const iso =
   /^(\d{4})(?:-(\d{2})(?:-(\d{2})(?:[T ](\d{2})(?::?(\d{2})(?::?(\d{2})(?:[.,](\d+))?)?)?)?)?)?\s*(z|utc|[+-](?:[01]\d|2[0-3])(?::?[0-5]\d)?)?$/i;
@@ -6,7 +6,7 @@ const iso =
 const minuteUs = 60_000_000;
 const hourUs = 60 * minuteUs;
 
-/** Microseconds since 1970, in UTC unless the text names a zone; undefined when it is no such time. */
+/** Microseconds since 1970, in UTC unless the text has a zone; undefined if it is invalid. */
 export function parseIsoTime(text: string): number | undefined {
   const match = iso.exec(text.trim().replace(/^(\d{4})(\d{2})(\d{2})(?=[T ]|$)/, '$1-$2-$3'));
   if (match === null) return undefined;

@@ -2,8 +2,9 @@
 import type { Clock } from '../clock.ts';
 
 /**
- * Returns a source of microseconds since 1970 that is never ahead of the wall clock and at most twice as fast as real time. It follows a
- * jump back at once, and catches up with a jump forward gradually. It trusts the wall clock as it is when this is called.
+ * Returns a source of microseconds since 1970 that is never ahead of the wall clock and at most
+ * twice as fast as real time. It follows a jump back at once, and catches up with a jump forward
+ * gradually. It trusts the wall clock as it is when this is called.
  */
 export function steadyTime(clock: Pick<Clock, 'nowUs' | 'monotonicMs'>): () => number {
   let lastUs = clock.nowUs();

@@ -23,7 +23,7 @@ test('an amount that is not a number is refused', () => {
   expect(() => new Budget(limits).charge(Number.NaN)).toThrow('exceeds the limit');
 });
 
-test('charges notice that the processor time is used up', () => {
+test('a charge fails once the CPU time is used up', () => {
   const budget = new Budget(limits);
   const endless = () => {
     for (;;) budget.charge(1);

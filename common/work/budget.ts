@@ -1,4 +1,4 @@
-/** What one request may use: values, bytes and processor time. Work is charged before it is done. */
+/** Limits a request's values, bytes and CPU time. Work is charged before it is done. */
 import { Failure } from '../failure.ts';
 
 export interface Usage {
@@ -39,7 +39,7 @@ export function threadProcessorMs(): number {
   return (user + system) / 1_000;
 }
 
-/** Reading the processor time is a system call, so it is done once for so many values. */
+/** Reading the CPU time is a system call, so it is done once per this many values. */
 const valuesPerCheck = 4_096;
 
 export class Budget {
@@ -63,7 +63,7 @@ export class Budget {
     return this.limits.valuesMax - this.values;
   }
 
-  /** Charges values that are about to be made or visited, and bytes that are about to be allocated. */
+  /** Call it before creating or visiting the values, and before allocating the bytes. */
   charge(values: number, bytes = 0): void {
     const { limits } = this;
     this.values += values;

@@ -1,4 +1,4 @@
-/** Counts the device calls that all threads of this process make for clients. Repair yields by it. */
+/** Counts the device calls for clients in all threads, so that repair can yield to them. */
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
 const key = 'pileus-client-calls';

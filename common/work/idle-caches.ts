@@ -1,4 +1,4 @@
-/** The buffer pools and caches of this process, which it empties when it has become idle. They are held weakly, so they need not unregister. */
+/** Empties pools and caches when the process is idle. They are registered weakly. */
 
 export interface IdleCache {
   /** Drops what can be allocated or read again, and returns about how many bytes that was. */

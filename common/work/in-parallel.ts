@@ -1,4 +1,4 @@
-/** Runs `work` for each item, so many at a time. After a failure no item is begun, and those that run are waited for. */
+/** Runs `work` with limited concurrency. A failure stops new items and awaits running ones. */
 export async function inParallel<T>(
   items: readonly T[],
   inFlightMax: number,

@@ -11,7 +11,7 @@ const task: RepeatableTask<readonly string[], number, Source> = {
   inlineMax: { values: 2, bytes: 1_000 },
 };
 
-test('only a task that passes its allowance goes to the pool, and each is charged once', async () => {
+test('only a task that exceeds its inline limit goes to the pool, and each is charged once', async () => {
   let pooled = 0;
   const pool: TaskPool = {
     run: (...given) => {

@@ -1,16 +1,16 @@
-/** Small tasks need no thread: they would wait longer for one to start than they take, and keep it from exiting. */
+/** Runs small tasks inline, since starting a thread would take longer than the task. */
 import { isFailure } from '../failure.ts';
 import { Budget } from './budget.ts';
 import type { Task, TaskFunction, TaskOptions, TaskPool } from './task.ts';
 
-/** A task that charges all its work in advance and changes nothing, so that it can be started twice. */
+/** A task that charges its work in advance and has no side effects, so it can run twice. */
 export interface RepeatableTask<Input, Output, Host = undefined> extends Task<Input, Output, Host> {
   readonly run: TaskFunction<Input, Output, Host>;
   /** What it may use in the caller's thread. */
   readonly inlineMax: { readonly values: number; readonly bytes: number };
 }
 
-/** Runs a task in this thread, and again in the pool if it passes `inlineMax`. Only the run that finishes is charged. */
+/** Reruns the task in the pool if it exceeds `inlineMax`. Only the final run is charged. */
 export async function runInlineFirst<Input, Output, Host>(
   pool: TaskPool,
   task: RepeatableTask<Input, Output, Host>,

@@ -16,7 +16,7 @@ function scrub() {
   return { clock, jobs, track, job: track(), secondsLeft };
 }
 
-test('the expected end ignores what was done before a restart, and recedes while the job is stuck', async () => {
+test('the estimated end ignores progress before a restart, and recedes while the job is stuck', async () => {
   const { clock, job, secondsLeft } = scrub();
   job.report({ done: 500, total: 1000 });
   expect(secondsLeft()).toBeUndefined();

@@ -1,10 +1,10 @@
-/** How far the background jobs of a thread are in their current round, and when each round is expected to end. */
+/** Tracks the progress of a thread's background jobs, and estimates when each round ends. */
 import type { Clock } from '../clock.ts';
 
 export interface RoundProgress {
   /** Grows during a round. A smaller value than before starts a new round. */
   readonly done: number;
-  /** May be an estimate, and may change. Without it no end is predicted. A fraction has the total 1. */
+  /** May be a changing estimate. Without it no end is predicted. A fraction has the total 1. */
   readonly total?: number | undefined;
   /** What is counted, in the plural: `bytes`, `partitions`. Absent for a fraction. */
   readonly unit?: string | undefined;
@@ -83,7 +83,7 @@ export class JobProgress {
   }
 }
 
-/** Joins the parts of one job, such as the scrub of each store of a device. The job ends when its last part does. */
+/** Merges the parts of a job, such as the scrubs of a device's stores. The slowest counts. */
 export function mergeJobs(parts: readonly JobStatus[]): JobStatus[] {
   const groups = Map.groupBy(parts, ({ name, subject = '' }) => `${name}\n${subject}`);
   return [...groups.values()].map((group) => group.reduce(joined));
@@ -134,7 +134,7 @@ class Job {
     const now = { atMs, done: progress.done };
     this.round ??= { startedMs: atMs, progress, older: now, newer: now };
     const { round } = this;
-    // The time of a pause says nothing about the rate after it.
+    // A pause must not lower the measured rate.
     if (round.progress.pausedBecause !== undefined) [round.older, round.newer] = [now, now];
     else if (atMs - round.newer.atMs >= rateWindowMs && now.done > round.newer.done)
       [round.older, round.newer] = [round.newer, now];

@@ -1,4 +1,4 @@
-/** Runs `open` at the first call and shares its result. After a failure, the next call runs it again. */
+/** Runs `open` once and shares its result. After a failure, the next call runs it again. */
 export function onceSuccessful<T>(open: () => Promise<T>): () => Promise<T> {
   let opening: Promise<T> | undefined;
   return () =>

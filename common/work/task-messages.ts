@@ -13,7 +13,7 @@ export interface Assignment {
   readonly port: MessagePort;
 }
 
-/** Structured cloning keeps the message and stack of an error, but not the fields of a `Failure`. */
+/** Structured cloning keeps an error's message and stack, but not a `Failure`'s fields. */
 export type Outcome =
   | { readonly value: unknown }
   | { readonly error: unknown }
@@ -34,7 +34,7 @@ export interface Report {
   readonly heldBytes: number;
 }
 
-/** The task's module is loaded, at this processor time of the thread; or the task calls its host. */
+/** Either the task's module has loaded, at this CPU time, or the task calls its host. */
 export type ThreadMessage =
   | { readonly startedMs: number }
   | { readonly id: number; readonly name: string; readonly values: unknown[] };

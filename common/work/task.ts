@@ -27,7 +27,7 @@ export interface Task<Input, Output, Host = undefined> {
 }
 
 export interface TaskOptions<Host> {
-  /** Whose share of the pool the task takes. */
+  /** The project whose share of the pool the task uses. */
   readonly project: string;
   readonly budget: Budget;
   readonly host?: Host & TaskHost<Host>;
@@ -61,7 +61,8 @@ export const taskAborted = (signal: AbortSignal): Failure =>
 
 /**
  * For tests and simulations: runs tasks in the caller's thread and copies data as a thread would.
- * Values and bytes are limited. Processor time and memory are not, so a run does not depend on the machine.
+ * Values and bytes are limited. Processor time and memory are not, so a run does not depend on the
+ * machine.
  */
 export const inProcessPool: TaskPool = {
   async run<Input, Output, Host>(

@@ -57,23 +57,23 @@ describe.each([
 });
 
 describe('the thread pool', () => {
-  test('ends a task that ignores its processor time, and runs the next one', async () => {
+  test('terminates a task that exceeds its CPU time, and runs the next one', async () => {
     await expect(pool.run(spin, null, asked({ processorMsMax: 20 }))).rejects.toThrow(
       'The sum exceeds the limit of 20 ms of processor time.',
     );
     expect(await pool.run(sum, ['a'], { ...asked(), host })).toBe(1);
   });
 
-  test.each(['heap', 'buffers'] as const)('ends a task that fills its %s', async (kind) => {
+  test.each(['heap', 'buffers'] as const)('terminates a task that fills its %s', async (kind) => {
     await expect(pool.run(hoard, kind, asked())).rejects.toThrow('limit of 48 MiB of memory');
   });
 
-  test('ends the largest task when all together hold too much', async () => {
+  test('terminates the largest task when the total memory exceeds the limit', async () => {
     const small = new ThreadPool({ ...threadPoolLimits, totalBytesMax: 48 * mebibyte });
     await expect(small.run(hoard, 'buffers', asked())).rejects.toMatchObject({ kind: 'busy' });
   });
 
-  test('keeps a thread for another project, and ends tasks whose clients left', async () => {
+  test('reserves a thread for another project, and cancels tasks whose clients disconnected', async () => {
     const leaving = new AbortController();
     const stuck = { host: { read: () => new Promise<number>(() => {}) }, signal: leaving.signal };
     const many = Array.from({ length: 8 }, () =>

@@ -1,9 +1,10 @@
 /**
  * Runs tasks in threads, with a fair share for each project.
  *
- * A task's budget normally stops it. For code that does not charge, such as a library's parser, the pool reads each busy
- * thread's processor time and memory from outside, and ends the thread when it is past a limit. V8's heap limit is only the
- * last resort: it does not count buffers, and `--max-old-space-size` overrides it.
+ * A task's budget normally stops it. For code that does not charge, such as a library's parser, the
+ * pool reads each busy thread's processor time and memory from outside, and ends the thread when it
+ * is past a limit. V8's heap limit is only the last resort: it does not count buffers, and
+ * `--max-old-space-size` overrides it.
  */
 import { fileURLToPath } from 'node:url';
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
@@ -35,7 +36,7 @@ export interface ThreadPoolLimits {
   /** Heap and buffers of one task, and of all running tasks together. */
   readonly taskBytesMax: number;
   readonly totalBytesMax: number;
-  /** A thread that holds more after its task is ended, which frees its garbage. */
+  /** A thread that holds more after its task is terminated, which frees its garbage. */
   readonly idleBytesMax: number;
   readonly idleMs: number;
   /** How long a task may hold a thread, waits for its host included. */
@@ -58,7 +59,7 @@ const checkEveryMs = 10;
 /** Time for a task to notice the end of its budget by itself, which saves its thread. */
 const graceMs = 100;
 
-/** One thread. Each has its own `Piscina`, so that the pool knows which thread to watch and to end. */
+/** One thread. Each has its own `Piscina`, so the pool can monitor and terminate it. */
 type Lane = Piscina<Assignment, Report>;
 
 interface Running {
@@ -72,7 +73,7 @@ interface Running {
 export class ThreadPool implements TaskPool {
   private readonly limits: ThreadPoolLimits;
   private readonly gate: FairGate;
-  /** The one used last is at the end: its thread has the most code compiled, and the others may exit. */
+  /** A stack: the last used thread has the most compiled code, and the others may exit. */
   private readonly idle: Lane[] = [];
   private readonly running = new Set<Running>();
 
@@ -152,7 +153,7 @@ export class ThreadPool implements TaskPool {
         maxYoungGenerationSizeMb: 24,
       },
     });
-    // Piscina emits the error of a thread that has no task, and starts a new thread for the next one.
+    // Piscina emits the errors of an idle thread, and starts a new one for the next task.
     lane.on('error', (error: Error) => process.emitWarning(error));
     return lane;
   }
@@ -206,7 +207,7 @@ export class ThreadPool implements TaskPool {
         const [thread] = running.lane.threads;
         if (thread === undefined || !this.running.has(running)) return;
         check(thread).catch((error: unknown) => {
-          // A thread that has exited cannot be asked, and its task fails with the reason.
+          // A thread that has exited cannot be measured, and its task fails with the cause.
           if (running.lane.threads.includes(thread)) running.ending.abort(error);
         });
       });

@@ -1,9 +1,10 @@
 /**
- * Which background work of a process keeps failing. A loop reports each failure and each success; work is listed once it has failed three times
- * over half a minute with no success in between.
+ * Which background work of a process keeps failing. A loop reports each failure and each success;
+ * work is listed once it has failed three times over half a minute with no success in between.
  *
- * The record is attached to the process's logger, and child loggers inherit it. Every loop has a logger already, so none is left out for lack of
- * wiring. Where no record is attached, as in most tests, reports are ignored.
+ * The record is attached to the process's logger, and child loggers inherit it. Every loop has a
+ * logger already, so none is left out for lack of wiring. Where no record is attached, as in most
+ * tests, reports are ignored.
  */
 import type { Clock } from '../clock.ts';
 import { isFailure, messageOf, systemCodeOf } from '../failure.ts';
@@ -16,7 +17,7 @@ export interface Work {
   readonly subject?: string;
   /** What the operator should do; by default it follows from the error. */
   readonly remedy?: string;
-  /** One project's configuration can make it fail, which says nothing about the health of the cloud. */
+  /** A project's configuration can cause the failure, so it does not mark the cloud unhealthy. */
   readonly dependsOnProject?: boolean;
 }
 

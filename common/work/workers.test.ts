@@ -3,7 +3,7 @@ import { VirtualClock } from '../clock.ts';
 import { silentLogger } from '../log.ts';
 import { type StepOutcome, startWorker } from './workers.ts';
 
-test('a worker rests in proportion to its work, a minute at most, and goes on after a failure', async () => {
+test('a worker pauses in proportion to its work, at most a minute, and continues after a failure', async () => {
   const clock = new VirtualClock();
   const steps: [workMs: number, outcome: StepOutcome | 'fails'][] = [
     [100, 'busy'],

@@ -1,4 +1,4 @@
-/** Background work in small steps that measures its own cost and rests in proportion. */
+/** Background work in small steps, with pauses in proportion to their cost. */
 import type { Clock } from '../clock.ts';
 import { isFailure } from '../failure.ts';
 import type { Logger } from '../log.ts';
@@ -8,15 +8,18 @@ import { reportFailure, reportSuccess, trackJob, type Work } from './work-health
 
 export * from './job-progress.ts';
 
-/** What one bounded step found: more to do at once, nothing for now, or told to slow down. */
+/** `busy`: more work is waiting. `idle`: there is none. `throttled`: slow down. */
 export type StepOutcome = 'busy' | 'idle' | 'throttled';
 
 export interface BackgroundWork extends Omit<Work, 'subject'> {
-  /** One bounded step. A thrown Failure is logged and reported, and the worker rests; a cancelled signal ends it. */
+  /** One bounded step. A thrown failure is logged and reported, and the worker pauses. */
   step(signal: AbortSignal): Promise<StepOutcome>;
-  /** For work that goes on past a failed item, or waits between rounds: the error of its last round, undefined once a round has succeeded. */
+  /**
+   * For work that goes on past a failed item, or waits between rounds: the error of its last round,
+   * undefined once a round has succeeded.
+   */
   readonly lastError?: unknown;
-  /** For work that `pileus status` lists. Called after every step; returns undefined between rounds. */
+  /** For `pileus status`. Called after every step; returns undefined between rounds. */
   progress?(): RoundProgress | undefined;
   /** Its name in that list, where `name` is not the manual's term. */
   readonly job?: string;
@@ -25,10 +28,10 @@ export interface BackgroundWork extends Omit<Work, 'subject'> {
 export interface WorkerOptions {
   readonly clock: Clock;
   readonly log: Logger;
-  /** Milliseconds of rest per millisecond of work while busy: 3 means a quarter of the time at most. */
+  /** The pause per millisecond of work while busy: 3 limits work to a quarter of the time. */
   readonly restRatio: number;
   readonly idleMs: number;
-  /** Tells workers of one name apart. */
+  /** Distinguishes workers of the same name. */
   readonly subject?: string;
   /** While true, another process does this work. */
   readonly isPaused?: (() => boolean) | undefined;
@@ -39,12 +42,12 @@ export interface RunningWorker {
   stop(): Promise<void>;
 }
 
-// However long one step took, the next is not put off beyond this: a slow disk must not stop repair for hours.
+// The longest pause, so that a slow disk cannot stop repair for hours.
 const restMsMax = 60_000;
-/** Work that runs hourly is retried sooner, so that a lasting failure and its end are both seen soon. */
+/** Even hourly work is retried this soon, so that a failure and its end show promptly. */
 const retryMsMax = 15_000;
 const pausedMs = 3_000;
-/** A round that starts over after each failure has busy steps too. They count as recovery only after so long without a failure. */
+/** Busy steps count as recovery only after this long without a failure: rounds restart. */
 const recoveryMs = 60_000;
 
 export function startWorker(work: BackgroundWork, options: WorkerOptions): RunningWorker {
@@ -100,7 +103,7 @@ async function run(
   job.close();
 }
 
-/** Runs the steps of one worker and reports how they went. */
+/** Runs the steps of one worker and reports their outcomes. */
 class Attempts {
   private readonly work: BackgroundWork;
   private readonly options: WorkerOptions;

@@ -1,7 +1,7 @@
-/** What a driver declares about itself. The scheduler, the API and the contract test all follow it. */
+/** A driver's declared capabilities, used by the scheduler, the API and the contract test. */
 import { Failure } from '#common';
 
-/** The optional capabilities, with their names in error messages. `partial-driver.ts` has the calls of each. */
+/** Optional capabilities and their names in errors. Their calls are in `partial-driver.ts`. */
 export const capabilityNames = {
   pause: 'Pausing',
   suspend: 'Suspending',
@@ -31,7 +31,7 @@ export const allCapabilities = Object.keys(capabilityNames) as readonly Capabili
 export interface DriverFacts {
   /** `qemu`, `container`, `libvirt`. A server keeps its driver for life. */
   readonly name: string;
-  /** The values of `hypervisor_type` that select it besides its name, in lower case. The first is shown to users. */
+  /** Lower-case values of `hypervisor_type` that also select it. Users see the first. */
   readonly types: readonly string[];
   /** A host of a newer release may list capabilities that this one does not know. */
   readonly can: readonly string[];

@@ -1,6 +1,7 @@
 /**
- * Whether a guest's memory state can continue on a host. A guest reads its CPU's features once, at boot, and QEMU loads its memory onto any CPU
- * without complaint, so the scheduler and the destination both check here.
+ * Whether a guest's memory state can continue on a host. A guest reads its CPU's features once, at
+ * boot, and QEMU loads its memory onto any CPU without complaint, so the scheduler and the
+ * destination both check here.
  */
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -32,9 +33,10 @@ export const VirtualCpu = Type.Object({
 export type VirtualCpu = Static<typeof VirtualCpu>;
 
 /**
- * The virtual hardware that a guest's memory state depends on: device name → slot, `machine` → machine type, `cpu` → `VirtualCpu` as JSON,
- * and `memory` → `padded` as in `qemu/dirty-tracking.ts`.
- * It is flat text so that a controller of an older release passes it on unchanged.
+ * The virtual hardware that a guest's memory state depends on: device name → slot, `machine` →
+ * machine type, `cpu` → `VirtualCpu` as JSON, and `memory` → `padded` as in
+ * `qemu/dirty-tracking.ts`. It is flat text so that a controller of an older release passes it on
+ * unchanged.
  */
 export type Places = Readonly<Record<string, string>>;
 

@@ -1,6 +1,7 @@
 /**
- * The drivers of one host as one hypervisor. They share the host's processors, memory, switch and lease.
- * A driver owns the guests that have a directory in its folder, and is loaded when it first has one.
+ * The drivers of one host as one hypervisor. They share the host's processors, memory, switch and
+ * lease. A driver owns the guests that have a directory in its folder, and is loaded when it first
+ * has one.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** What every hypervisor driver promises; a driver's test hands in one that starts real guests, or real books. */
+/** The contract tests that every hypervisor driver must pass, including the fake one. */
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { allCapabilities, type Capability, driversOf } from './capabilities.ts';
@@ -6,22 +6,22 @@ import type { GuestSpec, GuestState, Hypervisor } from './driver.ts';
 
 export interface DriverWorld {
   readonly hypervisor: Hypervisor;
-  /** A guest with a disk that can be booted; the number makes it another one. */
+  /** A bootable guest. Each number gives a different one. */
   spec(number: number): Promise<GuestSpec>;
   disk(number: number): Promise<GuestSpec['disks'][number]>;
   /** How many disks the guest sees, if its diagnostics do not list them all. */
   countDisks?(id: string): Promise<number>;
   /** A driver of another host. */
   other(): Promise<Hypervisor>;
-  /** Another driver over the same guests, as after a restart of the program; the first lets go of them. */
+  /** A new driver for the same guests, as after a restart. The first one is closed. */
   restarted(): Promise<Hypervisor>;
-  /** Ends the guest behind the driver's back. */
+  /** Kills the guest without going through the driver. */
   kill(id: string): Promise<void>;
   close(): Promise<void>;
 }
 
 export function driverContract(name: string, open: () => Promise<DriverWorld>): void {
-  describe(`${name} keeps a driver's promises`, () => {
+  describe(`${name} meets the driver contract`, () => {
     let world: DriverWorld;
     let driver: Hypervisor;
     let declared: readonly string[];
@@ -38,7 +38,7 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       await world.close();
     });
 
-    test('it says what the host has to give', async () => {
+    test("reports the host's resources", async () => {
       const facts = await driver.facts();
       expect(facts.problem).toBeUndefined();
       const amounts = facts.resources ?? { VCPU: facts.vcpus, MEMORY_MB: facts.memoryMib };
@@ -46,14 +46,14 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       expect(facts.version).toBeGreaterThan(0);
     });
 
-    test('a guest that was never started is off, and removing it is no harm', async () => {
+    test('a guest that was never started is off, and removing it succeeds', async () => {
       const { id } = await world.spec(90);
       expect(await driver.power(id)).toBe('off');
       await driver.remove(id);
       expect((await driver.list()).some((one) => one.id === id)).toBe(false);
     });
 
-    test('starting twice is starting once; pause, resume, stop and start follow', async () => {
+    test('start is idempotent, and pause, resume, stop and start change the power state', async () => {
       const spec = await world.spec(1);
       await driver.start(spec, never);
       await driver.start(spec, never);
@@ -74,7 +74,7 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       expect(await driver.power(spec.id)).toBe('running');
     });
 
-    test('the calls of undeclared capabilities fail as unsupported, and the guest runs on', async () => {
+    test('calls of undeclared capabilities fail as unsupported, and the guest keeps running', async () => {
       const { id } = await world.spec(1);
       const calls: Partial<Record<Capability, () => Promise<unknown>>> = {
         pause: () => driver.pause(id),
@@ -97,7 +97,7 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       expect(await driver.power(id)).toBe('running');
     });
 
-    test('a disk is plugged in and out, each as often as one likes', async ({ skip }) => {
+    test('plugging and unplugging a disk are idempotent', async ({ skip }) => {
       skip(!can('attachVolume'));
       const spec = await world.spec(1);
       const disk = await world.disk(2);
@@ -108,7 +108,7 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       expect(count).toBe(spec.disks.length + 1);
     });
 
-    test('a disk is copied to another while the guest runs, which then has that one', async ({
+    test("a running guest's disk is mirrored, and the guest switches to the copy", async ({
       skip,
     }) => {
       skip(!can('swapVolume'));
@@ -118,7 +118,7 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       await driver.start(spec, never);
       await expect(driver.pivotDisk(spec.id, other)).rejects.toMatchObject({ kind: 'conflict' });
       await driver.mirrorDisk(spec.id, other, copying);
-      // Broken off, and begun again; then as a resumed operation would.
+      // Cancels and restarts the mirror, then repeats the calls as a resumed operation would.
       await driver.unmirrorDisk(spec.id, other.id);
       await driver.unmirrorDisk(spec.id, other.id);
       await driver.mirrorDisk(spec.id, other, copying);
@@ -131,14 +131,14 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       await driver.mirrorDisk(spec.id, other, copying);
       expect(await driver.power(spec.id)).toBe('running');
       expect((await driver.diagnostics(spec.id)).disks).toHaveLength(1);
-      // And back to the first.
+      // Mirrors back to the first disk.
       const [first = other] = spec.disks;
       await driver.mirrorDisk(spec.id, first, copying);
       await driver.pivotDisk(spec.id, first);
       await driver.remove(spec.id);
     });
 
-    test('whether a guest can be frozen is its own affair, and thawing one that writes is no harm', async () => {
+    test('freeze reports whether the guest supports it, and thaw is safe if it is not frozen', async () => {
       const { id } = await world.spec(1);
       expect(await driver.freeze(id)).toBeTypeOf('boolean');
       await driver.thaw(id);
@@ -146,7 +146,7 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       expect(await driver.power(id)).toBe('running');
     });
 
-    test('what a guest has in memory is kept while it is suspended', async ({ skip }) => {
+    test("suspend and wake preserve the guest's memory", async ({ skip }) => {
       skip(!can('suspend'));
       const spec = await world.spec(1);
       const again = {
@@ -161,7 +161,7 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       expect(await driver.power(spec.id)).toBe('running');
     });
 
-    test('a guest goes on in another driver, devices in their places, and stands still here', async ({
+    test('a live migration keeps the device layout and leaves the source paused', async ({
       skip,
     }) => {
       skip(!can('liveMigrate'));
@@ -189,7 +189,7 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       await other.remove(spec.id);
     });
 
-    test('a guest whose move is broken off goes on here', async ({ skip }) => {
+    test('a guest keeps running on the source when its migration is aborted', async ({ skip }) => {
       skip(!can('liveMigrate'));
       const spec = await world.spec(4);
       await driver.start(spec, never);
@@ -205,7 +205,7 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       await driver.remove(spec.id);
     });
 
-    test('guests outlive the program, and are found again', async () => {
+    test('guests survive a restart of the driver, which adopts them', async () => {
       const { id } = await world.spec(1);
       driver = await world.restarted();
       expect(await driver.list()).toEqual([{ id, power: 'running' }]);
@@ -213,7 +213,7 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
         expect((await driver.diagnostics(id)).memoryMaxMib).toBeGreaterThan(0);
     });
 
-    test('who watches hears of a guest that ends by itself', async () => {
+    test('watchers are notified when a guest exits by itself', async () => {
       const { id } = await world.spec(1);
       const reported = new Promise<GuestState>((resolve) => driver.watch(resolve));
       await world.kill(id);
@@ -221,7 +221,7 @@ export function driverContract(name: string, open: () => Promise<DriverWorld>): 
       expect(await driver.power(id)).toBe('off');
     });
 
-    test('nothing is left of a removed guest', async () => {
+    test('remove leaves nothing of the guest', async () => {
       const { id } = await world.spec(1);
       await driver.remove(id);
       await driver.remove(id);

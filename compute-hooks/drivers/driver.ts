@@ -1,7 +1,6 @@
 /**
- * What the compute service asks of a hypervisor on one host. `driver.contract.ts` is the exam that every driver passes.
- *
- * Calls may be repeated: whoever was killed half-way calls again, and finds made what is made and gone what is gone.
+ * The interface of a hypervisor driver on one host; `driver.contract.ts` tests it. All calls are
+ * idempotent, because an interrupted operation repeats them.
  */
 import type { Duplex } from 'node:stream';
 import type { DriverFacts } from './capabilities.ts';
@@ -10,14 +9,14 @@ import type { HostCapabilities, Places } from './compatibility.ts';
 export type { HostCapabilities, Places };
 
 export interface GuestDisk {
-  /** The attachment's id: what it is unplugged by. */
+  /** The attachment's ID, by which the disk is unplugged. */
   readonly id: string;
-  /** `vda`: its place. */
+  /** The device name, such as `vda`. */
   readonly device: string;
-  /** Lower boots earlier; undefined never. */
+  /** Lower values boot first. Undefined for a disk that is not bootable. */
   readonly bootIndex: number | undefined;
   readonly socketPath: string;
-  /** Worth a password. */
+  /** A secret, like a password. */
   readonly exportName: string;
   readonly readOnly: boolean;
   /** What the guest sees as the disk's serial number. */
@@ -29,9 +28,9 @@ export interface GuestPort {
   readonly macAddress: string;
   readonly mtu: number;
   readonly tap: string;
-  /** Whether checksums may be left to the other end. */
+  /** Whether checksum offloading is allowed. */
   readonly vnetHeader: boolean;
-  /** What the hypervisor's command must begin with, to be where the tap is; the same for all ports of a host. */
+  /** The command prefix that enters the tap's namespace; the same for all ports of a host. */
   readonly enter: readonly string[];
   /** For a container, which has no DHCP client. */
   readonly addressing?: PortAddressing;
@@ -66,7 +65,7 @@ export interface GuestSpec {
   readonly driver?: string;
   readonly vcpus: number;
   readonly memoryMib: number;
-  /** Its share of the host's processors beside other guests', and the most that it gets of each of its own. */
+  /** Its CPU weight relative to other guests, and its quota per vCPU. */
   readonly cpu?: CpuLimits;
   readonly disks: readonly GuestDisk[];
   readonly ports: readonly GuestPort[];
@@ -85,7 +84,7 @@ export interface MoveProgress {
   readonly leftBytes: number;
 }
 
-/** What copies a guest's memory or disk while it runs is told when to end, and tells how far it is. */
+/** Cancellation and progress reports for a live copy of a guest's memory or disk. */
 export interface Sending {
   readonly signal: AbortSignal;
   progress(now: MoveProgress): void;
@@ -117,9 +116,9 @@ export interface HostFacts {
   /** Inventory of other resource classes, such as that of a bare-metal node. */
   readonly resources?: Readonly<Record<string, number>>;
   readonly traits?: readonly string[];
-  /** Why no guest can be started here now, and what to do about it. */
+  /** Why guests cannot start on this host, and the remedy. */
   readonly problem?: string;
-  /** Why guests here may take more of the host than their flavors say. */
+  /** Why guests on this host are not limited to their flavors. */
   readonly unlimited?: string;
 }
 
@@ -129,7 +128,7 @@ export interface Diagnostics {
   readonly cpuTimesNs: readonly number[];
   readonly memoryMaxMib: number;
   readonly memoryUsedMib: number;
-  /** What it takes of the host's memory just now; not every driver knows. */
+  /** Its resident memory on the host, if the driver can measure it. */
   readonly memoryResidentMib?: number;
   readonly disks: readonly {
     /** As in `GuestDisk`. */
@@ -144,65 +143,68 @@ export interface Diagnostics {
 
 export interface Hypervisor {
   facts(): Promise<HostFacts>;
-  /** Every guest that anything is left of here. */
+  /** Every guest that has any state on this host. */
   list(): Promise<readonly GuestState[]>;
-  /** `off` also for what is not known here. */
+  /** `off` for an unknown guest too. */
   power(id: string): Promise<GuestPower>;
-  /** Runs afterwards; one that runs already is left as it is, also when it was made from another specification. */
+  /** A guest that already runs is left unchanged, even if its spec differs. */
   start(spec: GuestSpec, signal: AbortSignal): Promise<void>;
-  /** Asks the guest to power itself off, and after `graceMs` takes its power away. */
+  /** Requests a shutdown, and powers the guest off after `graceMs`. */
   stop(id: string, options: { readonly graceMs: number }): Promise<void>;
-  /** Asks the guest to restart itself; whether it does is the guest's business. */
+  /** Requests a reboot, which the guest may ignore. */
   askReboot(id: string): Promise<void>;
   pause(id: string): Promise<void>;
   resume(id: string): Promise<void>;
-  /** Keeps its memory on disk, and ends it. */
+  /** Saves the guest's memory to disk, and stops it. */
   suspend(id: string, signal: AbortSignal): Promise<void>;
-  /** Goes on where `suspend` ended it. */
+  /** Restores a suspended guest. */
   wake(spec: GuestSpec, signal: AbortSignal): Promise<void>;
   places(id: string): Promise<Places>;
-  /** Begins a guest that stands still and waits for the memory of its running twin, to be written into what is returned. */
+  /** Starts the paused destination of a live migration. Write the memory to the result. */
   receive(spec: GuestSpec, before: { readonly console: Buffer }): Promise<Duplex>;
-  /** Resolves when all of it is there, fails `conflict` when it never will be; the guest stands still until `resume`, and writes nothing before. */
+  /**
+   * Resolves when the memory is complete, and fails `conflict` if it never will be. The guest stays
+   * paused and writes nothing until `resume`.
+   */
   received(id: string, signal: AbortSignal): Promise<void>;
   /**
-   * Copies the memory of a guest that runs meanwhile, and stops it for the last of it. When this resolves it stands still, everything it
-   * has written is flushed, and it writes no more; when it fails, the guest goes on here.
+   * Copies a running guest's memory, and pauses the guest for the last pass. On success it stays
+   * paused with its writes flushed. On failure it keeps running here.
    */
   send(id: string, to: Duplex, sending: Sending): Promise<void>;
-  /** Whether everything of it has gone to another host. */
+  /** Whether the guest has migrated completely to another host. */
   hasGone(id: string): Promise<boolean>;
-  /** Ends it at once, and forgets it: nothing of it is left on this host. */
+  /** Kills the guest and deletes all its state on this host. */
   remove(id: string): Promise<void>;
   plugDisk(id: string, disk: GuestDisk): Promise<void>;
-  /** Resolves when the guest has let it go; fails `busy` when it does not. */
+  /** Resolves when the guest has released the disk; fails `busy` if it does not. */
   unplugDisk(id: string, diskId: string, signal: AbortSignal): Promise<void>;
   resizeDisk(id: string, diskId: string, sizeBytes: number): Promise<void>;
   /**
-   * Copies a disk while the guest goes on with it. The other one has the same id, another serial, and the same size. When this resolves both have the
-   * same, and each write of the guest goes to both before it is answered.
+   * Mirrors a disk in use to `other`, which has the same ID and size but another serial. When this
+   * resolves they are equal, and each write completes only when both have it.
    */
   mirrorDisk(id: string, other: GuestDisk, copying: Sending): Promise<void>;
-  /** After `mirrorDisk`: the guest has the other one alone, under the same device. */
+  /** After `mirrorDisk`: switches the guest to `other`, under the same device name. */
   pivotDisk(id: string, other: GuestDisk): Promise<void>;
-  /** Ends the copying: the guest has the one disk that it had; no harm after `pivotDisk`. */
+  /** Cancels the mirror and keeps the original disk. Does nothing after `pivotDisk`. */
   unmirrorDisk(id: string, diskId: string): Promise<void>;
   plugPort(id: string, port: GuestPort): Promise<void>;
   unplugPort(id: string, portId: string, signal: AbortSignal): Promise<void>;
   /** The last `bytesMax` of what the guest has printed on its serial console. */
   consoleLog(id: string, bytesMax: number): Promise<Buffer>;
-  /** Its screen (RFB) or its serial line; `conflict` while it is off. */
+  /** Connects to the screen (RFB) or the serial port. Fails `conflict` if the guest is off. */
   open(id: string, what: 'screen' | 'serial'): Promise<Duplex>;
   diagnostics(id: string): Promise<Diagnostics>;
-  /** Of a user in the guest; fails `conflict` when nothing in the guest can do that. */
+  /** Fails `conflict` if the guest has no agent that can set it. */
   setPassword(id: string, user: string, password: string): Promise<void>;
-  /** Has the guest write out its file systems and leave them alone until `thaw`; false when nothing in it can do that, and it writes on. */
+  /** Flushes and freezes the guest's file systems until `thaw`; false if it cannot. */
   freeze(id: string): Promise<boolean>;
   thaw(id: string): Promise<void>;
   /** A non-maskable interrupt, for a guest that should dump its core. */
   interrupt(id: string): Promise<void>;
-  /** Hears of guests that end by themselves. Returns how to stop hearing. */
+  /** Reports guests that exit by themselves. The returned function unsubscribes. */
   watch(listener: (state: GuestState) => void): () => void;
-  /** Lets go of the guests, which run on. */
+  /** Disconnects from the guests, which keep running. */
   close(): Promise<void>;
 }

@@ -1,21 +1,18 @@
-/**
- * The screen of a guest that is not there, over RFB 3.8 (RFC 6143): one colour, and another one with each key that is pressed. It is enough to see that
- * consoles lead somewhere.
- */
+/** A fake screen over RFB 3.8 (RFC 6143): one color, which changes with each key press. */
 import { Duplex } from 'node:stream';
 
 const size = { width: 320, height: 200 };
 const colours = ['1b4d8c', '1c7138', '8a5200', 'b3261e'];
 
 const version = Buffer.from('RFB 003.008\n');
-/** One way to prove who one is: none. */
+/** The only security type is None. */
 const securityTypes = Buffer.from([1, 1]);
 const accepted = Buffer.alloc(4);
 const rre = 2;
 
 function serverInit(name: string): Buffer {
   const format = Buffer.alloc(16);
-  // 32 bits a pixel, of which 24 count, in true colours; clients choose their own order.
+  // True color with 32 bits per pixel and depth 24. Clients choose their own channel order.
   format.set([32, 24, 0, 1, 0, 255, 0, 255, 0, 255, 0, 8, 16]);
   const head = Buffer.alloc(4);
   head.writeUInt16BE(size.width, 0);
@@ -35,7 +32,7 @@ function update(colour: string): Buffer {
   return Buffer.concat([head, Buffer.from(`${colour}00`, 'hex')]);
 }
 
-/** By the first byte of what a client says: how long it is, as far as that can be told from `bytes`. */
+/** The length of a client message by its type byte, as far as `bytes` determines it. */
 const lengths: Readonly<Record<number, (bytes: Buffer) => number>> = {
   0: () => 20,
   2: (bytes) => (bytes.length < 4 ? 4 : 4 + 4 * bytes.readUInt16BE(2)),
@@ -48,7 +45,7 @@ const updateRequest = 3;
 const keyEvent = 4;
 
 export function fakeScreen(name: string): Duplex {
-  /** What is still to be said before a client may ask for pictures, each after so many bytes of the client's. */
+  /** The remaining handshake: each reply follows this many bytes from the client. */
   const greetings: [after: number, answer: Buffer][] = [
     [version.length, securityTypes],
     [1, accepted],
@@ -73,7 +70,7 @@ export function fakeScreen(name: string): Duplex {
     }
     show();
   };
-  /** Takes one message off what has come, when it is whole. */
+  /** Consumes one message from the input, if it is complete. */
   const next = (): boolean => {
     const [greeting] = greetings;
     const length = greeting?.[0] ?? lengths[unread[0] ?? -1]?.(unread);

@@ -1,4 +1,4 @@
-/** A hypervisor that only keeps the books: guests start and end at once, or after as long as it is told, on the clock it is handed. */
+/** A hypervisor that only records state. Changes take effect at once, or after `delayMs`. */
 import { Duplex, PassThrough } from 'node:stream';
 import { type Clock, Failure } from '#common';
 import type {
@@ -15,7 +15,7 @@ import type {
 import { fakeScreen } from './fake-screen.ts';
 
 interface FakeGuest {
-  /** Disk → the one that it is being copied to. */
+  /** The mirror target of each disk. */
   readonly mirrors: Map<string, GuestSpec['disks'][number]>;
   frozen?: boolean;
   spec: GuestSpec;
@@ -41,7 +41,7 @@ export class FakeHypervisor implements Hypervisor {
   readonly guests = new Map<string, FakeGuest>();
   private readonly gone = new Set<string>();
   private readonly listeners = new Set<(state: GuestState) => void>();
-  /** The next calls of this name fail so. */
+  /** Makes the following calls of this name fail. */
   failing: { readonly call: string; readonly failure: Failure } | undefined;
   /** Guests boot with its full CPU and its last machine type. */
   capabilities: HostCapabilities | undefined;
@@ -264,7 +264,7 @@ export class FakeHypervisor implements Hypervisor {
   async open(id: string, what: 'screen' | 'serial'): Promise<Duplex> {
     const { spec } = this.the(id);
     if (what === 'screen') return fakeScreen(spec.name);
-    // Says back what it is told, as a terminal does.
+    // Echoes its input, as a terminal does.
     return new Duplex({
       read() {},
       write(chunk, _encoding, done) {
@@ -320,7 +320,7 @@ export class FakeHypervisor implements Hypervisor {
     return () => this.listeners.delete(listener);
   }
 
-  /** What a guest that powers itself off does. */
+  /** Simulates a guest that powers itself off. */
   endByItself(id: string): void {
     this.the(id).power = 'off';
     for (const listener of this.listeners) listener({ id, power: 'off' });

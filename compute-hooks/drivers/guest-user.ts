@@ -1,10 +1,10 @@
 /**
- * Who a guest's process is on its host: a user of its own, so that one that breaks out of its machine is nobody's fellow, the other guests' neither.
- * The numbers are of a range that Linux distributions leave free; no name need be known for them.
+ * Each guest's process has its own UID, so an escape from the VM reaches no other guest or user.
+ * The range is one that distributions leave free, and needs no accounts.
  */
 const firstUser = 0x7000_0000;
 const digits = 7;
 
-/** The same on every host, and for taps before there is a process. */
+/** Derived from the ID, so it is the same on every host and known before the process starts. */
 export const guestUser = (guestId: string): number =>
   firstUser + Number.parseInt(guestId.slice(-digits), 16);

@@ -1,4 +1,4 @@
-/** The optional calls of a hypervisor, each failing as `unsupported`. A driver overrides those of the capabilities that it declares. */
+/** The optional driver calls, which fail as `unsupported` unless a driver overrides them. */
 import type { Duplex } from 'node:stream';
 import { unsupported } from './capabilities.ts';
 import type { Diagnostics, GuestDisk, GuestPort, GuestSpec, Places, Sending } from './driver.ts';

@@ -1,9 +1,9 @@
 /**
  * The backend of the network service: OVN and its hosts.
  *
- *  1. Nothing runs until something needs it: the first port or router, or a compute host that asks.
- *  2. Then packages are made sure of, the daemons are started or found running, and the databases are followed.
- *  3. From then on: what the model says is rendered, daemons that died are started again, networks get their metadata.
+ *  1. Nothing runs before the first port, router or request from a compute host.
+ *  2. Then packages are installed, daemons started or adopted, and the databases monitored.
+ *  3. From then on the model is rendered, dead daemons are restarted, and metadata is served.
  */
 
 import { join } from 'node:path';
@@ -57,19 +57,19 @@ export interface BackendOptions {
   readonly net: Net;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Sockets, databases, logs; short, since a socket's path has at most 107 characters. */
+  /** Holds sockets, databases and logs. A socket path has at most 107 characters. */
   readonly folder: string;
   readonly hosts: readonly HostPlan[];
   /** Set on the controller of a cluster, where all hosts are in other processes. */
   readonly cluster?: Pick<MemberCentralParts, 'term' | 'self' | 'members'>;
   readonly up: UpWatch;
-  /** Makes sure that this process may and can; fails `missing`, `denied` or `conflict` and says what to do. May be repeated. */
+  /** Checks privileges and programs. Idempotent; fails `missing`, `denied` or `conflict`. */
   prepare(): Promise<void>;
 }
 
 const superviseMs = 1_000;
 const syncMs = 30_000;
-/** What stands in the way on this machine may go away by itself: another cloud, say. */
+/** A conflict on this machine, such as with another cloud, may end by itself. */
 const retryMs = 10_000;
 
 const chassisColumns = ['name', 'hostname', 'external_ids', 'other_config'];
@@ -147,7 +147,7 @@ export class Backend {
     });
   }
 
-  /** What keeps networks from being connected, if anything does. */
+  /** Records or clears the error that keeps networks from being connected. */
   private settle(error: unknown): void {
     const advice = isFailure(error) ? error.facts.advice : undefined;
     if (error === undefined) this.problem = undefined;
@@ -161,17 +161,17 @@ export class Backend {
             };
   }
 
-  /** OVN's southbound database, as a host in another process that is this chassis may use it. */
+  /** Connects a remote host to OVN's southbound database, with the rights of its chassis. */
   southAs(chassis: string): Promise<Duplex> {
     return this.members?.southAs(chassis) ?? this.central.access.connect(chassis);
   }
 
-  /** Hosts in other processes are to come: those here get an address for them. */
+  /** Gives the local hosts a tunnel address before remote hosts connect. */
   async expectOthers(uplink: Uplink): Promise<void> {
     await this.local[0]?.join(uplink);
   }
 
-  /** A host in another process came within reach, or came back; returns how it leaves. */
+  /** Adds a remote host that has connected. The returned function removes it. */
   join(end: HostEnd): () => void {
     this.ends.set(end.hostname, end);
     this.members?.cluster.wake();
@@ -180,7 +180,7 @@ export class Backend {
     else if (this.starting !== undefined) {
       this.starting
         .then(() => this.reach(end))
-        // Why there are no networks at all, the status says.
+        // The status reports why the backend did not start.
         .catch(() => undefined);
     }
     return () => {
@@ -189,7 +189,7 @@ export class Backend {
     };
   }
 
-  /** Starts when there is something to do, and whenever there comes to be. */
+  /** Starts the backend as soon as the model needs it, now or later. */
   async open(): Promise<void> {
     const { core } = this.options;
     core.onChange(() => {
@@ -206,7 +206,7 @@ export class Backend {
       !(await hasPortOrRouter(this.options.core.db))
     )
       return;
-    // In the background: what cannot be started says so in `status`, and is tried again at the next change.
+    // Runs in the background. A failure appears in `status` and is retried at the next change.
     this.ensure().catch((error: unknown) =>
       this.options.log.warn(`networks are not connected: ${messageOf(error)}`),
     );
@@ -314,7 +314,7 @@ export class Backend {
     await Promise.all(this.others().map((end) => this.reach(end)));
   }
 
-  /** What stood in the way there may be gone. */
+  /** Retries the remote hosts that failed, since the cause may be gone. */
   private async reconnect(): Promise<readonly string[]> {
     const nowMs = this.options.clock.monotonicMs();
     if (nowMs - this.reachedAtMs < retryMs) return [];
@@ -324,7 +324,7 @@ export class Backend {
     return [];
   }
 
-  /** Another's network that does not come up stops nobody here. */
+  /** A failure on a remote host does not affect the others. */
   private async reach(end: HostEnd): Promise<void> {
     try {
       await end.ensure();
@@ -367,7 +367,7 @@ export class Backend {
     }
   }
 
-  /** After each look at the central part or at a host of this process. */
+  /** Called after each check of the central daemons or of a local host. */
   private onChecked(started: readonly string[]): void {
     const { log, clock } = this.options;
     const repaired = this.repairedHere > this.repairedBefore;
@@ -396,7 +396,7 @@ export class Backend {
     };
   }
 
-  /** By host; one that does not answer is asked the next time. */
+  /** External traffic by host. A host that does not respond is left for the next call. */
   async crossings(): Promise<ReadonlyMap<string, readonly Crossing[]>> {
     const byHost = new Map<string, readonly Crossing[]>();
     if (this.northbound?.synced !== true) return byHost;
@@ -412,7 +412,7 @@ export class Backend {
     return byHost;
   }
 
-  /** By host name. A local switch that has not started yet is listed with the datapath that it will get. */
+  /** By host name. A local switch that has not started has the datapath that it will get. */
   async datapaths(): Promise<Record<string, 'kernel' | 'userspace'>> {
     const types = new Map<string, unknown>();
     for (const { hostname, userspace } of this.options.hosts)
@@ -435,7 +435,7 @@ export class Backend {
     return { state: this.starting === undefined ? 'off' : 'starting' };
   }
 
-  /** Of hosts whose network is not as it should be, each by its name. */
+  /** The hosts whose network has a problem. */
   get hostProblems(): readonly HostProblem[] {
     return problemsOf([...this.ends.values()], this.members?.cluster.problems);
   }
@@ -452,7 +452,7 @@ export class Backend {
     };
   }
 
-  /** Of this machine's switches. */
+  /** The number of repairs on this machine's switches. */
   private get repairedHere(): number {
     return this.local.reduce((sum, host) => sum + host.repaired, 0);
   }
@@ -469,7 +469,7 @@ export class Backend {
     if (this.southbound !== undefined) await removeChassis(this.southbound, hostname);
   }
 
-  /** Guests that still run keep their network, and the next start finds it; without guests nothing stays. */
+  /** Leaves the daemons running if guests still use them, and removes everything otherwise. */
   async close(): Promise<void> {
     this.isClosed = true;
     this.retry?.cancel();
@@ -485,7 +485,7 @@ export class Backend {
     // A start that failed half-way may have left daemons, and so may an earlier process.
     if (this.members !== undefined || !this.anyRuns()) return;
     for (const host of this.local) if (await host.hasGuests()) return;
-    // Those of other processes keep the flows that they have.
+    // Remote hosts keep their current flows.
     for (const host of this.local) await host.stop();
     await this.central.stop();
   }

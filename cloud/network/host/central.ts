@@ -1,4 +1,4 @@
-/** OVN's central part: its two databases, each with a server, and northd between them. */
+/** OVN's central daemons: a server for each of the two databases, and northd. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -61,7 +61,6 @@ export class Central {
     return join(this.folder, 'ovn.sock');
   }
 
-  /** Of the southbound database, which hosts follow. */
   get southSocket(): string {
     return join(this.folder, 'south.sock');
   }
@@ -86,7 +85,7 @@ export class Central {
     return await ensureAll(this.daemons);
   }
 
-  /** An earlier version had both databases in one server, which may still run for guests that lived on. */
+  /** Earlier releases had one server for both databases, which may still run for guests. */
   private async endJoint(): Promise<void> {
     const [north] = this.daemons;
     if (north?.pid === undefined) return;

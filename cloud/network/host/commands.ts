@@ -1,4 +1,4 @@
-/** Runs the host's own tools: short, bounded, in a namespace when told so; what they print on failure is the failure. */
+/** Runs network tools with time and output limits, optionally in a network namespace. */
 
 import * as fs from 'node:fs';
 import { Failure, ifThere } from '#common';
@@ -58,7 +58,7 @@ export async function run(
   );
 }
 
-/** Whether a command succeeds: for looking whether something is there. */
+/** For probes: whether the command succeeds. */
 export async function succeeds(
   program: string,
   args: readonly string[],
@@ -73,16 +73,16 @@ export async function succeeds(
 export const hasDevice = (device: string, namespace?: string): Promise<boolean> =>
   succeeds('ip', ['link', 'show', 'dev', device], { namespace });
 
-/** What the kernel says of a file that is a namespace: `nsfs`. */
+/** The `statfs` type of a namespace file (`nsfs`). */
 const namespaceType = 0x6e_73_66_73;
 
 export const hasNamespace = (name: string): boolean =>
   ifThere(() => fs.statfsSync(`/run/netns/${name}`).type) === namespaceType;
 
-/** Returns whether it was made now. A namespace that has lost its name gets it back from `inhabitant`, a process in it. */
+/** Returns true if it was created. `inhabitant`, a process in it, restores a lost name. */
 export async function ensureNamespace(name: string, inhabitant?: number): Promise<boolean> {
   if (hasNamespace(name)) return false;
-  // Of a container that is started again the names are left, and no namespaces.
+  // A restart of the enclosing container leaves the names without their namespaces.
   fs.rmSync(`/run/netns/${name}`, { force: true });
   const inode = (pid: number | 'self'): number => fs.statSync(`/proc/${pid}/ns/net`).ino;
   if (inhabitant !== undefined && inode(inhabitant) !== inode('self'))

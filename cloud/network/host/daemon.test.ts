@@ -1,4 +1,4 @@
-/** A real switch between two guests that are namespaces; as root. */
+/** Crashes of a real switch between two guests, which are network namespaces. */
 // @needs root networks iputils-ping
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -23,7 +23,7 @@ const host = new HostSwitch({
   central: join(folder, 'none'),
   clock: systemClock,
 });
-/** Without OVN's controller: the bridge learns addresses by itself. */
+/** Without ovn-controller, the bridge acts as a learning switch. */
 const [database, vswitchd] = host.daemons;
 const daemons = [database, vswitchd].filter((one) => one !== undefined);
 let guests: Guest[] = [];
@@ -55,7 +55,7 @@ afterAll(async () => {
 
 const talk = async () => (await guests[0]?.reaches('10.7.0.2', 1)) === true;
 
-/** So often that its monitor waits. */
+/** Crashes the switch so often that its monitor delays the restart. */
 async function crashed(): Promise<void> {
   const log = () => fs.readFileSync(join(folder, 'vswitchd.log'), 'utf8');
   const before = log().length;
@@ -66,7 +66,7 @@ async function crashed(): Promise<void> {
   });
 }
 
-test('a switch that crashes comes back by itself, and traffic with it', async () => {
+test('the monitor restarts a crashed switch, and traffic resumes', async () => {
   await until(talk);
   const before = vswitchd?.pid ?? 0;
   process.kill(before, 'SIGABRT');
@@ -74,13 +74,13 @@ test('a switch that crashes comes back by itself, and traffic with it', async ()
   await until(talk);
 });
 
-test('after a second crash, whose monitor waits, whoever looks after it starts it', async () => {
+test('ensure restarts the switch when its monitor delays after a second crash', async () => {
   await crashed();
   await until(async () => (await vswitchd?.ensure()) === 'started');
   await until(talk);
 });
 
-test('one that waits to be started again can be stopped', async () => {
+test('a daemon can be stopped while its monitor delays the restart', async () => {
   await crashed();
   await vswitchd?.stop();
   expect(await vswitchd?.ensure()).toBe('started');

@@ -1,9 +1,9 @@
 /**
- * One daemon that outlives this process: started detached with a pid file, found again by it, ended on request.
- * A pid is believed only when that process really runs this program on this folder.
+ * An Open vSwitch or OVN daemon. It detaches and writes its PID file itself, and outlives this
+ * process.
  *
- * One that guests cannot do without for a moment has a second process of its own program beside it (`--monitor` of Open vSwitch), which starts it
- * again when it crashes, also while this process is not there. It gives up after any other end; that is for `ensure`.
+ * A daemon that guests depend on runs with `--monitor`: a second process restarts it after a crash,
+ * also while Pileus is down. After any other exit, `ensure` restarts it.
  */
 
 import { join } from 'node:path';
@@ -15,10 +15,10 @@ export interface DaemonPlan {
   readonly name: string;
   readonly program: string;
   readonly args: readonly string[];
-  /** Where its pid, its control socket and its log are. */
+  /** Holds its PID file, control socket and log. */
   readonly folder: string;
   readonly namespace?: string | undefined;
-  /** Crashes are for its monitor. */
+  /** Runs with `--monitor`, which restarts it after a crash. */
   readonly monitored?: boolean;
 }
 
@@ -41,13 +41,13 @@ export class Daemon {
     return join(this.plan.folder, `${this.plan.name}.pid`);
   }
 
-  /** The running process, if it is ours. */
+  /** Undefined unless the process runs this program with this PID file. */
   get pid(): number | undefined {
     const { pidFile, plan } = this;
     return findProcess(pidFile, (line) => line.includes(plan.program) && line.includes(pidFile));
   }
 
-  /** Starts it unless it runs; ready when this returns. Of several who ask at once, one is told that it was started. */
+  /** Starts the daemon unless it runs. Only one of several concurrent callers gets `started`. */
   async ensure(): Promise<'ran' | 'started'> {
     if (this.starting === undefined) {
       if (this.isThere()) return 'ran';
@@ -62,8 +62,8 @@ export class Daemon {
   }
 
   /**
-   * Its monitor starts it again at once, but waits for ten seconds when the last crash was not long ago. That is too long for guests: whoever looks
-   * after it has been away for two starts it.
+   * The monitor delays a restart by 10 s after a recent crash, which is too long for guests. So a
+   * daemon that has been down for 2 s counts as missing.
    */
   private isThere(): boolean {
     if (this.pid !== undefined) {
@@ -75,18 +75,18 @@ export class Daemon {
     return nowMs - this.awaySinceMs < comesBackMs && this.monitor !== undefined;
   }
 
-  /** The process that starts it again after a crash, as long as there is one. */
+  /** The PID of the monitor, if it runs. */
   private get monitor(): number | undefined {
     if (this.plan.monitored !== true) return undefined;
     this.noteMonitor();
     const monitor = this.lastMonitor;
     if (monitor === undefined) return undefined;
-    // One that was started by an earlier version has another parent.
+    // A daemon that an earlier release started has no monitor as its parent.
     const title = `${this.plan.program}: monitoring`;
     return commandLineOf(monitor).startsWith(title) ? monitor : undefined;
   }
 
-  /** While there is a process to ask. */
+  /** The monitor can be found only while the daemon runs, as its parent. */
   private noteMonitor(): void {
     const { pid } = this;
     if (pid !== undefined) this.lastMonitor = parentPidOf(pid);

@@ -1,4 +1,4 @@
-/** Databases of another version become those of the installed one, whether a server has them open or not. */
+/** Schema conversion of OVSDB databases, with and without a running server. */
 // @needs networks
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,7 +28,7 @@ afterAll(async () => {
   fs.rmSync(folder, { recursive: true });
 });
 
-/** As an earlier version would have made it: without a column, and with a row in it. */
+/** Creates a database with one row, whose schema lacks a column. */
 async function makeOlder(): Promise<void> {
   const older = JSON.parse(fs.readFileSync(schema, 'utf8')) as {
     version: string;
@@ -50,7 +50,7 @@ const select = JSON.stringify([
 ]);
 
 test.each([undefined, socket])(
-  'an older database is converted with what it holds (served: %s)',
+  'a database with an older schema is converted and keeps its rows (served: %s)',
   async (served) => {
     await makeOlder();
     if (served !== undefined) await server.ensure();

@@ -1,15 +1,15 @@
 /**
- * Databases of Open vSwitch and OVN as the installed version has them: made when there is none, converted when another version made
- * them. A daemon of a newer version on an older schema has every change refused, as long as it runs.
+ * Creates the databases of Open vSwitch and OVN, or converts them to the installed schema. A newer
+ * daemon on an older schema would have all its changes refused.
  */
 import * as fs from 'node:fs';
 import { run } from './commands.ts';
 
 export interface DatabasePlan {
   readonly file: string;
-  /** The file in which the installed version says what its database holds. */
+  /** The schema file of the installed version. */
   readonly schema: string;
-  /** The socket of the server that has the database open, if one runs: then it alone may convert it. */
+  /** The socket of a server that has the database open. Only that server may convert it. */
   readonly served?: string | undefined;
 }
 

@@ -1,10 +1,13 @@
-/** Chooses between Open vSwitch's kernel datapath (`system`) and its userspace datapath (`netdev`). */
+/** Chooses Open vSwitch's datapath: the kernel's (`system`) or userspace (`netdev`). */
 import * as fs from 'node:fs';
 import { hasDevice, run, succeeds } from './commands.ts';
 
 export type Datapath = 'system' | 'netdev';
 
-/** The best datapath with the modules that are loaded. Each network namespace has its own, so other users of the module do not matter. */
+/**
+ * The best datapath with the modules that are loaded. Each network namespace has its own, so other
+ * users of the module do not matter.
+ */
 export const datapath = (): Datapath =>
   fs.existsSync('/sys/module/openvswitch') ? 'system' : 'netdev';
 
@@ -16,7 +19,7 @@ export async function expectedDatapath(): Promise<Datapath> {
   return (await isLoadable) ? 'system' : datapath();
 }
 
-/** A bridge that exists keeps its datapath, because the taps of running guests were opened for it. */
+/** An existing bridge keeps its datapath, for which running guests opened their taps. */
 export async function chooseDatapath(
   bridge: string,
   { namespace, userspace }: { namespace?: string | undefined; userspace?: boolean },

@@ -10,7 +10,7 @@ const modelOf = (range: string) => {
   } as never;
 };
 
-test('a subnet that came between the start and the first look is taken up', async () => {
+test('a subnet that is created before the first check is applied', async () => {
   let prepared = 0;
   const watch = new HostAddressWatch({
     prepare: async () => void prepared++,
@@ -23,7 +23,7 @@ test('a subnet that came between the start and the first look is taken up', asyn
   expect(prepared).toBe(2);
 });
 
-test('a refusal ends when the subnet is as it was before', async () => {
+test('the failure clears when the previous subnet is restored', async () => {
   let range = '';
   let problem: unknown;
   const watch = new HostAddressWatch({

@@ -1,16 +1,16 @@
-/** Prepares the machine again when the subnet of `public` changes. A failure is shown in the status until a retry succeeds. */
+/** Prepares the machine again when the subnet of `public` changes, and reports failures. */
 import type { Model } from '../ovn/model.ts';
 import { hostAddressOf } from '../resources/public-network.ts';
 
 export interface HostAddressWatchParts {
   prepare(): Promise<void>;
-  /** Undefined once it is done. */
+  /** `error` is undefined after a success. */
   prepared(error: unknown): void;
 }
 
 export class HostAddressWatch {
   private readonly parts: HostAddressWatchParts;
-  /** What was last prepared for. */
+  /** The external address of the last successful preparation. */
   private done: { readonly leg: string | undefined } | undefined;
   private running: Promise<void> | undefined;
 
@@ -20,7 +20,7 @@ export class HostAddressWatch {
 
   look(model: Pick<Model, 'network' | 'subnet'>): void {
     const leg = hostAddressOf(model.network.values(), model.subnet.values());
-    // The machine was prepared before the model was read: its address is unknown here, so the first check prepares it again.
+    // The address of the initial preparation is unknown, so the first check prepares again.
     if (this.running !== undefined || (this.done !== undefined && this.done.leg === leg)) return;
     this.running = this.prepare(leg).finally(() => {
       this.running = undefined;
@@ -28,7 +28,7 @@ export class HostAddressWatch {
   }
 
   private async prepare(leg: string | undefined): Promise<void> {
-    // After a failure even the previous address must be prepared again, because that clears the failure.
+    // Even the previous address must then be prepared again, which clears the failure.
     this.done = undefined;
     try {
       await this.parts.prepare();

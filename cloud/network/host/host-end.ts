@@ -1,4 +1,4 @@
-/** A host as OVN's backend uses it, be it this machine or another process: its switch, its guests' ports, its metadata addresses. */
+/** The backend's interface to a local or remote host, and its local implementation. */
 
 import { type Clock, type Logger, messageOf } from '#common';
 import { type Crossing, OutsideCounter, type Outsiders } from './flows/outside.ts';
@@ -26,35 +26,35 @@ import { HostSwitch, type SwitchOptions, type Uplink } from './switch.ts';
 import { TunnelAddress } from './tunnel-address.ts';
 import { SwitchUpkeep } from './upkeep.ts';
 
-/** What a host must have, as the model says. */
+/** The desired state of a host, derived from the model. */
 export interface Arrangement {
   readonly overlays: readonly Overlay[];
   /** Addresses of the other hosts. */
   readonly peers: readonly string[];
   readonly places: readonly MetadataPlace[];
-  /** MACs of guests that are no routers. */
+  /** The MAC addresses that may not send router advertisements. */
   readonly guarded: readonly string[];
-  /** Whose traffic with the outside is counted. */
+  /** The addresses whose external traffic is counted. */
   readonly outside: Outsiders;
 }
 
 export interface HostEnd extends Pick<HostNetwork, 'plug' | 'unplug' | 'plugged'> {
   readonly hostname: string;
-  /** Where other hosts reach it; undefined when there are none. */
+  /** Its tunnel address; undefined if there are no other hosts. */
   readonly address: string | undefined;
   /** Undefined until its switch runs. */
   readonly functions: FunctionHost | undefined;
-  /** Starts what does not run; returns the names of what it started. */
+  /** Starts the daemons that are not running, and returns their names. */
   ensure(): Promise<readonly string[]>;
-  /** Makes it so; may be repeated. */
+  /** Applies the desired state. Idempotent. */
   arrange(desired: Arrangement): Promise<void>;
-  /** What went to the outside by this host, and came from there. */
+  /** The host's counters of external traffic. */
   crossings(): Promise<readonly Crossing[]>;
   /** Whether all of its daemons run. */
   isAlive(): boolean;
-  /** Addresses of other hosts at which nobody answers. */
+  /** The addresses of other hosts that do not answer ARP. */
   readonly silent: readonly string[];
-  /** Why it was not as it should be at the last look. */
+  /** The problem that the last check found. */
   readonly problem: string | undefined;
 }
 
@@ -80,12 +80,12 @@ export class LocalHost implements HostEnd {
   private overlaid: string | undefined;
   private arranging: Promise<void> | undefined;
   private swept = false;
-  /** The switch's, when all was last as it should be. */
+  /** The switch's `life` at the last check that found no problem. */
   private settledIn = '';
   private readonly log: Logger;
   /** Bridges, ports, settings and firewall rules that were restored. */
   repaired = 0;
-  /** Counts up when what it was told to have may be gone: it is to be told again. */
+  /** Incremented when the applied state may have been lost, and must be applied again. */
   renewals = 0;
   problem: string | undefined;
 
@@ -127,7 +127,7 @@ export class LocalHost implements HostEnd {
 
   private async check(): Promise<string[]> {
     const started = await this.host.ensure();
-    // Before the first port is plugged in by this process: what an earlier one was about to plug in when it was killed.
+    // Before the first port is plugged, removes the taps that a killed process left half plugged.
     if (!this.swept) await removeStrayTaps(this.host);
     this.swept = true;
     const repaired = await this.upkeep.look();
@@ -135,7 +135,7 @@ export class LocalHost implements HostEnd {
       this.log.warn({ repaired }, 'repaired drift in the switch or its firewall rules');
     const { life } = this.host;
     const isNew = life !== this.settledIn || repaired > 0;
-    // With a new database there are none.
+    // A new database has no overlay bridges.
     if (isNew) this.overlaid = undefined;
     try {
       await this.links?.look(isNew);
@@ -150,17 +150,17 @@ export class LocalHost implements HostEnd {
     return started;
   }
 
-  /** What is to be looked at again and again, each for itself. */
+  /** The parts that are supervised independently. */
   get parts(): readonly Supervised[] {
     return [{ ensure: () => this.host.revive() }, this];
   }
 
-  /** Other hosts come: from now on it has an address for them. */
+  /** Gives the host a tunnel address, because other hosts are joining. */
   join(uplink: Uplink): Promise<void> {
     return this.host.join(uplink);
   }
 
-  /** One after the other; what is wanted while one runs is asked for again at the next look. */
+  /** A call during another one only waits for it. The next check applies the newer state. */
   async arrange(desired: Arrangement): Promise<void> {
     if (this.arranging !== undefined) return await this.arranging;
     this.arranging = this.make(desired).finally(() => {
@@ -179,7 +179,7 @@ export class LocalHost implements HostEnd {
       this.overlaid = stamp;
     }
     await this.metadata.ensure(places);
-    // Guests need all of the above, and nobody needs to be counted before.
+    // Comes last, because guests need the steps above more urgently than metering.
     await this.outside.ensure(outside);
   }
 
@@ -187,7 +187,7 @@ export class LocalHost implements HostEnd {
     return this.host.daemons.every((daemon) => daemon.pid !== undefined);
   }
 
-  /** Whether any daemon of it does. */
+  /** Whether any of its daemons runs. */
   anyRuns(): boolean {
     return this.host.daemons.some((daemon) => daemon.pid !== undefined);
   }
@@ -212,7 +212,7 @@ export class LocalHost implements HostEnd {
     return this.outside.read();
   }
 
-  /** Takes everything away. */
+  /** Stops the daemons and removes all devices. */
   async stop(): Promise<void> {
     await removeFunctions(this.host);
     await this.metadata.close();

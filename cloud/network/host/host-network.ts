@@ -1,4 +1,4 @@
-/** A host's networking as the compute service uses it: taps for guests, plugged and found again. */
+/** A host's networking as the compute service uses it: plugs, lists and unplugs ports. */
 import { hasDevice, run } from './commands.ts';
 import { tapOf } from './names.ts';
 import { ensurePortBridge, removePortBridges } from './ports/port-bridges.ts';
@@ -19,10 +19,10 @@ export interface PlugPort {
 export interface Plugged {
   /** The device that the hypervisor uses: the tap, the peer of a veth, or the bridge. */
   readonly tap: string;
-  /** Whether the hypervisor may give the tap a header of virtio's (offloads); never in the userspace datapath. */
+  /** Whether the tap may use a virtio header (offloads); never in the userspace datapath. */
   readonly vnetHeader: boolean;
   readonly mtu: number;
-  /** What the hypervisor's command must begin with, to be where the tap is; nothing when it is there already. */
+  /** The command prefix that enters the tap's namespace; empty if none is needed. */
   readonly enter: readonly string[];
 }
 
@@ -46,7 +46,7 @@ export type HostNetworkStatus =
 export interface HostNetwork {
   readonly name: string;
   status(): HostNetworkStatus;
-  /** Starts what is needed; fails with what to do when it cannot. */
+  /** Starts the daemons. A failure names the remedy. */
   ensure(): Promise<void>;
   plug(port: PlugPort, owner?: { readonly uid?: number; readonly gid?: number }): Promise<Plugged>;
   unplug(portId: string): Promise<void>;
@@ -81,7 +81,7 @@ export async function plugPort(
   };
 }
 
-/** A tap that was made for another user is of no use to this one; one that a hypervisor holds stays. */
+/** Deletes a tap that belongs to another user, unless a hypervisor has it open. */
 async function dropOthers(host: HostSwitch, portId: string, uid: number | undefined) {
   const { namespace } = host.options;
   const known = await run('ip', ['-d', 'link', 'show', 'type', 'tun'], { namespace });
@@ -91,7 +91,7 @@ async function dropOthers(host: HostSwitch, portId: string, uid: number | undefi
   if (!/[<,]LOWER_UP[,>]/.test(lines)) await unplugPort(host, portId);
 }
 
-/** Makes a device one of OVN's ports. */
+/** Adds a device to the integration bridge as an OVN port. */
 export async function attach(
   host: HostSwitch,
   device: string,
@@ -152,10 +152,10 @@ export async function pluggedPorts(host: HostSwitch): Promise<PluggedPort[]> {
   });
 }
 
-/** Taps of guests that the switch does not know and no hypervisor holds: half plugged in or half unplugged when somebody was killed. */
+/** Removes taps that neither the switch nor a hypervisor uses, as a crash can leave them. */
 export async function removeStrayTaps(host: HostSwitch): Promise<void> {
   const { namespace } = host.options;
-  // Outside a namespace of its own, others' taps are there too.
+  // The machine's own namespace also has taps of other programs.
   if (namespace === undefined) return;
   const known = new Set((await pluggedPorts(host)).map(({ tap }) => tap));
   const links = await run('ip', ['-br', 'link', 'show'], { namespace });

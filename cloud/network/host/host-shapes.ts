@@ -1,4 +1,4 @@
-/** What the calls of a host's network carry. */
+/** Schemas of the calls to a remote host's network. */
 import { type Static, type TSchema, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
@@ -6,7 +6,7 @@ import { Failure } from '#common';
 const Id = Type.String({ minLength: 1, maxLength: 255 });
 const Text = Type.String({ maxLength: 4_096 });
 
-/** Of a model's documents what a metadata address is made from. */
+/** The parts of the model that a metadata endpoint is built from. */
 const Place = Type.Object({
   network: Type.Object({ id: Id, mtu: Type.Number() }),
   port: Type.Object({
@@ -28,7 +28,7 @@ export const Arranged = Type.Object({
   peers: Type.Array(Text),
   places: Type.Array(Place),
   guarded: Type.Array(Text),
-  // A controller of an earlier release does not say.
+  // A controller of an earlier release omits it.
   outside: Type.Optional(Type.Object({ macs: Type.Array(Text), addresses: Type.Array(Text) })),
 });
 
@@ -77,13 +77,13 @@ export const Named = Type.Object({ portId: Id });
 
 export const Started = Type.Array(Text);
 
-/** Which guest asks: by the network that its question came from, and the address that port security keeps true. */
+/** Identifies a guest by its network and its source address, which port security enforces. */
 export interface MetadataQuestion {
   readonly networkId: string;
   readonly address: string;
 }
 
-/** The same as the controller hears it: from which host. */
+/** The request as the controller receives it, with the host that sent it. */
 export interface MetadataQuestionOf extends MetadataQuestion {
   readonly host: string;
 }

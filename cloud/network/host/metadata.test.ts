@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { serverForGuests } from './metadata.ts';
 
-test('a guest that says that it has sent all is answered, however late', async () => {
+test('a guest that half-closes its connection still gets a delayed response', async () => {
   const server = serverForGuests(async (request, response) => {
     await sleep(50);
     response.end(`told ${await text(request)}`);
@@ -21,7 +21,7 @@ test('a guest that says that it has sent all is answered, however late', async (
   server.close();
 });
 
-test('a guest that opens every connection it can leaves some to another', async () => {
+test('a guest that opens all the connections it can leaves some for another guest', async () => {
   const server = serverForGuests((_request, response) => response.end('told'));
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');

@@ -1,7 +1,7 @@
 /**
- * The metadata address in every network of a host: a namespace that holds 169.254.169.254 on the network's service port, and in it
- * a listening socket that belongs to this very process. A short-lived child opens it there and hands it over, so that there is
- * no proxy process, and who asks is known by the network and the source address, which port security keeps true.
+ * Serves 169.254.169.254 in each network of a host, from a namespace on the network's service port.
+ * A short-lived child opens the listening socket there and passes it to this process, so no proxy
+ * is needed. The network and the source address, which port security enforces, identify the guest.
  */
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -33,7 +33,7 @@ export type MetadataHandler = (
   client: MetadataAsker,
 ) => void;
 
-/** What one network needs for it. */
+/** The configuration of one network's metadata endpoint. */
 export interface MetadataPlace {
   readonly network: Pick<Network, 'id' | 'mtu'>;
   readonly port: Pick<Port, 'id' | 'mac_address' | 'device_id' | 'fixed_ips'>;
@@ -45,7 +45,7 @@ export interface MetadataParts {
   readonly log: Logger;
   readonly clock: Clock;
   handler(): MetadataHandler | undefined;
-  /** Who has this address in this network. */
+  /** Finds the guest that has this address in this network. */
   whoIs(networkId: string, address: string): Promise<MetadataAsker | undefined>;
 }
 
@@ -58,7 +58,7 @@ export class MetadataPlaces {
     this.parts = parts;
   }
 
-  /** Makes these places and no others; may be repeated. */
+  /** Creates these endpoints and removes all others. Idempotent. */
   async ensure(endpoints: readonly MetadataPlace[]): Promise<void> {
     const desired = new Set(endpoints.map((endpoint) => endpoint.network.id));
     if (!this.swept)
@@ -101,7 +101,7 @@ export class MetadataPlaces {
     await ensureNamespace(namespace);
     if (!(await hasDevice(inner, namespace))) {
       await succeeds('ip', ['link', 'delete', outer], { namespace: host.options.namespace });
-      // Made where the host's devices are, its other end handed to the namespace.
+      // The veth pair is created in the switch's namespace, and one end is moved.
       await host.tool(
         'ip',
         'link',
@@ -189,7 +189,7 @@ export class MetadataPlaces {
     this.swept = true;
   }
 
-  /** Everything away, also what an earlier process left. */
+  /** Removes all endpoints, including those of an earlier process. */
   async close(): Promise<void> {
     for (const { server } of this.open.values()) {
       server.close();
@@ -205,7 +205,7 @@ async function removeNamespace(host: HostSwitch, namespace: string): Promise<voi
   const links = hasNamespace(namespace) ? await run('ip', list, { namespace }) : '';
   for (const [, id] of links.matchAll(/pmi([0-9a-f-]{11})/g)) {
     const outer = `pmo${id}`;
-    // A stopped switch cannot be told, and deleting the link is enough.
+    // A stopped switch cannot be configured, and deleting the link is enough.
     if (host.isSwitching) await detach(host, outer);
     await succeeds('ip', ['link', 'delete', outer], { namespace: host.options.namespace });
   }
@@ -231,20 +231,20 @@ export function serverForGuests(listener: http.RequestListener): http.Server {
     },
     listener,
   );
-  // Guests of several projects may be in one network, and port security keeps their addresses true.
+  // A network may have guests of several projects. Port security prevents forged addresses.
   const shares = new Shares(connectionsMax);
   server.on('connection', (socket: Socket) => {
     const guest = socket.remoteAddress ?? '';
     if (shares.tryTake(guest)) socket.once('close', () => shares.release(guest));
     else socket.destroy();
   });
-  // Small clients, such as those upon nc, say that they have sent all; what they sent would be dropped with the answer.
+  // Simple clients such as nc half-close after the request, and must still get the response.
   return Object.assign(server, { httpAllowHalfOpen: true });
 }
 
 const handMs = 15_000;
 
-/** What the child runs: it listens, hands the socket to its parent, and is done. */
+/** The child listens, passes the socket to its parent, and exits. */
 const childText = `
 const server = require('node:net').createServer();
 server.listen({ host: '0.0.0.0', port: 80 }, () => process.send('socket', server, {}, () => process.exit(0)));

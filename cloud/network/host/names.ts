@@ -1,15 +1,15 @@
-/** Names of devices: at most 15 characters, and of this cloud alone, so that several clouds live on one machine. */
+/** Device names: at most 15 characters, and tagged so that clouds can share a machine. */
 
 export interface DeviceNames {
   /** OVN's integration bridge. */
   readonly integration: string;
   /** The bridge of the external network, whose own device is the machine's external interface. */
   readonly external: string;
-  /** The bridge that holds the device that leads to other hosts. */
+  /** The bridge of the interface that leads to other hosts. */
   readonly uplink: string;
 }
 
-/** `tag`: a few characters of the cloud's and the host's own. */
+/** `tag` is a few characters that identify the cloud and the host. */
 export function deviceNames(tag: string): DeviceNames {
   const short = tag.slice(0, 9);
   return { integration: `pi-${short}`, external: `px-${short}`, uplink: `pu-${short}` };
@@ -19,7 +19,7 @@ export const tapOf = (portId: string) => `tap${portId.slice(0, 11)}`;
 
 export const metadataNamespace = (tag: string, networkId: string) =>
   `pm-${tag}-${networkId.slice(0, 8)}`;
-/** The two ends of the wire to a network's metadata namespace. */
+/** The two ends of the veth pair to a network's metadata namespace. */
 export const metadataWire = (portId: string) => ({
   outer: `pmo${portId.slice(0, 11)}`,
   inner: `pmi${portId.slice(0, 11)}`,

@@ -1,7 +1,7 @@
 /**
- * GRE and VXLAN networks: a bridge per network on every host, tunnels from each to all others with the network's number as key,
- * joined to OVN as a physical network. Tunnels are protected ports: what comes from one never leaves by another, so that a full
- * mesh has no loops.
+ * GRE and VXLAN networks: each host has a bridge per network, which OVN treats as a physical
+ * network. It has tunnels to all other hosts, keyed by the segmentation ID. Tunnels are protected
+ * ports, which never forward to each other, so the full mesh has no loops.
  */
 import type { Model } from '../ovn/model.ts';
 import { overlayName } from '../ovn/naming.ts';
@@ -27,7 +27,7 @@ const prefixOf = (host: HostSwitch) => `p${host.options.tag.slice(-4)}`;
 const bridgeOf = (host: HostSwitch, { type, id }: Overlay) =>
   `${prefixOf(host)}${type === 'gre' ? 'g' : 'v'}${id.toString(36)}`;
 
-/** Makes these and no others; `peers` are the other hosts' addresses. May be repeated. */
+/** Creates these overlays and removes all others. `peers` are the other hosts' addresses. */
 export async function ensureOverlays(
   host: HostSwitch,
   overlays: readonly Overlay[],

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { networkSettings } from '../settings.ts';
 import { physicalNetworksOf } from './physical.ts';
 
-test('physical networks are named with the bridges that lead to them', () => {
+test('the setting maps physical networks to bridges', () => {
   expect(physicalNetworksOf('')).toEqual([]);
   expect(physicalNetworksOf('physnet1:br-data,lab:br0')).toEqual([
     { name: 'physnet1', bridge: 'br-data' },
@@ -16,6 +16,6 @@ test.each([
   ['physnet1', false],
   ['physnet1:a-bridge-of-too-long-a-name', false],
   ['physnet1:br-data;reboot', false],
-])('%s is a setting: %s', (text, is) => {
+])('the setting %s is valid: %s', (text, is) => {
   expect(networkSettings.physicalNetworks.pattern.test(text)).toBe(is);
 });

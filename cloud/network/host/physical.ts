@@ -1,20 +1,20 @@
 /**
- * Physical networks, by which flat and VLAN networks leave: on every host that is in one, a bridge of Open vSwitch with the device that leads
- * there. Routers stand on every host with one MAC; out there each host speaks for them with a MAC of its own, or switches would
- * see one MAC in several places.
+ * Physical networks, which carry flat and VLAN networks: one Open vSwitch bridge for each on a
+ * host. A distributed router has the same MAC on all hosts, so each host replaces it with its own
+ * on the wire. Otherwise physical switches would see one MAC on several ports.
  */
 import { createHash } from 'node:crypto';
 import type { HostSwitch } from './switch.ts';
 import { ensureWire, type Wire } from './wires.ts';
 
 export interface PhysicalNetwork {
-  /** As administrators name it: `physnet1`. */
+  /** For example `physnet1`. */
   readonly name: string;
-  /** What leads there: a bridge of the machine, made when it is not there, to which a wire is laid. */
+  /** The Linux bridge that a veth pair connects it to. It is created if it is missing. */
   readonly bridge: string;
 }
 
-/** `physnet1:br-data,physnet2:br-lab`, as the setting has it. */
+/** Parses a setting such as `physnet1:br-data,physnet2:br-lab`. */
 export const physicalNetworksOf = (setting: string): PhysicalNetwork[] =>
   setting
     .split(',')
@@ -42,7 +42,7 @@ const wireOf = (host: HostSwitch, name: string, bridge: string): Wire => ({
 export const physicalBridges = (host: HostSwitch): [string, string][] =>
   (host.options.physical ?? []).map(({ name }) => [name, nameOf(host, 'pp', name)]);
 
-/** Makes these and no others; may be repeated. */
+/** Creates the configured bridges and removes all others. Idempotent. */
 export async function ensurePhysical(host: HostSwitch): Promise<void> {
   const desired = new Map(physicalBridges(host));
   const pattern = new RegExp(`^pp[0-9a-f]{4}${tagOf(host)}$`);
@@ -72,7 +72,7 @@ export async function ensurePhysical(host: HostSwitch): Promise<void> {
   }
 }
 
-/** Each host's own MACs out there, as OVN's controller is told them. */
+/** This host's MAC address on each physical network, in ovn-controller's format. */
 export const physicalMacs = (host: HostSwitch): string =>
   (host.options.physical ?? [])
     .map(({ name }) => `${name}:${macOf(`${host.options.tag} ${name}`)}`)

@@ -11,7 +11,7 @@ import { deviceNames } from './names.ts';
 const lab = new Lab(`w${process.pid.toString(36)}`);
 const [namespace] = lab.twoHosts();
 let world: World;
-/** What another cloud on the machine has. */
+/** The address of another cloud on the machine. */
 let taken = '172.24.4.1/24';
 let leg: string | undefined;
 
@@ -50,10 +50,10 @@ const subnetOf = async (network: string, cidr: string) =>
     enable_dhcp: false,
   });
 
-test('a range that is taken is refused, and another subnet is taken up without a new start', async () => {
+test('a range in use is refused, and a replacement subnet is applied without a restart', async () => {
   const { networks = [] } = (await world.call(admin, 'GET', '/v2.0/networks?name=public')).json;
   const network = String(networks[0]?.id);
-  // Something needs to be connected.
+  // A router makes the backend start.
   await world.make(admin, 'routers', 'router', { name: 'r' });
   await until(async () => world.networks.status().state === 'missing');
   const { subnets = [] } = (await world.call(admin, 'GET', '/v2.0/subnets?name=public')).json;
@@ -62,7 +62,7 @@ test('a range that is taken is refused, and another subnet is taken up without a
   const second = await subnetOf(network, '172.24.5.0/24');
   await until(async () => addresses().includes('172.24.5.1/24'));
 
-  // Once more, into a range that is taken: the leg stays, until that range is free.
+  // After a change to a range in use, the host keeps its address until that range is free.
   taken = '172.24.6.1/24';
   await world.call(admin, 'DELETE', `/v2.0/subnets/${second.id}`);
   await subnetOf(network, '172.24.6.0/24');

@@ -1,4 +1,4 @@
-/** The network of a host in another process, by calls. */
+/** The RPC client for the network of a host in another process. */
 
 import { messageOf } from '#common';
 import type { Asking } from '#wire';
@@ -29,7 +29,7 @@ export class RemoteHost implements HostEnd {
   };
   private isStarted = false;
   silent: readonly string[] = [];
-  /** A host that is not here any more does not hear of what it must have; it is told all of it when it is back. */
+  /** The last state that was sent. A host that reconnects gets the whole state again. */
   private arranged = '';
   problem: string | undefined;
 
@@ -118,7 +118,7 @@ export class RemoteHost implements HostEnd {
     this.silent = readCall(Started, await this.asking.call('network-silent', {}));
   }
 
-  /** While it is connected, it looks after its daemons itself. */
+  /** A connected host supervises its own daemons. */
   isAlive(): boolean {
     return true;
   }

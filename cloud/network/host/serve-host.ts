@@ -1,4 +1,4 @@
-/** One host's network in a process of its own: daemons looked after here, what is wanted told by calls from where OVN's databases are. */
+/** The network of a compute host: supervises its daemons and serves the controller's calls. */
 
 import { type Clock, type Logger, messageOf } from '#common';
 import type { CallHandler } from '#wire';
@@ -12,16 +12,16 @@ import { Supervision } from './supervision.ts';
 export interface NetworkHostParts extends Omit<LocalHostParts, 'handler' | 'whoIs'> {
   readonly clock: Clock;
   readonly log: Logger;
-  /** Makes sure that this process may and can. */
+  /** Checks privileges and programs. */
   prepare(): Promise<void>;
-  /** What a guest asks its metadata address; who it is, the other end knows. */
+  /** Forwards a guest's metadata request to the controller, which identifies the guest. */
   answer(question: MetadataQuestion, ...exchange: Parameters<MetadataHandler>): void;
 }
 
 export interface NetworkHost {
   readonly calls: Readonly<Record<string, CallHandler>>;
   isRunning(): boolean;
-  /** Guests that still run keep their network; without guests nothing stays. */
+  /** Leaves the daemons running if guests still use them, and removes everything otherwise. */
   close(): Promise<void>;
 }
 
@@ -39,7 +39,7 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
         response,
         client,
       ),
-    // Known where the ports are; here nobody but the place is told.
+    // Only the controller has the ports, so this passes on just the network and the address.
     whoIs: async (networkId, address) => ({
       networkId,
       address,
@@ -50,7 +50,7 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
   });
   let working: Promise<unknown> = Promise.resolve();
   let isSupervised = false;
-  /** One after the other: two must not set up one switch. */
+  /** Serializes the work, because two calls must not set up the switch at once. */
   const alone = <T>(work: () => Promise<T>): Promise<T> => {
     const next = working.then(work, work);
     working = next.catch(() => undefined);
@@ -58,7 +58,7 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
   };
   const ensure = () => alone(() => host.ensure());
   let arranged: Arrangement | undefined;
-  /** The controller sends an arrangement once, so what failed or was lost is repeated here. */
+  /** The controller sends the desired state only once, so this host retries it. */
   const arrange = () => alone(async () => arranged && (await host.arrange(arranged)));
   const supervision = new Supervision({
     clock,

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { systemRandom, VirtualClock } from '#common';
 import { SouthAccess } from './south-access.ts';
 
-test('the certificate of the southbound database is renewed before it ends', async () => {
+test('the certificate of the southbound database is renewed before it expires', async () => {
   const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-south-'));
   try {
     const clock = new VirtualClock();

@@ -1,10 +1,13 @@
 /**
- * How compute hosts elsewhere reach OVN's southbound database: each as the chassis it is, with OVN's own role `ovn-controller`, so that one that
- * was taken over changes what is a controller's to change and nothing of another chassis. The northbound database is not served to them at all.
+ * Gives remote compute hosts access to OVN's southbound database. Each connects as its own chassis
+ * with the RBAC role `ovn-controller`, so a compromised host cannot change another chassis. They
+ * have no access to the northbound database.
  *
  *  1. The database server has a certificate from a CA that is used for nothing else.
- *  2. It listens on loopback, requires a client certificate from that CA, and takes the certificate's name as the chassis.
- *  3. Only the controller issues these certificates. It connects each host that its own listener has authenticated with one that names the host's chassis.
+ *  2. It listens on loopback, requires a client certificate from that CA, and takes the
+ *     certificate's name as the chassis.
+ *  3. Only the controller issues these certificates. It connects each host that its own listener
+ *     has authenticated with one that names the host's chassis.
  */
 import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
@@ -18,7 +21,7 @@ import { databases, RaftPlan } from './members/raft-plan.ts';
 
 const files = { authority: 'authority', server: 'server' } as const;
 const certificateDays = 825;
-/** The database's server reads a certificate again when its file changes, so none has to end. */
+/** The server reloads a certificate when its file changes, so renewal needs no restart. */
 const renewedDays = 365;
 const bindMs = 5_000;
 
@@ -43,12 +46,12 @@ export class SouthAccess {
     return join(this.parts.folder, `${name}.${kind}`);
   }
 
-  /** What the database's server is started with. */
+  /** The arguments for the database server. */
   get args(): string[] {
     return ['--remote=db:OVN_Southbound,SB_Global,connections', ...this.tlsArgs];
   }
 
-  /** Members use the same CA among their databases. The cluster CA would admit storage nodes and compute hosts. */
+  /** Members' databases use this CA too. The cluster CA would admit nodes and compute hosts. */
   get tlsArgs(): string[] {
     return [
       `--private-key=${this.path(files.server, 'key')}`,
@@ -57,7 +60,7 @@ export class SouthAccess {
     ];
   }
 
-  /** Certificates, before the server is started; and again while it runs, when one is about to end. */
+  /** Creates the certificates before the server starts, and renews them before they expire. */
   async prepare(): Promise<void> {
     await this.authorityOf();
     await this.loadOrCreate(files.server, () => this.issue('southbound'));
@@ -138,7 +141,7 @@ export class SouthAccess {
     return socket;
   }
 
-  /** Asks for the listener when there is none, and for its port, which is another after each start of the server. */
+  /** Creates the listener if needed. Its port changes with each start of the server. */
   private async listening(): Promise<number> {
     const { clock } = this.parts;
     const port = await pollUntil({ clock, everyMs: 50, limitMs: bindMs }, async () => {
@@ -166,7 +169,7 @@ export class SouthAccess {
       );
       return Number(output.replaceAll('"', '')) || undefined;
     }
-    // A clustered server does not publish the port. Its other listeners have no role, and must never be chosen.
+    // A clustered server does not publish the port. Never choose its listeners without a role.
     const { voters } = readCall(RaftPlan, JSON.parse(raft));
     const [, south] = databases;
     const fixed = voters.flatMap(({ portBase }) => [

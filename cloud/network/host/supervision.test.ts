@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { silentLogger, VirtualClock } from '#common';
 import { Supervision } from './supervision.ts';
 
-test('a part that is slow to answer, and one that fails, keep no other from being looked at', async () => {
+test('a slow part and a failing part do not delay the checks of the others', async () => {
   const clock = new VirtualClock();
   const started: string[] = [];
   const failures: unknown[] = [];

@@ -1,17 +1,15 @@
-/**
- * Looks at the parts of a network again and again, each at its own pace: one that is slow to answer keeps no other from being started again.
- */
+/** Checks each part of a network on its own timer, so a slow one delays no other's restart. */
 import { type Clock, type Logger, reportFailure, reportSuccess, type Timer } from '#common';
 
 export interface Supervised {
-  /** Starts what does not run; returns the names of what it started. */
+  /** Starts the daemons that are not running, and returns their names. */
   ensure(): Promise<readonly string[]>;
 }
 
 export interface SupervisionParts {
   readonly log: Logger;
   readonly clock: Clock;
-  /** From the end of one look to the beginning of the next. */
+  /** From the end of one check to the start of the next. */
   readonly everyMs: number;
   /** Its name in `status`, if a process has several. */
   readonly work?: string;
@@ -58,7 +56,7 @@ export class Supervision {
     }
   }
 
-  /** Resolves when no look is under way any more. */
+  /** Waits for the checks in progress. */
   async close(): Promise<void> {
     this.isClosed = true;
     for (const timer of this.timers.values()) timer.cancel();

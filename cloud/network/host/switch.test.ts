@@ -28,7 +28,7 @@ async function addresses(): Promise<string[]> {
   return line.trim().split(/\s+/).slice(2);
 }
 
-/** False when a setting-up asks less often than that. */
+/** Returns false if the setup reads the address fewer times than `reads`. */
 async function changeAfter(reads: number, before: string | undefined, after: string) {
   let left = reads;
   external = () => (left-- > 0 ? before : after);
@@ -42,7 +42,7 @@ async function changeAfter(reads: number, before: string | undefined, after: str
 }
 
 test.each([undefined, '172.24.5.1/24'])(
-  'a leg that changes from %s at any moment of a setting-up is there after the next look',
+  'an external address that changes from %s during setup is applied by the next check',
   async (before) => {
     await host.ensure();
     for (let reads = 0; await changeAfter(reads, before, `172.25.${reads}.1/24`); ) reads++;

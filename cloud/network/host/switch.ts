@@ -1,4 +1,4 @@
-/** One host's Open vSwitch and its OVN controller, with daemons, database and devices of its own. */
+/** One host's Open vSwitch and ovn-controller, with private daemons, database and devices. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { type Clock, Failure } from '#common';
@@ -17,26 +17,27 @@ import { addNic, cutWires, ensureWire } from './wires.ts';
 
 export interface SwitchOptions {
   readonly folder: string;
-  /** As servers are bound to it. */
+  /** The name by which ports are bound to this host. */
   readonly hostname: string;
-  /** Tells this host's devices from those of other clouds and hosts. */
+  /** Distinguishes this host's devices from those of other clouds and hosts. */
   readonly tag: string;
-  /** Where OVN's central databases are. */
+  /** The folder of OVN's central databases. */
   readonly central: string;
   readonly clock: Clock;
   readonly namespace?: string | undefined;
   /**
-   * The namespace is created and deleted with this switch, and a veth pair connects the machine to the external network. Both datapaths have a
-   * device with a fixed name, so a namespace can hold only one switch.
+   * The namespace is created and deleted with this switch, and a veth pair connects the machine to
+   * the external network. Both datapaths have a device with a fixed name, so a namespace can hold
+   * only one switch.
    */
   readonly ownNamespace?: boolean;
-  /** The address and device by which other hosts are reached; without one there are no others. */
+  /** The tunnel address and its device; absent if there are no other hosts. */
   readonly uplink?: Uplink;
   /** The machine's current address in the external network `public`: `172.24.4.1/24`. */
   readonly external?: (() => string | undefined) | undefined;
-  /** Physical networks that this host is in, beside the external one. */
+  /** The physical networks of this host, besides the external one. */
   readonly physical?: readonly PhysicalNetwork[];
-  /** What guests may reach of the machine by it. */
+  /** The machine's TCP ports that guests may reach at that address. */
   readonly guestPorts?: GuestPorts;
   /** Use the userspace datapath even if the kernel has its own. */
   readonly userspace?: boolean;
@@ -48,13 +49,13 @@ export interface Uplink {
   readonly device: string;
   readonly address: string;
   readonly prefixLength: number;
-  /** A bridge of the machine that leads to other hosts: made when it is not there, and the device a wire into it. */
+  /** A Linux bridge to other hosts, created if it is missing. `device` is a veth into it. */
   readonly bridge?: string;
   /** The NIC that is added to that bridge. */
   readonly nic?: string;
 }
 
-/** A port of OVN's, as the switch knows it. */
+/** An OVN port on this switch. */
 export interface AttachedPort {
   readonly id: string;
   readonly macAddress: string;
@@ -66,13 +67,13 @@ export class HostSwitch {
   uplink: Uplink | undefined;
   readonly names: DeviceNames;
   readonly daemons: readonly Daemon[];
-  /** What hangs on the integration bridge: device → port. */
+  /** The ports of the integration bridge, by device. */
   readonly attached = new Map<string, AttachedPort>();
-  /** Physical network → bridge: of GRE and VXLAN networks. */
+  /** The bridges of GRE and VXLAN networks, by physical network. */
   private overlays: ReadonlyMap<string, string> = new Map();
-  /** What OVN's controller on this host was last told. */
+  /** The settings that were last written for ovn-controller. */
   told: ReadonlyMap<string, string> = new Map();
-  /** The processes of the switch that all is set up in; undefined until it is for the first time. */
+  /** Identifies the switch processes that were last set up; undefined before the first setup. */
   private setUpIn: string | undefined;
   private setUps = 0;
   private chosenDatapath: Datapath | undefined;
@@ -114,7 +115,7 @@ export class HostSwitch {
         },
         clock,
       ),
-      // It takes no name for its control socket: OVN_RUNDIR decides.
+      // ovn-controller has no option for its control socket, and uses OVN_RUNDIR.
       new Daemon(
         { name: 'controller', program: 'ovn-controller', folder, namespace, args: [database] },
         clock,
@@ -144,7 +145,7 @@ export class HostSwitch {
     return await run('ovs-vsctl', [`--db=unix:${this.socket}`, '--timeout=15', ...args]);
   }
 
-  /** A tool of the machine's, in this host's namespace. */
+  /** Runs a tool in this host's namespace. */
   tool(program: string, ...args: readonly string[]): Promise<string> {
     return run(program, args, { namespace: this.options.namespace });
   }
@@ -167,7 +168,7 @@ export class HostSwitch {
     if (started.length > 0) this.setUpIn ??= '';
     const running = String([switchDatabase?.pid, vswitchd?.pid]);
     if (controller?.pid === undefined) await this.setUp();
-    // Found running: the settings may be others than those that it was started with.
+    // An adopted switch may have been started with other settings.
     else if (this.setUpIn === undefined) {
       await this.keepTrackerAlive();
       await ensurePhysical(this);
@@ -180,14 +181,14 @@ export class HostSwitch {
   }
 
   /**
-   * Starts daemons that ended, and no more. A command that waits for the switch waits for as long as it may once the database has ended, and nobody else can
-   * look after what the switch holds meanwhile.
+   * Only restarts daemons. Any command that waits for the switch would block until its timeout if
+   * the database exits, and would hold up supervision meanwhile.
    */
   async revive(): Promise<string[]> {
     return this.setUpIn === undefined ? [] : await ensureAll(this.daemons);
   }
 
-  /** Bridges and what the controller must know; may be repeated. */
+  /** Creates the bridges and configures ovn-controller. Idempotent. */
   async setUp(): Promise<void> {
     // Read once and first, so that the next check notices a concurrent change.
     const { names, externalAddress } = this;
@@ -196,7 +197,7 @@ export class HostSwitch {
       ...['--may-exist', 'add-br', name, '--', 'set', 'Bridge', name],
       ...[`datapath_type=${this.datapath}`, ...more],
     ];
-    // Apart, since only a second command waits for the switch.
+    // A separate command, because only later commands can wait for the switch.
     await this.configure(['--no-wait', 'init']);
     await this.configure(
       bridge(names.integration, 'fail-mode=secure'),
@@ -213,9 +214,10 @@ export class HostSwitch {
   }
 
   /**
-   * OVN commits what a security group lets through as translated to itself, where the switch says that it knows that. Of such connections the
-   * userspace switch aborts, up to Open vSwitch 3.2 (docs/decisions/0014-userspace-tracker.md): so it is not to say so. It tells the database at the
-   * next change of its settings, hence one that is another for every process of it.
+   * Where the switch reports support for it, OVN commits allowed connections with a NAT to their
+   * own address. Up to Open vSwitch 3.2 the userspace switch aborts on such connections
+   * (docs/decisions/0014-userspace-tracker.md), so that capability is hidden. The switch publishes
+   * it only when its settings change, so the marker differs for each process.
    */
   private async keepTrackerAlive(): Promise<void> {
     if (this.datapath !== 'netdev') return;
@@ -226,18 +228,18 @@ export class HostSwitch {
     await this.configure(['set', 'Bridge', this.names.integration, marker]);
   }
 
-  /** Another one when flows and overlays may have been lost. */
+  /** Changes whenever flows and overlays may have been lost. */
   get life(): string {
     return `${this.setUps} ${this.daemons.at(-1)?.pid}`;
   }
 
-  /** GRE and VXLAN networks are physical networks to OVN: their bridges. */
+  /** Maps the bridges of GRE and VXLAN networks, which OVN treats as physical networks. */
   async map(overlays: ReadonlyMap<string, string>): Promise<void> {
     this.overlays = overlays;
     await this.tell();
   }
 
-  /** Those that must always be there. */
+  /** The bridges that must always exist. */
   get bridges(): readonly string[] {
     const { integration, external } = this.names;
     return [integration, external, ...physicalBridges(this).map(([, bridge]) => bridge)];
@@ -246,7 +248,7 @@ export class HostSwitch {
   private get settings(): ReadonlyMap<string, string> {
     const { tag, hostname, central } = this.options;
     const bridges = [
-      // Only a host with an address in it reaches it, and is a gateway to it.
+      // Only a host with an address in `public` is a gateway to it.
       ...(this.externalAddress === undefined ? [] : [['public', this.names.external] as const]),
       ...physicalBridges(this),
       ...this.overlays,
@@ -276,7 +278,7 @@ export class HostSwitch {
     this.told = settings;
   }
 
-  /** In the userspace datapath the tunnel's address must stand on a bridge that holds the device. */
+  /** The userspace datapath needs the tunnel address on a bridge that contains the device. */
   private async addUplink(): Promise<void> {
     const { uplink } = this;
     if (uplink === undefined) return;
@@ -295,7 +297,7 @@ export class HostSwitch {
       ['--may-exist', 'add-port', bridge, uplink.device],
     );
     await this.addressOn(uplink, bridge);
-    // The kernel would answer for the bridge's address here too, with a MAC at which no tunnel ends.
+    // The kernel would answer ARP for the bridge's address here too, with the wrong MAC.
     await this.tool('ip', 'link', 'set', uplink.device, 'arp', 'off', 'up');
   }
 
@@ -310,13 +312,13 @@ export class HostSwitch {
     await this.tool('ip', 'link', 'set', device, 'arp', 'on', 'up');
   }
 
-  /** Into the bridge that leads to other hosts. */
+  /** The veth pair into the bridge that leads to other hosts. */
   private wire(bridge: string) {
     const { tag, namespace } = this.options;
     return { bridge, outer: `pl-${tag.slice(0, 9)}`, namespace };
   }
 
-  /** Other hosts come: it gets an address for them. */
+  /** Gives the switch a tunnel address, because other hosts are joining. */
   async join(uplink: Uplink): Promise<void> {
     if (this.uplink !== undefined) return;
     this.uplink = uplink;
@@ -331,8 +333,9 @@ export class HostSwitch {
   }
 
   /**
-   * Earlier releases ran the kernel datapath in the machine's namespace. Stops such a switch and moves its devices here; an open tap survives that.
-   * Returns the datapath that suits all of its guests.
+   * Earlier releases ran the kernel datapath in the machine's namespace. Stops such a switch and
+   * moves its devices here; an open tap survives that. Returns the datapath that suits all of its
+   * guests.
    */
   private async moveIntoNamespace(): Promise<Datapath | undefined> {
     const { namespace, ownNamespace } = this.options;
@@ -362,7 +365,7 @@ export class HostSwitch {
     return Number(await this.filter.restore()) + (await allowBridged(bridges));
   }
 
-  /** From the external bridge out of this host's namespace to the machine. */
+  /** Connects the external bridge in this host's namespace to the machine. */
   private async addWire(address: string): Promise<void> {
     const { external: outer } = this.names;
     const { namespace = '' } = this.options;
@@ -393,14 +396,14 @@ export class HostSwitch {
     return this.options.external?.();
   }
 
-  /** The machine's device in the external network, and where it is. */
+  /** The machine's device in the external network, and its namespace. */
   private get externalInterface() {
     const { namespace, ownNamespace } = this.options;
     const device = this.names.external;
     return { device, namespace: ownNamespace === true ? undefined : namespace };
   }
 
-  /** An earlier subnet's address would answer for others, should they have that range by now. */
+  /** Removes an earlier subnet's address too, since that range may be in use elsewhere. */
   private async setExternalAddress(address: string | undefined): Promise<void> {
     await this.addExternalInterface(address);
     await this.dropAddressesBut(address);
@@ -418,7 +421,7 @@ export class HostSwitch {
         await run('ip', ['address', 'delete', address, 'dev', device], { namespace });
   }
 
-  /** The machine's external interface is the bridge's own device or a veth pair from it. Forwarding is left to the operator. */
+  /** The interface is the bridge's own device or a veth. Forwarding is left to the operator. */
   private async addExternalInterface(address: string | undefined): Promise<void> {
     const bridge = this.names.external;
     const { ownNamespace } = this.options;
@@ -431,7 +434,7 @@ export class HostSwitch {
       await succeeds('ethtool', ['-K', bridge, 'tx', 'off'], { namespace: this.options.namespace });
   }
 
-  /** Whether a hypervisor holds a tap; false as well when nothing runs that would know. */
+  /** Whether a hypervisor has a tap open; false if the switch is not running. */
   async hasGuests(): Promise<boolean> {
     if (this.daemons[0]?.pid === undefined) return false;
     const interfaces = await this.configure([

@@ -1,4 +1,4 @@
-/** Stops the daemons that a stopped cloud left running for its guests, and removes their devices and firewall rules. */
+/** Stops the daemons that a stopped cloud left for its guests, and removes devices and rules. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';

@@ -1,8 +1,9 @@
 /**
- * This host's address among the others, where their tunnels end.
+ * Announces this host's tunnel address, and detects peers that do not answer.
  *
- * The switch in userspace keeps the MAC of another host for as long as a tunnel to it is in use, and does not ask again. A host that was reinstalled has another one: its
- * servers would run, and nobody elsewhere would reach them. So each host says where its address is, at first, when its MAC is another, and again and again, as a frame may be lost.
+ * The userspace switch caches a peer's MAC for as long as a tunnel to it is in use. A reinstalled
+ * host has a new MAC, and its servers would be unreachable. So each host sends a gratuitous ARP at
+ * its start, when its MAC changes, and periodically in case a frame is lost.
  */
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -10,7 +11,7 @@ import { run } from './commands.ts';
 import type { HostSwitch } from './switch.ts';
 
 const checkEveryMs = 10_000;
-/** Longer than a switch remembers what it did with an idle flow: it learns from frames that are new to it. */
+/** Longer than the idle timeout of cached flows: a switch learns only from uncached frames. */
 const announceMs = 30_000;
 
 const Neighbours = Type.Array(
@@ -22,19 +23,19 @@ export class TunnelAddress {
   private checkedAtMs = Number.NEGATIVE_INFINITY;
   private announcedAtMs = Number.NEGATIVE_INFINITY;
   private announcedMac = '';
-  /** Others that have not answered at the last look, and for how many looks. */
+  /** The number of consecutive checks that each peer has not answered. */
   private readonly unheard = new Map<string, number>();
 
   constructor(host: HostSwitch) {
     this.host = host;
   }
 
-  /** Addresses of other hosts that nobody answers at. One look proves nothing: that host may be starting. */
+  /** Peers that do not answer ARP. One miss does not count, since the host may be starting. */
   get silent(): readonly string[] {
     return [...this.unheard].filter(([, looks]) => looks > 1).map(([address]) => address);
   }
 
-  /** `peers`: the other hosts' addresses. To be called every now and then. */
+  /** Called periodically with the other hosts' addresses. */
   async look(peers: readonly string[]): Promise<void> {
     const { uplink, options } = this.host;
     const nowMs = options.clock.monotonicMs();
@@ -58,7 +59,7 @@ export class TunnelAddress {
     this.announcedAtMs = nowMs;
   }
 
-  /** Looks at what the kernel heard since the last time, and has it ask again. */
+  /** Reads the kernel's neighbor table, and triggers new ARP requests. */
   private async listen(device: string, peers: readonly string[]): Promise<void> {
     const shown: unknown = JSON.parse(
       (await this.host.tool('ip', '-json', 'neigh', 'show', 'dev', device)) || '[]',
@@ -77,7 +78,7 @@ export class TunnelAddress {
   }
 }
 
-/** An ARP request for one's own address, to everybody. */
+/** A gratuitous ARP: a broadcast request for the sender's own address. */
 export function announcement(mac: string, address: string): string {
   const own = address.split('.').map((part) => Number(part).toString(16).padStart(2, '0'));
   const ip = own.join('');

@@ -1,4 +1,4 @@
-/** Which ports are connected, as OVN says, and who wants to know. */
+/** Notifies listeners when OVN reports a port as up or down. */
 import type { Row } from '../ovsdb/values.ts';
 
 export interface UpEvent {

@@ -1,4 +1,7 @@
-/** Restores what other programs remove from a host: firewall rules, bridges, ovn-controller's settings, and the ports of guests and metadata namespaces. */
+/**
+ * Restores what other programs remove from a host: firewall rules, bridges, ovn-controller's
+ * settings, and the ports of guests and metadata namespaces.
+ */
 import { hasDevice } from './commands.ts';
 import { attach } from './host-network.ts';
 import type { AttachedPort, HostSwitch } from './switch.ts';
@@ -21,7 +24,7 @@ export class SwitchUpkeep {
   async look(): Promise<number> {
     if (this.checks++ % checksBetween !== 0) return 0;
     const rules = await this.host.restoreFirewall();
-    // What is there by now: the rest may come while the switch answers.
+    // Read first: settings and ports that are added during the query must not count as lost.
     const { told } = this.host;
     const attached = [...this.host.attached];
     const { namespace } = this.host.options;
@@ -33,7 +36,7 @@ export class SwitchUpkeep {
     if (lost.length + bridges.length > 0) await this.host.setUp();
     let repaired = rules + lost.length + bridges.length;
     for (const [device, port] of attached) {
-      // Unplugged since this look began.
+      // It may have been unplugged since this check began.
       if (present.ports.get(device)?.id === port.id || !this.host.attached.has(device)) continue;
       if (await hasDevice(device, namespace)) {
         await attach(this.host, device, port);
@@ -43,7 +46,7 @@ export class SwitchUpkeep {
     return repaired;
   }
 
-  /** Those that an earlier process attached. */
+  /** Adopts the ports that an earlier process attached. */
   private seed(ports: ReadonlyMap<string, AttachedPort>): void {
     for (const [device, port] of ports)
       if (!this.host.attached.has(device)) this.host.attached.set(device, port);

@@ -1,7 +1,10 @@
-/** The port of a container is a veth pair that outlives its restarts. Both ends stay in the switch's namespace, and the driver attaches to the peer. */
+/**
+ * The port of a container is a veth pair that outlives its restarts. Both ends stay in the switch's
+ * namespace, and the driver attaches to the peer.
+ */
 import type { HostSwitch } from './switch.ts';
 
-/** Reverse path filtering on a device without an address keeps the container's packets from this namespace's own IP stack. */
+/** Reverse path filtering without an address keeps the container from this IP stack. */
 const script = `
 ip link show dev "$1" >/dev/null 2>&1 || ip link add "$1" type veth peer name "$2"
 for device in "$1" "$2"; do

@@ -1,4 +1,4 @@
-/** Veth pairs from a host's switch into Linux bridges, which connect it to other hosts on the machine and optionally to a NIC. */
+/** Veth pairs from a host's switch into Linux bridges, which lead to other hosts or a NIC. */
 import * as fs from 'node:fs';
 import { basename } from 'node:path';
 import { Type } from 'typebox';
@@ -9,15 +9,15 @@ import { allowBridged, revokeBridged } from './firewall/forwarding.ts';
 import { removeMesh } from './members/mesh.ts';
 
 export interface Wire {
-  /** Of the machine; made when it is not there. */
+  /** A Linux bridge of the machine, created if it is missing. */
   readonly bridge: string;
-  /** The wire's end in the bridge, and its end in the host's namespace. */
+  /** The end in the bridge. `device` is the end in the host's namespace. */
   readonly outer: string;
   readonly device: string;
   readonly namespace: string | undefined;
 }
 
-/** May be repeated. */
+/** Idempotent. */
 export async function ensureWire({ bridge, outer, device, namespace }: Wire): Promise<void> {
   if (!(await hasDevice(bridge))) await run('ip', ['link', 'add', bridge, 'type', 'bridge']);
   await run('ip', ['link', 'set', bridge, 'up']);
@@ -43,7 +43,7 @@ const Shown = Type.Array(
   }),
 );
 
-/** Adds a NIC to a bridge; idempotent. Refuses a NIC with an address, which would stop working there. */
+/** Idempotent. Refuses a NIC with an address, which would stop working in the bridge. */
 export async function addNic(bridge: string, card: string): Promise<void> {
   if (!(await hasDevice(card)))
     throw new Failure(
@@ -66,7 +66,7 @@ export async function addNic(bridge: string, card: string): Promise<void> {
 
 const devices = '/sys/class/net';
 
-/** The outer ends of all veth pairs on this machine that lead from a switch into a tunnel or provider bridge. */
+/** The outer ends of all veth pairs from a switch into a tunnel or provider bridge. */
 export function listWires(): { outer: string; tag: string; bridge: string | undefined }[] {
   return fs.readdirSync(devices).flatMap((outer) => {
     const [, tag] = /^(?:p[lq]-|po[0-9a-f]{4})(.+)/.exec(outer) ?? [];
@@ -79,7 +79,7 @@ export function listWires(): { outer: string; tag: string; bridge: string | unde
   });
 }
 
-/** Deletes a host's veth pairs. An empty tunnel bridge goes with them; provider bridges are the operator's and stay. */
+/** Also deletes an empty tunnel bridge. Provider bridges are the operator's and stay. */
 export async function cutWires(hostTag: string): Promise<void> {
   for (const { outer, tag, bridge } of listWires()) {
     if (tag !== hostTag.slice(0, 9)) continue;

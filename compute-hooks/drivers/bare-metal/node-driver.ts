@@ -1,4 +1,4 @@
-/** One bare-metal node as a hypervisor with room for one server. */
+/** One bare-metal node as a hypervisor with capacity for one server. */
 import { Failure, pollUntil } from '#common';
 import type { ComputeCore } from '../../core.ts';
 import { livingPorts } from '../../guests/living-ports.ts';

@@ -1,4 +1,4 @@
-/** Keeps one compute host, named by the node's UUID, for each bare-metal node that has a resource class. */
+/** Keeps a compute host, named by UUID, for each bare-metal node with a resource class. */
 import { findRow, findRows } from '#cloud/state';
 import { KeyedLocks, messageOf } from '#common';
 import type { ComputeCore, ComputeHost } from '../../core.ts';

@@ -1,4 +1,7 @@
-/** A container's cgroups, of version 1 or 2. runc limits and pauses the inner group. Fencing freezes the outer one, and so cannot undo a user's pause. */
+/**
+ * A container's cgroups, of version 1 or 2. runc limits and pauses the inner group. Fencing freezes
+ * the outer one, and so cannot undo a user's pause.
+ */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { ifThere } from '#common';

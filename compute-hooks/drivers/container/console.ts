@@ -19,7 +19,7 @@ export function readLog(container: Container, bytesMax: number): Buffer {
   return log.subarray(Math.max(0, log.length - bytesMax));
 }
 
-/** conmon puts it before each packet of output. Terminals ignore this control character, so all of them are dropped. */
+/** conmon's prefix of each output packet. Terminals ignore it, so every one is dropped. */
 const outputMark = 2;
 
 /** Node cannot connect to a SOCK_SEQPACKET socket. */

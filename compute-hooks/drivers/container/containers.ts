@@ -1,4 +1,4 @@
-/** Servers as runc containers. All state is in files (`layout.ts`), so containers outlive this process, and a successor finds them. */
+/** Servers as runc containers. All state is in files, so they outlive this process. */
 import * as fs from 'node:fs';
 import { availableParallelism, cpus, release, totalmem } from 'node:os';
 import type { Duplex } from 'node:stream';
@@ -209,7 +209,7 @@ export class Containers extends PartialDriver implements Hypervisor {
     };
   }
 
-  /** The snapshot has everything that was written before it, while the container writes on. */
+  /** The snapshot has all earlier writes, although the container keeps writing. */
   override freeze(id: string): Promise<boolean> {
     return this.change(id, async (container) => {
       if (this.findRunning(container) !== undefined)
@@ -236,7 +236,7 @@ export class Containers extends PartialDriver implements Hypervisor {
     return this.locks.within(id, () => work(this.container(id)));
   }
 
-  /** A container that has lost its terminal or a disk does not count as running. conmon exits with the first process. */
+  /** A container without its terminal or a disk is not running. conmon exits with its init. */
   private findRunning(container: Container): GuestSpec | undefined {
     if (
       !fs.existsSync(container.path('started')) ||
@@ -294,7 +294,7 @@ export class Containers extends PartialDriver implements Hypervisor {
     if (!this.hasEnded(container)) return;
     const { id } = container;
     const { clock } = this.options;
-    // The controller ignores the report while the operation that started the container is still at work.
+    // The controller ignores the report until the operation that started the container ends.
     const ageMs = (clock.nowUs() - (findStarted(container)?.atUs ?? 0)) / 1_000;
     if (ageMs >= 0 && ageMs < settleMs) return;
     const spec = isRebootRequested(container) ? findSpec(container) : undefined;

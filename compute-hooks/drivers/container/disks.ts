@@ -1,6 +1,7 @@
 /**
- * A container's disks. The host mounts only the root disk, whose blocks no user can write.
- * Any other disk is a FUSE file in the container. It gets no loop device, which udev and the kernel would scan for partitions and file systems.
+ * A container's disks. The host mounts only the root disk, whose blocks no user can write. Any
+ * other disk is a FUSE file in the container. It gets no loop device, which udev and the kernel
+ * would scan for partitions and file systems.
  */
 import * as fs from 'node:fs';
 import { basename } from 'node:path';
@@ -21,7 +22,7 @@ export const diskFiles = (container: Container, clock: Clock): NbdFile[] =>
     diskFile(container, id, clock),
   );
 
-/** An interrupted resize leaves the file system marked as having errors, so the next start repairs it. */
+/** An interrupted resize marks the file system as having errors, so the next start repairs it. */
 const mountScript = `
 mkdir disk mapped volumes
 mount -t tmpfs -o size=4k,mode=755 --make-shared volumes volumes
@@ -38,7 +39,10 @@ losetup --direct-io=on "$loop"
 cat "/sys/block/\${loop##*/}/stat" >loop-stat
 cat disk/config.json`;
 
-/** Grows the file system to the size of the disk. Returns the image's runtime configuration, which is empty for a system container. */
+/**
+ * Grows the file system to the size of the disk. Returns the image's runtime configuration, which
+ * is empty for a system container.
+ */
 export async function mountRoot(
   container: Container,
   disk: GuestDisk,
@@ -53,7 +57,10 @@ export async function mountRoot(
   });
 }
 
-/** The container controls where its `/dev` leads, so this runs with its privileges, and only in a directory that it owns. */
+/**
+ * The container controls where its `/dev` leads, so this runs with its privileges, and only in a
+ * directory that it owns.
+ */
 const inDev = `nsenter --user --target "$pid" --wd="/proc/$pid/root/dev/." sh -c '[ -O . ] && exec "$@"' dev`;
 
 const attachScript = `

@@ -1,7 +1,8 @@
 /**
  * Starts a container:
  *  1. The root disk is mounted, with the container's range of user IDs.
- *  2. conmon has runc create the container. It holds the terminal and records the exit status, also while this process is down.
+ *  2. conmon has runc create the container. It holds the terminal and records the exit status, also
+ *     while this process is down.
  *  3. Ports and volumes are attached, and runc starts the command.
  *  4. The file `started` is written. A runtime directory without it is torn down.
  */
@@ -99,7 +100,7 @@ export async function launch(
   } satisfies Started);
 }
 
-/** Returns the container's first host ID. No other user of the host may reach its files, which can be setuid. */
+/** Returns the container's first host UID. Its files can be setuid, so they are private. */
 function createDirectories(container: Container): number {
   fs.mkdirSync(container.folder, { recursive: true, mode: 0o700 });
   // For the lease's watchdog.

@@ -1,6 +1,7 @@
 /**
- * Where a container's state is. Its folder in the data directory keeps the console log. Everything else is in its runtime directory, which exists
- * from the beginning of a start to the end of the teardown, and is also its OCI bundle.
+ * Where a container's state is. Its folder in the data directory keeps the console log. Everything
+ * else is in its runtime directory, which exists from the beginning of a start to the end of the
+ * teardown, and is also its OCI bundle.
  */
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
@@ -27,7 +28,7 @@ export function containerOf(containers: string, id: string): Container {
   return { id, name, folder, path: (...parts) => join(runtimeRoot, name, ...parts) };
 }
 
-/** Those of a host's guests folder that run, or still need a teardown. */
+/** The containers in a host's guests folder that run or still need a teardown. */
 export function activeContainers(guests: string): Container[] {
   const folder = join(guests, 'container');
   return guestsIn(folder)

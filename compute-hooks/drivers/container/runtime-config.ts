@@ -1,4 +1,4 @@
-/** The OCI runtime configuration of a container. The image chooses only the command, its environment, directory and user. */
+/** A container's OCI configuration. The image sets only command, environment, cwd and user. */
 import { constants } from 'node:os';
 import { posix } from 'node:path';
 import { type Static, Type } from 'typebox';

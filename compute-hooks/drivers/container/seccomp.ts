@@ -1,4 +1,7 @@
-/** The system calls of a container: those that Podman's profile allows without capabilities, less some that reach beyond its namespaces. */
+/**
+ * The system calls of a container: those that Podman's profile allows without capabilities, less
+ * some that reach beyond its namespaces.
+ */
 import * as fs from 'node:fs';
 
 interface Rule {

@@ -1,4 +1,4 @@
-/** Ends a container and releases what it holds of the host. It can be repeated, and can follow a start that was interrupted anywhere. */
+/** Stops a container and releases its resources. Idempotent, also after a partial start. */
 import * as fs from 'node:fs';
 import { constants } from 'node:os';
 import type { Clock } from '#common';
@@ -16,7 +16,7 @@ const systemdPowerOff = 38;
 /** As in `docker stop`. Without a handler, a first process usually never sees the signal. */
 const unhandledGraceMs = 10_000;
 
-/** Asks the first process to exit, and waits for it. */
+/** Signals the first process to exit, and waits for it. */
 export async function shutDown(container: Container, graceMs: number, clock: Clock): Promise<void> {
   const init = container.path('init');
   const pid = findProcess(init);
@@ -35,7 +35,8 @@ export async function shutDown(container: Container, graceMs: number, clock: Clo
 /**
  * Lingering sockets keep a network namespace alive, so its interfaces are deleted explicitly.
  * Syncing fails if a disk was disconnected, and unmounting if the start did not get that far.
- * Removing a mount point also unmounts its copies in other mount namespaces, and fails if it is still mounted in this one.
+ * Removing a mount point also unmounts its copies in other mount namespaces, and fails if it is
+ * still mounted in this one.
  */
 const releaseScript = `
 cd "$runtime"
@@ -53,7 +54,10 @@ for file in nbd/*/mount/disk; do [ ! -e "$file" ] || sync "$file" || true; done
 umount -lc "$PWD/net" "$PWD/volumes" "$PWD/mapped" "$PWD/disk" 2>/dev/null || true
 rm -df net volumes mapped disk`;
 
-/** Unmounting writes out the page cache. After `flushMs` the disks are disconnected instead, as by a power failure. */
+/**
+ * Unmounting writes out the page cache. After `flushMs` the disks are disconnected instead, as by a
+ * power failure.
+ */
 export async function tearDown(container: Container, flushMs: number, clock: Clock): Promise<void> {
   if (!fs.existsSync(container.path())) return;
   fs.rmSync(container.path('started'), { force: true });

@@ -1,4 +1,4 @@
-/** What the libvirt driver can do with each hypervisor. Hosts read this without loading the driver. */
+/** The libvirt driver's capabilities by hypervisor, readable without loading the driver. */
 import type { Capability, DriverFacts } from '../capabilities.ts';
 
 const onVolumes: Capability[] = [

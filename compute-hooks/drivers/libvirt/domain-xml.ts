@@ -1,4 +1,7 @@
-/** libvirt's domain XML (https://libvirt.org/formatdomain.html). A domain is named by its server's ID, and contains no text of a user. */
+/**
+ * libvirt's domain XML (https://libvirt.org/formatdomain.html). A domain is named by its server's
+ * ID, and contains no text of a user.
+ */
 import { XMLBuilder } from 'fast-xml-parser';
 import type { GuestDisk, GuestPort, GuestSpec } from '../driver.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Virtual machines on an ESXi host. At the first start their disks are copied to a datastore. Each NIC takes a port group of its own, whose VLAN
- * this machine bridges into the server's port.
+ * Virtual machines on an ESXi host. At the first start their disks are copied to a datastore. Each
+ * NIC takes a port group of its own, whose VLAN this machine bridges into the server's port.
  */
 
 import { spawn } from 'node:child_process';
@@ -34,7 +34,7 @@ export class EsxLibvirt extends Libvirt<EsxOptions> {
     return state === 'running' ? 'running' : 'off';
   }
 
-  /** Invariant: a machine is defined only after its disks are complete, and the disks of a defined one are never written. */
+  /** Invariant: a machine is defined only with complete disks, which are never rewritten. */
   protected async boot(spec: GuestSpec, signal: AbortSignal): Promise<void> {
     const { id } = spec;
     if (!(await this.states()).has(id)) {
@@ -88,7 +88,7 @@ export class EsxLibvirt extends Libvirt<EsxOptions> {
     if (await this.deleteDisks(id)) await this.datastore('DELETE', `${id}/${id}.vmx`);
   }
 
-  /** An empty file of the same name records each disk that may exist. Returns whether there were any. */
+  /** An empty local file marks each disk that may exist. Returns whether there were any. */
   private async deleteDisks(id: string): Promise<boolean> {
     const names = fs.globSync('*.vmdk', { cwd: this.path(id) });
     for (const name of names)
@@ -151,7 +151,7 @@ export class EsxLibvirt extends Libvirt<EsxOptions> {
     return { LIBVIRT_AUTH_FILE: path };
   }
 
-  /** ESXi's HTTP file service, since libvirt cannot upload to it. Returns whether the file exists. */
+  /** Uses ESXi's HTTP file service, as libvirt cannot upload. Returns whether the file exists. */
   private async datastore(
     method: 'HEAD' | 'PUT' | 'DELETE',
     path: string,

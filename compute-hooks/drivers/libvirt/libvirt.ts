@@ -1,4 +1,4 @@
-/** The life cycle of libvirt domains, by `virsh`. It touches only domains that have a directory in its folder. */
+/** The life cycle of libvirt domains, by `virsh`. It touches only domains in its folder. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -48,7 +48,7 @@ export abstract class Libvirt<Options extends LibvirtOptions>
 
   /** Starts a domain that is off. */
   protected abstract boot(spec: GuestSpec, signal: AbortSignal): Promise<void>;
-  /** Looks after a domain that is on. */
+  /** Periodic upkeep of a domain that is on. */
   protected abstract maintain(id: string, power: GuestPower): Promise<void>;
   /** `state` is that of `virsh list`, and undefined for an unknown domain. */
   protected abstract powerOf(state: string | undefined): GuestPower;

@@ -1,4 +1,7 @@
-/** Domains on this machine, whose disks stay in their volumes. They are transient, so libvirt never starts one by itself. Xen needs no more than this. */
+/**
+ * Domains on this machine, whose disks stay in their volumes. They are transient, so libvirt never
+ * starts one by itself. Xen needs no more than this.
+ */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Failure, pollUntil } from '#common';
@@ -87,7 +90,7 @@ export class LocalLibvirt<Options extends LocalOptions = LocalOptions> extends L
     await this.locks.within(id, () => disks.close(diskId));
   }
 
-  /** NBD tells the size only to a new client, so the guest sees it at its next start. */
+  /** NBD reports the size only to a new client, so the guest sees it at its next start. */
   override async resizeDisk(): Promise<void> {}
 
   override async consoleLog(id: string, bytesMax: number): Promise<Buffer> {

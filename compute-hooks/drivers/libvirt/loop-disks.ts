@@ -1,6 +1,7 @@
 /**
- * A guest's volumes as loop devices. Xen cannot use NBD, and libvirt would put an export's secret on QEMU's command line.
- * Domains name them by symbolic links, because a device's number changes while its guest is suspended.
+ * A guest's volumes as loop devices. Xen cannot use NBD, and libvirt would put an export's secret
+ * on QEMU's command line. Domains name them by symbolic links, because a device's number changes
+ * while its guest is suspended.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';

@@ -41,7 +41,7 @@ export class QemuLibvirt extends LocalLibvirt<QemuOptions> {
     await super.maintain(id, power);
   }
 
-  /** For the guard that pauses guests when the host's lease ends. A container's process could imitate the command line. */
+  /** For the lease watchdog. A container's process could imitate the command line. */
   private recordPid(id: string): void {
     if (fs.existsSync(this.path(id, files.pid))) return;
     const namespaceOf = (pid: string) => ifThere(() => fs.readlinkSync(`/proc/${pid}/ns/pid`));

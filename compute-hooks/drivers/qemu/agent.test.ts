@@ -1,4 +1,4 @@
-/** A guest's agent is the guest's own program: here are some that keep to its protocol, and some that do not. */
+/** The guest agent client, against agents that follow the protocol and agents that do not. */
 import * as fs from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -13,7 +13,7 @@ let folder: string;
 let server: Server;
 let isOpen: boolean;
 let asked: string[];
-/** What it says to a command. */
+/** The agent's reply to a command. */
 let answer: (command: string, input: Record<string, unknown>) => string;
 
 beforeEach(async () => {
@@ -53,7 +53,7 @@ const open = () =>
       ({ run: async () => [{ label: 'agent', 'frontend-open': isOpen }] }) as unknown as Monitor,
   });
 
-test('a password reaches the agent, and what it refuses is said', async () => {
+test("a password reaches the agent, and the agent's refusal is reported", async () => {
   const agents = open();
   answer = (_command, { username, password }) =>
     username === 'root' && password === Buffer.from('geheim').toString('base64')
@@ -70,7 +70,7 @@ test('a password reaches the agent, and what it refuses is said', async () => {
   await expect(missing).rejects.toMatchObject({ code: 'agent-missing', kind: 'conflict' });
 });
 
-test('a guest that was frozen by a program that ended is thawed by the next', async () => {
+test('a guest that an earlier process froze is thawed by the next process', async () => {
   let state = 'thawed';
   answer = (command) => {
     if (command === 'guest-fsfreeze-status') return JSON.stringify({ return: state });
@@ -88,7 +88,7 @@ test('a guest that was frozen by a program that ended is thawed by the next', as
   expect(asked).toEqual([]);
 });
 
-test('one that cannot freeze everything is let go on', async () => {
+test('a guest is thawed if its freeze fails partway', async () => {
   answer = (command) =>
     command === 'guest-fsfreeze-freeze'
       ? '{"error": {"class": "GenericError", "desc": "failed to freeze /"}}'

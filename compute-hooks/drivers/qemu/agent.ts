@@ -1,6 +1,6 @@
 /**
- * The QEMU guest agent: a program in the guest that does for its host what cannot be done from outside. It is the guest's own, so it may be missing,
- * say anything, or say nothing: its answers are short, and waited for only so long.
+ * A client of the QEMU guest agent. The guest controls the agent, which may be missing, silent or
+ * hostile, so replies have limits of size and time.
  */
 import * as fs from 'node:fs';
 import type { Socket } from 'node:net';
@@ -19,14 +19,14 @@ import { connectToGuest } from './confinement.ts';
 import type { Monitor } from './monitor.ts';
 
 const answerMs = 5_000;
-/** Everything that the guest has not yet written goes to its disks first. */
+/** A freeze first flushes all of the guest's dirty data. */
 const freezeMs = 30_000;
 const answerBytesMax = 64 * 1024;
-/** Before the answer to a `guest-sync-delimited`, and nowhere in JSON: what somebody else was told before ends there. */
+/** Precedes the reply to `guest-sync-delimited`, and never occurs in JSON. */
 const mark = 0xff;
 const newline = 0x0a;
 
-/** How long a guest may wait to be told to go on. */
+/** A frozen guest is thawed after this time. */
 const frozenMsMax = 60_000;
 
 export interface AgentParts {
@@ -37,7 +37,6 @@ export interface AgentParts {
   find(id: string): Promise<Monitor | undefined>;
 }
 
-/** What guests are asked through their agents. */
 export class Agents {
   private readonly parts: AgentParts;
   private readonly deadlines = new Map<string, Timer>();
@@ -58,7 +57,7 @@ export class Agents {
     await agent.ask('guest-set-user-password', { username, password: hidden, crypted: false });
   }
 
-  /** A guest does not stay frozen when whoever froze it is heard of no more, nor when this program ends meanwhile. */
+  /** The guest is thawed even if the caller disappears or this process restarts. */
   async freeze(id: string): Promise<boolean> {
     const agent = await this.find(id);
     if (agent === undefined) return false;
@@ -69,7 +68,7 @@ export class Agents {
       this.parts.clock.after(frozenMsMax, () => void this.thawLate(id)),
     );
     try {
-      // A program that was killed in between asks again.
+      // An interrupted operation repeats the call.
       if ((await agent.ask('guest-fsfreeze-status')) === 'frozen') return true;
       if (Number(await agent.ask('guest-fsfreeze-freeze', {}, freezeMs)) > 0) return true;
     } catch (error) {
@@ -183,7 +182,7 @@ async function nextOf(answers: AsyncGenerator<Answer>): Promise<Answer> {
   );
 }
 
-/** A line each; whatever is not an answer is none. */
+/** One reply per line. Other lines are ignored. */
 async function* answersOf(socket: Socket): AsyncGenerator<Answer> {
   let rest = Buffer.alloc(0);
   for await (const chunk of socket as AsyncIterable<Buffer>) {

@@ -16,17 +16,17 @@ const argument = (name: string, of: GuestSpec = spec) => {
   return args[args.indexOf(name) + 1];
 };
 
-test('a guest finds by the machine’s name that it runs in an OpenStack cloud', () => {
+test('the product name identifies the machine as an OpenStack guest', () => {
   expect(argument('-smbios')).toContain('product=OpenStack Nova,');
   expect(argument('-smbios')).toContain(`uuid=${spec.id}`);
 });
 
-test('what a guest had in memory goes on in the machine that it began in', () => {
+test('a guest that resumes from memory state keeps its machine type', () => {
   const machineOf = (machine: string) => argument('-machine', { ...spec, places: { machine } });
   expect(argument('-machine')).toMatch(/^q35,/);
   expect(machineOf('pc-q35-7.2')).toMatch(/^pc-q35-7\.2,/);
   for (const name of ['pc-q35-rhel9.4.0', 'pc-q35-noble']) expect(machineOf(name)).toContain(name);
-  // It comes from another host.
+  // The value comes from another host, and is not trusted.
   expect(machineOf('pc-q35-7.2,dumpdtb=/tmp/x')).toMatch(/^q35,/);
 });
 

@@ -1,6 +1,6 @@
 /**
- * A guest's command line. Paths are relative to its folder, so that they stay short and nothing of the data folder shows. Everybody on the machine can
- * read it, so the secrets that disks are opened by are in a file beside it.
+ * A guest's QEMU command line. Paths are relative to its folder, which keeps them short and hides
+ * the data folder. Any user can read a command line, so disk secrets are in a file.
  */
 import { basename } from 'node:path';
 import type { GuestDisk, GuestPort, GuestSpec, Places } from '../driver.ts';
@@ -9,7 +9,7 @@ import { memorySize } from './dirty-tracking.ts';
 export type Accelerator = 'kvm' | 'tcg';
 
 export const files = {
-  /** What the process itself may write to. */
+  /** The only folder that QEMU can write to. */
   own: 'run',
   monitor: 'run/qmp',
   screen: 'run/vnc',
@@ -22,32 +22,32 @@ export const files = {
   pid: 'pid',
   places: 'places.json',
   memory: 'memory.state',
-  /** There while its file systems may stand still. */
+  /** Exists while the guest's file systems may be frozen. */
   frozen: 'frozen',
-  /** The program's own socket: the one that its path must have space for. */
+  /** Our own socket, whose path must fit the length limit. */
   stream: 'stream',
   said: 'qemu.log',
 } as const;
 
 export const agentDevice = 'agent';
 
-/** Numbers of what is handed to the process open, behind the usual three. */
+/** The descriptors that QEMU inherits after the standard three. */
 export const handed = { console: 3, disks: 4 } as const;
 
 /**
- * cloud-init looks for the metadata service only in machines of this name; with another one an ordinary image starts without its user's key.
+ * cloud-init queries the metadata service only on machines with this product name:
  * https://docs.cloud-init.io/en/latest/reference/datasources/openstack.html
  */
 const productOf = (id: string) =>
   `type=1,manufacturer=OpenStack Foundation,product=OpenStack Nova,uuid=${id},serial=${id},family=Virtual Machine`;
 
-/** "q35" is another machine in each version of QEMU: memory from a running guest fits the one that it began with only. */
+/** "q35" differs between QEMU versions, and memory state fits only its original machine type. */
 function machineOf({ places = {} }: GuestSpec): string {
   const { machine = '' } = places;
   return /^pc-q35-[a-z0-9.-]{1,32}$/.test(machine) ? machine : 'q35';
 }
 
-/** Free slots on the bus for what is plugged in later. */
+/** PCIe slots for hot-plugged devices. */
 const slots = 16;
 
 export function qemuArguments(spec: GuestSpec, accelerator: Accelerator, cpu: string): string[] {
@@ -59,7 +59,7 @@ export function qemuArguments(spec: GuestSpec, accelerator: Accelerator, cpu: st
     ...['-cpu', cpu],
     ...['-smp', String(spec.vcpus)],
     ...['-m', `size=${memorySize(spec, accelerator === 'tcg')}`],
-    // Nothing but what is named here: no default disks, NICs or drives.
+    // No default disks, NICs or drives.
     ...['-nodefaults', '-no-user-config'],
     ...['-rtc', 'base=utc,driftfix=slew'],
     ...['-sandbox', 'on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny'],
@@ -93,7 +93,7 @@ export function qemuArguments(spec: GuestSpec, accelerator: Accelerator, cpu: st
 
 function slotArguments(): string[] {
   return Array.from({ length: slots }, (_, at) => {
-    // Eight ports share one device number: functions of it.
+    // Eight root ports are functions of one PCI device.
     const [device, part] = [0x10 + Math.floor(at / 8), at % 8];
     const many = part === 0 ? ',multifunction=on' : '';
     return [
@@ -119,13 +119,13 @@ function configDriveArguments(): string[] {
   ];
 }
 
-/** Names of what belongs to a disk or port; QEMU takes letters, digits and `-._`, at most 31 of them for nodes. */
+/** QEMU names allow letters, digits and `-._`; node names have at most 31 characters. */
 export const nodeOf = (diskId: string): string => `d${diskId.replaceAll('-', '').slice(2)}`;
 export const diskName = (diskId: string): string => `disk-${diskId}`;
 export const netOf = (portId: string): string => `net-${portId}`;
 export const portName = (portId: string): string => `port-${portId}`;
 
-/** A program that restarts is waited for: the guest's disk stands still meanwhile instead of failing. */
+/** While the NBD server restarts, the guest's I/O blocks instead of failing. */
 const reconnectS = 3600;
 
 export function blockDevice(disk: GuestDisk) {
@@ -142,7 +142,7 @@ export function blockDevice(disk: GuestDisk) {
   };
 }
 
-/** The disks a guest begins with, as QEMU reads them from a file. */
+/** The configuration file with the disks that a guest starts with. */
 export function disksFile(disks: readonly GuestDisk[]): string {
   return disks
     .map((disk) => {
@@ -160,7 +160,7 @@ function flat(value: object, before = ''): [string, string][] {
   });
 }
 
-/** As much as virtio has space for. */
+/** virtio limits the serial to 20 characters. */
 export const serialOf = (disk: GuestDisk): string => disk.serial.slice(0, 20);
 
 /** Slots behind the fixed ones: disks by their letter, ports after the highest. */
@@ -195,7 +195,7 @@ export function portDevice(port: GuestPort): object {
   };
 }
 
-/** Gives each device its place, or the first slot that is free; slots 0 to 2 have the fixed ones. */
+/** Gives each device its recorded slot, or the first free one. Slots 0 to 2 are fixed. */
 export function withSlots(args: readonly string[], places: Places = {}): string[] {
   const taken = new Set(Object.values(places));
   const free = slotNames.slice(3).filter((slot) => !taken.has(slot));

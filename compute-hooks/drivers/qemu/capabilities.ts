@@ -1,4 +1,4 @@
-/** Finds the CPUs and machine types of this host by starting QEMU with a machine that never runs. */
+/** Finds this host's CPUs and machine types by starting QEMU with a machine that never runs. */
 import { spawn } from 'node:child_process';
 import { Duplex } from 'node:stream';
 import { type Clock, Failure, isFailure } from '#common';

@@ -1,4 +1,4 @@
-/** What a guest's process that was taken over could do: less than anybody else on the machine. */
+/** The limits on a compromised QEMU process. */
 // @needs root servers
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -43,7 +43,7 @@ afterAll(async () => {
   fs.rmSync(folder, { recursive: true, force: true });
 });
 
-test('it is a user of its own, without privileges, behind a filter of system calls', () => {
+test('QEMU runs as its own user, without privileges and with a seccomp filter', () => {
   const pid = fs.readFileSync(inIt('pid'), 'utf8');
   const status = fs.readFileSync(`/proc/${pid}/status`, 'utf8');
   const field = (name: string) => new RegExp(`^${name}:[ \\t]*(.*)$`, 'm').exec(status)?.[1];
@@ -56,7 +56,7 @@ test('it is a user of its own, without privileges, behind a filter of system cal
   expect(fs.readFileSync(`/proc/${pid}/environ`, 'latin1').split('\0').length).toBe(2);
 });
 
-test('no path leads it to the files of the cloud, and it changes none of its own', () => {
+test("QEMU cannot read the cloud's files or change its own configuration", () => {
   const user = guestUser(id);
   const who = [`--reuid=${user}`, `--regid=${user}`, '--clear-groups'];
   const tries = (script: string) =>
@@ -69,7 +69,7 @@ test('no path leads it to the files of the cloud, and it changes none of its own
     expect(tries(attempt), attempt).not.toBe(0);
 });
 
-test('its socket is not taken for one that it leads to', async () => {
+test('a socket that QEMU replaces with a link is refused', async () => {
   const server = createServer();
   await systemNet.listen(server, { path: join(folder, 'control.sock') });
   fs.rmSync(inIt('run', 'serial'));
@@ -81,7 +81,7 @@ test('its socket is not taken for one that it leads to', async () => {
   server.close();
 });
 
-test('what its disks are opened by is not for everybody to read', () => {
+test("other users cannot read the secrets of a guest's disks", () => {
   const disk = {
     id,
     device: 'vda',

@@ -1,13 +1,10 @@
 /**
- * What a guest's process has of this machine. It runs as a user of its own, without any privilege and without a way to another, in this folder:
+ * Confines a guest's QEMU process. It runs as its own user, with no privileges and no way to gain
+ * any. It can open files in `ID/` by name, and write only to `ID/run/`, for its sockets. The
+ * console log and the folder of disk sockets are inherited descriptors.
  *
- *   ID/           the program's: the process may name what is in it, and change nothing
- *   ID/run/       the process's own: the sockets that it makes
- *
- * What lies elsewhere is handed over open: the end of its console log, and the folder with the sockets of disks, to which no path leads it.
- *
- * Invariant: nothing in `run/` is believed. A process that was taken over may put there what it likes, so it is connected to only what is a socket of
- * its own user, looked at and connected to by one and the same handle.
+ * Invariant: nothing in `run/` is trusted, since a compromised process controls it. Only a socket
+ * of the guest's user is connected to, through the same handle that checked it.
  */
 
 import * as fs from 'node:fs';
@@ -22,9 +19,9 @@ import { files } from './arguments.ts';
 
 const isRoot = (): boolean => process.getuid?.() === 0;
 
-/** Linux's O_PATH, which Node has no name for: a handle on what is there, which opens nothing. */
+/** O_PATH, which Node.js does not name: a handle that does not open the file. */
 const pathOnly = 0o10_000_000;
-/** A guest's process is told nothing of the surroundings this program was started in. */
+/** QEMU inherits nothing of this process's environment. */
 const environment = { PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' };
 
 export function prepareFolder(folder: string, guestId: string): void {
@@ -39,7 +36,7 @@ export function prepareFolder(folder: string, guestId: string): void {
   fs.chownSync(own, user, user);
 }
 
-/** A file that the guest's process may read, and nobody else. */
+/** Writes a file that only root and the guest's process can read. */
 export function writeForGuest(path: string, content: string | Buffer, guestId: string): void {
   fs.rmSync(path, { force: true });
   fs.writeFileSync(path, content, { mode: 0o640 });
@@ -49,7 +46,7 @@ export function writeForGuest(path: string, content: string | Buffer, guestId: s
 export interface Launch {
   readonly guestId: string;
   readonly folder: string;
-  /** What the command must begin with, as root. */
+  /** The command prefix that enters the taps' namespace, as root. */
   readonly enter: readonly string[];
   readonly command: readonly string[];
   readonly disks: readonly GuestDisk[];
@@ -108,7 +105,7 @@ export async function connectToGuest(path: string, net: Net): Promise<Socket> {
   }
 }
 
-/** Lets the guest's process connect to a socket of this program's in the guest's folder. */
+/** Lets the guest's process connect to one of our sockets in its folder. */
 export function letGuestIn(path: string, guestId: string): void {
   if (!isRoot()) return;
   fs.chownSync(path, 0, guestUser(guestId));

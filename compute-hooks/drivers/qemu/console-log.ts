@@ -1,4 +1,4 @@
-/** What a guest prints on its serial line, as QEMU appends it to a file; the oldest is let go of. */
+/** Reads and trims the log of a guest's serial console. */
 import * as fs from 'node:fs';
 import { ifThere } from '#common';
 
@@ -23,7 +23,7 @@ function tail(path: string, bytesMax: number): Buffer {
   }
 }
 
-/** QEMU appends, so a file that is cut to nothing goes on from there. */
+/** QEMU opens the file in append mode, so it can be truncated in place. */
 export function trimConsole(path: string, bytesMax: number): void {
   const size = ifThere(() => fs.statSync(path).size);
   if (size === undefined || size < bytesMax / 2) return;

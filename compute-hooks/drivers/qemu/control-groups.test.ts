@@ -20,7 +20,7 @@ beforeEach(() => {
 });
 afterEach(() => fs.rmSync(root, { recursive: true, force: true }));
 
-test('a flavor says how much of the processors a guest gets', () => {
+test("the flavor determines the guest's CPU limits", () => {
   expect(limitsOf(spec)).toEqual({
     'cpu.weight': '79',
     'cpu.max': 'max 100000',
@@ -34,7 +34,7 @@ test('a flavor says how much of the processors a guest gets', () => {
   });
 });
 
-test('what a kernel does not give is said', () => {
+test('missing cgroup support is reported', () => {
   expect(cgroupProblem(root)).toBe(`no cgroup file system is mounted at ${root}`);
   fs.mkdirSync(join(root, 'memory'));
   expect(cgroupProblem(root)).toMatch(/cgroups v1/);
@@ -47,7 +47,7 @@ test('what a kernel does not give is said', () => {
   expect(cgroupProblem(root)).toBeUndefined();
 });
 
-test('a process gets a group of its own, where there are groups', async () => {
+test("a guest's process gets its own cgroup if cgroups are available", async () => {
   limit(spec, 4711, root);
   expect(fs.readdirSync(root)).toEqual([]);
   fs.writeFileSync(join(root, 'cgroup.controllers'), 'cpu memory pids\n');

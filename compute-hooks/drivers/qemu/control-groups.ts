@@ -1,6 +1,6 @@
 /**
- * What a guest's process may take of its host, by control groups (version 2): `pileus-guests/ID`, beside whatever group this program is in, so that
- * a service manager that ends the program's group leaves the guests alone. Where the kernel has no such groups to give, guests run without limits.
+ * Limits a guest's process with cgroups v2. `pileus-guests/ID` is outside this process's cgroup, so
+ * a service manager that kills that one spares the guests. Without cgroups, guests run unlimited.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -15,14 +15,14 @@ const give = controllers.map((name) => `+${name}`).join(' ');
 const sharesOfProcessor = 1024;
 const periodUs = { usual: 100_000, min: 1_000, max: 1_000_000 } as const;
 const quotaUsMin = 1_000;
-/** What emulation and devices take beside the guest's own memory: translated code alone may be a GiB. */
+/** QEMU's overhead beyond guest memory. Translated code alone can take 1 GiB. */
 const besideMib = 1_536;
-/** QEMU's threads beside its processors: up to 64 for disks, some for screen and migration. */
+/** QEMU's threads besides the vCPUs: up to 64 for disks, and some for VNC and migration. */
 const besideThreads = 128;
 
 const emptyMs = 5_000;
 
-/** Makes the group that guests' groups are in. Returns why there can be none; only trying tells, in a container above all. */
+/** Creates the parent cgroup, or returns why it cannot. In a container only trying tells. */
 export function cgroupProblem(root = groupsRoot): string | undefined {
   const path = join(root, 'cgroup.controllers');
   if (!fs.existsSync(path))
@@ -53,16 +53,16 @@ export function limitsOf(spec: GuestSpec): Readonly<Record<string, string>> {
   const period = within(cpu.periodUs ?? periodUs.usual, periodUs.min, periodUs.max);
   const quotaUs = cpu.quotaUs ?? -1;
   return {
-    // The kernel's own way from shares to weights.
+    // The usual conversion from cgroup v1 shares to v2 weights.
     'cpu.weight': String(Math.floor(1 + ((shares - 2) * 9_999) / 262_142)),
-    // A quota is of each processor, as Nova has it.
+    // As in Nova, the quota applies to each vCPU.
     'cpu.max': `${quotaUs > 0 ? Math.max(quotaUs * vcpus, quotaUsMin) : 'max'} ${period}`,
     'memory.max': String((memoryMib + besideMib) * 2 ** 20),
     'pids.max': String(vcpus + besideThreads),
   };
 }
 
-/** From now on the process has no more than that; where there are no limits, all that it likes. */
+/** Moves the process into the guest's cgroup. Does nothing without cgroups. */
 export function limit(spec: GuestSpec, pid: number, root = groupsRoot): void {
   if (cgroupProblem(root) !== undefined) return;
   const group = join(root, parent, spec.id);
@@ -72,7 +72,7 @@ export function limit(spec: GuestSpec, pid: number, root = groupsRoot): void {
   fs.writeFileSync(join(group, 'cgroup.procs'), String(pid));
 }
 
-/** When its process has ended, of which the kernel may still be clearing away the last threads. */
+/** Call it after the process has exited. It retries while the kernel reaps the last threads. */
 export async function dropLimits(guestId: string, clock: Clock, root = groupsRoot): Promise<void> {
   const untilMs = clock.monotonicMs() + emptyMs;
   const isRetryable = (error: unknown) =>

@@ -1,9 +1,9 @@
-/** A guest's virtual CPU: its `-cpu` argument, and what a running QEMU has made of it. */
+/** A guest's virtual CPU: builds the `-cpu` argument, and reads the result from QEMU. */
 import type { VirtualCpu } from '../compatibility.ts';
 import type { Accelerator } from './arguments.ts';
 import type { Monitor } from './monitor.ts';
 
-/** Nova's `cpu_mode`, `cpu_models` and `cpu_model_extra_flags`; the lists are separated by commas. */
+/** Nova's `cpu_mode`, `cpu_models` and `cpu_model_extra_flags`, with comma-separated lists. */
 export interface CpuSettings {
   readonly cpuMode: 'host-model' | 'host-passthrough' | 'custom' | 'none';
   readonly cpuModels: string;
@@ -23,7 +23,7 @@ const flagsOf = ({ cpuModelExtraFlags }: CpuSettings): string[] =>
 const addressLimit = (accelerator: string, bits: number): string[] =>
   accelerator === 'kvm' ? ['host-phys-bits=on', `host-phys-bits-limit=${bits}`] : [];
 
-/** QEMU's default for named models. Distributions that default to the host's width make them less portable. */
+/** QEMU's default for named models. Some distributions use the host's, which is less portable. */
 const namedModelAddressBits = 40;
 
 /** Every feature that the host can provide. `host` omits `topoext`, which the EPYC models have. */

@@ -1,4 +1,4 @@
-/** A guest's devices, by its monitor: which there are, and how they come and go while it runs. */
+/** Lists, hot-plugs, unplugs and resizes a guest's devices through its monitor. */
 
 import * as fs from 'node:fs';
 import { type Clock, Failure, isFailure, pollUntil, retry } from '#common';
@@ -12,13 +12,16 @@ export async function hasDevice(monitor: Monitor, name: string): Promise<boolean
   return (await deviceNames(monitor)).includes(name);
 }
 
-/** It has left and was not told to go on. */
+/** Whether the guest has migrated away and has not been resumed here. */
 export async function isStill(monitor: Monitor): Promise<boolean> {
   const { status } = (await monitor.run('query-status')) as { status: string };
   return status === 'postmigrate' || status === 'finish-migrate';
 }
 
-/** The machine, and device → slot, as QEMU knows it: what `query-pci` tells is right only when the guest's firmware has numbered the buses. */
+/**
+ * The machine type and each device's slot. `query-pci` is correct only after the guest's firmware
+ * has numbered the buses, so it is not used.
+ */
 export async function placesOf(monitor: Monitor): Promise<Places> {
   const type = await monitor.run('qom-get', { path: '/machine', property: 'type' });
   const places: Record<string, string> = { machine: String(type).replace(/-machine$/, '') };
@@ -31,7 +34,7 @@ export async function placesOf(monitor: Monitor): Promise<Places> {
   return places;
 }
 
-// As long as upstream: a guest that is still booting hears of it late.
+// As long as in Nova, because a booting guest reacts late.
 const unplugMs = 160_000;
 
 export async function plug(monitor: Monitor, name: string, device: object): Promise<void> {
@@ -56,7 +59,7 @@ export async function plugDisk(monitor: Monitor, disk: GuestDisk): Promise<void>
   await plug(monitor, diskName(disk.id), diskDevice(disk));
 }
 
-/** The guest is asked, and asked again: while it boots it does not hear. */
+/** Repeats the request, because a booting guest misses it. */
 export async function unplug(
   monitor: Monitor,
   name: string,
@@ -79,7 +82,7 @@ export async function unplug(
   );
 }
 
-/** A guest that started without ports may be elsewhere than the taps, where QEMU would make one that leads nowhere. */
+/** A guest that started without ports may be outside the taps' network namespace. */
 export async function checkPlace(pid: number | undefined, { enter }: GuestPort): Promise<void> {
   const stdout = await runTool([...enter, 'readlink', '/proc/self/ns/net']);
   if (stdout.trim() === fs.readlinkSync(`/proc/${pid}/ns/net`)) return;
@@ -94,8 +97,8 @@ const resizeMs = 20_000;
 const resizeEveryMs = 50;
 
 /**
- * NBD tells a size when a client connects, and QEMU connects again when it next asks for something: so it is made to read a block, without being
- * waited for, and takes the new size when it has heard of it.
+ * NBD reports the size only on connect, and QEMU reconnects only for its next request. So this
+ * triggers a read, and retries the resize until QEMU has the new size.
  */
 export async function resizeDisk(
   monitor: Monitor,
@@ -129,7 +132,7 @@ export async function missingIsFine(work: () => Promise<unknown>): Promise<void>
   }
 }
 
-/** A guest may end, or have been asked already, while it is being asked. */
+/** Ignores the failure if the guest has exited or the request is already pending. */
 export async function whileRunning(work: () => Promise<unknown>): Promise<void> {
   try {
     await work();

@@ -1,4 +1,4 @@
-/** How a guest is doing: its processors' time, its memory, its disks' counters. */
+/** A guest's diagnostics: CPU time, memory and disk counters. */
 
 import * as fs from 'node:fs';
 import type { Clock } from '#common';
@@ -20,7 +20,7 @@ export async function diagnose(
     qdev?: string;
     stats: Record<string, number>;
   }[];
-  // What it reads its configuration from is no disk of the server's.
+  // The config drive does not count as a disk of the server.
   const disks = blocks.flatMap(({ qdev, stats }) => {
     const id = /\/peripheral\/disk-([\w-]+)/.exec(qdev ?? '')?.[1];
     return id === undefined ? [] : [{ id, stats }];

@@ -1,6 +1,8 @@
 /**
- * Under TCG, QEMU before 9.0 misses writes that a guest makes during a live migration, and the guest arrives with corrupt memory.
- * The fault is in a shortcut for RAM whose size is a multiple of 256 KiB, so emulated guests get a little more. A guest without that padding is copied while paused.
+ * Under TCG, QEMU before 9.0 misses writes that a guest makes during a live migration, and the
+ * guest arrives with corrupt memory. The fault is in a shortcut for RAM whose size is a multiple of
+ * 256 KiB, so emulated guests get a little more. A guest without that padding is copied while
+ * paused.
  */
 import type { GuestSpec } from '../driver.ts';
 import type { Monitor } from './monitor.ts';

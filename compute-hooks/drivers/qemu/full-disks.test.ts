@@ -3,7 +3,7 @@ import { VirtualClock } from '#common';
 import { resumeAfterNoSpace } from './full-disks.ts';
 import type { MonitorEvent } from './monitor.ts';
 
-it('lets a guest go on that its disks have stopped, and no other', async () => {
+it('resumes a guest that was paused by a full disk, and no other', async () => {
   const clock = new VirtualClock();
   let status = 'running';
   let asked: string[] = [];
@@ -30,7 +30,7 @@ it('lets a guest go on that its disks have stopped, and no other', async () => {
   status = 'io-error';
   tell({ event: 'BLOCK_IO_ERROR', data: { action: 'report' } });
   expect(await within(60_000)).toEqual([]);
-  // Of several requests each is told.
+  // Each failed request has its own event.
   for (let at = 0; at < 3; at++) tell({ event: 'BLOCK_IO_ERROR', data: { action: 'stop' } });
   expect(await within(9000)).toEqual([]);
   expect(await within(60_000)).toEqual(['query-status', 'cont']);

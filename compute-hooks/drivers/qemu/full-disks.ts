@@ -1,13 +1,13 @@
 /**
- * A disk without space for what a guest writes (`ENOSPC`). QEMU stops the guest then and keeps the request; that is its default, `werror=enospc`. Told to go on it sends the
- * request again, and stops again when there is still no space. So a guest waits for a full cluster, and loses nothing.
+ * Resumes guests after `ENOSPC`. By default (`werror=enospc`) QEMU pauses the guest, and repeats
+ * the write when it is resumed. So a guest waits for a full cluster, and loses nothing.
  */
 import { type Clock, isFailure } from '#common';
 import type { Monitor } from './monitor.ts';
 
 const retryMs = 10_000;
 
-/** Lets the guest try again, as often as it is stopped by its disks, until the monitor's connection ends. */
+/** Resumes the guest after each such pause, until the monitor disconnects. */
 export function resumeAfterNoSpace(
   monitor: Pick<Monitor, 'run' | 'on' | 'isOver'>,
   clock: Clock,
@@ -31,6 +31,6 @@ export function resumeAfterNoSpace(
   monitor.on(({ event, data }) => {
     if (event === 'BLOCK_IO_ERROR' && data.action === 'stop') tryLater();
   });
-  // It may have been stopped while nobody listened.
+  // The guest may have been paused before this process connected.
   tryLater();
 }

@@ -72,7 +72,7 @@ export class QemuHost {
     return accelerator === 'auto' ? this.probeAccelerator() : Promise.resolve(accelerator);
   }
 
-  /** The `-cpu` argument. Fails `conflict` if the guest has memory state that this host cannot continue. */
+  /** The `-cpu` argument. Fails `conflict` if this host cannot run the guest's memory state. */
   async cpuFor(spec: GuestSpec, accelerator: Accelerator): Promise<string> {
     const { capabilities, choices } = await this.probe(accelerator);
     const { places, cpuFeatures = [] } = spec;

@@ -1,6 +1,6 @@
 /**
- * A guest's memory to a file and back, and to its twin on another host. QEMU may start no programs (its sandbox forbids it), so it streams to a unix socket of ours, and
- * from one.
+ * Streams a guest's memory to and from a file or another host. QEMU's sandbox forbids starting
+ * programs, so the stream goes through a unix socket.
  */
 import * as fs from 'node:fs';
 import { createServer, type Socket } from 'node:net';
@@ -23,11 +23,11 @@ import { tracksAllWrites } from './dirty-tracking.ts';
 import type { Monitor } from './monitor.ts';
 
 const everyMs = 50;
-/** How long a guest may stand still for the last of its memory. */
+/** The longest pause of the guest for the last pass. */
 const downtimeMs = 300;
 /** QEMU's maximum: it pauses the guest at once, and copies the memory in one pass. */
 const downtimeMsMax = 2_000_000;
-/** Bytes a second: as fast as it goes. */
+/** Bytes per second; in effect unlimited. */
 const bandwidthMax = 2 ** 40;
 const hangUps: ReadonlySet<unknown> = new Set([
   'EPIPE',
@@ -40,7 +40,7 @@ interface Parts {
   readonly clock: Clock;
 }
 
-/** The file is whole when this resolves; a broken-off one never has its name. */
+/** The file gets its name only when it is complete. */
 export async function saveMemory(
   monitor: Monitor,
   path: string,
@@ -67,12 +67,12 @@ export async function saveMemory(
   }
 }
 
-/** The guest ends now, so its memory is nowhere else. */
+/** Syncs the directory, because the file will be the only copy of the guest's memory. */
 async function nameIsSafe(path: string): Promise<void> {
   try {
     await systemDisk.syncDirectory(dirname(path));
   } catch (error) {
-    // It goes on, and may not come back to this.
+    // The guest keeps running, so this state must never be restored.
     fs.rmSync(path);
     throw error;
   }
@@ -90,14 +90,14 @@ export async function serveMemory(
       poured(path, socket),
       untilMigrated(monitor, parts.clock, signal).finally(() => socket.destroy()),
     ]);
-    // When both failed, who read the file knows why.
+    // If both failed, the error of reading the file is the cause.
     for (const end of ends) if (end.status === 'rejected') throw end.reason;
   } finally {
     socket.destroy();
   }
 }
 
-/** QEMU hangs up when it has what it needs, which need not be the end: what came of that, it says itself. */
+/** QEMU may disconnect before the end of the file. Its monitor reports the outcome. */
 async function poured(path: string, socket: Socket): Promise<void> {
   try {
     await pipeline(fs.createReadStream(path), socket);
@@ -106,7 +106,7 @@ async function poured(path: string, socket: Socket): Promise<void> {
   }
 }
 
-/** The memory of a guest that runs on, into any stream; it stands still and has let go of its disks when this resolves. */
+/** Streams a running guest's memory. On success it is paused and has released its disks. */
 export async function sendMemory(
   monitor: Monitor,
   folder: string,
@@ -121,7 +121,7 @@ export async function sendMemory(
       () => to,
       async () => {
         await monitor.run('migrate-set-capabilities', {
-          // A guest that writes faster than can be copied is slowed down until it does not.
+          // Throttles a guest that dirties memory faster than it can be copied.
           capabilities: [{ capability: 'auto-converge', state: true }],
         });
         await monitor.run('migrate-set-parameters', {
@@ -139,7 +139,7 @@ export async function sendMemory(
   }
 }
 
-/** Carries what QEMU writes into our socket; of the two sides the first that fails is told, which is the one to blame. */
+/** Passes on QEMU's stream. If both sides fail, the first failure is reported as the cause. */
 async function leave(
   folder: string,
   open: () => Writable,
@@ -147,7 +147,7 @@ async function leave(
 ): Promise<void> {
   const at = join(folder, files.stream);
   const server = createServer();
-  // A small guest's memory fits into the socket: QEMU may be done before the connection is heard of here.
+  // A small guest's memory fits into the socket, so QEMU may finish before we accept.
   let coming: Socket | undefined;
   const carried = new Promise<void>((resolve, reject) => {
     server.once('connection', (socket) => {
@@ -157,7 +157,7 @@ async function leave(
   });
   try {
     await listenPrivately(server, at);
-    // Its folder has its name.
+    // The folder is named by the guest's ID.
     letGuestIn(at, basename(folder));
     await Promise.all([carried, migrate()]);
   } finally {
@@ -167,7 +167,7 @@ async function leave(
   }
 }
 
-/** The other end: where the memory is to be written. */
+/** On the destination: returns the socket to write the memory to. */
 export async function awaitMemory(monitor: Monitor, folder: string, net: Net): Promise<Socket> {
   const at = join(folder, files.incoming);
   fs.rmSync(at, { force: true });
@@ -175,7 +175,7 @@ export async function awaitMemory(monitor: Monitor, folder: string, net: Net): P
   return await connectToGuest(at, net);
 }
 
-/** It goes on here, whatever it was in the middle of; one that stood still goes on standing still. */
+/** Cancels the migration at any stage, and resumes the guest if it was running. */
 async function letGoOn(monitor: Monitor, clock: Clock, wasRunning: boolean): Promise<void> {
   try {
     await monitor.run('migrate_cancel');

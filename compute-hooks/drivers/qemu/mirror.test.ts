@@ -5,7 +5,7 @@ import { dropNodes } from './mirror.ts';
 
 const diskId = '5f0c8f0a-6a52-4f0e-9a37-3f4b7c1f2a11';
 
-/** QEMU as it is between the guest's word that a device is gone and the device's end. */
+/** Simulates QEMU after the guest has released a device but before QEMU frees it. */
 function qemuThatFreesAfter(refusals: number) {
   let nodes = [nodeOf(diskId), 'another-disk'];
   let refused = 0;
@@ -20,7 +20,7 @@ function qemuThatFreesAfter(refusals: number) {
   return { run, left: () => nodes };
 }
 
-it('leaves nothing of a disk behind, although QEMU still uses it at first', async () => {
+it('deletes all block nodes of a disk, although QEMU refuses at first', async () => {
   const clock = new VirtualClock();
   const qemu = qemuThatFreesAfter(3);
   const dropped = dropNodes(qemu, diskId, clock);
@@ -29,7 +29,7 @@ it('leaves nothing of a disk behind, although QEMU still uses it at first', asyn
   expect(qemu.left()).toEqual(['another-disk']);
 });
 
-it('says so when QEMU keeps a disk, so that its server stays', async () => {
+it('fails if QEMU keeps the disk, so that its NBD server is not closed', async () => {
   const clock = new VirtualClock();
   const dropped = dropNodes(qemuThatFreesAfter(Number.POSITIVE_INFINITY), diskId, clock);
   const told = expect(dropped).rejects.toMatchObject({ kind: 'busy', code: 'disk-in-use' });

@@ -1,6 +1,6 @@
 /**
- * A disk's place taken by another while the guest runs: QEMU copies what there is and writes what comes to both, then lets go of the first.
- * A copy goes on while this program is away; who asks again finds it by its name.
+ * Replaces a running guest's disk with QEMU's block mirror. A mirror job continues while this
+ * process is down, and a repeated call finds it by its name.
  */
 import { type Clock, Failure, pollUntil } from '#common';
 import type { GuestDisk, Sending } from '../driver.ts';
@@ -21,7 +21,7 @@ const dropMs = 20_000;
 const dropEveryMs = 10;
 const tailOf = (id: string): string => id.replaceAll('-', '').slice(-15);
 const jobOf = (diskId: string): string => `mirror-${diskId}`;
-/** All nodes that a disk ever has end alike; one that is copied to is told from the others by the volume. */
+/** All nodes of a disk share a suffix. A mirror target is also named by its volume. */
 const targetOf = (disk: GuestDisk): string => `m${tailOf(disk.serial)}${tailOf(disk.id)}`;
 
 export async function mirrorDisk(
@@ -39,7 +39,7 @@ export async function mirrorDisk(
       device: from,
       target: to,
       sync: 'full',
-      // A write is answered when both have it.
+      // A write completes only when both disks have it.
       'copy-mode': 'write-blocking',
       'auto-dismiss': false,
     });
@@ -71,7 +71,7 @@ export async function pivotDisk(monitor: Monitor, other: GuestDisk, clock: Clock
   await endJob(monitor, other.id, clock);
 }
 
-/** It was copied to, or the guest began with it: a volume must never be copied to itself, which begins by emptying it. */
+/** Whether the guest uses this volume. Mirroring a volume to itself would erase it. */
 async function hasAlready(monitor: Monitor, disk: GuestDisk): Promise<boolean> {
   const node = await currentNode(monitor, disk.id);
   if (node !== nodeOf(disk.id)) return node === targetOf(disk);
@@ -79,7 +79,7 @@ async function hasAlready(monitor: Monitor, disk: GuestDisk): Promise<boolean> {
   return (await monitor.run('qom-get', device)) === serialOf(disk);
 }
 
-/** What the guest does not use any more is let go. */
+/** Also deletes the nodes that the guest no longer uses. */
 async function endJob(monitor: Monitor, diskId: string, clock: Clock): Promise<void> {
   await untilConcluded(monitor, jobOf(diskId), clock);
   await missingIsFine(() => monitor.run('job-dismiss', { id: jobOf(diskId) }));
@@ -92,13 +92,13 @@ export async function unmirrorDisk(monitor: Monitor, diskId: string, clock: Cloc
   await endJob(monitor, diskId, clock);
 }
 
-/** After the device has gone: everything that was behind it. */
+/** Deletes the disk's block nodes, after its device is gone. */
 export async function dropNodes(
   monitor: Pick<Monitor, 'run'>,
   diskId: string,
   clock: Clock,
 ): Promise<void> {
-  // A disk that the guest began with is held by a drive as well, which only this command lets go; it says so when there is none.
+  // A boot-time disk also has a drive, which only this command deletes. It may not exist.
   const command = `drive_del disk-${nodeOf(diskId)}`;
   await monitor.run('human-monitor-command', { 'command-line': command });
   await dropAllBut(undefined, { monitor, diskId, clock });
@@ -111,8 +111,9 @@ interface Nodes {
 }
 
 /**
- * QEMU frees a device some time after the guest has let it go, and keeps what is behind it until then. None may stay: its server
- * is about to close, and whatever QEMU next writes out (to pause, to suspend, to move) would wait an hour for it, the guest with it.
+ * QEMU frees a device and its nodes some time after the guest releases it. No node may stay: its
+ * NBD server is about to close, and QEMU's next flush (to pause, suspend or migrate) would block
+ * the guest for an hour.
  */
 async function dropAllBut(used: string | undefined, { monitor, diskId, clock }: Nodes) {
   const isDropped = await pollUntil({ clock, everyMs: dropEveryMs, limitMs: dropMs }, async () => {
@@ -125,7 +126,7 @@ async function dropAllBut(used: string | undefined, { monitor, diskId, clock }: 
   throw new Failure('busy', 'disk-in-use', message, { facts: { diskId } });
 }
 
-/** What the guest's device reads and writes now. */
+/** The block node that the guest's device currently uses. */
 export async function currentNode(monitor: Monitor, diskId: string): Promise<string> {
   const devices = (await monitor.run('query-block')) as {
     readonly qdev?: string;
@@ -164,7 +165,7 @@ async function untilConcluded(monitor: Monitor, id: string, clock: Clock) {
   return last?.job;
 }
 
-/** The guest goes on with what it has; who asks again begins again. */
+/** The guest keeps its current disk, and a repeated call starts a new mirror. */
 async function failed(monitor: Monitor, id: string, job: Job | undefined): Promise<Failure> {
   if (job !== undefined) await monitor.run('job-dismiss', { id });
   const why = job?.error ?? 'the copy was cancelled';

@@ -1,4 +1,4 @@
-/** QEMU's machine protocol (QMP): one connection, commands answered in order, events as they come. */
+/** A client of the QEMU Machine Protocol (QMP): ordered commands and asynchronous events. */
 
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -34,7 +34,7 @@ export class Monitor {
     this.clock = clock;
     socket.setEncoding('utf8');
     socket.on('data', (chunk: string) => this.take(chunk));
-    // What went wrong is told by `close`.
+    // The `close` event that follows handles the failure.
     socket.on('error', () => {});
     this.ended = new Promise((resolve) => {
       socket.on('close', () => {
@@ -46,7 +46,7 @@ export class Monitor {
     });
   }
 
-  /** Connects and leaves negotiation behind. QEMU speaks with one client at a time, so the connection is kept. */
+  /** Negotiates capabilities. QEMU serves one client at a time, so the connection stays open. */
   static async connect(path: string, parts: { net: Net; clock: Clock }): Promise<Monitor> {
     return Monitor.over(await reach(path, parts.net), parts.clock);
   }
@@ -109,7 +109,7 @@ export class Monitor {
       message = JSON.parse(line) as Record<string, unknown>;
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
-      // A guest that has taken QEMU over may say anything here: whoever does not speak the protocol is not spoken with.
+      // A compromised QEMU can send anything, so a protocol violation ends the connection.
       this.socket.destroy();
       return;
     }

@@ -1,6 +1,6 @@
 /**
- * Whether KVM really works. That `/dev/kvm` is there and opens proves nothing: some machines let guests hang or die at their first
- * instructions. So one is started: a boot sector whose only work is to end QEMU with a code that nothing else ends it with.
+ * Tests whether KVM works. On some machines `/dev/kvm` opens, but guests hang or crash at once. So
+ * this boots a sector that only makes QEMU exit with a distinctive status.
  */
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -12,7 +12,7 @@ const kvmDevice = '/dev/kvm';
 const probeMs = 3_000;
 const retryMs = 30_000;
 const attemptsMax = 5;
-/** What the sector writes to the exit device; QEMU ends with twice that and one. */
+/** The value that the sector writes to the exit device. QEMU exits with 2 × value + 1. */
 const answer = 0x2a;
 
 function bootSector(): Buffer {
@@ -23,7 +23,7 @@ function bootSector(): Buffer {
   return sector;
 }
 
-/** Why guests cannot use KVM, as far as the device shows. Started by root, they run as users of their own with the device's group. */
+/** Why guests cannot open the KVM device. Under root they get only the device's group. */
 export function kvmProblem(device = kvmDevice): string | undefined {
   const stat = fs.statSync(device, { throwIfNoEntry: false });
   if (stat === undefined)
@@ -33,7 +33,7 @@ export function kvmProblem(device = kvmDevice): string | undefined {
   return undefined;
 }
 
-/** Returns the accelerator for the next guest. A failed probe is repeated a few times, since a machine that has just booted may only be slow. */
+/** A failed probe is repeated a few times, since a freshly booted machine may only be slow. */
 export function acceleratorProbe(
   program: string,
   folder: string,

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runningGuests } from './processes.ts';
 
-test('guests that run are found among whatever else lies in their folder', async () => {
+test('running guests are found among the other files in their folder', async () => {
   const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-guests-'));
   const [here, gone] = [randomUUID(), randomUUID()];
   const guest = spawn('sh', ['-c', 'echo; read line', `guest=${here},`]);
@@ -19,7 +19,7 @@ test('guests that run are found among whatever else lies in their folder', async
       fs.writeFileSync(join(folder, id, 'pid'), String(guest.pid));
     }
     fs.mkdirSync(join(folder, randomUUID()));
-    // Where KVM was tried.
+    // The result of the KVM probe.
     fs.writeFileSync(join(folder, 'accelerator.json'), '{}');
     expect(runningGuests(folder)).toEqual([guest.pid]);
     expect(runningGuests(join(folder, 'none'))).toEqual([]);

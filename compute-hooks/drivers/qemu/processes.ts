@@ -1,4 +1,4 @@
-/** QEMU's processes, by the number that was written down for them. */
+/** Finds and kills QEMU processes through their PID files. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ const endMs = 10_000;
 export const guestsIn = (folder: string): string[] =>
   (ifThere(() => fs.readdirSync(folder)) ?? []).filter((name) => /^[0-9a-f-]{36}$/.test(name));
 
-/** The process ids of the guests in this folder that run, whoever started them. It includes those under libvirt. */
+/** The PIDs of all running guests in this folder, including those under libvirt. */
 export const runningGuests = (folder: string): number[] =>
   [folder, join(folder, 'libvirt')].flatMap(processesIn);
 
@@ -30,7 +30,7 @@ export async function powerOffQemu(folder: string, clock: Clock): Promise<void> 
   for (const id of guestsIn(folder)) await dropLimits(id, clock);
 }
 
-/** Whether the process of this number is still the guest's: numbers are reused. */
+/** Checks the command line, because PIDs are reused. */
 export const isRunning = (pid: number, guestId: string): boolean =>
   commandLineOf(pid).includes(guestArgument(guestId));
 

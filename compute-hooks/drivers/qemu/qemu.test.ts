@@ -50,7 +50,7 @@ driverContract('QEMU', async () => {
   };
 });
 
-test('memory that finds no room is told so, and its guest goes on', async () => {
+test('suspending to a full disk fails, and the guest keeps running', async () => {
   const folder = newFolder();
   const driver = openQemu(folder, 'tcg');
   const spec = specOf(1, []);
@@ -69,7 +69,7 @@ test('memory that finds no room is told so, and its guest goes on', async () => 
     expect(await driver.power(spec.id)).toBe('running');
     await driver.suspend(spec.id, never);
     expect(await driver.power(spec.id)).toBe('off');
-    // What is left of the file is not enough for QEMU, and cannot be read at all then.
+    // An unreadable memory file fails with its own error, not with QEMU's.
     const kept = join(folder, spec.id, 'memory.state');
     fs.renameSync(kept, `${kept}.whole`);
     fs.mkdirSync(kept);

@@ -1,9 +1,10 @@
 /**
- * Guests as QEMU processes, each in a folder and a session of its own, spoken with over QMP.
+ * Guests as QEMU processes, each with its own folder and session, controlled over QMP.
  *
- *  1. Starting writes what the guest is started from into its folder, runs QEMU, and connects to its monitor.
- *  2. The process belongs to nobody: this program may end and start again, finds the folders, connects to the monitors and goes on.
- *  3. A monitor that ends means that the guest has ended. Whoever watches is told; the folder stays until the guest is removed.
+ *  1. A start writes the guest's files, runs QEMU, and connects to its monitor.
+ *  2. QEMU outlives this process. The next process finds the folders and reconnects.
+ *  3. A closed monitor means that the guest has exited, and watchers are notified. The folder stays
+ *     until the guest is removed.
  */
 
 import * as fs from 'node:fs';
@@ -84,7 +85,7 @@ export interface QemuOptions extends QemuHostOptions {
 const startMs = 20_000;
 const pollMs = 10;
 const trimEveryMs = 30_000;
-/** Of a unix socket's path. */
+/** The limit of a unix socket path. */
 const pathBytesMax = 107;
 
 export class Qemu implements Hypervisor {
@@ -148,7 +149,7 @@ export class Qemu implements Hypervisor {
         'path-too-long',
         "The path of the data directory is too long for QEMU's Unix sockets. Move the directory to a shorter path",
       );
-    // The process that a killed program started and never connected to: two must not have the same disks.
+    // A crash may have left a QEMU that was never connected. Two must not share the disks.
     await this.killProcess(spec.id);
     prepareFolder(folder, spec.id);
     if (spec.configDrive !== undefined)
@@ -220,7 +221,7 @@ export class Qemu implements Hypervisor {
     );
   }
 
-  /** The guest's monitor, connected to when it was not; undefined when there is none. */
+  /** Connects to the guest's monitor if needed; undefined if the guest is not running. */
   private async find(id: string): Promise<Monitor | undefined> {
     const known = this.monitors.get(id);
     if (known !== undefined && !known.isOver) return known;
@@ -266,7 +267,7 @@ export class Qemu implements Hypervisor {
   async stop(id: string, { graceMs }: { readonly graceMs: number }): Promise<void> {
     const monitor = await this.find(id);
     if (monitor !== undefined && graceMs > 0) {
-      // One that stands still cannot shut down.
+      // A paused guest cannot shut down.
       await this.resume(id);
       await whileRunning(() => monitor.run('system_powerdown'));
       await unlessLate(this.options.clock, graceMs, monitor.ended);

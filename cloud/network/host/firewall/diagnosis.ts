@@ -1,4 +1,4 @@
-/** Finds firewall settings that block guests and that only the operator should change. Needs root. */
+/** Finds firewall settings that block guests and are the operator's to change. Needs root. */
 import * as fs from 'node:fs';
 import { ifThere } from '#common/if-there';
 import { findProgram } from '#common/system/distribution';

@@ -1,6 +1,7 @@
 /**
- * The host's forward chains, which belong to others. Docker and ufw set their policy to DROP, and with br_netfilter loaded that policy also applies to
- * frames that only cross a Linux bridge. No other table can overrule a drop, so the exception has to go into those chains.
+ * The host's forward chains, which belong to others. Docker and ufw set their policy to DROP, and
+ * with br_netfilter loaded that policy also applies to frames that only cross a Linux bridge. No
+ * other table can overrule a drop, so the exception has to go into those chains.
  */
 import * as fs from 'node:fs';
 import { ifThere } from '#common/if-there';
@@ -39,7 +40,10 @@ const pathOf = ({ family, table, name }: Chain): string[] => [family, table, nam
 const within = (bridge: string): string => `iifname "${bridge}" oifname "${bridge}"`;
 const rulesOf = (chain: Chain) => run('nft', ['--handle', 'list', 'chain', ...pathOf(chain)]);
 
-/** Exempts frames within these bridges from DROP policies. The rules go last, so the operator's own rules still apply. Returns how many were added. */
+/**
+ * Exempts frames within these bridges from DROP policies. The rules go last, so the operator's own
+ * rules still apply. Returns how many were added.
+ */
 export async function allowBridged(bridges: readonly string[]): Promise<number> {
   if (bridges.length === 0 || !filtersBridges()) return 0;
   let added = 0;

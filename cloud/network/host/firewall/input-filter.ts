@@ -1,6 +1,7 @@
 /**
- * The host has an interface in the external network, so every guest behind a router could reach its SSH server, databases and tunnel endpoints.
- * An nftables table admits only replies, ICMP and the TCP ports of `network.guestPorts`.
+ * The host has an interface in the external network, so every guest behind a router could reach its
+ * SSH server, databases and tunnel endpoints. An nftables table admits only replies, ICMP and the
+ * TCP ports of `network.guestPorts`.
  */
 import { type RunOptions, run, succeeds } from '../commands.ts';
 
@@ -40,7 +41,7 @@ export class InputFilter {
     this.applied = listed?.includes('drop') === true ? listed : '';
   }
 
-  /** Applies the rules again if they were changed or deleted, as by `nft flush ruleset`. Returns whether they were. */
+  /** Reapplies rules that were changed, as by `nft flush ruleset`. Returns true if so. */
   async restore(): Promise<boolean> {
     if (this.applied === undefined || (await this.list()) === this.applied) return false;
     await this.apply();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { changesOf, flowsOf } from './outside.ts';
 
-test('an address that comes or goes writes its own flows, however many there are', () => {
+test("adding or removing an address changes only that address's flows", () => {
   const addresses = Array.from({ length: 2_000 }, (_, at) => `172.24.${at >> 8}.${at & 255}`);
   const macs = Array.from({ length: 100 }, (_, at) => `02:00:00:00:00:${(at + 16).toString(16)}`);
   const all = flowsOf({ macs, addresses });
@@ -17,8 +17,8 @@ test('an address that comes or goes writes its own flows, however many there are
     `delete_strict priority=20,ip,nw_src=${first}`,
     `delete_strict priority=20,ip,nw_dst=${first}`,
   ]);
-  // A router has two more, by which traffic between routers counts for neither.
+  // A router has two more flows, which exclude traffic between routers from the count.
   expect(changesOf(flowsOf({ macs: macs.slice(1), addresses }), all)).toHaveLength(6);
-  // Without routers nothing leads out, and nothing is counted.
+  // Without routers there is no external traffic to count.
   expect(changesOf(all, flowsOf({ macs: [], addresses }))).toHaveLength(all.size - 1);
 });

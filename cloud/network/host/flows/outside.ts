@@ -1,8 +1,6 @@
 /**
- * Traffic between guests and the outside, counted where it leaves a host: flows in the bridges that lead out switch frames as ever, and count their bytes.
- * What routers of this cloud send each other out there counts for neither.
- *
- * By floating address where there is one, and by router for everything else behind it.
+ * Counts external traffic with flows in each host's external bridges: by floating IP where there is
+ * one, and otherwise by router. Traffic between this cloud's routers is not counted.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -11,17 +9,17 @@ import { run } from '../commands.ts';
 import type { HostSwitch } from '../switch.ts';
 
 export interface Outsiders {
-  /** Of routers and distributed floating IPs, on their external networks. */
+  /** The external MAC addresses of routers and distributed floating IPs. */
   readonly macs: readonly string[];
-  /** Floating addresses that lead somewhere. */
+  /** Floating IPs that are associated with a port. */
   readonly addresses: readonly string[];
 }
 
-/** Since the host began to count, or since its switch was started. */
+/** Byte counts since the flows were installed or the switch was started. */
 export interface Crossing {
-  /** One of the MACs or addresses. */
+  /** A MAC address or floating IP. */
   readonly who: string;
-  /** To the guests. */
+  /** Toward the guests. */
   readonly incomingBytes: number;
   readonly outgoingBytes: number;
 }
@@ -47,7 +45,7 @@ export function outsidersOf(model: Model, distributesFloatingIps = false): Outsi
 export class OutsideCounter {
   private readonly host: HostSwitch;
   private desired = nobody;
-  /** What the bridges have; undefined while nobody knows. */
+  /** The flows in the bridges; undefined if they are unknown. */
   private written: Flows | undefined;
 
   constructor(host: HostSwitch) {
@@ -60,7 +58,7 @@ export class OutsideCounter {
     this.desired = desired;
   }
 
-  /** A switch that was restarted has none of them. */
+  /** Writes all flows again, because a restarted switch has none. */
   async renew(): Promise<void> {
     this.written = undefined;
     if (this.desired.macs.length > 0) await this.apply(this.desired);
@@ -87,7 +85,7 @@ export class OutsideCounter {
       .map((bridge) => `unix:${join(this.host.options.folder, `${bridge}.mgmt`)}`);
   }
 
-  /** Flows that stay keep their counts. There are thousands where there are many addresses, so only what is different is told. */
+  /** Sends only the difference: there can be thousands of flows, and they hold the counters. */
   private async apply(desired: Outsiders): Promise<void> {
     const file = join(this.host.options.folder, 'outside.flows');
     const flows = flowsOf(desired);
@@ -97,7 +95,7 @@ export class OutsideCounter {
         ? ['replace-flows', [...flows].map(flowText)]
         : ['add-flows', changesOf(before, flows)];
     fs.writeFileSync(file, lines.map((line) => `${line}\n`).join(''));
-    // One that fails may have changed some of the bridges.
+    // A failed write may have changed some of the bridges.
     this.written = undefined;
     for (const bridge of this.bridges)
       await run('ovs-ofctl', ['-O', 'OpenFlow14', '--bundle', command, bridge, file]);
@@ -110,7 +108,7 @@ export type Flows = ReadonlyMap<string, string>;
 
 const flowText = ([match, actions]: readonly [string, string]) => `${match},actions=${actions}`;
 
-/** As lines of a file that adds and deletes. */
+/** Returns `add` and `delete` lines for a flow file. */
 export function changesOf(before: Flows, after: Flows): readonly string[] {
   const removed = [...before.keys()].filter((match) => !after.has(match));
   const fresh = [...after].filter(([match, actions]) => before.get(match) !== actions);
@@ -123,7 +121,7 @@ export function changesOf(before: Flows, after: Flows): readonly string[] {
 const countingFlow =
   /n_bytes=(\d+),.*priority=(?:10|20),\w+,(dl|nw)_(src|dst)=(\S+) actions=NORMAL/g;
 
-/** From any of ours to any other of ours: a match of two parts, so that it takes two flows for each and not one for each pair. */
+/** A conjunctive match takes two flows for each router, instead of one for each pair. */
 const between = ['priority=30,conj_id=1', 'NORMAL'] as const;
 
 export function flowsOf({ macs, addresses }: Outsiders): Flows {

@@ -1,7 +1,7 @@
 /**
- * OVN lets router advertisements pass before any rule of ours, so whoever guests may not take for a router is stopped where its frames come
- * in: by flows in the integration bridge, beside OVN's own. Its controller clears the bridge when it starts, some time after it was started:
- * so the flows are put there again for a while then, and now and then in any case.
+ * Drops router advertisements from guests, with flows in the integration bridge: OVN admits them
+ * before any of our ACLs. ovn-controller clears the bridge some time after it starts, so the flows
+ * are rewritten often at first, and occasionally afterwards.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import type { HostSwitch } from '../switch.ts';
 
 /** Marks our flows. */
 const cookie = '0x70696c';
-/** Looks come every second. */
+/** There is one check per second. */
 const checksAfterStart = 10;
 const checksBetween = 30;
 
@@ -25,7 +25,7 @@ export class RouterGuard {
     this.host = host;
   }
 
-  /** These are no routers; whoever else was none before is not looked at any more. */
+  /** Replaces the list of MAC addresses that may not send router advertisements. */
   async ensure(macs: readonly string[]): Promise<void> {
     if (this.desired?.join() === macs.join()) return;
     await this.apply(macs);
@@ -47,12 +47,12 @@ export class RouterGuard {
     const file = join(folder, 'guard.flows');
     fs.writeFileSync(file, [`delete cookie=${cookie}/-1\n`, ...lines].join(''));
     const bridge = `unix:${join(folder, `${this.host.names.integration}.mgmt`)}`;
-    // All at once: there is no moment without.
+    // A bundle is atomic, so the flows are never missing.
     await run('ovs-ofctl', ['-O', 'OpenFlow14', '--bundle', 'add-flows', bridge, file]);
   }
 }
 
-/** MACs by which guests of a host speak that have port security. */
+/** The MAC addresses of a host's ports that have port security. */
 export function guardedMacs(model: Model, hostname: string): string[] {
   const macs = new Set<string>();
   for (const port of model.port.values()) {

@@ -1,4 +1,7 @@
-/** A function's daemon: confined by bubblewrap, and restarted by a shell loop that also works while the cloud is down. */
+/**
+ * A network function's daemon, confined by bubblewrap. A shell loop restarts it, so that restarts
+ * also happen while the cloud is down.
+ */
 
 import * as fs from 'node:fs';
 import { type Clock, Failure, ifThere, pollUntil } from '#common';
@@ -12,7 +15,7 @@ const fileBytesMax = 64 * 1024 * 1024;
 const threadsMax = 512;
 const stopMs = 5_000;
 
-/** After five short lives in a row it pauses between starts. */
+/** The loop pauses between starts after five quick exits in a row. */
 const supervisor = `
 cd "$0" && echo $$ >supervisor.pid || exit
 exec </dev/null >>log 2>&1

@@ -1,4 +1,4 @@
-/** The files of one instance. Only root can enter the folder; the daemon sees `config` and `run` through bind mounts. */
+/** An instance's files, private to root. The daemon sees `config` and `run` as bind mounts. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Failure, ifThere } from '#common';
@@ -6,7 +6,7 @@ import type { Assignment } from './messages.ts';
 
 /** What a later process needs to adopt the instance. */
 export interface Progress {
-  /** Whose files and links are in place. */
+  /** The assignment whose files and links are in place. */
   readonly written?: Assignment;
   /** What the daemon with this pid has loaded. */
   readonly applied?: { readonly pid: number; readonly assignment: Assignment };

@@ -2,7 +2,8 @@
  * Keeps one instance of a function as it was assigned. Each pass:
  *
  *  1. installs the kind's packages if they are missing;
- *  2. checks and writes the files of a new assignment, or keeps the previous ones if they are refused;
+ *  2. checks and writes the files of a new assignment, or keeps the previous ones if they are
+ *     refused;
  *  3. restores the links, and starts the supervisor unless it runs;
  *  4. has the driver apply the spec if it or the daemon is new, and observe the daemon.
  */
@@ -45,7 +46,7 @@ export class Instance {
   private loaded: { kind: FunctionKind; driver: FunctionDriver<unknown> } | undefined;
   private linked = '';
   private installing: string | undefined;
-  /** Why `wanted` cannot be written. */
+  /** Why the current assignment cannot be written. */
   private refusal: { readonly reason: string; readonly retryAtMs: number } | undefined;
   private failingSinceMs: number | undefined;
   private timer: Timer | undefined;
@@ -97,7 +98,7 @@ export class Instance {
     });
   }
 
-  /** Returns the pause before the next one. */
+  /** Returns the delay before the next pass. */
   private async pass(desired: Assignment): Promise<number> {
     try {
       if (this.refusal === undefined || this.nowMs > this.refusal.retryAtMs)

@@ -1,4 +1,4 @@
-/** The host's side of a network function: what a kind implements, and what the engine gives it. See docs/network-functions.md. */
+/** The interface between the engine and a kind of function (docs/network-functions.md). */
 import type { FileHandle } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import type { Static, TSchema } from 'typebox';
@@ -8,7 +8,7 @@ import type { HostSwitch } from '../switch.ts';
 
 /** Where the daemon sees the files of its kind, read-only. */
 export const configFolder = '/config';
-/** The only folder that the daemon can write: sockets, pid files, logs. It is in memory and outlives a restart of the daemon. */
+/** The daemon's only writable folder. It is in memory, and survives a daemon restart. */
 export const runFolder = '/run';
 
 export interface FunctionKind<Shape extends TSchema = TSchema> {
@@ -26,9 +26,9 @@ export interface FunctionKind<Shape extends TSchema = TSchema> {
   readonly configAt?: string;
   /** Paths of the machine that the daemon may read, besides /usr. */
   readonly reads?: readonly string[];
-  /** Adds the device `mon0`, whose other end is on the integration bridge but is no logical port. */
+  /** Adds the device `mon0`, whose peer is on the integration bridge but is no logical port. */
   readonly monitors?: boolean;
-  /** Validates new files, which it finds in `configFolder`. If it fails, the previous files stay in effect. */
+  /** Validates new files in `configFolder`. After a failure the previous files stay in effect. */
   readonly check?: readonly string[];
   /** The pause between two calls of `observe`; 1,000 by default. */
   readonly observeMs?: number;
@@ -41,8 +41,9 @@ export interface FunctionKind<Shape extends TSchema = TSchema> {
 /** Its methods are never called concurrently. */
 export interface FunctionDriver<Spec> {
   /**
-   * Brings the running daemon to `spec`, whose files are in place. `before` is undefined if the daemon has just started with these files.
-   * A failure is retried: every 50 ms while a new daemon opens its sockets, and every few seconds afterwards.
+   * Brings the running daemon to `spec`, whose files are in place. `before` is undefined if the
+   * daemon has just started with these files. A failure is retried: every 50 ms while a new daemon
+   * opens its sockets, and every few seconds afterwards.
    */
   apply(spec: Spec, before: Spec | undefined): Promise<void>;
   observe(spec: Spec): Promise<Observation>;
@@ -74,7 +75,7 @@ export interface Sandbox {
   ports(): readonly FunctionPort[];
   /** Connects to a Unix socket in `runFolder`. The socket fails after 5 s of silence. */
   connect(name: string): Promise<Socket>;
-  /** Sends `request` to that socket, half-closes it, and returns the whole reply (at most 4 MiB). */
+  /** Sends `request` to that socket, half-closes it, and returns the reply (at most 4 MiB). */
   ask(name: string, request: string): Promise<string>;
   /** Opens a regular file in `runFolder` for reading and writing; undefined if there is none. */
   open(name: string): Promise<FileHandle | undefined>;

@@ -34,7 +34,7 @@ const settings = [
   '[ ! -d ipv6 ] || echo 0 >ipv6/conf/default/accept_ra',
 ];
 
-/** Idempotent, and does not disturb ports that stay. Every interpolated value has passed the patterns of `Assignment`. */
+/** Idempotent. Every interpolated value has passed the patterns of `Assignment`. */
 export async function ensureLinks(host: HostSwitch, links: Links): Promise<void> {
   const { id, ports, before, monitors, inhabitant } = links;
   const namespace = namespaceOf(host, id);

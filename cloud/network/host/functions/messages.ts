@@ -24,7 +24,7 @@ export const Assignment = Type.Object({
 });
 export type Assignment = Static<typeof Assignment>;
 
-/** All instances of a host, each with the serial of the last report that the controller has processed. */
+/** All instances of a host, each with the serial of its last processed report. */
 export const Roster = Type.Array(Type.Object({ id: Id, serial: Text }));
 export type Roster = Static<typeof Roster>;
 

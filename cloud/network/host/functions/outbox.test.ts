@@ -11,6 +11,6 @@ test('events are repeated until their report is acknowledged, and not afterwards
   const { events, serial = '' } = outbox.after('') ?? {};
   expect(events).toEqual([1, 2]);
   expect(outbox.after(serial)).toBeUndefined();
-  // As a new controller asks.
+  // A new controller polls with an empty serial.
   expect(outbox.after('')).toMatchObject({ isServing: true, events: [] });
 });

@@ -1,4 +1,4 @@
-/** An instance's newest report and its events, kept until the controller acknowledges them by their serial. */
+/** Holds an instance's newest report and its events until the controller acknowledges them. */
 import type { Clock, Logger } from '#common';
 import type { Report } from './messages.ts';
 
@@ -9,7 +9,7 @@ const eventsPerReportMax = 100;
 
 export class Outbox {
   private readonly log: Logger;
-  /** Tells its serials from those of an earlier process. */
+  /** Distinguishes its serials from those of an earlier process. */
   private readonly epoch: number;
   private count = 0;
   private summary: Summary | undefined;
@@ -36,7 +36,7 @@ export class Outbox {
     this.events = this.events.concat(events).slice(-eventsMax);
   }
 
-  /** Undefined if the controller, having processed `serial`, knows everything. */
+  /** Undefined if there is nothing newer than `serial`. */
   after(serial: string): Report | undefined {
     const isAcknowledged = this.sent?.serial === serial;
     if (isAcknowledged && this.sent) this.sent = { ...this.sent, events: [] };

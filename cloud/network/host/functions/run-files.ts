@@ -1,4 +1,4 @@
-/** Root's access to the folder that a daemon writes. A compromised daemon could leave symbolic links there, so none is followed. */
+/** Root's access to a daemon's writable folder. Symbolic links there are never followed. */
 import { once } from 'node:events';
 import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';

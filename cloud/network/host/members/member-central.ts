@@ -1,4 +1,4 @@
-/** OVN's central part as the controller of a cluster sees it. The daemons belong to the members' data planes, and outlive a failover. */
+/** The controller's view of OVN's central daemons, which run in the members' data planes. */
 import type { Duplex } from 'node:stream';
 import { Failure, pollUntil, type Random } from '#common';
 import { Central } from '../central.ts';

@@ -1,4 +1,4 @@
-/** Connects a member's switch to those of the other members: one mesh for the tunnels, and one for `public`. */
+/** Connects a member's switch to the others: one mesh for tunnels, and one for `public`. */
 import { allowBridged } from '../firewall/forwarding.ts';
 import type { HostSwitch } from '../switch.ts';
 import { ensureMesh, type MeshEndpoints, removeMesh } from './mesh.ts';
@@ -9,7 +9,7 @@ export interface MemberLinkOptions {
   endpoints(): Promise<MeshEndpoints>;
 }
 
-/** Often after a change, so that the gateway's announcement is heard. A flush of the firewall counts as a change. */
+/** Short after a change or a firewall flush, so that the gateway's announcement arrives. */
 const checkMs = { min: 2_000, max: 60_000 };
 
 export class MemberLinks {

@@ -1,6 +1,7 @@
 /**
- * Extends a Linux bridge to the other members with a VXLAN device on the machine's own address. The switch is in a namespace without that address, so
- * this serves both datapaths and needs neither a spare NIC nor IP forwarding (docs/decisions/0061-member-networks.md).
+ * Extends a Linux bridge to the other members with a VXLAN device on the machine's own address. The
+ * switch is in a namespace without that address, so this serves both datapaths and needs neither a
+ * spare NIC nor IP forwarding (docs/decisions/0061-member-networks.md).
  */
 import { createHash } from 'node:crypto';
 import { isIPv6 } from 'node:net';
@@ -47,11 +48,11 @@ export async function ensureMesh(bridge: string, endpoints: MeshEndpoints): Prom
   for (const address of remote) if (!present.includes(address)) await change('append', address);
 }
 
-/** VXLAN has no authentication: only members may send it, and a masqueraded guest must not pass for one. */
+/** VXLAN has no authentication, so only members may send it, and no masqueraded guest. */
 function chainsOf(bridge: string, { local, remote, port }: MeshEndpoints): string {
   const mesh = `udp dport ${port} @th,96,24 ${vniOf(bridge)}`;
   const members = `${isIPv6(local) ? 'ip6' : 'ip'} saddr { ${[local, ...remote].join(', ')} }`;
-  // `public-gateway.ts` sends such segments to all members. Only the one that has the connection may act on them.
+  // `public-gateway.ts` floods such segments. Only the connection's member may act on them.
   const stray = 'iifname "px-*" ct state { new, invalid } tcp flags & syn == 0 drop';
   const chain = (hook: string, priority: number, ...rules: string[]): string =>
     `chain ${hook} { type filter hook ${hook} priority ${priority}; ${rules.join('; ')}; };`;

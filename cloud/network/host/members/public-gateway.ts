@@ -1,11 +1,15 @@
 /**
- * The anycast gateway of `public`: every member has the gateway address, so no election is needed when one fails.
+ * The anycast gateway of `public`: every member has the gateway address, so no election is needed
+ * when one fails.
  *
- *  1. A bridge joins the machine's interface, the external bridge of OVN, and the mesh to the other members.
+ *  1. A bridge joins the machine's interface, the external bridge of OVN, and the mesh to the other
+ *     members.
  *  2. All machines name the same virtual MAC in ARP, and send from their own.
- *  3. Connection tracking records the MAC from which a connection arrived. Replies to the virtual MAC return there.
+ *  3. Connection tracking records the MAC from which a connection arrived. Replies to the virtual
+ *     MAC return there.
  *  4. A connection that a guest opens leaves through the local machine.
- *  5. After a migration or failover the bridge meets TCP connections that it does not know. It sends those segments to all members until one replies.
+ *  5. After a migration or failover the bridge meets TCP connections that it does not know. It
+ *     sends those segments to all members until one replies.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -70,7 +74,7 @@ function flowsOf(machineMac: string): string[] {
   ];
 }
 
-/** Routers and guests from before the first join know the first machine's own MAC. A gratuitous ARP replaces it. */
+/** A gratuitous ARP replaces the first machine's MAC in routers that predate the first join. */
 export async function announceGateway(host: HostSwitch, address: string): Promise<void> {
   const [ip = ''] = address.split('/');
   const packet = announcement(virtualMac.replaceAll(':', ''), ip);

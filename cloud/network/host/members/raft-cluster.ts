@@ -1,10 +1,14 @@
 /**
- * The controller's management of OVN's Raft clusters. It stores nothing; each pass works from what the members report.
+ * The controller's management of OVN's Raft clusters. It stores nothing; each pass works from what
+ * the members report.
  *
- *  1. The newest generation that any member has is in force. If there is none, the controller's member creates one from its files.
- *  2. A member of another generation discards its databases and joins. So does a voter that stays outside a working cluster.
+ *  1. The newest generation that any member has is in force. If there is none, the controller's
+ *     member creates one from its files.
+ *  2. A member of another generation discards its databases and joins. So does a voter that stays
+ *     outside a working cluster.
  *  3. The leaders kick stale servers.
- *  4. A cluster that elects no leader, although a majority of the voters answers, is rebuilt. The reconciler then restores its rows from the model.
+ *  4. A cluster that elects no leader, although a majority of the voters answers, is rebuilt. The
+ *     reconciler then restores its rows from the model.
  */
 import { type Clock, Failure, type Logger, messageOf } from '#common';
 import type { Asking } from '#wire';
@@ -148,7 +152,7 @@ export class RaftCluster {
         await this.attempt(leader, () => this.call(leader, 'ovn-kick', { database, server }));
       }
     }
-    // The leader may be a stopped member whose daemons run on, so a follower's word counts.
+    // The leader may be a stopped member whose daemons still run, so a follower's report counts.
     return databases.every(({ name }) =>
       [...states.values()].some(({ status }) => status[name]?.isConnected === true),
     );

@@ -1,4 +1,7 @@
-/** The central daemons of one member. They use the files and sockets of a single machine (`../central.ts`), so local clients need no change. */
+/**
+ * The central daemons of one member. They use the files and sockets of a single machine
+ * (`../central.ts`), so local clients need no change.
+ */
 import { join } from 'node:path';
 import type { Clock } from '#common';
 import type { Central } from '../central.ts';
@@ -12,7 +15,10 @@ import {
   type Voter,
 } from './raft-plan.ts';
 
-/** A voter runs both databases and northd. Any other member runs a relay for its ovn-controller. The last daemon is the one that lists the voters. */
+/**
+ * A voter runs both databases and northd. Any other member runs a relay for its ovn-controller. The
+ * last daemon is the one that lists the voters.
+ */
 export function raftDaemons(
   { central, clock }: { readonly central: Central; readonly clock: Clock },
   plan: RaftPlan,

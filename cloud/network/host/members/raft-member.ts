@@ -1,4 +1,7 @@
-/** One member's part of OVN's Raft clusters. It carries out the controller's plan (`raft-cluster.ts`) and restarts its daemons. Calls must not overlap. */
+/**
+ * One member's part of OVN's Raft clusters. It carries out the controller's plan
+ * (`raft-cluster.ts`) and restarts its daemons. Calls must not overlap.
+ */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { type Static, Type } from 'typebox';
@@ -39,7 +42,7 @@ export const RaftChange = Type.Object({
 });
 export type RaftChange = Static<typeof RaftChange>;
 
-/** Twice OVSDB's default, which causes elections on a busy machine. Traffic does not wait for an election. */
+/** Twice OVSDB's default, which causes elections on a busy machine. Traffic is not affected. */
 const electionMs = 2_000;
 const certificateCheckMs = 3_600_000;
 

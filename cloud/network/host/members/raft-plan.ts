@@ -13,7 +13,10 @@ export type OvnDatabase = (typeof databases)[number];
 const Voter = Type.Object({ name: Type.String(), ip: Type.String(), portBase: Type.Integer() });
 export type Voter = Static<typeof Voter>;
 
-/** Each rebuild starts a generation: the controller's term, and a serial number. A member discards the databases of any other. */
+/**
+ * Each rebuild starts a generation: the controller's term, and a serial number. A member discards
+ * the databases of any other.
+ */
 export const RaftPlan = Type.Object({
   term: Type.Integer(),
   serial: Type.Integer(),
@@ -57,7 +60,10 @@ export interface Candidates {
   readonly present: readonly Voter[];
 }
 
-/** One, three or five. Voters stay until they are removed, and the controller always votes, because it needs a local server. */
+/**
+ * One, three or five. Voters stay until they are removed, and the controller always votes, because
+ * it needs a local server.
+ */
 export function planVoters({ members, reachable, controller, present }: Candidates): Voter[] {
   const count = [5, 3].find((size) => members.length >= size) ?? 1;
   const names = new Set([controller, ...present.map(({ name }) => name)]);
@@ -67,7 +73,10 @@ export function planVoters({ members, reachable, controller, present }: Candidat
   return chosen();
 }
 
-/** Servers of removed members, and of members that have lost their database. They count against the majority until they are kicked. */
+/**
+ * Servers of removed members, and of members that have lost their database. They count against the
+ * majority until they are kicked.
+ */
 export function staleServers(
   leader: RaftStatus,
   /** Raft address → the server ID there, if that voter answers. */

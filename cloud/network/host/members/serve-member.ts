@@ -1,4 +1,4 @@
-/** A member's network in its data plane: the switch of any compute host, plus the gateway of `public` and its part of OVN's databases. */
+/** A member's network: its switch, the gateway of `public` and its OVN database servers. */
 import { join } from 'node:path';
 import { Type } from 'typebox';
 import { type Clock, messageOf, type Random } from '#common';

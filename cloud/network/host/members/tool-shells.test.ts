@@ -7,7 +7,7 @@ afterAll(() => shells.close());
 const usual = { env: { PATH: '/usr/bin:/bin' }, timeoutMs: 600_000, outputBytesMax: 10_000 };
 const run = (...command: string[]) => shells.launch({ ...usual, command });
 
-test('arguments stay text, also in concurrent calls', async () => {
+test('arguments reach the tool verbatim, also in concurrent calls', async () => {
   const words = ["it's", '$(echo x) `echo y`', 'a\nb; *', '\\', '', ')"é'];
   const results = await Promise.all(words.map((word) => run('printf', '%s', word)));
   expect(results).toEqual(words.map((stdout) => ({ stdout, stderr: '' })));

@@ -1,4 +1,7 @@
-/** Runs tools from small resident shells. Forking the data plane for each would copy its page tables, and stall its requests meanwhile. */
+/**
+ * Runs tools from small resident shells. Forking the data plane for each would copy its page
+ * tables, and stall its requests meanwhile.
+ */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 import type { Launch, Launched } from '../commands.ts';

@@ -1,6 +1,7 @@
 /**
- * A port as a Linux bridge in the machine's own namespace, for what cannot enter the switch's: libvirt's guests, and the interface that leads to a bare-metal node.
- * A veth pair connects the bridge to the switch. The machine's IP stack accepts nothing from it.
+ * A port as a Linux bridge in the machine's own namespace, for what cannot enter the switch's:
+ * libvirt's guests, and the interface that leads to a bare-metal node. A veth pair connects the
+ * bridge to the switch. The machine's IP stack accepts nothing from it.
  */
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
@@ -77,7 +78,7 @@ async function releaseMembers(bridge: string): Promise<void> {
       await succeeds('ip', ['link', 'set', 'dev', member, 'down', 'nomaster']);
 }
 
-/** That of one port, or all of the host. */
+/** Removes the bridge of one port, or those of the whole host. */
 export async function removePortBridges(tag: string, portId = ''): Promise<void> {
   for (const bridge of fs
     .readdirSync(devices)

@@ -1,4 +1,4 @@
-/** Reloads HAProxy without closing its listening sockets, and reads its health checks and counters. */
+/** Reloads HAProxy without closing its listeners, and reads its health checks and counters. */
 import { hash } from 'node:crypto';
 import { Failure, pollUntil } from '#common';
 import { type FunctionDriver, type Observation, runFolder, type Sandbox } from '../kind.ts';
@@ -16,7 +16,7 @@ export const digestOf = ({ files }: ProxySpec): string => hash('sha256', JSON.st
 
 export class ProxyDriver implements FunctionDriver<ProxySpec> {
   private readonly sandbox: Sandbox;
-  /** The frontends' last rows. Undefined for an adopted worker, whose traffic so far was reported by an earlier process. */
+  /** The frontends' last rows. Undefined for an adopted worker, whose traffic was reported. */
   private counted: readonly Row[] | undefined;
   private traffic: ProxyTraffic[] = [];
 
@@ -33,7 +33,7 @@ export class ProxyDriver implements FunctionDriver<ProxySpec> {
     await this.saveStates('');
     if (spec.address !== null)
       await sandbox.tool('ip', 'address', 'replace', spec.address, 'dev', 'vip');
-    // A client in a member's subnet arrives on `vip`, which strict reverse path filtering would drop.
+    // Strict reverse path filtering would drop a client in a member's subnet on `vip`.
     if (sandbox.ports().length > 1)
       await sandbox.tool('sh', '-c', 'echo 2 >/proc/sys/net/ipv4/conf/vip/rp_filter');
   }
@@ -63,7 +63,10 @@ export class ProxyDriver implements FunctionDriver<ProxySpec> {
     throw new Failure('busy', 'proxy-reload', message);
   }
 
-  /** A new worker takes all servers for healthy. A saved state also overrides settings, so changed servers are left out. */
+  /**
+   * A new worker takes all servers for healthy. A saved state also overrides settings, so changed
+   * servers are left out.
+   */
   private async failedServers(spec: ProxySpec, before: ProxySpec): Promise<string> {
     const serversOf = ({ files }: ProxySpec) =>
       new Set(files['proxies.cfg']?.match(/(?<=^ +server ).*/gm));

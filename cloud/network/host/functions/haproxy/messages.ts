@@ -1,4 +1,7 @@
-/** What the controller and the HAProxy function exchange. The controller renders the files, so hosts need no upgrade for a new option. */
+/**
+ * What the controller and the HAProxy function exchange. The controller renders the files, so hosts
+ * need no upgrade for a new option.
+ */
 import Type, { type Static } from 'typebox';
 import { Check } from 'typebox/value';
 
@@ -15,7 +18,7 @@ const Count = Type.Integer({ minimum: 0, maximum: 2 ** 48 });
 
 const ProxyState = Type.Object({
   frontends: Type.Array(Type.Object({ id: Id, open: Count })),
-  /** Servers that have a health check, by its verdict. */
+  /** The servers that have a health check, by its result. */
   up: Type.Array(Id),
   down: Type.Array(Id),
 });

@@ -1,4 +1,4 @@
-/** Follows Suricata's alert log. A new process reads it from the start, and the controller drops what it already has. */
+/** Follows Suricata's alert log from its start. The controller drops duplicates. */
 
 import { hash } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
@@ -10,7 +10,7 @@ export const eveFile = 'eve.json';
 const readBytesMax = 256 * 1024;
 const retainedBytesMax = 1024 * 1024;
 const backlogBytesMax = 32 * 1024 * 1024;
-/** A token bucket for each signature keeps a flood out of the journal, without hiding other signatures. */
+/** A token bucket per signature keeps a flood out of the journal without hiding others. */
 const burstMax = 30;
 const refillMs = 10_000;
 

@@ -1,4 +1,7 @@
-/** An Open vSwitch mirror from guests' ports to a function's monitor device. A port that is plugged in again must be selected again. */
+/**
+ * An Open vSwitch mirror from guests' ports to a function's monitor device. A port that is plugged
+ * in again must be selected again.
+ */
 import { join } from 'node:path';
 import { Failure } from '#common';
 import { tapOf } from '../../names.ts';
@@ -53,7 +56,7 @@ export class PortMirror {
         ['--', '--id=@mirror', 'create', 'Mirror', ...columns],
         ['add', ...bridge, '@mirror'],
       );
-      // Open vSwitch 3.1 keeps its cached flows when a mirror changes, but revalidates them after any change of a table.
+      // Open vSwitch 3.1 keeps cached flows when a mirror changes, until any table changes.
       await changeFlow(
         this.sandbox,
         'add-flow',

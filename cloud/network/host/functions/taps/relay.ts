@@ -1,7 +1,9 @@
 /**
- * Delivers mirrored frames unchanged to a server's port. The kernel and the switch move them; the daemon only holds the namespace.
+ * Delivers mirrored frames unchanged to a server's port. The kernel and the switch move them; the
+ * daemon only holds the namespace.
  *
- *  1. On each host, a bridge passes the mirror's frames to the function's backplane, which leads to the destination's host.
+ *  1. On each host, a bridge passes the mirror's frames to the function's backplane, which leads to
+ *     the destination's host.
  *  2. There the bridge reflects what arrives, so that all frames enter the switch by one port.
  *  3. One flow ahead of OVN's sends them to the server, regardless of their addresses.
  */

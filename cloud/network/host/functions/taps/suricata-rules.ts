@@ -1,4 +1,4 @@
-/** The built-in signatures, which need no download, and a project's own in Suricata's rule language. */
+/** Built-in signatures and a project's own signatures, in Suricata's rule language. */
 import { type DetectorSpec, severities } from './shapes.ts';
 
 type Severity = (typeof severities)[number];

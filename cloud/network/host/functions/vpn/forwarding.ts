@@ -1,4 +1,4 @@
-/** Lets a VPN gateway forward between its tunnel and its router, and never to or from the external network. */
+/** Lets a VPN gateway forward between its tunnel and its router, and nowhere else. */
 import { versionOf } from '../../../addresses/ip.ts';
 import { transitDevice } from '../../../functions/transit.ts';
 import type { Sandbox } from '../kind.ts';
@@ -8,7 +8,7 @@ export interface Forwarding {
   readonly tunnel: string;
   readonly udpPorts: readonly number[];
   readonly routes: readonly { readonly prefix: string; readonly mtu: number }[];
-  /** Which IPv4 sources in the tunnel may reach which prefixes; absent if the daemon enforces that. */
+  /** Which IPv4 sources may reach which prefixes; absent if the daemon enforces that. */
   readonly allowed?: readonly { readonly address: string; readonly prefixes: readonly string[] }[];
 }
 

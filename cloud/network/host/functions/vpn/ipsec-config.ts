@@ -3,7 +3,10 @@ import { hash } from 'node:crypto';
 import type { Tunnel } from './shapes.ts';
 import type { Section } from './vici.ts';
 
-/** An unanswered IKE message is given up after 6 s. charon's own routes rank below the main table, and are never used. */
+/**
+ * An unanswered IKE message is given up after 6 s. charon's own routes rank below the main table,
+ * and are never used.
+ */
 export const strongswanConf = `charon {
   load = random nonce openssl hmac xcbc kdf kernel-libipsec kernel-netlink socket-default vici
   routing_table_prio = 40000
@@ -29,7 +32,7 @@ export const strongswanConf = `charon {
 }
 `;
 
-/** A changed tunnel gets a new name, which tells its security associations from the outdated ones. */
+/** A changed tunnel gets a new name, which separates new security associations from old. */
 export const nameOf = (tunnel: Tunnel): string =>
   `${tunnel.id}-${hash('sha256', JSON.stringify(tunnel)).slice(0, 8)}`;
 
@@ -84,7 +87,7 @@ const reasons: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-/** The causes of failed negotiations in charon's log, as pairs of a tunnel's name and a sentence. */
+/** The causes of failed negotiations in charon's log, as pairs of tunnel name and message. */
 export const reasonsIn = (log: string): [string, string][] =>
   [...log.matchAll(/^\S+ <([0-9a-f-]+)\|\d+> (.*)$/gm)].flatMap(([, name = '', text = '']) =>
     reasons

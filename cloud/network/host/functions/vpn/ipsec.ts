@@ -84,7 +84,8 @@ class IpsecDriver implements FunctionDriver<IpsecSpec> {
       return tunnel.peerPrefixes.map((prefix) => ({ prefix, mtu }));
     });
     await ensureForwarding(sandbox, { routes, tunnel: 'ipsec0', udpPorts: [500, 4_500] });
-    // kernel-libipsec refuses a policy unless the gateway has an address in its local prefix. No server has the first one.
+    // kernel-libipsec refuses a policy unless the gateway has an address in its local prefix. No
+    // server has the first one.
     for (const prefix of new Set(tunnels.flatMap(({ localPrefixes }) => localPrefixes))) {
       const [first = ''] = prefix.split('/');
       await sandbox.tool('ip', 'address', 'replace', first, 'dev', 'ipsec0');
@@ -110,7 +111,7 @@ class IpsecDriver implements FunctionDriver<IpsecSpec> {
     return { state, events };
   }
 
-  /** charon does not retry after a refusal, so initiating is left to this. Returns whether the tunnel is up. */
+  /** Initiates, because charon does not retry after a refusal. Returns true if the tunnel is up. */
   private async keepUp(
     tunnel: Tunnel,
     sas: readonly Section[],
@@ -131,7 +132,7 @@ class IpsecDriver implements FunctionDriver<IpsecSpec> {
       for (const child of missing)
         await this.demand('initiate', { child, ike: nameOf(tunnel), timeout: '-1' });
     }
-    // A peer that has restarted drops our packets silently. A rekeying finds that out before the next DPD message would.
+    // A restarted peer drops our packets silently. Rekeying detects that sooner than DPD.
     const mayProbe = nowMs - (history.probedAtMs ?? -Infinity) > probeEveryMs;
     const silent = children.find(isUnanswered);
     // The first packet after a pause is unanswered too, for one round trip.

@@ -1,4 +1,4 @@
-/** A client of strongSwan's control protocol, VICI. Every value has a length prefix, so no character needs escaping. */
+/** A client of strongSwan's VICI protocol. Values are length-prefixed and need no escaping. */
 import type { Duplex } from 'node:stream';
 import { Failure } from '#common';
 

@@ -1,4 +1,4 @@
-/** A WireGuard gateway for remote users: wireguard-go, configured through its socket (wireguard.com/xplatform). */
+/** A WireGuard gateway: wireguard-go, configured by its socket (wireguard.com/xplatform). */
 import type { Static } from 'typebox';
 import { Failure } from '#common';
 import type { FunctionKind, Sandbox } from '../kind.ts';
