@@ -5,7 +5,6 @@ export interface GateOptions {
   readonly name: string;
   /** The maximum number of holders, or of units if `enter` is called with a weight. */
   readonly inFlightMax: number;
-  /** The maximum length of the queue. */
   readonly waitingMax: number;
 }
 
@@ -52,7 +51,6 @@ export class Gate {
     });
   }
 
-  /** Enters only if that needs no waiting. */
   tryEnter(weight = 1): boolean {
     const hasCapacity =
       this.waiters.length === 0 && this.inFlight + weight <= this.options.inFlightMax;

@@ -26,7 +26,6 @@ export const directBlockBytes = 4096;
 /** An open file. Concurrent calls are allowed, but overlapping writes are not ordered. */
 export interface DiskFile {
   readonly path: string;
-  /** Writes all chunks one after another from `position`. */
   write(chunks: readonly Uint8Array[], position: number): Promise<void>;
   /** Makes these bytes durable, and no others. It takes one thread pool call instead of two. */
   writeSynced(chunks: readonly Uint8Array[], position: number): Promise<void>;
@@ -120,7 +119,6 @@ export async function replaceWhole(disk: Disk, path: string, content: Uint8Array
   await disk.syncDirectory(dirname(path));
 }
 
-/** Translates an operating system error into a `Failure` of the matching kind. */
 export function diskFailure(error: unknown, path: string): Failure {
   if (error instanceof Failure) return error;
   const systemCode = systemCodeOf(error);
@@ -189,7 +187,6 @@ async function guarded<T>(path: string, work: () => Promise<T>): Promise<T> {
 const { O_DIRECT, O_DSYNC, O_RDONLY, O_WRONLY } = fs.constants;
 const isLinux = O_DIRECT !== undefined;
 
-/** Returns the number of bytes written. */
 type WriteSome = (pieces: readonly Uint8Array[], position: number) => Promise<number>;
 
 class SystemFile implements DiskFile {

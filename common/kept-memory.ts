@@ -169,7 +169,6 @@ function nameNow(folder: string): string | undefined {
   }
 }
 
-/** The errors of a full tmpfs. */
 const fullCodes = ['ENOSPC', 'EDQUOT', 'ENOMEM'];
 
 class MappedFiles implements KeptMemory {

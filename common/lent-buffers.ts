@@ -14,7 +14,6 @@ import { Buffer } from 'node:buffer';
 import { assert } from './failure.ts';
 import { shrinkWhenIdle } from './work/idle-caches.ts';
 
-/** Receives memory when its loan ends. */
 export interface Lender {
   keep(memory: Buffer): void;
 }
@@ -23,7 +22,6 @@ interface Loan {
   /** If undefined, the memory is freed. */
   readonly lender: Lender | undefined;
   readonly memory: Buffer;
-  /** The number of outstanding views. */
   views: number;
 }
 
@@ -131,10 +129,7 @@ export function lendFor(lender: Lender, memory: Buffer, start: number, end: numb
   return view;
 }
 
-/**
- * Another view of the same loan, for a second holder. The memory returns when all views have. Of
- * memory that is not lent, a plain `subarray`.
- */
+/** A second view of a loan, or a plain `subarray`. The memory returns when all views have. */
 export function shareLoan(view: Buffer, start = 0, end = view.length): Buffer {
   const shared = view.subarray(start, end);
   const loan = loans.get(view);

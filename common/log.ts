@@ -84,5 +84,4 @@ function boundedFile(file: string, bytesMax: number) {
   };
 }
 
-/** For tests. */
 export const silentLogger: Logger = pino({ level: 'silent' });

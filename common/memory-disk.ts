@@ -151,7 +151,6 @@ export interface DiskFaults {
   syncing?: () => Promise<void>;
   /** Bytes the disk holds at most; beyond it writes fail with `disk-full`. */
   capacityBytes?: number;
-  /** Simulates a file system without direct I/O. */
   refusesDirect?: boolean;
 }
 
@@ -194,7 +193,6 @@ export class MemoryDisk implements Disk {
       use('write');
       const bytes = Buffer.concat(chunks);
       const lacking = this.lacking(position + bytes.length - inode.length);
-      // Writes the part that fits.
       const fitting = bytes.subarray(0, Math.max(0, bytes.length - lacking));
       const change = { kind: 'write', position, bytes: fitting, isDirect } as const;
       if (fitting.length > 0 || lacking === 0) inode.apply(change);

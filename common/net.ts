@@ -111,7 +111,6 @@ export async function ensureFree(net: Net, address: Address): Promise<void> {
 }
 
 export interface Onread {
-  /** Returns the buffer for the next read. */
   readonly buffer: () => Buffer;
   /** `count` bytes were read into the buffer. Returning false stops reading. */
   readonly callback: (count: number, buffer: Uint8Array) => boolean;

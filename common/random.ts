@@ -21,7 +21,6 @@ export function randomSecret(random: Random, bytes: number): string {
   return random.bytes(bytes).toString('base64url').replace(/^-/, '_');
 }
 
-/** A random version-4 UUID (RFC 9562 §5.4). */
 export function randomUuid(random: Random): string {
   const raw = random.bytes(16);
   raw.writeUInt8((raw.readUInt8(6) & 0x0f) | 0x40, 6);

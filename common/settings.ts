@@ -47,12 +47,10 @@ type ValueOf<S extends Setting> = S extends { type: 'integer' | 'number' }
 
 export type SettingsOf<D extends SettingsDeclaration> = { readonly [K in keyof D]: ValueOf<D[K]> };
 
-/** Keeps literal types of a declaration. */
 export function declareSettings<const D extends SettingsDeclaration>(declaration: D): D {
   return declaration;
 }
 
-/** The declared defaults, as frozen values. */
 export function defaultsOf<D extends SettingsDeclaration>(declaration: D): SettingsOf<D> {
   return parseSection('', declaration, {}, []);
 }

@@ -7,7 +7,6 @@ export class Undo {
     this.steps.push(step);
   }
 
-  /** Discards the steps after a success. */
   keep(): void {
     this.steps = [];
   }

@@ -23,7 +23,6 @@ export function wasmMemory(bytes: number): WasmMemory {
   return new WebAssembly.Memory({ initial: Math.ceil(bytes / wasmPageBytes) });
 }
 
-/** An exported function, which takes numbers and returns nothing. */
 export type WasmFunction = (...values: number[]) => void;
 
 export function loadWasm(
@@ -40,7 +39,6 @@ export function loadWasm(
 
 export interface WrittenFunction {
   readonly name: string;
-  /** The number of i32 parameters. */
   readonly parameters: number;
   /** With its locals, and the last `end`. */
   readonly body: readonly number[];
@@ -96,7 +94,6 @@ export function joined(parts: readonly (readonly number[])[]): number[] {
   return noBytes.concat(...parts);
 }
 
-/** Concatenates the code for each item. */
 export function forEach<T>(
   items: readonly T[],
   write: (item: T, at: number) => readonly number[],

@@ -10,7 +10,6 @@ export interface IscsiTarget {
   readonly port: number;
   readonly iqn: string;
   readonly lun: number;
-  /** For CHAP. */
   readonly username: string;
   readonly password: string;
 }

@@ -32,7 +32,6 @@ interface Target {
   readonly file: NbdFile;
   /** The credentials and size that tgtd is configured with. */
   served: string | undefined;
-  /** When the target is next compared with its attachment. */
   dueMs: number;
   isChecking: boolean;
 }

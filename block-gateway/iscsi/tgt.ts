@@ -48,10 +48,7 @@ const remove = `
 ! admin --op show --mode account | grep -q "$username" || admin --op delete --mode account --user "$username"
 `;
 
-/**
- * Direct I/O leaves no cache between the initiator and the gateway. The target admits logins only
- * after it has its account.
- */
+/** Direct I/O keeps any cache out of the path. Logins are admitted only once CHAP is set. */
 const serve = `
 admin --op new --mode logicalunit --tid $tid --lun ${lun} --bstype rdwr --bsoflags direct --backing-store "$path"
 admin --op update --mode logicalunit --tid $tid --lun ${lun} \\

@@ -1,7 +1,4 @@
-/**
- * Disks of simulated machines: image files, loop-mounted on the device folders. Each can fill up,
- * turn read-only or be removed without affecting the others or this machine.
- */
+/** Disks of simulated machines: loop-mounted images that can fill up or fail separately. */
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +12,6 @@ const unmountMsMax = 10_000;
 const heldMsMax = 60_000;
 
 export interface Disk {
-  /** The disk image. */
   readonly file: string;
   /** The mount point, which is a device folder. */
   readonly place: string;
@@ -64,7 +60,6 @@ export async function unmountDisk({ file, place }: Disk): Promise<void> {
   throw new Failure('busy', 'disk-held', message);
 }
 
-/** Whether a loop device is backed by the file. */
 function isHeld(file: string): boolean {
   if (!fs.existsSync(file)) return false;
   const path = fs.realpathSync(file);

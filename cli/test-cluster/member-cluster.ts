@@ -77,7 +77,6 @@ export class MemberCluster {
     return cluster;
   }
 
-  /** An unused address of the members' network. */
   get freeAddress(): string {
     return addressAt(this.description, 100);
   }

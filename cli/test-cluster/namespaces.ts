@@ -17,10 +17,7 @@ export const bridgeOf = ({ tag }: Namespaces): string => `pcb-${tag}`;
 export const namespaceOf = ({ tag }: Namespaces, name: string): string => `pc-${tag}-${name}`;
 export const addressAt = ({ network }: Namespaces, octet: number): string => `${network}.${octet}`;
 
-/**
- * Creates the bridge on an unused subnet. The bridge's alternative name claims the subnet, so
- * clusters that are created at the same time get different ones.
- */
+/** Creates the bridge on an unused subnet, which its alternative name claims atomically. */
 export function claimNetwork(tag: string): Namespaces {
   const taken = run(['-o', '-4', 'addr', 'show']).stdout;
   const bridge = bridgeOf({ tag, network: '' });

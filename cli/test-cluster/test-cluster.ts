@@ -160,7 +160,6 @@ export interface StartHow {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Waits until the machine is ready. */
 export async function startMachine(
   folder: string,
   machine: Machine,

@@ -6,7 +6,6 @@ import { CrcEngine } from './crc-engine.ts';
 /** Below this the processor's own instruction is quicker, although it takes one word at a time. */
 const dividedBytesMin = 8_192;
 
-// Loaded at their first use: many commands never need them.
 let castagnoli: CrcEngine | undefined;
 let nvme: CrcEngine | undefined;
 

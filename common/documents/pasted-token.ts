@@ -3,10 +3,7 @@
 export const encodeToken = (prefix: string, document: object): string =>
   prefix + Buffer.from(JSON.stringify(document)).toString('base64url');
 
-/**
- * Ignores the byte order mark, quotes, spaces and line breaks that a file or a chat adds. Undefined
- * if the text is not such a token.
- */
+/** Ignores a byte order mark, quotes and whitespace. Undefined if the text is no such token. */
 export function decodeToken(prefix: string, text: string): unknown {
   const token = text.replace(/[^\w.-]/g, '');
   if (!token.startsWith(prefix)) return undefined;

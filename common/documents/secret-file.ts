@@ -9,7 +9,6 @@ const othersBits = 0o077;
 
 interface SecretFileSpec<S extends TSchema> {
   readonly schema: S;
-  /** The code of the failure. */
   readonly code: string;
   /** The expected content, in words. */
   readonly expected: string;

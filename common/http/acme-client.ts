@@ -95,10 +95,7 @@ export class AcmeClient {
     this.agent = new Agent({ connect, maxResponseSize: responseBytesMax });
   }
 
-  /**
-   * `replaces` identifies the certificate that is being renewed, which exempts the order from rate
-   * limits.
-   */
+  /** `replaces` identifies the certificate being renewed, which lifts the rate limits. */
   async authorize(
     names: readonly string[],
     serve: ServeChallenge,

@@ -3,7 +3,6 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 
 export interface HttpClient {
   readonly remoteAddress: string;
-  /** The client used TLS. */
   readonly secure: boolean;
 }
 

@@ -170,7 +170,6 @@ function relay(answer: IncomingMessage, response: ServerResponse): void {
 
 export type HttpTarget = Pick<Forwarder, 'request' | 'upgrade'>;
 
-/** The route to the control plane. */
 export interface HttpRoute {
   /** Undefined unless it is known to be listening. */
   find(): HttpTarget | undefined;

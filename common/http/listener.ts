@@ -71,10 +71,7 @@ function hostCount(rawHeaders: readonly string[]): number {
   return count;
 }
 
-/**
- * The host of a target in absolute form replaces Host (§3.2.2); false if it is invalid. `URL` would
- * normalise object names.
- */
+/** An absolute target's host replaces Host (§3.2.2). `URL` would normalize object names. */
 function toOriginForm(request: http.IncomingMessage): boolean {
   const { url = '/' } = request;
   if (url.startsWith('/')) return true;
@@ -85,10 +82,7 @@ function toOriginForm(request: http.IncomingMessage): boolean {
   return isValidHost(host);
 }
 
-/**
- * A trusted proxy's connection must begin with a PROXY header; its socket then reports the client's
- * address.
- */
+/** Requires a PROXY header from trusted proxies. The socket then has the client's address. */
 function acceptProxyProtocol(server: http.Server, proxies: TrustedProxies): void {
   const isTls = server instanceof TlsServer;
   const listeners = server.listeners('connection');

@@ -4,10 +4,7 @@ import type { Dispatcher } from 'undici';
 
 let trusted: SecureContext | undefined;
 
-/**
- * Trusts the machine's CA store as well as Node's bundled CAs. Made at first use: `--use-system-ca`
- * would cost every process 3 MB.
- */
+/** Adds the machine's CAs to Node's, lazily: `--use-system-ca` costs each process 3 MB. */
 export function systemTrust(): { readonly secureContext: SecureContext } {
   trusted ??= createSecureContext({
     ca: [...new Set([...getCACertificates('default'), ...getCACertificates('system')])],

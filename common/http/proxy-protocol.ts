@@ -79,10 +79,7 @@ function addressText(bytes: Buffer): string {
   return new SocketAddress({ address, family: 'ipv6' }).address;
 }
 
-/**
- * Each field is a type, a 16-bit length and a value. The lowest bit of the SSL field's first byte
- * means "client used TLS".
- */
+/** Fields are type, 16-bit length, value. Bit 0 of the SSL field means the client used TLS. */
 function reportsTls(fields: Buffer): boolean {
   for (let at = 0; at + 3 < fields.length; at += 3 + fields.readUInt16BE(at + 1)) {
     if (fields[at] === sslField && fields.readUInt16BE(at + 1) > 0)

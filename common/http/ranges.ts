@@ -5,10 +5,7 @@ export interface ByteRange {
   readonly length: number;
 }
 
-/**
- * The satisfiable ranges, clipped to the body; empty if there are none. Undefined if the header is
- * absent or malformed, and must be ignored.
- */
+/** The satisfiable ranges, clipped, if any. Undefined if the header is absent or malformed. */
 export function parseRanges(header: string | undefined, size: number): ByteRange[] | undefined {
   const specs = header?.replaceAll(/\s/g, '').match(/^bytes=(.+)$/i)?.[1];
   if (specs === undefined) return undefined;

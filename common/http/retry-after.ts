@@ -4,14 +4,10 @@ import { retryDelayMs } from './outgoing.ts';
 
 const delayMsMax = 3_600_000;
 
-/** Whether the same request may succeed later. */
 export const isTransientStatus = (status: number): boolean =>
   status === 408 || status === 429 || (status >= 500 && status !== 501);
 
-/**
- * The delay in `Retry-After` (RFC 9110, 10.2.3), at most an hour. A date is measured against the
- * response's own `Date`, which cancels clock skew.
- */
+/** `Retry-After` (RFC 9110, 10.2.3), at most an hour. Using `Date` cancels clock skew. */
 export function parseRetryAfterMs(
   headers: Readonly<Record<string, string | string[] | undefined>>,
 ): number | undefined {

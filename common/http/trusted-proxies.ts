@@ -10,7 +10,6 @@ import { unknownAddress } from './proxy-protocol.ts';
 
 /** Plain data, so that it can be sent to a thread. */
 export interface ProxyConfig {
-  /** IP addresses and CIDR ranges. */
   readonly ranges: readonly string[];
   readonly header: 'x-forwarded' | 'forwarded' | 'proxy-protocol';
   /** The proxy's TLS ports, for PROXY headers without TLS information. */
@@ -44,10 +43,7 @@ export class TrustedProxies {
     return this.ranges.check(address, familyOf(address));
   }
 
-  /**
-   * The client behind `peer`, which is `peer` itself unless that is a trusted proxy. Restores the
-   * Host that the client sent.
-   */
+  /** The client behind a trusted proxy, or `peer` itself. Restores the client's Host header. */
   resolve(request: RequestHeaders, peer: HttpClient): HttpClient {
     const { header } = this.config;
     if (header === 'proxy-protocol' || !this.includes(peer.remoteAddress)) return peer;

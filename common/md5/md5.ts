@@ -19,7 +19,6 @@ import { blockBytes, endOf, firstState, hexOf, type Lane, type Md5Code } from '.
 
 /** Smaller amounts are not worth batching. */
 const worthwhileBytes = 8_192;
-/** The limit of one body's queue. */
 const waitingBytesMax = 1_048_576;
 
 /** The limit for each lane in one call, because lengths have 32 bits. */
@@ -102,7 +101,6 @@ export class Md5 implements Lane {
     return hexOf(this.state);
   }
 
-  /** Abandons the body without a digest. */
   drop(): void {
     for (const piece of this.released) giveBack(piece);
     this.released.clear();

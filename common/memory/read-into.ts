@@ -24,10 +24,7 @@ const scratchBytes = 128 * 1024;
 /** Shared by the sockets of this thread. */
 let sharedScratch: Buffer | undefined;
 
-/**
- * Call it once for a socket. The returned function goes back to `data` events; no target may be
- * outstanding then.
- */
+/** Call it once per socket. The result restores `data` events, if no target is outstanding. */
 export function readInto(socket: Duplex, reader: SocketReader): () => void {
   let isStopped = false;
   const received = (bytes: Buffer): void => reader.received(bytes);

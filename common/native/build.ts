@@ -19,7 +19,6 @@ const source = join(import.meta.dirname, 'checksums.c');
 const options = ['-O2', '-shared', '-fPIC'];
 const othersMayWrite = 0o022;
 
-/** The path of the library for this version of the source. */
 export function nativeFileIn(cache: string): string {
   const key = hash('sha256', `${options.join(' ')}\n${fs.readFileSync(source, 'utf8')}`);
   return join(cache, `native-${process.getuid?.()}`, `checksums-${key.slice(0, 16)}.so`);

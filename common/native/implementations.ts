@@ -16,10 +16,7 @@ export interface Implementations {
 let chosen: Implementations | undefined;
 let chosenWith: NativeChecksums | undefined;
 
-/**
- * Those of this thread. They change at most once, when the native library has been built; a sum in
- * progress continues with the new one.
- */
+/** Per thread. They change at most once, when the native library is built, even mid-checksum. */
 export function implementations(): Implementations {
   const native = findNativeChecksums();
   if (chosen === undefined || native !== chosenWith) {

@@ -64,7 +64,6 @@ export class FairGate {
     });
   }
 
-  /** Takes a slot only if that needs no waiting. */
   tryEnter(tenant: string): boolean {
     return !this.queues.has(tenant) && this.shares.tryTake(tenant);
   }

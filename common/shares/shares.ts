@@ -12,13 +12,11 @@ export const reserveOf = (slotsMax: number): number => Math.floor(slotsMax / 4);
 
 export interface PoolUse {
   readonly placesMax: number;
-  /** Slots held by all tenants. */
   readonly inUse: number;
   /** Slots held by the requesting tenant. */
   readonly held: number;
 }
 
-/** Whether a tenant may take `count` more slots. */
 export function isWithinShare({ placesMax, inUse, held }: PoolUse, count = 1): boolean {
   const left = placesMax - inUse - count;
   return left >= reserveOf(placesMax) || (left >= 0 && held <= left);

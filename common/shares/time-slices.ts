@@ -71,7 +71,6 @@ export async function runInSlices(clock: Clock, step: Step): Promise<void> {
   });
 }
 
-/** Passes the items to `visit` in order, `stepItems` at a time. */
 export function visitInSlices<T>(
   clock: Clock,
   items: readonly T[],

@@ -250,7 +250,6 @@ export function installCommand(packages: readonly string[]): string {
   return distribution.install(missing.length > 0 ? missing : packages);
 }
 
-/** The remedy for a feature whose programs are missing. */
 export const installAdvice = (feature: Feature): string =>
   `as root: ${installCommand(distribution.packages[feature])}`;
 

@@ -1,7 +1,4 @@
-/**
- * A further descriptor of an open file, with flags such as `O_DIRECT`. It is opened at first use
- * and closed when idle. Linux only.
- */
+/** A second descriptor of an open file, as for `O_DIRECT`: opened lazily, closed when idle. */
 import * as fs from 'node:fs';
 import { systemClock, type Timer } from '../clock.ts';
 import { systemCodeOf } from '../failure.ts';
@@ -75,8 +72,7 @@ export class ReopenedFile {
     const { descriptor, fileSystem } = this;
     if (descriptor === undefined || this.users > 0) return;
     this.descriptor = undefined;
-    // Linux frees the descriptor even if it reports an error, and a write that needed to be durable
-    // has reported its own.
+    // Linux frees the descriptor despite an error, and durable writes report their own.
     const close = () => new Promise<void>((resolve) => fs.close(descriptor, () => resolve()));
     const closed = closing.get(fileSystem)?.then(close) ?? close();
     closing.set(fileSystem, closed);

@@ -1,7 +1,4 @@
-/**
- * Preloads Python clients once per test file; see `python-programs.py`. Each run is still a
- * separate process.
- */
+/** Preloads Python clients once per test file; see `python-programs.py`. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -12,10 +9,7 @@ const programs: readonly string[] = ['aws', 'openstack', 's3cmd', 'swift'];
 
 const started = new Map<string, Promise<string>>();
 
-/**
- * Returns a faster wrapper for a Debian Python client, and any other command unchanged. The
- * wrapper's folder may be put on `PATH`.
- */
+/** A faster wrapper for a Debian Python client, in a folder fit for `PATH`, or `command`. */
 export async function quickly(command: string): Promise<string> {
   const name = basename(command);
   const path = join('/usr/bin', name);

@@ -12,10 +12,7 @@ const timeoutMsDefault = 240_000;
 const pauseMsMin = 5;
 const pauseMsMax = 500;
 
-/**
- * Calls `check` until it neither throws nor returns `false`, and returns its result. At the
- * timeout, the last error is thrown.
- */
+/** Calls `check` until it neither throws nor returns `false`. A timeout throws its last error. */
 export function until<T>(check: () => T | Promise<T>, options?: UntilOptions): Promise<T>;
 /** Calls `read` until `holds` accepts its result. An error of `read` is not retried. */
 export function until<T>(

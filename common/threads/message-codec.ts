@@ -34,7 +34,6 @@ export class MessageEncoder {
   length = 0;
   /** The buffers that the last message refers to, but does not contain. */
   readonly attached: Buffer[] = [];
-  /** The buffers that the last message contains. */
   readonly copied: Buffer[] = [];
   private readonly keys: string[] = [];
 
@@ -139,7 +138,6 @@ export class MessageDecoder {
   private attached = none;
   private readonly keys: string[] = [];
 
-  /** Where the last message ended. */
   get end(): number {
     return this.at;
   }

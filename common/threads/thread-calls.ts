@@ -18,10 +18,7 @@ export interface ThreadTransport {
   listen(receive: (message: unknown) => void): void;
 }
 
-/**
- * It should give back the buffers in its arguments. Those in its result must not change, and are
- * given back once they are sent.
- */
+/** Should give back its arguments' buffers. Those of its result are given back once sent. */
 type Handler = (...values: never[]) => unknown;
 
 const [requested, answered, failed] = [0, 1, 2] as const;

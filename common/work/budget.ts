@@ -75,7 +75,6 @@ export class Budget {
     if (this.untilCheck <= 0) this.checkTime();
   }
 
-  /** Returns bytes that are no longer held. */
   release(bytes: number): void {
     this.bytes -= bytes;
   }

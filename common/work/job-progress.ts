@@ -36,7 +36,6 @@ export interface JobStatus extends JobName {
 export interface JobTracker {
   /** `undefined` ends the round. Cheap enough to call after every step. */
   report(progress: RoundProgress | undefined): void;
-  /** Removes the job from the list. */
   close(): void;
 }
 

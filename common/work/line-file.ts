@@ -20,7 +20,6 @@ const blockBytesMax = 64 * 1024 * 1024;
 export class LineEncoder {
   /** Covers the file's name and all blocks so far. */
   checksum: number;
-  /** The size of the file so far. */
   bytes = 0;
 
   constructor(path: string) {

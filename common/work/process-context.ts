@@ -17,6 +17,5 @@ export interface ProcessContext<Settings = object> {
   readonly net: Net;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** Background work of this process that keeps failing. */
   readonly work: WorkHealth;
 }

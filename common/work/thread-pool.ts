@@ -83,7 +83,6 @@ export class ThreadPool implements TaskPool {
     this.gate = new FairGate({ name: 'worker threads', inFlightMax: threadsMax, waitingMax });
   }
 
-  /** Threads that exist now, busy or idle. */
   get threads(): number {
     return this.running.size + this.idle.filter((lane) => lane.threads.length > 0).length;
   }

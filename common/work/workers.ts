@@ -14,10 +14,7 @@ export type StepOutcome = 'busy' | 'idle' | 'throttled';
 export interface BackgroundWork extends Omit<Work, 'subject'> {
   /** One bounded step. A thrown failure is logged and reported, and the worker pauses. */
   step(signal: AbortSignal): Promise<StepOutcome>;
-  /**
-   * For work that goes on past a failed item, or waits between rounds: the error of its last round,
-   * undefined once a round has succeeded.
-   */
+  /** The last round's error, for work that skips failed items or waits between rounds. */
   readonly lastError?: unknown;
   /** For `pileus status`. Called after every step; returns undefined between rounds. */
   progress?(): RoundProgress | undefined;
@@ -38,7 +35,6 @@ export interface WorkerOptions {
 }
 
 export interface RunningWorker {
-  /** Ends after the current step. */
   stop(): Promise<void>;
 }
 
@@ -103,7 +99,6 @@ async function run(
   job.close();
 }
 
-/** Runs the steps of one worker and reports their outcomes. */
 class Attempts {
   private readonly work: BackgroundWork;
   private readonly options: WorkerOptions;

@@ -11,7 +11,6 @@ export interface DriverWorld {
   disk(number: number): Promise<GuestSpec['disks'][number]>;
   /** How many disks the guest sees, if its diagnostics do not list them all. */
   countDisks?(id: string): Promise<number>;
-  /** A driver of another host. */
   other(): Promise<Hypervisor>;
   /** A new driver for the same guests, as after a restart. The first one is closed. */
   restarted(): Promise<Hypervisor>;

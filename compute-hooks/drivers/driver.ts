@@ -1,7 +1,4 @@
-/**
- * The interface of a hypervisor driver on one host; `driver.contract.ts` tests it. All calls are
- * idempotent, because an interrupted operation repeats them.
- */
+/** The driver interface. All calls are idempotent, as interrupted operations repeat them. */
 import type { Duplex } from 'node:stream';
 import type { DriverFacts } from './capabilities.ts';
 import type { HostCapabilities, Places } from './compatibility.ts';
@@ -131,7 +128,6 @@ export interface Diagnostics {
   /** Its resident memory on the host, if the driver can measure it. */
   readonly memoryResidentMib?: number;
   readonly disks: readonly {
-    /** As in `GuestDisk`. */
     readonly id?: string;
     readonly readBytes: number;
     readonly readRequests: number;
@@ -157,7 +153,6 @@ export interface Hypervisor {
   resume(id: string): Promise<void>;
   /** Saves the guest's memory to disk, and stops it. */
   suspend(id: string, signal: AbortSignal): Promise<void>;
-  /** Restores a suspended guest. */
   wake(spec: GuestSpec, signal: AbortSignal): Promise<void>;
   places(id: string): Promise<Places>;
   /** Starts the paused destination of a live migration. Write the memory to the result. */

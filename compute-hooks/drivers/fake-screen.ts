@@ -70,7 +70,6 @@ export function fakeScreen(name: string): Duplex {
     }
     show();
   };
-  /** Consumes one message from the input, if it is complete. */
   const next = (): boolean => {
     const [greeting] = greetings;
     const length = greeting?.[0] ?? lengths[unread[0] ?? -1]?.(unread);

@@ -15,7 +15,6 @@ import type {
 import { fakeScreen } from './fake-screen.ts';
 
 interface FakeGuest {
-  /** The mirror target of each disk. */
   readonly mirrors: Map<string, GuestSpec['disks'][number]>;
   frozen?: boolean;
   spec: GuestSpec;
@@ -29,7 +28,6 @@ export interface FakeOptions {
   readonly clock: Clock;
   readonly vcpus?: number;
   readonly memoryMib?: number;
-  /** How long each change takes. */
   readonly delayMs?: number;
 }
 
@@ -264,7 +262,6 @@ export class FakeHypervisor implements Hypervisor {
   async open(id: string, what: 'screen' | 'serial'): Promise<Duplex> {
     const { spec } = this.the(id);
     if (what === 'screen') return fakeScreen(spec.name);
-    // Echoes its input, as a terminal does.
     return new Duplex({
       read() {},
       write(chunk, _encoding, done) {
@@ -320,7 +317,6 @@ export class FakeHypervisor implements Hypervisor {
     return () => this.listeners.delete(listener);
   }
 
-  /** Simulates a guest that powers itself off. */
   endByItself(id: string): void {
     this.the(id).power = 'off';
     for (const listener of this.listeners) listener({ id, power: 'off' });

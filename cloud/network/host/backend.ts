@@ -147,7 +147,6 @@ export class Backend {
     });
   }
 
-  /** Records or clears the error that keeps networks from being connected. */
   private settle(error: unknown): void {
     const advice = isFailure(error) ? error.facts.advice : undefined;
     if (error === undefined) this.problem = undefined;
@@ -435,7 +434,6 @@ export class Backend {
     return { state: this.starting === undefined ? 'off' : 'starting' };
   }
 
-  /** The hosts whose network has a problem. */
   get hostProblems(): readonly HostProblem[] {
     return problemsOf([...this.ends.values()], this.members?.cluster.problems);
   }
@@ -452,7 +450,6 @@ export class Backend {
     };
   }
 
-  /** The number of repairs on this machine's switches. */
   private get repairedHere(): number {
     return this.local.reduce((sum, host) => sum + host.repaired, 0);
   }

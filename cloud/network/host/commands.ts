@@ -58,7 +58,6 @@ export async function run(
   );
 }
 
-/** For probes: whether the command succeeds. */
 export async function succeeds(
   program: string,
   args: readonly string[],

@@ -61,10 +61,7 @@ export class Daemon {
     return 'ran';
   }
 
-  /**
-   * The monitor delays a restart by 10 s after a recent crash, which is too long for guests. So a
-   * daemon that has been down for 2 s counts as missing.
-   */
+  /** Down for 2 s counts as missing: the monitor's delay of 10 s is too long for guests. */
   private isThere(): boolean {
     if (this.pid !== undefined) {
       this.awaySinceMs = undefined;
@@ -75,7 +72,6 @@ export class Daemon {
     return nowMs - this.awaySinceMs < comesBackMs && this.monitor !== undefined;
   }
 
-  /** The PID of the monitor, if it runs. */
   private get monitor(): number | undefined {
     if (this.plan.monitored !== true) return undefined;
     this.noteMonitor();

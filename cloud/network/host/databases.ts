@@ -1,13 +1,9 @@
-/**
- * Creates the databases of Open vSwitch and OVN, or converts them to the installed schema. A newer
- * daemon on an older schema would have all its changes refused.
- */
+/** Creates or converts OVSDB databases: a newer daemon cannot write to an older schema. */
 import * as fs from 'node:fs';
 import { run } from './commands.ts';
 
 export interface DatabasePlan {
   readonly file: string;
-  /** The schema file of the installed version. */
   readonly schema: string;
   /** The socket of a server that has the database open. Only that server may convert it. */
   readonly served?: string | undefined;

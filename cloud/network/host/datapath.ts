@@ -4,10 +4,7 @@ import { hasDevice, run, succeeds } from './commands.ts';
 
 export type Datapath = 'system' | 'netdev';
 
-/**
- * The best datapath with the modules that are loaded. Each network namespace has its own, so other
- * users of the module do not matter.
- */
+/** The best datapath with the loaded modules. Each network namespace has its own. */
 export const datapath = (): Datapath =>
   fs.existsSync('/sys/module/openvswitch') ? 'system' : 'netdev';
 

@@ -48,13 +48,10 @@ export interface HostEnd extends Pick<HostNetwork, 'plug' | 'unplug' | 'plugged'
   ensure(): Promise<readonly string[]>;
   /** Applies the desired state. Idempotent. */
   arrange(desired: Arrangement): Promise<void>;
-  /** The host's counters of external traffic. */
   crossings(): Promise<readonly Crossing[]>;
-  /** Whether all of its daemons run. */
   isAlive(): boolean;
   /** The addresses of other hosts that do not answer ARP. */
   readonly silent: readonly string[];
-  /** The problem that the last check found. */
   readonly problem: string | undefined;
 }
 
@@ -150,7 +147,6 @@ export class LocalHost implements HostEnd {
     return started;
   }
 
-  /** The parts that are supervised independently. */
   get parts(): readonly Supervised[] {
     return [{ ensure: () => this.host.revive() }, this];
   }
@@ -187,7 +183,6 @@ export class LocalHost implements HostEnd {
     return this.host.daemons.every((daemon) => daemon.pid !== undefined);
   }
 
-  /** Whether any of its daemons runs. */
   anyRuns(): boolean {
     return this.host.daemons.some((daemon) => daemon.pid !== undefined);
   }
@@ -212,7 +207,6 @@ export class LocalHost implements HostEnd {
     return this.outside.read();
   }
 
-  /** Stops the daemons and removes all devices. */
   async stop(): Promise<void> {
     await removeFunctions(this.host);
     await this.metadata.close();

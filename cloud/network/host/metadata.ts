@@ -33,7 +33,6 @@ export type MetadataHandler = (
   client: MetadataAsker,
 ) => void;
 
-/** The configuration of one network's metadata endpoint. */
 export interface MetadataPlace {
   readonly network: Pick<Network, 'id' | 'mtu'>;
   readonly port: Pick<Port, 'id' | 'mac_address' | 'device_id' | 'fixed_ips'>;
@@ -45,7 +44,6 @@ export interface MetadataParts {
   readonly log: Logger;
   readonly clock: Clock;
   handler(): MetadataHandler | undefined;
-  /** Finds the guest that has this address in this network. */
   whoIs(networkId: string, address: string): Promise<MetadataAsker | undefined>;
 }
 
@@ -244,7 +242,6 @@ export function serverForGuests(listener: http.RequestListener): http.Server {
 
 const handMs = 15_000;
 
-/** The child listens, passes the socket to its parent, and exits. */
 const childText = `
 const server = require('node:net').createServer();
 server.listen({ host: '0.0.0.0', port: 80 }, () => process.send('socket', server, {}, () => process.exit(0)));

@@ -1,7 +1,6 @@
 /** Device names: at most 15 characters, and tagged so that clouds can share a machine. */
 
 export interface DeviceNames {
-  /** OVN's integration bridge. */
   readonly integration: string;
   /** The bridge of the external network, whose own device is the machine's external interface. */
   readonly external: string;
@@ -19,7 +18,6 @@ export const tapOf = (portId: string) => `tap${portId.slice(0, 11)}`;
 
 export const metadataNamespace = (tag: string, networkId: string) =>
   `pm-${tag}-${networkId.slice(0, 8)}`;
-/** The two ends of the veth pair to a network's metadata namespace. */
 export const metadataWire = (portId: string) => ({
   outer: `pmo${portId.slice(0, 11)}`,
   inner: `pmi${portId.slice(0, 11)}`,

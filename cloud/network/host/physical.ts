@@ -38,7 +38,6 @@ const wireOf = (host: HostSwitch, name: string, bridge: string): Wire => ({
   device: nameOf(host, 'pi', name),
 });
 
-/** Physical network → bridge of Open vSwitch. */
 export const physicalBridges = (host: HostSwitch): [string, string][] =>
   (host.options.physical ?? []).map(({ name }) => [name, nameOf(host, 'pp', name)]);
 

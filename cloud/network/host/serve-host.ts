@@ -12,7 +12,6 @@ import { Supervision } from './supervision.ts';
 export interface NetworkHostParts extends Omit<LocalHostParts, 'handler' | 'whoIs'> {
   readonly clock: Clock;
   readonly log: Logger;
-  /** Checks privileges and programs. */
   prepare(): Promise<void>;
   /** Forwards a guest's metadata request to the controller, which identifies the guest. */
   answer(question: MetadataQuestion, ...exchange: Parameters<MetadataHandler>): void;

@@ -46,7 +46,6 @@ export class SouthAccess {
     return join(this.parts.folder, `${name}.${kind}`);
   }
 
-  /** The arguments for the database server. */
   get args(): string[] {
     return ['--remote=db:OVN_Southbound,SB_Global,connections', ...this.tlsArgs];
   }

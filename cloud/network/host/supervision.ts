@@ -56,7 +56,6 @@ export class Supervision {
     }
   }
 
-  /** Waits for the checks in progress. */
   async close(): Promise<void> {
     this.isClosed = true;
     for (const timer of this.timers.values()) timer.cancel();

@@ -55,7 +55,6 @@ export interface Uplink {
   readonly nic?: string;
 }
 
-/** An OVN port on this switch. */
 export interface AttachedPort {
   readonly id: string;
   readonly macAddress: string;
@@ -78,7 +77,6 @@ export class HostSwitch {
   private setUps = 0;
   private chosenDatapath: Datapath | undefined;
   private readonly filter: InputFilter;
-  /** The external address that was last configured. */
   configuredAddress: string | undefined;
 
   constructor(options: SwitchOptions) {
@@ -145,7 +143,6 @@ export class HostSwitch {
     return await run('ovs-vsctl', [`--db=unix:${this.socket}`, '--timeout=15', ...args]);
   }
 
-  /** Runs a tool in this host's namespace. */
   tool(program: string, ...args: readonly string[]): Promise<string> {
     return run(program, args, { namespace: this.options.namespace });
   }
@@ -239,7 +236,6 @@ export class HostSwitch {
     await this.tell();
   }
 
-  /** The bridges that must always exist. */
   get bridges(): readonly string[] {
     const { integration, external } = this.names;
     return [integration, external, ...physicalBridges(this).map(([, bridge]) => bridge)];
@@ -312,13 +308,11 @@ export class HostSwitch {
     await this.tool('ip', 'link', 'set', device, 'arp', 'on', 'up');
   }
 
-  /** The veth pair into the bridge that leads to other hosts. */
   private wire(bridge: string) {
     const { tag, namespace } = this.options;
     return { bridge, outer: `pl-${tag.slice(0, 9)}`, namespace };
   }
 
-  /** Gives the switch a tunnel address, because other hosts are joining. */
   async join(uplink: Uplink): Promise<void> {
     if (this.uplink !== undefined) return;
     this.uplink = uplink;
@@ -396,7 +390,6 @@ export class HostSwitch {
     return this.options.external?.();
   }
 
-  /** The machine's device in the external network, and its namespace. */
   private get externalInterface() {
     const { namespace, ownNamespace } = this.options;
     const device = this.names.external;

@@ -1,7 +1,4 @@
-/**
- * Restores what other programs remove from a host: firewall rules, bridges, ovn-controller's
- * settings, and the ports of guests and metadata namespaces.
- */
+/** Restores the firewall rules, bridges, settings and ports that other programs remove. */
 import { hasDevice } from './commands.ts';
 import { attach } from './host-network.ts';
 import type { AttachedPort, HostSwitch } from './switch.ts';
@@ -46,7 +43,6 @@ export class SwitchUpkeep {
     return repaired;
   }
 
-  /** Adopts the ports that an earlier process attached. */
   private seed(ports: ReadonlyMap<string, AttachedPort>): void {
     for (const [device, port] of ports)
       if (!this.host.attached.has(device)) this.host.attached.set(device, port);

@@ -1,7 +1,4 @@
-/**
- * The port of a container is a veth pair that outlives its restarts. Both ends stay in the switch's
- * namespace, and the driver attaches to the peer.
- */
+/** A container's port: a veth pair in the switch's namespace, which outlives its restarts. */
 import type { HostSwitch } from './switch.ts';
 
 /** Reverse path filtering without an address keeps the container from this IP stack. */

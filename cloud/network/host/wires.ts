@@ -17,7 +17,6 @@ export interface Wire {
   readonly namespace: string | undefined;
 }
 
-/** Idempotent. */
 export async function ensureWire({ bridge, outer, device, namespace }: Wire): Promise<void> {
   if (!(await hasDevice(bridge))) await run('ip', ['link', 'add', bridge, 'type', 'bridge']);
   await run('ip', ['link', 'set', bridge, 'up']);

@@ -43,7 +43,6 @@ export interface NodeDriverParts {
   readonly core: ComputeCore;
   readonly nodes: BareMetalNodes;
   readonly nodeId: string;
-  /** Updates the node's inventory. */
   report(): Promise<void>;
 }
 

@@ -28,7 +28,6 @@ import { shutDown, tearDown } from './teardown.ts';
 
 export interface ContainersOptions extends LaunchOptions {
   readonly folder: string;
-  /** Installs the programs that containers need. */
   prepare(): Promise<void>;
   readonly log: Logger;
 }

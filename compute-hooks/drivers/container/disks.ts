@@ -39,10 +39,7 @@ losetup --direct-io=on "$loop"
 cat "/sys/block/\${loop##*/}/stat" >loop-stat
 cat disk/config.json`;
 
-/**
- * Grows the file system to the size of the disk. Returns the image's runtime configuration, which
- * is empty for a system container.
- */
+/** Grows the file system to fit. Returns the image's configuration, if it is an application. */
 export async function mountRoot(
   container: Container,
   disk: GuestDisk,
@@ -57,10 +54,7 @@ export async function mountRoot(
   });
 }
 
-/**
- * The container controls where its `/dev` leads, so this runs with its privileges, and only in a
- * directory that it owns.
- */
+/** The container controls its `/dev`, so this runs as its root, in a directory that it owns. */
 const inDev = `nsenter --user --target "$pid" --wd="/proc/$pid/root/dev/." sh -c '[ -O . ] && exec "$@"' dev`;
 
 const attachScript = `

@@ -1,7 +1,4 @@
-/**
- * Each running container has its own range of host user IDs. Its disk stores unshifted IDs, which
- * an ID-mapped mount translates.
- */
+/** Gives each running container its own range of host UIDs, through an ID-mapped mount. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -17,10 +14,7 @@ const firstId = 0x5000_0000;
 const rangesMax = 8_192;
 const claims = join(runtimeRoot, 'id-ranges');
 
-/**
- * Returns the host's ID of the container's root. A claim is a symbolic link, which is atomic among
- * all clouds of the machine.
- */
+/** Returns the host UID of its root. A claim is a symbolic link, so it is atomic across clouds. */
 export function claimIds({ name }: Container): number {
   fs.mkdirSync(claims, { recursive: true, mode: 0o700 });
   const preferred = Number.parseInt(name.slice(0, 6), 16);

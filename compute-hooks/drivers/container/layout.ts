@@ -16,7 +16,6 @@ export interface Container {
   /** Unique on the machine, where several hosts may have the same server. */
   readonly name: string;
   readonly folder: string;
-  /** A path in the runtime directory. */
   path(...parts: string[]): string;
 }
 

@@ -1,7 +1,4 @@
-/**
- * A container's interface is a passthru macvlan on its port's veth. The container can change or
- * delete it without harm to the port.
- */
+/** A container's interface is a passthru macvlan, so the container cannot harm the port. */
 import { isIP } from 'node:net';
 import { runTool } from '#common/system/tools';
 import type { GuestPort, GuestSpec } from '../driver.ts';
@@ -54,10 +51,7 @@ export async function connectPort(container: Container, port: GuestPort): Promis
 const isPrefix = (text: string): boolean => /^[0-9a-f.:]+(\/\d+)?$/i.test(text);
 const isUnspecified = (address: string): boolean => address === '0.0.0.0' || address === '::';
 
-/**
- * The switch counts a port with a carrier as a running guest. The port, or the whole switch, may be
- * gone already.
- */
+/** A port with a carrier counts as a running guest. The port or switch may be gone already. */
 export async function disconnectPort({ enter, tap }: GuestPort): Promise<void> {
   const script = 'if "$@" ip link show dev "$0"; then "$@" ip link set "$0" down; fi';
   await runTool(['sh', '-c', script, tap, ...enter]);

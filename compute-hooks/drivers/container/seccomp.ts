@@ -1,7 +1,4 @@
-/**
- * The system calls of a container: those that Podman's profile allows without capabilities, less
- * some that reach beyond its namespaces.
- */
+/** A container's system calls: Podman's unprivileged set, less some that escape namespaces. */
 import * as fs from 'node:fs';
 
 interface Rule {

@@ -54,10 +54,7 @@ for file in nbd/*/mount/disk; do [ ! -e "$file" ] || sync "$file" || true; done
 umount -lc "$PWD/net" "$PWD/volumes" "$PWD/mapped" "$PWD/disk" 2>/dev/null || true
 rm -df net volumes mapped disk`;
 
-/**
- * Unmounting writes out the page cache. After `flushMs` the disks are disconnected instead, as by a
- * power failure.
- */
+/** Unmounting flushes the page cache. After `flushMs` the disks are disconnected instead. */
 export async function tearDown(container: Container, flushMs: number, clock: Clock): Promise<void> {
   if (!fs.existsSync(container.path())) return;
   fs.rmSync(container.path('started'), { force: true });

@@ -1,7 +1,4 @@
-/**
- * libvirt's domain XML (https://libvirt.org/formatdomain.html). A domain is named by its server's
- * ID, and contains no text of a user.
- */
+/** Domain XML (https://libvirt.org/formatdomain.html), named by server ID, with no user text. */
 import { XMLBuilder } from 'fast-xml-parser';
 import type { GuestDisk, GuestPort, GuestSpec } from '../driver.ts';
 

@@ -24,11 +24,9 @@ import { runFolderOf } from './run-folder.ts';
 export interface LibvirtOptions {
   readonly folder: string;
   readonly uri: string;
-  /** How often running guests are checked. */
   readonly pollMs: number;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Installs the missing programs. */
   prepare(): Promise<void>;
 }
 
@@ -42,11 +40,9 @@ export abstract class Libvirt<Options extends LibvirtOptions>
   protected readonly options: Options;
   protected readonly locks = new KeyedLocks();
   private readonly listeners = new Set<(state: GuestState) => void>();
-  /** The guests that may be running. */
   private readonly watched: Set<string>;
   private readonly watcher: RunningWorker;
 
-  /** Starts a domain that is off. */
   protected abstract boot(spec: GuestSpec, signal: AbortSignal): Promise<void>;
   /** Periodic upkeep of a domain that is on. */
   protected abstract maintain(id: string, power: GuestPower): Promise<void>;

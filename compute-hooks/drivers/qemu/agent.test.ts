@@ -13,7 +13,6 @@ let folder: string;
 let server: Server;
 let isOpen: boolean;
 let asked: string[];
-/** The agent's reply to a command. */
 let answer: (command: string, input: Record<string, unknown>) => string;
 
 beforeEach(async () => {

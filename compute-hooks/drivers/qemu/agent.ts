@@ -1,7 +1,4 @@
-/**
- * A client of the QEMU guest agent. The guest controls the agent, which may be missing, silent or
- * hostile, so replies have limits of size and time.
- */
+/** A client of the QEMU guest agent, which is untrusted: replies have size and time limits. */
 import * as fs from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';

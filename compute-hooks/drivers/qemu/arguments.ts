@@ -59,7 +59,6 @@ export function qemuArguments(spec: GuestSpec, accelerator: Accelerator, cpu: st
     ...['-cpu', cpu],
     ...['-smp', String(spec.vcpus)],
     ...['-m', `size=${memorySize(spec, accelerator === 'tcg')}`],
-    // No default disks, NICs or drives.
     ...['-nodefaults', '-no-user-config'],
     ...['-rtc', 'base=utc,driftfix=slew'],
     ...['-sandbox', 'on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny'],
@@ -142,7 +141,6 @@ export function blockDevice(disk: GuestDisk) {
   };
 }
 
-/** The configuration file with the disks that a guest starts with. */
 export function disksFile(disks: readonly GuestDisk[]): string {
   return disks
     .map((disk) => {

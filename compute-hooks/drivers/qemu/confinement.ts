@@ -83,7 +83,6 @@ function dropping(user: number, accelerator: Launch['accelerator']): string[] {
   ];
 }
 
-/** Connects to a socket that the guest's process made. */
 export async function connectToGuest(path: string, net: Net): Promise<Socket> {
   const handle = fs.openSync(path, pathOnly | fs.constants.O_NOFOLLOW);
   try {

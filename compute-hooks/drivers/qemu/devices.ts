@@ -18,10 +18,7 @@ export async function isStill(monitor: Monitor): Promise<boolean> {
   return status === 'postmigrate' || status === 'finish-migrate';
 }
 
-/**
- * The machine type and each device's slot. `query-pci` is correct only after the guest's firmware
- * has numbered the buses, so it is not used.
- */
+/** The machine type and slots. Not from `query-pci`, which is wrong before the firmware runs. */
 export async function placesOf(monitor: Monitor): Promise<Places> {
   const type = await monitor.run('qom-get', { path: '/machine', property: 'type' });
   const places: Record<string, string> = { machine: String(type).replace(/-machine$/, '') };

@@ -12,7 +12,6 @@ import { acceleratorProbe } from './probe.ts';
 import { programVersion } from './processes.ts';
 
 export interface QemuHostOptions {
-  /** Holds a folder for each guest. */
   readonly folder: string;
   readonly program?: string;
   readonly accelerator: 'auto' | Accelerator;

@@ -126,7 +126,6 @@ async function dropAllBut(used: string | undefined, { monitor, diskId, clock }: 
   throw new Failure('busy', 'disk-in-use', message, { facts: { diskId } });
 }
 
-/** The block node that the guest's device currently uses. */
 export async function currentNode(monitor: Monitor, diskId: string): Promise<string> {
   const devices = (await monitor.run('query-block')) as {
     readonly qdev?: string;

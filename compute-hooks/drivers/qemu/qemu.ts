@@ -85,7 +85,6 @@ export interface QemuOptions extends QemuHostOptions {
 const startMs = 20_000;
 const pollMs = 10;
 const trimEveryMs = 30_000;
-/** The limit of a unix socket path. */
 const pathBytesMax = 107;
 
 export class Qemu implements Hypervisor {

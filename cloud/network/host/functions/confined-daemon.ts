@@ -1,7 +1,4 @@
-/**
- * A network function's daemon, confined by bubblewrap. A shell loop restarts it, so that restarts
- * also happen while the cloud is down.
- */
+/** A function's daemon, in bubblewrap. A shell loop restarts it, even while Pileus is down. */
 
 import * as fs from 'node:fs';
 import { type Clock, Failure, ifThere, pollUntil } from '#common';

@@ -98,7 +98,6 @@ export class Instance {
     });
   }
 
-  /** Returns the delay before the next pass. */
   private async pass(desired: Assignment): Promise<number> {
     try {
       if (this.refusal === undefined || this.nowMs > this.refusal.retryAtMs)

@@ -51,7 +51,6 @@ const isConnected = (state: RaftState | undefined): boolean =>
 export class RaftCluster {
   /** Whether the controller's own servers were part of a working cluster at the last pass. */
   isReady = false;
-  /** By host name. */
   readonly problems = new Map<string, string>();
   private readonly parts: RaftClusterParts;
   private readonly outsideSinceMs = new Map<string, number>();
@@ -70,7 +69,6 @@ export class RaftCluster {
     this.nextPassMs = 0;
   }
 
-  /** Called every second. */
   async look(): Promise<void> {
     const { clock, self } = this.parts;
     if (clock.monotonicMs() < this.nextPassMs) return;

@@ -1,7 +1,4 @@
-/**
- * The central daemons of one member. They use the files and sockets of a single machine
- * (`../central.ts`), so local clients need no change.
- */
+/** A member's central daemons, with the same files and sockets as in `../central.ts`. */
 import { join } from 'node:path';
 import type { Clock } from '#common';
 import type { Central } from '../central.ts';

@@ -13,10 +13,7 @@ export type OvnDatabase = (typeof databases)[number];
 const Voter = Type.Object({ name: Type.String(), ip: Type.String(), portBase: Type.Integer() });
 export type Voter = Static<typeof Voter>;
 
-/**
- * Each rebuild starts a generation: the controller's term, and a serial number. A member discards
- * the databases of any other.
- */
+/** Each rebuild starts a generation (term, serial). Members discard databases of any other. */
 export const RaftPlan = Type.Object({
   term: Type.Integer(),
   serial: Type.Integer(),
@@ -60,10 +57,7 @@ export interface Candidates {
   readonly present: readonly Voter[];
 }
 
-/**
- * One, three or five. Voters stay until they are removed, and the controller always votes, because
- * it needs a local server.
- */
+/** One, three or five. Voters stay until removed. The controller needs a server, so it votes. */
 export function planVoters({ members, reachable, controller, present }: Candidates): Voter[] {
   const count = [5, 3].find((size) => members.length >= size) ?? 1;
   const names = new Set([controller, ...present.map(({ name }) => name)]);
@@ -73,10 +67,7 @@ export function planVoters({ members, reachable, controller, present }: Candidat
   return chosen();
 }
 
-/**
- * Servers of removed members, and of members that have lost their database. They count against the
- * majority until they are kicked.
- */
+/** Servers of removed members or lost databases. They count against the majority. */
 export function staleServers(
   leader: RaftStatus,
   /** Raft address → the server ID there, if that voter answers. */
@@ -87,7 +78,6 @@ export function staleServers(
     .map(({ id }) => id);
 }
 
-/** Parses the output of `cluster/status`. */
 export function parseRaftStatus(text: string): RaftStatus {
   const isConnected = /^Status: cluster member$/m.test(text) && !/^Leader: unknown$/m.test(text);
   return {

@@ -1,7 +1,4 @@
-/**
- * Runs tools from small resident shells. Forking the data plane for each would copy its page
- * tables, and stall its requests meanwhile.
- */
+/** Runs tools from resident shells, because each fork of the data plane stalls its requests. */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 import type { Launch, Launched } from '../commands.ts';

@@ -63,10 +63,7 @@ export class ProxyDriver implements FunctionDriver<ProxySpec> {
     throw new Failure('busy', 'proxy-reload', message);
   }
 
-  /**
-   * A new worker takes all servers for healthy. A saved state also overrides settings, so changed
-   * servers are left out.
-   */
+  /** A new worker assumes healthy servers. Changed ones are omitted: state overrides settings. */
   private async failedServers(spec: ProxySpec, before: ProxySpec): Promise<string> {
     const serversOf = ({ files }: ProxySpec) =>
       new Set(files['proxies.cfg']?.match(/(?<=^ +server ).*/gm));

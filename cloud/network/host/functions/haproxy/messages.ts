@@ -1,7 +1,4 @@
-/**
- * What the controller and the HAProxy function exchange. The controller renders the files, so hosts
- * need no upgrade for a new option.
- */
+/** The HAProxy function's messages. The controller renders files, so hosts need no upgrade. */
 import Type, { type Static } from 'typebox';
 import { Check } from 'typebox/value';
 

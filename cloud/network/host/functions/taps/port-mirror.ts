@@ -1,7 +1,4 @@
-/**
- * An Open vSwitch mirror from guests' ports to a function's monitor device. A port that is plugged
- * in again must be selected again.
- */
+/** An Open vSwitch mirror to a function's monitor device. Replugged ports are reselected. */
 import { join } from 'node:path';
 import { Failure } from '#common';
 import { tapOf } from '../../names.ts';

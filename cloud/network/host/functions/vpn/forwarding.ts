@@ -15,7 +15,6 @@ export interface Forwarding {
 /** Only packets from the router use it, so a remote prefix may contain the peer's own address. */
 const table = 100;
 
-/** Idempotent. */
 export async function ensureForwarding(sandbox: Sandbox, forwarding: Forwarding): Promise<void> {
   const { tunnel, udpPorts, routes, allowed } = forwarding;
   const sources = allowed?.map(

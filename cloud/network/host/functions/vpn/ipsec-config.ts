@@ -3,10 +3,7 @@ import { hash } from 'node:crypto';
 import type { Tunnel } from './shapes.ts';
 import type { Section } from './vici.ts';
 
-/**
- * An unanswered IKE message is given up after 6 s. charon's own routes rank below the main table,
- * and are never used.
- */
+/** IKE gives up after 6 s. charon's own routes rank below the main table, and are unused. */
 export const strongswanConf = `charon {
   load = random nonce openssl hmac xcbc kdf kernel-libipsec kernel-netlink socket-default vici
   routing_table_prio = 40000

@@ -48,7 +48,6 @@ interface History {
 
 class IpsecDriver implements FunctionDriver<IpsecSpec> {
   private readonly sandbox: Sandbox;
-  /** By the names of tunnels. */
   private readonly histories = new Map<string, History>();
 
   constructor(sandbox: Sandbox) {
@@ -84,8 +83,7 @@ class IpsecDriver implements FunctionDriver<IpsecSpec> {
       return tunnel.peerPrefixes.map((prefix) => ({ prefix, mtu }));
     });
     await ensureForwarding(sandbox, { routes, tunnel: 'ipsec0', udpPorts: [500, 4_500] });
-    // kernel-libipsec refuses a policy unless the gateway has an address in its local prefix. No
-    // server has the first one.
+    // kernel-libipsec needs an address in each local prefix. No server has the first one.
     for (const prefix of new Set(tunnels.flatMap(({ localPrefixes }) => localPrefixes))) {
       const [first = ''] = prefix.split('/');
       await sandbox.tool('ip', 'address', 'replace', first, 'dev', 'ipsec0');

@@ -72,7 +72,6 @@ export interface Command {
   readonly onEvent?: (event: Section) => void;
 }
 
-/** Sends one command, and closes the socket. */
 export async function command(
   socket: Duplex,
   { name, message = {}, event, onEvent }: Command,
